@@ -140,7 +140,7 @@ pub struct ImageMetadata {
     /// `os`, `release`, `description` and others.
     #[serde(default)]
     pub properties: BTreeMap<String, String>,
-    /// Files that are made anew in each container, by their path in it.
+    /// Files that LXD makes anew in each container, by their path in it. They are checked, and not made yet.
     #[serde(default)]
     pub templates: BTreeMap<String, ImageTemplate>,
 }

@@ -171,7 +171,8 @@ fn make_dir() -> Result<PathBuf, Failure> {
     let [a, b, c] = rng;
     let dir = std::env::temp_dir().join(format!("seedbed-{a:02x}{b:02x}{c:02x}"));
     std::fs::DirBuilder::new()
-        .mode(0o700)
+        // The root of a container is nobody here, and has to get to its files. What is secret is protected by itself.
+        .mode(0o711)
         .create(&dir)
         .map_err(|cause| Failure::because(format!("make the sandbox's directory {}", dir.display()), &cause))?;
     Ok(dir)

@@ -73,6 +73,11 @@ impl<R: Read> Entries<R> {
         Self { archive, left: 0, fill: 0 }
     }
 
+    /// The same archive, of which no more than so many bytes are unpacked: what is skipped takes time, too.
+    pub fn up_to(self, bytes: u64) -> Entries<std::io::Take<R>> {
+        Entries { archive: self.archive.take(bytes), left: self.left, fill: self.fill }
+    }
+
     /// The next entry; `None` at the end.
     ///
     /// # Errors

@@ -26,7 +26,8 @@ pub fn read_metadata(archive: &mut Entries<impl Read>) -> Result<ImageMetadata, 
             return Err(ArchiveError::refused(format!("its `{FILE}` has {size} bytes")));
         }
         let mut text = String::new();
-        archive.read_to_string(&mut text)?;
+        // A sparse file may say that it is small, and hold more.
+        archive.by_ref().take(SIZE_MAX).read_to_string(&mut text)?;
         return parse(&text);
     }
     Err(ArchiveError::refused(format!("it has no `{FILE}`: it is no image")))

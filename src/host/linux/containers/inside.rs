@@ -7,8 +7,8 @@ use std::os::fd::{AsRawFd, OwnedFd};
 use std::path::{Component, Path};
 
 use rustix::fs::{
-    AtFlags, CWD, FileType, Gid, Mode, OFlags, ResolveFlags, Stat, Uid, chownat, fchmod, fchown, fstat, mkdirat,
-    openat, openat2, readlinkat, statat, symlinkat, unlinkat,
+    AtFlags, CWD, FileType, Gid, Mode, OFlags, ResolveFlags, Stat, Uid, chownat, fchmod, fchown, fstat, fstatfs,
+    mkdirat, openat, openat2, readlinkat, statat, symlinkat, unlinkat,
 };
 use rustix::io::Errno;
 use rustix::thread::{CapabilitySets, capabilities, set_capabilities};
@@ -93,7 +93,7 @@ impl Inside {
         // Neither waits for the other end of a pipe, nor becomes the terminal of this program.
         let flags = OFlags::WRONLY | OFlags::CREATE | OFlags::NONBLOCK | OFlags::NOCTTY | how;
         let file = self.open(path, flags, Mode::RUSR | Mode::WUSR)?;
-        if FileType::from_raw_mode(fstat(&file)?.st_mode) != FileType::RegularFile {
+        if FileType::from_raw_mode(fstat(&file)?.st_mode) != FileType::RegularFile || is_of_the_kernel(&file)? {
             return Err(Errno::NXIO);
         }
         self.give(&file, belongings.or_usual(0o644, is_new))?;
@@ -225,6 +225,16 @@ fn failure(doing: String, cause: Errno) -> HostError {
         Errno::INVAL => lasting("InvalidPath", "no file can have this name or this owner"),
         cause => io_failure(doing, &std::io::Error::from(cause)),
     }
+}
+
+/// Whether a file is in `/proc`, `/sys` or a control group. A link can lead there, and what this program writes there changes the
+/// machine, not the container. The numbers are those of statfs(2).
+fn is_of_the_kernel(file: &OwnedFd) -> rustix::io::Result<bool> {
+    const PROC: i64 = 0x9fa0;
+    const SYSFS: i64 = 0x6265_6572;
+    const CGROUP: i64 = 0x0027_e0eb;
+    const CGROUP2: i64 = 0x6367_7270;
+    Ok([PROC, SYSFS, CGROUP, CGROUP2].contains(&fstatfs(file)?.f_type))
 }
 
 #[cfg(test)]

@@ -86,7 +86,9 @@ fn metadata(path: &Path) -> Result<ImageMetadata, HostError> {
     let form = archive::form(&mut file).doing("read", path)?;
     file.seek(SeekFrom::Start(0)).doing("read", path)?;
     let form = form.ok_or_else(|| ArchiveError::refused("it is no archive of a known form"));
-    let read = form.and_then(|form| form.entries(file)).and_then(|mut entries| archive::read_metadata(&mut entries));
+    let read = form.and_then(|form| form.entries(file));
+    let bytes_max = unpack::unpacked_max(path)?;
+    let read = read.and_then(|entries| archive::read_metadata(&mut entries.up_to(bytes_max)));
     read.map_err(|cause| bad_image("read the image", &cause))
 }
 

@@ -1,13 +1,15 @@
 //! Root file systems of squashfs: `unsquashfs` unpacks them, after its own list of what is in them has been looked through.
 //! The kernel is never given one: it trusts what it mounts.
 
+use std::os::unix::fs::FileTypeExt as _;
 use std::path::Path;
 use std::time::Duration;
 
 use super::tree::{is_usual_device, refusal, refuse_device};
-use crate::host::HostError;
 use crate::host::archive::{ArchiveError, shown};
+use crate::host::linux::background::in_background;
 use crate::host::linux::{Command, Doing, Runner};
+use crate::host::{HostError, StepContext};
 
 /// The name that `unsquashfs` gives the root in its lists.
 const LISTED_ROOT: &str = "squashfs-root";
@@ -18,35 +20,48 @@ pub async fn unpack(runner: &dyn Runner, archive: &Path, into: &Path, bytes_max:
     let archive = archive.to_string_lossy();
     let list = Command::new("unsquashfs", ["-lln", &*archive]).within(PATIENCE);
     let listed = runner.run(list).await?.checked("list the files of the image")?;
-    let devices = look_through(&listed, bytes_max)?;
+    look_through(&listed, bytes_max)?;
     // Its queues take a quarter of the machine's memory otherwise.
     let args =
         ["-quiet", "-no-progress", "-force", "-da", "32", "-fr", "32", "-dest", &*into.to_string_lossy(), &*archive];
     let unpacked = runner.run(Command::new("unsquashfs", args).within(PATIENCE)).await?;
     unpacked.checked("unpack the image")?;
-    devices.iter().map(|device| into.join(device)).try_for_each(|at| std::fs::remove_file(&at).doing("remove", &at))
+    let into = into.to_owned();
+    in_background(&StepContext::detached(), "removing devices", move |_| remove_devices(&into)).await
 }
 
-/// Refuses what no image has to have, and returns the devices that are to be left out.
-fn look_through(listed: &str, bytes_max: u64) -> Result<Vec<&Path>, HostError> {
-    let (mut bytes, mut devices) = (0_u64, Vec::new());
+/// Removes every device of a tree. The list does not tell where they are: the target of a link can forge a line of it.
+fn remove_devices(directory: &Path) -> Result<(), HostError> {
+    for entry in std::fs::read_dir(directory).doing("list", directory)? {
+        let entry = entry.doing("list", directory)?;
+        // A link is not followed.
+        let (at, kind) = (entry.path(), entry.file_type().doing("look at", directory)?);
+        if kind.is_dir() {
+            remove_devices(&at)?;
+        } else if kind.is_block_device() || kind.is_char_device() {
+            std::fs::remove_file(&at).doing("remove", &at)?;
+        }
+    }
+    Ok(())
+}
+
+/// Refuses what no image has to have.
+fn look_through(listed: &str, bytes_max: u64) -> Result<(), HostError> {
+    let mut bytes = 0_u64;
     for line in listed.lines().filter(|line| !line.is_empty()) {
         let entry = Listed::read(line).ok_or_else(|| {
             refusal(ArchiveError::refused(format!("it has a file with a strange name: `{}`", shown(line.as_bytes()))))
         })?;
         bytes = bytes.saturating_add(entry.bytes + 4096);
-        if entry.is_device {
-            if !is_usual_device(entry.path) {
-                refuse_device(entry.path)?;
-            }
-            devices.push(entry.path);
+        if entry.is_device && !is_usual_device(entry.path) {
+            refuse_device(entry.path)?;
         }
     }
     if bytes > bytes_max {
         let why = "it is many times larger than its file: such archives are made to fill disks";
         return Err(refusal(ArchiveError::refused(why)));
     }
-    Ok(devices)
+    Ok(())
 }
 
 /// A line of the list: `-rw-r--r-- 0/0  12 2026-01-02 03:04 squashfs-root/etc/hostname`.
@@ -87,7 +102,7 @@ mod tests {
 
     #[test]
     fn the_list_tells_sizes_and_devices() {
-        assert_eq!(look_through(LIST, 1 << 20).expect("harmless"), [Path::new("dev/null")]);
+        look_through(LIST, 1 << 20).expect("harmless");
         let refused = |list: &str, max| look_through(list, max).expect_err("refused").cause;
         assert!(refused(LIST, 20_000).contains("fill disks"));
         assert!(refused(&LIST.replace("/dev/null", "/etc/disk"), 1 << 20).contains("`etc/disk` is a device"));

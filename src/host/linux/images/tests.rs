@@ -272,6 +272,16 @@ async fn a_squashfs_root_is_unpacked_without_its_devices() {
     let root = lab.unpack(&unified(&[]), Some(&honest)).await.expect("unpacked");
     assert_eq!((names(&root), names(&root.join("dev")).len()), (vec!["a b".to_owned(), "dev".to_owned()], 0));
     assert_eq!(std::fs::metadata(root.join("a b")).expect("there").mode() & 0o7777, 0o4711);
+    // The target of this link looks like a line of the list, with a device far outside.
+    let victim = lab.dir.path().join("victim");
+    std::fs::write(&victim, "x").expect("written");
+    let up = format!("{}{}", "../".repeat(12), victim.strip_prefix("/").expect("absolute").display());
+    let forged = format!("x\ncrw-rw-rw- 0/0 1, 3 2026-01-01 00:00 squashfs-root/dev/{up}");
+    std::os::unix::fs::symlink(forged, source.join("link")).expect("linked");
+    let forging = pack("dev/null c 666 0 0 1 3").await;
+    let _refused_or_harmless = lab.unpack(&unified(&[]), Some(&forging)).await;
+    assert!(victim.exists(), "an image has removed a file of the machine");
+    std::fs::remove_file(source.join("link")).expect("removed");
     let hostile = pack("disk b 666 0 0 8 0").await;
     let error = lab.unpack(&unified(&[]), Some(&hostile)).await.expect_err("refused");
     assert!(error.cause.contains("`disk` is a device"), "{error}");

@@ -56,9 +56,14 @@ impl Unpack {
     /// How large the root file system may be when it is unpacked.
     fn bytes_max(&self) -> Result<u64, HostError> {
         let path = self.root.as_ref().unwrap_or(&self.metadata);
-        let size = std::fs::metadata(path).doing("look at", path)?.len();
-        Ok(size.saturating_mul(RATIO_MAX).max(SIZE_MIN))
+        unpacked_max(path)
     }
+}
+
+/// How large what is in an archive may be when it is unpacked, in bytes.
+pub fn unpacked_max(archive: &Path) -> Result<u64, HostError> {
+    let size = std::fs::metadata(archive).doing("look at", archive)?.len();
+    Ok(size.saturating_mul(RATIO_MAX).max(SIZE_MIN))
 }
 
 /// Unpacks an image. What a failure leaves in the directory is to be removed with it.
@@ -89,7 +94,7 @@ fn write_archives(image: &Unpack, task: &Task) -> Result<(), HostError> {
     }
 }
 
-/// Whether an entry of the first archive belongs to the volume. What stands beside the root is read by this program, later:
+/// Whether an entry of the first archive belongs to the volume. What stands beside the root is for this program, not for the container:
 /// only plain files and directories do.
 fn belongs(path: &Path, kind: &EntryKind, split: bool) -> Result<bool, ArchiveError> {
     if path.starts_with(ROOT) {
@@ -117,7 +122,8 @@ fn write(
     task: &Task,
     belongs: impl Fn(&Path, &EntryKind) -> Result<bool, ArchiveError>,
 ) -> Result<(), HostError> {
-    let mut entries = open(archive)?;
+    // What belongs to no volume is skipped, and counts as well.
+    let mut entries = open(archive)?.up_to(bytes_max.saturating_mul(2));
     let mut tree = Tree::new(into, bytes_max)?;
     while let Some(entry) = entries.next_entry().map_err(refusal)? {
         if belongs(&entry.path, &entry.kind).map_err(refusal)? {

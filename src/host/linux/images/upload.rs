@@ -116,6 +116,8 @@ fn keep(dir: &Path, files: &ImageFiles, first: &File, root: Option<&File>) -> Re
         name_file(root, &path(dir, image, ImagePart::Root))?;
     }
     record.write(&name, files)?;
+    let written = record.path(&name);
+    File::open(&written).and_then(|file| file.sync_all()).doing("sync", &written)?;
     File::open(dir).and_then(|dir| dir.sync_all()).doing("sync", dir)
 }
 

@@ -1,11 +1,11 @@
 //! Making and removing the directories and files of pools, so that doing it twice does no harm.
 
-use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
 use crate::host::HostError;
 use crate::host::linux::Doing;
+use crate::host::linux::files::gone;
 
 /// Makes a directory that only root lists, with those above it.
 pub fn make_directory(path: &Path) -> Result<(), HostError> {
@@ -14,22 +14,15 @@ pub fn make_directory(path: &Path) -> Result<(), HostError> {
 
 /// Removes a directory, which must be empty. It need not exist.
 pub fn remove_empty(path: &Path) -> Result<(), HostError> {
-    gone_is_fine(std::fs::remove_dir(path)).doing("remove directory", path)
+    gone(std::fs::remove_dir(path)).doing("remove directory", path)
 }
 
 /// Removes a file. It need not exist.
 pub fn remove_file(path: &Path) -> Result<(), HostError> {
-    gone_is_fine(std::fs::remove_file(path)).doing("remove", path)
+    gone(std::fs::remove_file(path)).doing("remove", path)
 }
 
 /// Makes the names in a directory durable. Syncing a file does not do that.
 pub fn sync_names(folder: &Path) -> Result<(), HostError> {
     std::fs::File::open(folder).and_then(|folder| folder.sync_all()).doing("sync", folder)
-}
-
-fn gone_is_fine(result: io::Result<()>) -> io::Result<()> {
-    match result {
-        Err(cause) if cause.kind() == io::ErrorKind::NotFound => Ok(()),
-        other => other,
-    }
 }

@@ -10,7 +10,7 @@ use super::record::{Marker, Record};
 use crate::host::linux::mounts::mount_points;
 use crate::host::linux::volumes::is_marked;
 use crate::host::linux::{Command, Doing, Runner};
-use crate::host::{HostError, PoolAsk, PoolUsage};
+use crate::host::{Fingerprint, HostError, PoolAsk, PoolUsage};
 use crate::model::ByteSize;
 
 /// LXD's subdirectories of a pool, which have the volumes.
@@ -153,7 +153,7 @@ impl<'a> Site<'a> {
     /// else is not empty.
     pub fn clear(&self, root: &Path) -> Result<(), HostError> {
         let images = root.join(IMAGES);
-        for name in names_in(&images)?.iter().map(|name| images.join(name)).filter(|image| is_marked(image)) {
+        for name in names_in(&images)?.iter().filter(|name| is_unpacked(&images, name)).map(|name| images.join(name)) {
             std::fs::remove_dir_all(&name).doing("remove", &name)?;
         }
         for name in SUBDIRECTORIES {
@@ -193,7 +193,7 @@ pub fn contents(root: &Path) -> Result<Vec<String>, HostError> {
     let mut found = Vec::new();
     for name in names_in(root)? {
         if SUBDIRECTORIES.contains(&name.as_str()) {
-            let is_users = |volume: &String| name != IMAGES || !is_marked(&root.join(IMAGES).join(volume));
+            let is_users = |volume: &String| name != IMAGES || !is_unpacked(&root.join(IMAGES), volume);
             let volumes = names_in(&root.join(&name))?.into_iter().filter(is_users);
             found.extend(volumes.map(|volume| format!("{name}/{volume}")));
         } else if name != Marker::FILE && name != LOST_AND_FOUND {
@@ -201,6 +201,12 @@ pub fn contents(root: &Path) -> Result<Vec<String>, HostError> {
         }
     }
     Ok(found)
+}
+
+/// Whether the daemon has unpacked an image here, or has begun to: `.FINGERPRINT.new`.
+fn is_unpacked(images: &Path, name: &str) -> bool {
+    let begun = name.strip_prefix('.').and_then(|name| name.strip_suffix(".new"));
+    begun.is_some_and(|name| name.parse::<Fingerprint>().is_ok()) || is_marked(&images.join(name))
 }
 
 /// The sorted names in a directory; none when it does not exist.

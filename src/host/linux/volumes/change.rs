@@ -48,7 +48,6 @@ pub async fn resize(site: Site<'_>, driver: &Driver<'_>, place: &Place) -> Resul
 /// Removes a volume and all that belongs to it.
 pub async fn remove(driver: &Driver<'_>, place: &Place, context: &StepContext, held: &Held) -> Result<(), HostError> {
     let (at, beside) = (place.volume(), place.beside());
-    driver.remove(&beside, context, held).await?;
     if at.exists() {
         // It is gone at once, and nobody finds half of it.
         std::fs::rename(&at, &beside).doing("remove", &at)?;

@@ -1,12 +1,12 @@
 //! What the drivers of pools do differently with volumes: a directory is copied file by file, a subvolume of btrfs at once.
 
-use std::io::ErrorKind;
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::mark::Mark;
 use crate::host::linux::background::in_background;
+use crate::host::linux::files::gone;
 use crate::host::linux::locks::Held;
 use crate::host::linux::mounts::must_hold_none;
 use crate::host::linux::storage::{pool_driver, pool_mount_point};
@@ -57,7 +57,11 @@ impl<'a> Driver<'a> {
     pub async fn create(&self, at: &Path) -> Result<(), HostError> {
         match self.form {
             Form::Directory => std::fs::DirBuilder::new().mode(0o700).create(at).doing("make directory", at),
-            Form::Btrfs => self.btrfs(["subvolume", "create", &at.to_string_lossy()]).await.map(|_| ()),
+            Form::Btrfs => {
+                self.btrfs(["subvolume", "create", &at.to_string_lossy()]).await?;
+                // Nobody else may start programs of an image, with the rights of root, while it is unpacked.
+                std::fs::set_permissions(at, PermissionsExt::from_mode(0o700)).doing("close", at)
+            }
         }
     }
 
@@ -106,16 +110,13 @@ impl<'a> Driver<'a> {
         let (at, held) = (at.to_owned(), held.clone());
         let remove = move |_: &_| {
             let _until_it_is_done = held;
-            match std::fs::remove_dir_all(&at) {
-                Err(cause) if cause.kind() == ErrorKind::NotFound => Ok(()),
-                removed => removed.doing("remove", &at),
-            }
+            gone(std::fs::remove_dir_all(&at)).doing("remove", &at)
         };
         in_background(context, "removing the files", remove).await
     }
 
     /// Has the files of a volume outlast a loss of power, and says so in its mark. A whole disk may take long, and is not waited for.
-    pub fn save(&self, at: &Path, mark: Mark) -> Result<(), HostError> {
+    pub async fn save(&self, at: &Path, mark: Mark) -> Result<(), HostError> {
         let at = at.to_owned();
         let save = move || {
             let directory = std::fs::File::open(&at).doing("open", &at)?;
@@ -123,7 +124,7 @@ impl<'a> Driver<'a> {
             Mark { unsaved: None, ..mark }.write(&at)
         };
         if self.form == Form::Btrfs {
-            return save();
+            return in_background(&StepContext::detached(), "saving the image", move |_| save()).await;
         }
         let in_time = std::thread::Builder::new().name("saving-files".to_owned()).spawn(move || {
             // Without a mark it is unpacked again after the next start of the machine.

@@ -28,7 +28,6 @@ pub async fn make(
         return Ok(());
     }
     driver.must_limit(site.ask.size, &doing)?;
-    driver.remove(&beside, context, held).await?;
     let earlier = match source {
         VolumeSource::Empty => {
             driver.create(&beside).await?;
@@ -155,6 +154,6 @@ async fn unpacked(
     }
     let mark = Mark { unsaved: Some(boot), ..Mark::default() };
     name(&beside, &at, &mark)?;
-    driver.save(&at, mark)?;
+    driver.save(&at, mark).await?;
     Ok(at)
 }

@@ -79,6 +79,8 @@ impl LinuxVolumes {
         let site = Site { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, ask };
         site.must_be_ours(&place, step)?;
         site.must_be_unused(step)?;
+        // Under the lock, whatever stands there was left by a crash.
+        driver.remove(&place.beside(), context, &held).await?;
         match step {
             VolumeStep::Make(source) => make::make(site, &driver, &place, source, context, &held).await,
             VolumeStep::Resize => change::resize(site, &driver, &place).await,

@@ -44,7 +44,6 @@ pub async fn restore(
     let (Some(now), Some(then)) = (Mark::read(&at), Mark::read(&from)) else {
         return Err(HostError::lasting(doing, "SnapshotMissing", format!("there is no snapshot `{snapshot}`")));
     };
-    driver.remove(&beside, context, held).await?;
     driver.copy(&from, &beside, context).await?;
     driver.set_limit(&beside, (None, now.size), &doing).await?;
     Mark { uid: now.uid, size: now.size, fulfilled: request, ..then }.write(&beside)?;

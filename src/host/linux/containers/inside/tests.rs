@@ -119,3 +119,11 @@ async fn owners_are_those_of_the_container() {
         lab.inside(Some(ids)).with("write".to_owned(), move |inside| inside.write(Path::new("/b"), false, big));
     assert_eq!(refused.await.expect_err("refused").reason, "InvalidPath");
 }
+
+/// A link to `/proc/sysrq-trigger` would have the machine restarted by whoever pushes a file.
+#[test]
+fn nothing_is_written_to_the_kernel() {
+    let inside = Inside::new(Path::new("/"), None).expect("a root");
+    let refused = inside.write(Path::new("/proc/self/comm"), false, Belongings::default());
+    assert_eq!(refused.err(), Some(Errno::NXIO));
+}
