@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::io;
+use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -54,8 +55,8 @@ const IDLE_MAX: Duration = Duration::from_secs(30);
 const CONNECT_MAX: Duration = Duration::from_secs(2);
 /// The time limit for the TLS handshake. A stopped process may still accept connections, but never responds.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
-/// The longest time without a TCP acknowledgement before the connection counts as dead.
-const SILENCE_MAX: Duration = Duration::from_secs(10);
+/// A connection is probed after so much silence, and counts as dead after three probes without an answer.
+const PROBE_AFTER: Duration = Duration::from_secs(5);
 
 /// The server of a client.
 pub(super) enum Target {
@@ -269,18 +270,24 @@ pub(super) async fn dial(address: &str) -> Result<TcpStream, ClientError> {
     let late = |_| unreachable(io::Error::new(io::ErrorKind::TimedOut, format!("no answer within {CONNECT_MAX:?}")));
     let stream = connected.map_err(late)?.map_err(unreachable)?;
     stream.set_nodelay(true).map_err(unreachable)?;
-    detect_dead_peer(&stream).map_err(|cause| unreachable(cause.into()))?;
+    detect_dead_peer(&stream, PROBE_AFTER).map_err(|cause| unreachable(cause.into()))?;
     Ok(stream)
 }
 
-/// Makes the system detect a dead peer, whose connection would otherwise look open for ever.
-fn detect_dead_peer(stream: &TcpStream) -> rustix::io::Result<()> {
-    sockopt::set_socket_keepalive(stream, true)?;
-    sockopt::set_tcp_keepidle(stream, Duration::from_secs(5))?;
-    sockopt::set_tcp_keepintvl(stream, Duration::from_secs(2))?;
-    sockopt::set_tcp_keepcnt(stream, 3)?;
-    let silence_ms = u32::try_from(SILENCE_MAX.as_millis()).unwrap_or(u32::MAX);
-    sockopt::set_tcp_user_timeout(stream, silence_ms)
+/// Makes the system detect a dead peer, whose connection would otherwise look open for ever. A listening socket passes this
+/// on to its connections.
+///
+/// There is no `TCP_USER_TIMEOUT`: it also ends the connection of a peer that lives and reads nothing for a while, such as a
+/// program that works on what it was sent.
+///
+/// # Errors
+/// When the system refuses.
+pub fn detect_dead_peer(socket: impl AsFd, probe_after: Duration) -> rustix::io::Result<()> {
+    let socket = socket.as_fd();
+    sockopt::set_socket_keepalive(socket, true)?;
+    sockopt::set_tcp_keepidle(socket, probe_after)?;
+    sockopt::set_tcp_keepintvl(socket, (probe_after / 3).max(Duration::from_secs(1)))?;
+    sockopt::set_tcp_keepcnt(socket, 3)
 }
 
 fn no_daemon(path: &Path, cause: io::Error) -> ClientError {

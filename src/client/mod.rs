@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 
 pub use body_reader::BodyReader;
 pub use calls::{Force, Waited};
-pub use connection::{ApiResponse, Body, body, reader_body};
+pub use connection::{ApiResponse, Body, body, detect_dead_peer, reader_body};
 pub use error::ClientError;
 pub use external::{ExternalServer, ExternalServerError};
 pub use tls::{Identity, der_of, fetch_certificate, fingerprint, pem_of};

@@ -3,6 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
 use tokio::net::{TcpListener, TcpSocket};
@@ -12,6 +13,7 @@ use tokio::task::JoinHandle;
 
 use super::tls;
 use crate::api::ApiError;
+use crate::client::detect_dead_peer;
 use crate::http::serve_tls;
 use crate::model::split_address;
 use crate::service::Server;
@@ -19,6 +21,8 @@ use crate::service::Server;
 const DEFAULT_PORT: u16 = 8443;
 const DEFAULT_METRICS_PORT: u16 = 9100;
 const BACKLOG: u32 = 1024;
+/// Clients may be on lines that are interrupted now and then.
+const PROBE_AFTER: Duration = Duration::from_secs(30);
 
 /// The port that one key of a member's configuration opens.
 pub struct Port {
@@ -127,6 +131,7 @@ fn bind_to(runtime: &Handle, address: SocketAddr) -> io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     // A daemon can then listen again right after it was killed.
     socket.set_reuseaddr(true)?;
+    detect_dead_peer(&socket, PROBE_AFTER)?;
     socket.bind(address)?;
     socket.listen(BACKLOG)
 }
