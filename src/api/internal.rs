@@ -43,7 +43,5 @@ pub const DRIFT: &str = "/internal/drift";
 pub const AUDIT: &str = "/internal/audit";
 /// The containers that stand on a member.
 pub const INSTANCES: &str = "/internal/instances";
-/// How far a member is with the steps that take long.
-pub const STEPS: &str = "/internal/steps";
 /// The files of images on a member. A fingerprint follows, and one of its files.
 pub const IMAGES: &str = "/internal/images";

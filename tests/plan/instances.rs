@@ -122,7 +122,8 @@ fn a_request_to_start_is_an_entry_even_if_it_is_the_same_as_the_last_one() {
     power(&mut world, PowerState::Running, None).expect("it is asked again");
     assert!(world.object(WEB).generation > before, "its member has something to do");
     assert_eq!(world.own(WEB, home.as_str()).value(LAST_POWER), None);
-    power(&mut world, PowerState::Stopped, Some(StopRequest { force: true, timeout_s: None })).expect("it is stopped");
+    power(&mut world, PowerState::Stopped, Some(StopRequest { force: true, ..StopRequest::default() }))
+        .expect("it is stopped");
     let stored = &world.object(WEB).spec.0;
     assert_eq!((&stored["state"], &stored["stop"]), (&json!("stopped"), &json!({"force": true})));
 }

@@ -81,9 +81,16 @@ impl StatusView {
             1 => "1 object waits for it and continues when it is back.".to_owned(),
             _ => format!("{waiting} objects wait for it and continue when it is back."),
         };
+        let is_only_there =
+            |row: &&Row| row.cells.len() == 1 && row.cells.contains_key(member) && self.members.len() > 1;
+        let lost: Vec<String> = self.rows.iter().filter(is_only_there).map(|row| row.key.to_string()).collect();
+        let first = match lost.is_empty() {
+            true => String::new(),
+            false => format!(", which loses {}; switch the machine off first", lost.join(", ")),
+        };
         vec![
             format!("{member} has been silent for {since}. {what}"),
-            format!("  To continue without it: seedbed cluster remove {member} --force"),
+            format!("  To continue without it: seedbed cluster remove {member} --force{first}"),
         ]
     }
 }

@@ -1,6 +1,5 @@
 //! The route for the events of this member, which the other members pass on to their clients.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Extension;
@@ -9,18 +8,14 @@ use axum::response::Response;
 use futures_util::{SinkExt as _, StreamExt as _};
 
 use crate::api::{ApiError, EventPosition, Socket, SocketMessage};
-use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::websocket::accept;
-use crate::service::access::caller::Caller;
 use crate::service::event_backlog::EventBacklog;
-use crate::service::server::Server;
 
 /// `GET /internal/events?waited_ms=N[&run=R&number=N]`: a websocket. `run` and `number` are the position of the last
 /// event that the other member has received; without one, `waited_ms` is how long it has tried to connect.
 pub async fn stream(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
+    (State(server), Extension(caller), query): CollectionRequest,
     request: Request,
 ) -> Result<Response, ApiError> {
     caller.member()?;

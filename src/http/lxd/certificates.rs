@@ -8,7 +8,7 @@ use axum::extract::{Path, State};
 
 use crate::api::{ApiError, CertificateAdd};
 use crate::client::pem_of;
-use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, url};
 use crate::kinds::Resource as _;
 use crate::kinds::certificate::{CertificateSpec, CertificateUsage};
@@ -26,11 +26,7 @@ use crate::service::server::Server;
 use crate::service::wire::parse;
 
 /// `GET /1.0/certificates`.
-pub async fn list(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-) -> ApiResult {
+pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let all = server.replica.store().list(KIND).map_err(store_failed)?;
     if query.wants_objects() {

@@ -9,18 +9,18 @@ use axum::routing::get;
 use axum::{Extension, Router};
 
 use crate::api::{ClusterGroup, paths};
-use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, url};
 use crate::kinds::cluster_group;
 use crate::model::ProjectName;
 use crate::service::access::caller::Caller;
 use crate::service::cluster::groups::{COLLECTION, Groups};
-use crate::service::cluster::members::patched;
 use crate::service::commit::commit_changes;
+use crate::service::error::store_failed;
 use crate::service::objects::change;
 use crate::service::objects::path::ObjectPath;
 use crate::service::server::Server;
-use crate::service::wire::{check_match, parse};
+use crate::service::wire::{check_match, parse, patched};
 
 /// The routes of the groups.
 pub fn routes() -> Router<Arc<Server>> {
@@ -28,11 +28,7 @@ pub fn routes() -> Router<Arc<Server>> {
     Router::new().route(paths::GROUPS, get(list).post(create)).route(&format!("{}/{{name}}", paths::GROUPS), one)
 }
 
-async fn list(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-) -> ApiResult {
+async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let groups = Groups::read(&server.replica)?;
     let names = groups.names()?;
@@ -97,6 +93,8 @@ async fn remove(
     Path(name): Path<String>,
 ) -> ApiResult {
     caller.trusted()?;
+    // Another member may have just added one to the group.
+    server.replica.store().barrier().await.map_err(store_failed)?;
     Groups::read(&server.replica)?.must_be_empty(&name)?;
     let path = ObjectPath::new(&cluster_group::ClusterGroup, ProjectName::default(), &name);
     change::delete(&server, &caller, &path).await?;

@@ -1,7 +1,5 @@
 //! `GET /1.0/events`: the event stream.
 
-use std::sync::Arc;
-
 use axum::Extension;
 use axum::extract::{Request, State};
 use axum::response::Response;
@@ -10,10 +8,9 @@ use tokio::sync::broadcast;
 
 use crate::api::{ApiError, Event, Socket, SocketMessage};
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::websocket::accept;
 use crate::model::ProjectName;
-use crate::service::access::caller::Caller;
-use crate::service::server::Server;
 
 /// The filter of a subscription.
 struct Wanted {
@@ -47,9 +44,7 @@ impl Wanted {
 
 /// `GET /1.0/events`: a websocket.
 pub async fn stream(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
+    (State(server), Extension(caller), query): CollectionRequest,
     request: Request,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;

@@ -10,21 +10,17 @@ use serde_json::{Value, json};
 use crate::api::ApiError;
 use crate::host::{Link, PoolAsk};
 use crate::http::server::forwarding;
-use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::Resource as _;
 use crate::kinds::network::Network;
 use crate::kinds::storage_pool::StoragePool;
 use crate::model::Object;
-use crate::service::access::caller::Caller;
 use crate::service::machine::{INTERFACE_BYTES_MAX, failed, stored};
 use crate::service::server::Server;
 
-/// The parts of a request for one object on one member.
-type MachineRequest = (State<Arc<Server>>, Extension<Caller>, Path<String>, RequestQuery);
-
 /// `GET /1.0/storage-pools/X/resources`.
-pub async fn resources(parts: MachineRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn resources(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_target(parts, request, usage).await
 }
 
@@ -54,7 +50,7 @@ pub async fn usage_of(server: &Server, pool: &Object) -> Result<Value, ApiError>
 }
 
 /// `GET /1.0/networks/X/state`.
-pub async fn state(parts: MachineRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn state(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_target(parts, request, link).await
 }
 
@@ -70,7 +66,7 @@ async fn link(server: Arc<Server>, name: String) -> ApiResult {
 }
 
 /// `GET /1.0/networks/X/leases`.
-pub async fn leases(parts: MachineRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn leases(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_target(parts, request, leased).await
 }
 
@@ -92,7 +88,7 @@ async fn leased(server: Arc<Server>, name: String) -> ApiResult {
 
 /// Runs `here` on this member, or forwards the request to the member that `?target=` names.
 async fn on_target<F: Future<Output = ApiResult>>(
-    (State(server), Extension(caller), Path(name), query): MachineRequest,
+    (State(server), Extension(caller), Path(name), query): ObjectRequest,
     request: Request,
     here: impl FnOnce(Arc<Server>, String) -> F,
 ) -> Result<Response, ApiError> {

@@ -10,25 +10,22 @@ use axum::response::{IntoResponse, Response};
 
 use crate::api::{ApiError, ClusterMemberPut, paths};
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, relayed, url};
 use crate::model::MemberName;
 use crate::service::access::caller::Caller;
 use crate::service::cluster::groups::Groups;
 use crate::service::cluster::lifecycle::LeaveReason;
-use crate::service::cluster::members::{COLLECTION, View, check_roles, editable, patched, with_changes};
+use crate::service::cluster::members::{COLLECTION, View, check_roles, editable, with_changes};
 use crate::service::cluster::removal;
 use crate::service::commit::commit_changes;
 use crate::service::objects::records;
 use crate::service::peers::forward;
 use crate::service::server::Server;
-use crate::service::wire::{check_match, parse};
+use crate::service::wire::{check_match, parse, patched};
 
 /// `GET /1.0/cluster/members`.
-pub async fn list(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-) -> ApiResult {
+pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let members = server.replica.members()?;
     if !query.wants_objects() {

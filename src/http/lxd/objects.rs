@@ -14,6 +14,7 @@ use serde_json::{Map, Value};
 
 use crate::api::ApiError;
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, url};
 use crate::kinds::{self, Kind, Rename, Routes};
 use crate::model::Key;
@@ -25,9 +26,6 @@ use crate::service::objects::path::ObjectPath;
 use crate::service::objects::view;
 use crate::service::server::Server;
 use crate::service::wire::{check_match, parse};
-
-/// The parts of a request for one object.
-type ObjectRequest = (State<Arc<Server>>, Extension<Caller>, Path<String>, RequestQuery);
 
 /// One collection and one object path for each kind.
 pub fn routes() -> Router<Arc<Server>> {

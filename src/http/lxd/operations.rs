@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use crate::api::{ApiError, Operation, paths};
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::http::server::{forwarding, websocket as upgrade};
 use crate::kinds::member::id_of;
@@ -29,11 +30,7 @@ type OperationRequest = (State<Arc<Server>>, Extension<Caller>, Path<String>);
 
 /// `GET /1.0/operations`: the operations of all members and the join tokens, grouped by status as in LXD. Another
 /// member only gets those of this one.
-pub async fn list(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-) -> ApiResult {
+pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let project = (!query.is_set("all-projects")).then(|| query.project());
     let own = server.operations.list(project.as_ref());

@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::api::{ApiError, paths};
 use crate::http::lxd::machine::usage_of;
 use crate::http::server::forwarding;
-use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::Resource as _;
 use crate::kinds::storage_pool::StoragePool;
@@ -31,9 +31,7 @@ pub fn routes() -> Router<Arc<Server>> {
 
 /// `GET /1.0/resources[?target=]`.
 async fn show(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
+    (State(server), Extension(caller), query): CollectionRequest,
     request: Request,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;

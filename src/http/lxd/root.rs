@@ -1,7 +1,5 @@
 //! `/1.0`: the server and its configuration.
 
-use std::sync::Arc;
-
 use axum::Extension;
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -12,11 +10,11 @@ use serde_json::{Map, Value, json};
 use crate::api::{ApiError, Environment, ServerInfo, ServerPut, paths};
 use crate::http::server::forwarding;
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::ApiResponse;
 use crate::kinds::storage_pool::StoragePool;
 use crate::kinds::{self, Resource as _};
 use crate::model::{Config, Key};
-use crate::service::access::caller::Caller;
 use crate::service::cluster::configuration::configuration;
 use crate::service::cluster::configure;
 use crate::service::cluster::listen::listen_keys;
@@ -32,9 +30,7 @@ pub async fn versions() -> Result<ApiResponse, ApiError> {
 
 /// `GET /1.0`. Callers that are not trusted only see the public part.
 pub async fn show(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
+    (State(server), Extension(caller), query): CollectionRequest,
     request: Request,
 ) -> Result<Response, ApiError> {
     if !caller.is_trusted() {
@@ -54,9 +50,7 @@ pub async fn show(
 
 /// `PUT /1.0` unsets the keys that are missing from the body. `PATCH /1.0` keeps them.
 pub async fn replace(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
+    (State(server), Extension(caller), query): CollectionRequest,
     request: Request,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;

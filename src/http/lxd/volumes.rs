@@ -226,7 +226,10 @@ async fn state(
 
 async fn nothing((State(server), Extension(caller), Path(names), query): OneRequest) -> ApiResult {
     caller.trusted()?;
-    asked(names, &query)?.find(&server.replica.store())?;
+    match names.1 == ROOT {
+        true => drop(show_other(&server, &names, &query)?),
+        false => drop(asked(names, &query)?.find(&server.replica.store())?),
+    }
     ApiResponse::of(&Vec::<Value>::new())
 }
 

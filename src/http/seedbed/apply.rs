@@ -10,6 +10,7 @@ use axum::extract::State;
 
 use crate::api::{ApiError, ClusterTime, InitRequest, ObjectsReply};
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds;
 use crate::model::{Key, MemberName, Object, ReadSet, Revision};
@@ -28,11 +29,7 @@ const WAIT_MS_MAX: u64 = 600_000;
 const WAIT_MS: u64 = 60_000;
 
 /// `GET /1.0/seedbed/objects`.
-pub async fn objects(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-) -> ApiResult {
+pub async fn objects((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let keys = query.values("key").map(|text| text.parse::<Key>()).collect::<Result<_, _>>();
     let keys: BTreeSet<Key> = keys.map_err(|error| ApiError::bad_request(error.to_string()))?;
@@ -40,12 +37,7 @@ pub async fn objects(
 }
 
 /// `POST /1.0/seedbed/objects`: the same for more keys than fit into a URL.
-pub async fn named_objects(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-    body: Bytes,
-) -> ApiResult {
+pub async fn named_objects((State(server), Extension(caller), query): CollectionRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let keys: BTreeSet<Key> = parse(&body)?;
     if keys.is_empty() {
@@ -140,12 +132,7 @@ pub async fn plan(State(server): State<Arc<Server>>, Extension(caller): Extensio
 }
 
 /// `POST /1.0/seedbed/apply`.
-pub async fn apply(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-    body: Bytes,
-) -> ApiResult {
+pub async fn apply((State(server), Extension(caller), query): CollectionRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let request = blocking::plan(|| parse(&body)).await?;
     let wait = query.is_set("wait").then(|| query.number("timeout_ms").unwrap_or(WAIT_MS).min(WAIT_MS_MAX));

@@ -7,7 +7,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 
 use crate::api::{AuditRecord, internal, paths};
-use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::records;
 use crate::model::Revision;
@@ -26,11 +26,7 @@ pub fn routes() -> Router<Arc<Server>> {
 }
 
 /// `GET /1.0/seedbed/audit`.
-async fn list(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-) -> ApiResult {
+async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let ask = AuditAsk {
         key: query.value("object").map(str::to_owned),
@@ -45,11 +41,7 @@ async fn list(
 }
 
 /// `GET /internal/audit?from=REVISION&to=REVISION`: checks this member's hash chain.
-async fn check(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-) -> ApiResult {
+async fn check((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.member()?;
     let bound = |name| Revision(query.number(name).unwrap_or(0));
     ApiResponse::of(&check_chain(&server, bound("from"), bound("to")).await?)

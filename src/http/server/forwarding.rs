@@ -35,7 +35,7 @@ pub async fn to_member(
     let request = streamed(request).map(|body| body.map_err(io::Error::other).boxed_unsync());
     let mut answer = forward::to_member(server, member, caller, request).await?;
     if answer.status() == StatusCode::SWITCHING_PROTOCOLS {
-        relay(Arc::clone(server), caller.clone(), client, on(&mut answer));
+        relay(Arc::clone(server), caller.clone(), client, (member.clone(), on(&mut answer)));
     }
     Ok(relayed(answer))
 }
@@ -50,13 +50,14 @@ pub async fn read(request: Request) -> Result<(Parts, Bytes), ApiError> {
     Ok((head, body.collect().await.map_err(broken)?.to_bytes()))
 }
 
-/// Relays bytes between a client and a member until one of them closes the connection, or the client is no longer
-/// trusted.
-fn relay(server: Arc<Server>, caller: Caller, client: OnUpgrade, member: OnUpgrade) {
+/// Relays bytes between a client and a member until one of them closes the connection, the member is offline, or the client
+/// is no longer trusted.
+fn relay(server: Arc<Server>, caller: Caller, client: OnUpgrade, (name, member): (MemberName, OnUpgrade)) {
     tokio::spawn(async move {
         let (Ok(client), Ok(member)) = tokio::join!(client, member) else { return };
         let (mut client, mut member) = (TokioIo::new(client), TokioIo::new(member));
         tokio::select! {
+            () = forward::until_offline(&server, &name) => {}
             ended = copy_bidirectional(&mut client, &mut member) => if let Err(error) = ended {
                 tracing::debug!(%error, "a relayed connection broke off");
             },

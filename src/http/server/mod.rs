@@ -7,6 +7,7 @@ pub mod forwarding;
 pub mod main_runtime;
 pub mod outdated_header;
 pub mod query;
+pub mod requests;
 pub mod response;
 pub mod router;
 pub mod serve;

@@ -94,7 +94,12 @@ impl Actuator for InstanceActuator {
             Step::Reserve(addresses) => host.network.reserve(&machine_name(&local.key), addresses).await,
             Step::Container(step) => host.containers.act(&findable(local), step).await,
             Step::RemoveEarlier => match &local.spec.origin {
-                Some(origin) => host.containers.act(&bare_other(local, origin.other()), &ContainerStep::Remove).await,
+                Some(origin) => {
+                    let earlier = bare_other(local, origin.other());
+                    // The container goes last: this step is done again as long as it is there.
+                    host.network.reserve(&earlier.name, &[]).await?;
+                    host.containers.act(&earlier, &ContainerStep::Remove).await
+                }
                 None => Ok(()),
             },
         }

@@ -1,6 +1,6 @@
 //! What a declaration leaves open: which image an alias stands for, and the architecture of that.
 
-use super::InstanceSpec;
+use super::{InstanceSpec, PowerState};
 use crate::host::Fingerprint;
 use crate::kinds::image_spec::{self, NoImage};
 use crate::kinds::registry::Completion;
@@ -9,7 +9,15 @@ use crate::model::{ClusterState, Key, Object};
 
 /// Replaces the name of the image by its fingerprint. A name that stands for nothing stays: the image may still come.
 pub fn complete(spec: &mut InstanceSpec, with: &mut Completion<'_>) {
-    let is_as_before = with.applied.is_some_and(|applied| applied.text("image") == spec.image);
+    if spec.state != Some(PowerState::Stopped) {
+        // How it was stopped says nothing of the next time.
+        spec.stop = None;
+    }
+    let is_as_before = match with.applied {
+        Some(applied) => applied.text("image") == spec.image,
+        // Nobody knows what the name stood for then, and the root stays what it is.
+        None => !is_fingerprint(&spec.image),
+    };
     let held = with.held.map(|held| held.text("image")).filter(|image| is_fingerprint(image));
     if let Some(image) = held.filter(|_| is_as_before) {
         // An alias moves on to newer images, and the root of the instance does not.

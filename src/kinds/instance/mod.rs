@@ -134,7 +134,8 @@ fn stop_requests(_: &mut SchemaGenerator) -> Schema {
         "type": ["object", "null"],
         "properties": {
             "force": { "type": "boolean", "description": "Whether it is ended at once." },
-            "timeout_s": { "type": "integer", "description": "How many seconds it may take." }
+            "timeout_s": { "type": "integer", "description": "How many seconds it may take." },
+            "restart": { "type": "boolean", "description": "Whether it is started again afterwards." }
         },
         "additionalProperties": false
     })
@@ -155,6 +156,7 @@ impl Resource for Instance {
         prune: Prune::UntilMade,
         declared_fields: &["description", "image", "profiles", "config", "devices", "ephemeral", "state"],
         moves: false,
+        of_data: &["snapshots", "restore", "origin"],
         routes: Routes::Own,
         ..Handling::USUAL
     };

@@ -20,7 +20,7 @@ const UP: &str = "RUNNING";
 /// It was off as it was asked to be.
 const OFF: &str = "STOPPED";
 /// It was up as it was asked to be, and has ended by itself since.
-pub const ENDED: &str = "ENDED";
+const ENDED: &str = "ENDED";
 
 /// How long an instance may take to stop when nobody says it. LXD gives it as long.
 const STOP_MAX: Duration = Duration::from_secs(30);
@@ -60,6 +60,19 @@ pub struct StopRequest {
     /// How many seconds it may take; `None` for the usual 30. It is asked again until it has stopped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_s: Option<u32>,
+    /// Whether it is started again afterwards: an ephemeral instance stays then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restart: bool,
+}
+
+/// Whether an instance has ended for good: by itself, or because somebody has stopped it. `own` has what its member remembers.
+pub fn has_ended(spec: &Spec, own: &Config) -> bool {
+    let stop = spec.0.get("stop").and_then(|stop| StopRequest::deserialize(stop).ok());
+    match own.value(LAST_POWER) {
+        Some(ENDED) => true,
+        Some(OFF) => stop.is_some_and(|stop| !stop.restart),
+        Some(_) | None => false,
+    }
 }
 
 impl StopRequest {
@@ -157,7 +170,7 @@ mod tests {
 
     const WISH: Wish<'_> = Wish {
         state: None,
-        stop: StopRequest { force: false, timeout_s: None },
+        stop: StopRequest { force: false, timeout_s: None, restart: false },
         is_declared: false,
         autostart: true,
         last: None,
@@ -187,7 +200,7 @@ mod tests {
     #[test]
     fn it_is_stopped_as_it_is_asked() {
         let stopped = Wish { state: Some(PowerState::Stopped), ..WISH };
-        let stop = |force, timeout_s| Wish { stop: StopRequest { force, timeout_s }, ..stopped };
+        let stop = |force, timeout_s| Wish { stop: StopRequest { force, timeout_s, restart: false }, ..stopped };
         assert_eq!(words(stopped, Power::Running, None), "stop it within 30 s");
         assert_eq!(words(stop(false, Some(5)), Power::Frozen, None), "stop it within 5 s");
         assert_eq!(words(stop(true, Some(5)), Power::Running, None), "end it at once");
@@ -230,7 +243,7 @@ mod tests {
 
     #[test]
     fn a_request_is_written_into_the_spec_and_takes_the_place_of_the_last_one() {
-        let stop = StopRequest { force: true, timeout_s: None };
+        let stop = StopRequest { force: true, ..StopRequest::default() };
         let stopped = with_power(&Spec::default(), PowerState::Stopped, Some(stop));
         assert_eq!(json!(stopped), json!({"state": "stopped", "stop": {"force": true}}));
         assert_eq!(json!(with_power(&stopped, PowerState::Running, None)), json!({"state": "running"}));

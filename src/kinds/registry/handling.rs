@@ -24,6 +24,8 @@ pub struct Handling {
     pub subnets: &'static [&'static str],
     /// Member-specific keys that a member chooses itself when they are left out.
     pub chosen_by_members: &'static [&'static str],
+    /// The fields about data on the member. An object that is placed anew after a loss begins without them.
+    pub of_data: &'static [&'static str],
 }
 
 impl Handling {
@@ -39,6 +41,7 @@ impl Handling {
         empty_below: &[],
         subnets: &[],
         chosen_by_members: &[],
+        of_data: &[],
     };
 }
 

@@ -45,6 +45,10 @@ pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode)
                 }
                 merged.insert(field.clone(), Value::Object(entries));
             }
+            // An empty list is not the same as the default: an instance without any profile.
+            (Value::Array(_), Some(_)) if is_unset(value) => {
+                merged.insert(field.clone(), value.clone());
+            }
             (value, Some(was)) if is_unset(value) => remove_previous(&mut merged, field, was),
             // Where nothing is stored, an empty list is not the same as the default: an instance without any profile.
             (Value::Array(_), None) if is_unset(value) => {

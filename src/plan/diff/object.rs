@@ -53,9 +53,12 @@ pub fn change(
     let mode = ownership::mode(declared, input.context.mode);
     let diff = ObjectDiff { kind, key, declared, stored, input, mode, management };
     diff.reject_any(grant::ungranted(key, declared, input))?;
-    let (spec, computed) = diff.spec(draft, rng).map_err(|problems| diff.findings(problems))?;
+    let (mut spec, computed) = diff.spec(draft, rng).map_err(|problems| diff.findings(problems))?;
     diff.reject_any(grant::reserved_for_users(kind, stored, &spec, input))?;
-    let placed = place(kind, key, &spec, declared, stored, input, &draft.load)?;
+    let placed = place(kind, key, &spec, declared, stored, input, draft)?;
+    if stored.is_some_and(Object::is_lost) && !placed.placements.is_empty() {
+        spec.0.retain(|field, _| !kind.handling().of_data.contains(&field.as_str()));
+    }
     let applied = diff.applied(&placed.declared);
     let Some(action) = diff.action(&spec, &placed, &applied) else {
         return Ok(stored
@@ -143,7 +146,8 @@ impl ObjectDiff<'_> {
         };
         let old = &stored.spec;
         let merged = merge_stored(self.kind, stored, &self.declared.spec, self.mode);
-        if merged == *old && !self.has_open_values(&merged) {
+        // What has failed may have lacked something that is there now, such as the image that an alias stands for.
+        if merged == *old && stored.phase != Phase::Errored && !self.has_open_values(&merged) {
             return Ok((merged, Vec::new()));
         }
         let merged = self.kind.normalise(&merged, Some(old)).map_err(|problem| vec![problem])?;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value};
 
 use super::merge::{APPLIED_HERE, APPLIED_MEMBERS};
+use super::projected::Projected;
 use crate::kinds::tables::key_table::{self, Edit};
 use crate::kinds::{self, Kind};
 use crate::model::{
@@ -12,7 +13,7 @@ use crate::model::{
 };
 use crate::plan::context::{Mode, PlanInput};
 use crate::plan::rules::ownership;
-use crate::plan::scheduler::{self, Cluster, Load};
+use crate::plan::scheduler::{self, Cluster};
 
 /// Keys without which a member would become unreachable. A manifest that leaves them out does not unset them.
 const KEPT: [&str; 2] = ["cluster.https_address", "core.https_address"];
@@ -44,7 +45,7 @@ pub fn place(
     declared: &Declared,
     stored: Option<&Object>,
     input: &PlanInput<'_>,
-    load: &Load,
+    draft: &mut Projected,
 ) -> Result<Placed, Vec<Finding>> {
     if kind.placement_policy() == PlacementPolicy::Record {
         return Ok(Placed { placements: BTreeMap::new(), declared: DeclaredConfigs::default() });
@@ -58,7 +59,7 @@ pub fn place(
         return Err(findings);
     }
     let mut placements = BTreeMap::new();
-    for member in targets(kind, (key, spec), declared, stored, input, load)? {
+    for member in targets(kind, (key, spec), declared, stored, input, draft)? {
         let mut desired = declared.own(&member);
         let mut previous = before.own(&member);
         if member == reader {
@@ -142,7 +143,7 @@ fn targets(
     declared: &Declared,
     stored: Option<&Object>,
     input: &PlanInput<'_>,
-    load: &Load,
+    draft: &mut Projected,
 ) -> Result<BTreeSet<MemberName>, Vec<Finding>> {
     let policy = kind.placement_policy();
     if !policy.is_chosen() {
@@ -151,10 +152,10 @@ fn targets(
     }
     let named = declared.members.keys().chain(&key.location).filter(|member| !member.is_every()).cloned().collect();
     let PlanInput { state, members, context, .. } = input;
-    let requirements = kind.requirements(key, spec, state);
+    let requirements = kind.requirements(key, spec, draft.state(input));
     let wanted = scheduler::Request { policy, named, stored, requirements };
     let cluster = Cluster { state, members, liveness: context.liveness, here: context.here };
-    scheduler::choose(&wanted, &scheduler::candidates(&key.kind, cluster, load)).map_err(|reason| {
+    scheduler::choose(&wanted, &scheduler::candidates(&key.kind, cluster, &draft.load)).map_err(|reason| {
         let finding = Finding::error("SB074", format!("{key} cannot be placed: {reason}")).at(declared.at.clone());
         vec![finding.helping("name a member: members: {NAME: {}}")]
     })

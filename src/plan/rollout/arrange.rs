@@ -6,7 +6,9 @@ use super::canary::waves_of;
 use super::planned_waves::PlannedWaves;
 use super::progress::RolloutProgress;
 use crate::kinds;
-use crate::model::{Change, Claim, ClusterState, Finding, Key, Management, MemberName, Revision, Waves};
+use crate::model::{
+    Change, Claim, ClusterState, Finding, Key, Management, MemberName, PlacementPolicy, Revision, Waves,
+};
 use crate::plan::change::{Action, PlannedChange};
 use crate::plan::context::PlanInput;
 
@@ -85,8 +87,10 @@ fn continued(
     (order, waves.max_failures.max(failed))
 }
 
-// A record changes on all members as soon as it is stored.
+// A record changes on all members as soon as it is stored, and what lives on chosen members waits for no others: people start
+// and stop it meanwhile.
 fn affects_members(change: &PlannedChange) -> bool {
-    let has_actuator = kinds::of(&change.key).is_some_and(|kind| kind.actuator().is_some());
-    has_actuator && matches!(change.action, Action::Create | Action::Resume | Action::Retry | Action::Update)
+    let is_everywhere = kinds::of(&change.key)
+        .is_some_and(|kind| kind.placement_policy() == PlacementPolicy::Everywhere && kind.actuator().is_some());
+    is_everywhere && matches!(change.action, Action::Create | Action::Resume | Action::Retry | Action::Update)
 }

@@ -2,9 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-
 use super::groups::Groups;
 use crate::api::{ApiError, ClusterMember, ClusterMemberPut};
 use crate::kinds::member::Member;
@@ -13,7 +10,6 @@ use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
 use crate::service::objects::records;
 use crate::service::replica::Replica;
-use crate::service::wire::parse;
 use crate::store::Role;
 
 pub const COLLECTION: &str = "cluster/members";
@@ -40,15 +36,6 @@ pub fn editable(object: &Object, groups: &Groups) -> Result<ClusterMemberPut, Ap
         config,
         groups: groups.of(object)?.into_iter().collect(),
     })
-}
-
-/// The fields after a `PATCH`, which keeps what it leaves out.
-pub fn patched<T: Serialize + DeserializeOwned>(now: &T, body: &[u8]) -> Result<T, ApiError> {
-    let mut all = records::spec_of(now)?;
-    let some: serde_json::Map<String, serde_json::Value> = parse(body)?;
-    all.0.extend(some);
-    serde_json::from_value(serde_json::Value::Object(all.0))
-        .map_err(|cause| ApiError::bad_request(format!("the body of the request cannot be read: {cause}")))
 }
 
 /// Refuses new database roles, because Raft assigns those. Clients send them back unchanged.

@@ -214,9 +214,16 @@ async fn commit(
 /// Refuses to remove a member that holds objects which only some members have: they would be lost.
 fn refuse_if_in_use(store: &Store, name: &MemberName) -> Result<(), ApiError> {
     let state = store.part(&|_| placed()).map_err(store_failed)?;
+    let elsewhere =
+        |object: &Object| object.assigned().any(|(other, it)| other != name && it.has_made(object.generation));
     let here = |object: &&Object| {
-        !matches!(object.placement_policy, PlacementPolicy::Record | PlacementPolicy::Everywhere)
-            && object.placements.contains_key(name)
+        let is_only_here = match object.placement_policy {
+            PlacementPolicy::Record | PlacementPolicy::Everywhere => false,
+            PlacementPolicy::One | PlacementPolicy::Fixed => true,
+            // Another copy is enough.
+            PlacementPolicy::Replicas(_) => !elsewhere(object),
+        };
+        is_only_here && object.placements.contains_key(name)
     };
     let kept: Vec<String> = state.objects.values().filter(here).map(|object| object.key.to_string()).collect();
     if kept.is_empty() {

@@ -1,14 +1,12 @@
 //! Aliases of images. Each is a field of its image, and goes with it.
 
 use hyper::{HeaderMap, Method};
-use serde_json::{Map, Value};
 
 use super::{catalog, view};
 use crate::api::{ApiError, ImageAliasEntry};
 use crate::model::ProjectName;
-use crate::service::objects::change::merged;
 use crate::service::server::Server;
-use crate::service::wire::{check_match, parse};
+use crate::service::wire::{check_match, parse, patched};
 
 /// The error for a name that is no alias.
 pub fn not_found() -> ApiError {
@@ -45,18 +43,11 @@ pub async fn update(
     name: &str,
     (headers, method, body): (&HeaderMap, &Method, &[u8]),
 ) -> Result<(), ApiError> {
-    let given: Map<String, Value> = parse(body)?;
     catalog::edit(server, by, project, |catalog| {
         let (target, description) = catalog.alias(name).ok_or_else(not_found)?;
         let now = view::alias(name, &target, &description);
         check_match(headers, &now)?;
-        let mut fields = given.clone();
-        if *method == Method::PATCH {
-            let now = serde_json::to_value(&now).ok().and_then(|now| now.as_object().cloned()).unwrap_or_default();
-            fields = merged(now, fields);
-        }
-        let entry: ImageAliasEntry = serde_json::from_value(Value::Object(fields))
-            .map_err(|cause| ApiError::bad_request(format!("the body of the request cannot be read: {cause}")))?;
+        let entry: ImageAliasEntry = if *method == Method::PATCH { patched(&now, body)? } else { parse(body)? };
         if entry.target.is_empty() {
             return Err(ApiError::bad_request("The target field is required"));
         }

@@ -1,7 +1,6 @@
 //! Changes of single images: `PUT` and `PATCH`.
 
 use hyper::{HeaderMap, Method};
-use serde_json::{Map, Value};
 
 use super::{catalog, view};
 use crate::api::{ApiError, ImagePut};
@@ -10,9 +9,8 @@ use crate::kinds::profile::Profile;
 use crate::kinds::{self, Resource as _};
 use crate::model::{Key, ProjectName, Timestamp};
 use crate::service::error::store_failed;
-use crate::service::objects::change::merged;
 use crate::service::server::Server;
-use crate::service::wire::{check_match, parse};
+use crate::service::wire::{check_match, parse, patched};
 use crate::store::Store;
 
 /// How LXD's client begins a time that it does not know.
@@ -55,13 +53,7 @@ pub async fn update(
 
 impl ImageUpdate<'_> {
     fn applied_to(&self, now: &ImagePut) -> Result<ImagePut, ApiError> {
-        if *self.method != Method::PATCH {
-            return parse(self.body);
-        }
-        let given: Map<String, Value> = parse(self.body)?;
-        let now = serde_json::to_value(now).ok().and_then(|now| now.as_object().cloned()).unwrap_or_default();
-        serde_json::from_value(Value::Object(merged(now, given)))
-            .map_err(|cause| ApiError::bad_request(format!("the body of the request cannot be read: {cause}")))
+        if *self.method == Method::PATCH { patched(now, self.body) } else { parse(self.body) }
     }
 }
 

@@ -1,5 +1,5 @@
-//! Removes ephemeral instances that have ended by themselves: their member writes that down, and removes them. What a
-//! client stops is removed by that request.
+//! Removes ephemeral instances that have ended, by themselves or because somebody has stopped them: their member writes that
+//! down, and removes them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,9 +10,8 @@ use tokio::time::sleep;
 use super::place::{self, member_of};
 use super::power::is_ephemeral;
 use crate::kinds::Resource as _;
-use crate::kinds::instance::power::ENDED;
-use crate::kinds::instance::{Instance, LAST_POWER};
-use crate::model::{MemberName, Object, Phase, ReadSet, Revision};
+use crate::kinds::instance::{Instance, power};
+use crate::model::{MemberName, Object, Phase, Placement, ReadSet, Revision};
 use crate::service::access::caller::Caller;
 use crate::service::objects::change;
 use crate::service::replica::LocalMember;
@@ -72,22 +71,23 @@ fn news(store: &Store, seen: Option<Revision>) -> Result<(Revision, Vec<Object>)
 
 fn has_ended(instance: &Object, me: &MemberName) -> bool {
     let is_here = member_of(instance).is_some_and(|member| member == me);
-    let last = instance.placements.get(me).and_then(|placement| placement.config.value(LAST_POWER));
+    let has_ended = |placement: &Placement| power::has_ended(&instance.spec, &placement.config);
     instance.key.kind.as_str() == Instance::KIND
         && instance.phase != Phase::Deleting
         && is_here
-        && last == Some(ENDED)
+        && instance.placements.get(me).is_some_and(has_ended)
         && is_ephemeral(instance)
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
-    use crate::model::{Assignment, Condition, Config, Generation, Key, Placement, PlacementPhase, Spec, Timestamp};
+    use crate::kinds::instance::LAST_POWER;
+    use crate::model::{Assignment, Condition, Config, Generation, Key, PlacementPhase, Spec, Timestamp};
 
-    fn instance(ephemeral: bool, last: &str) -> Object {
+    fn instance(ephemeral: bool, last: &str, stop: Value) -> Object {
         let placement = Placement {
             config: Config::from([(LAST_POWER, last)]),
             assignment: Assignment::Assigned,
@@ -97,7 +97,7 @@ mod tests {
             inputs: String::new(),
             condition: Condition::ready(Timestamp(0)),
         };
-        let spec = json!({ "ephemeral": ephemeral });
+        let spec = json!({ "ephemeral": ephemeral, "stop": stop });
         Object {
             spec: Spec(spec.as_object().cloned().expect("an object")),
             placements: [(MemberName::from("node1"), placement)].into(),
@@ -107,8 +107,18 @@ mod tests {
 
     #[test]
     fn only_what_is_ephemeral_and_has_ended_here_is_removed() {
-        let ended = |ephemeral, last, me: &str| has_ended(&instance(ephemeral, last), &MemberName::from(me));
-        assert!(ended(true, ENDED, "node1"));
-        assert!(!ended(false, ENDED, "node1") && !ended(true, "STOPPED", "node1") && !ended(true, ENDED, "node2"));
+        let ended =
+            |ephemeral, last, stop, me: &str| has_ended(&instance(ephemeral, last, stop), &MemberName::from(me));
+        let (nobody, asked, again) = (json!(null), json!({"force": false}), json!({"force": false, "restart": true}));
+        assert!(ended(true, "ENDED", nobody.clone(), "node1") && ended(true, "STOPPED", asked.clone(), "node1"));
+        for (ephemeral, last, stop, me) in [
+            (false, "ENDED", nobody.clone(), "node1"),
+            (true, "ENDED", nobody.clone(), "node2"),
+            (true, "STOPPED", nobody, "node1"),
+            (true, "STOPPED", again, "node1"),
+            (true, "RUNNING", asked, "node1"),
+        ] {
+            assert!(!ended(ephemeral, last, stop, me), "{ephemeral} {last} on {me}");
+        }
     }
 }

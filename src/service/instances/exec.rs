@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::{Stream, StreamExt as _};
 use serde_json::{Map, Value, json};
@@ -20,13 +21,15 @@ use crate::model::Config;
 use crate::service::machine::failed;
 use crate::service::operations::Subject;
 use crate::service::operations::connections::Connections;
-use crate::service::operations::handle::{OperationHandle, Outcome};
+use crate::service::operations::handle::{Cancel, OperationHandle, Outcome};
 use crate::service::server::Server;
 
 /// Where programs are looked for, unless somebody says something else.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// The signal that nothing can ignore.
 const KILL: i32 = 9;
+/// How long a program may take to end after that signal. Its operation is cancelled when its client is no longer trusted.
+const KILLED_MAX: Duration = Duration::from_secs(10);
 /// The size of a terminal whose client does not say how large it is.
 const USUAL_SIZE: TerminalSize = TerminalSize { columns: 80, rows: 24 };
 
@@ -63,19 +66,19 @@ pub fn size(width: u16, height: u16) -> TerminalSize {
 /// When the system gives no random numbers for the secrets of the streams.
 pub fn connect(server: &Arc<Server>, subject: Subject, name: String, ask: ExecAsk) -> Result<Operation, ApiError> {
     let streams: &[&'static str] = if ask.terminal.is_some() { &["0", "control"] } else { &["0", "1", "2", "control"] };
-    let here = Arc::clone(server);
+    let (here, subject) = (Arc::clone(server), Subject { cancel: Cancel::Within(KILLED_MAX), ..subject });
     server.operations.connect(subject, streams, async move |handle, clients| {
         let containers = &here.host.containers;
         match ask.terminal {
             Some(_) => {
                 let (data, control) = both(clients).await?;
                 let program = containers.exec(&name, &ask).await.map_err(failed)?;
-                ended(&handle, in_terminal(program, data, control, KILL).await?)
+                ended(&handle, in_terminal(program, data, control, &handle).await?)
             }
             None => {
                 let clients = Clients::connected(clients).await?;
                 let program = containers.exec(&name, &ask).await.map_err(failed)?;
-                ended(&handle, with_pipes(program, clients).await?)
+                ended(&handle, with_pipes(program, clients, &handle).await?)
             }
         }
     })
@@ -91,11 +94,11 @@ pub fn console(
     name: String,
     size: TerminalSize,
 ) -> Result<Operation, ApiError> {
-    let here = Arc::clone(server);
-    server.operations.connect(subject, &["0", "control"], async move |_, clients| {
+    let (here, subject) = (Arc::clone(server), Subject { cancel: Cancel::Within(KILLED_MAX), ..subject });
+    server.operations.connect(subject, &["0", "control"], async move |handle, clients| {
         let (data, control) = both(clients).await?;
         let console = here.host.containers.console(&name, size).await.map_err(failed)?;
-        in_terminal(console, data, control, KILL).await.map(|_| Map::new())
+        in_terminal(console, data, control, &handle).await.map(|_| Map::new())
     })
 }
 
@@ -166,7 +169,7 @@ async fn both(mut clients: Connections) -> Result<(Socket, Socket), ApiError> {
     Ok((clients.take("0").await?, clients.take("control").await?))
 }
 
-async fn with_pipes(program: Execution, clients: Clients) -> Result<i32, ApiError> {
+async fn with_pipes(program: Execution, clients: Clients, operation: &OperationHandle) -> Result<i32, ApiError> {
     let Execution { input: stdin, output: stdout, errors: stderr, control } = program;
     let Clients { mut input, output, errors, mut others } = clients;
     let has_gone = Notify::new();
@@ -189,10 +192,15 @@ async fn with_pipes(program: Execution, clients: Clients) -> Result<i32, ApiErro
             Err(_) => has_gone.notified().await,
         }
     };
-    until_ended(running, feed(&mut input, stdin), steering, (control.as_ref(), KILL)).await
+    until_ended(running, feed(&mut input, stdin), steering, (control.as_ref(), operation)).await
 }
 
-async fn in_terminal(program: Execution, data: Socket, steering: Socket, end: i32) -> Result<i32, ApiError> {
+async fn in_terminal(
+    program: Execution,
+    data: Socket,
+    steering: Socket,
+    operation: &OperationHandle,
+) -> Result<i32, ApiError> {
     let Execution { input, output, errors: _, control } = program;
     let (mut sink, mut stream) = data.split();
     let running = async {
@@ -200,22 +208,23 @@ async fn in_terminal(program: Execution, data: Socket, steering: Socket, end: i3
         control.ended().await.map_err(failed)
     };
     let steering = steer(steering, control.as_ref());
-    until_ended(running, feed(&mut stream, input), steering, (control.as_ref(), end)).await
+    until_ended(running, feed(&mut stream, input), steering, (control.as_ref(), operation)).await
 }
 
-/// Runs a program to its end. When its client goes first, it gets this signal.
+/// Runs a program to its end. It is killed when its client goes first, or when the operation is cancelled.
 async fn until_ended(
     running: impl Future<Output = Result<i32, ApiError>>,
     feeding: impl Future<Output = Infallible>,
     steering: impl Future<Output = ()>,
-    (program, signal): (&dyn ExecutionControl, i32),
+    (program, operation): (&dyn ExecutionControl, &OperationHandle),
 ) -> Result<i32, ApiError> {
     tokio::select! {
         code = running => return code,
         never = feeding => match never {},
         () = steering => {}
+        () = operation.cancelled() => {}
     }
-    program.signal(signal).await.map_err(failed)?;
+    program.signal(KILL).await.map_err(failed)?;
     program.ended().await.map_err(failed)
 }
 

@@ -42,7 +42,7 @@ impl Action {
         }
         // A negative time is the usual one, and no time at all is force.
         let timeout_s = u32::try_from(put.timeout).ok().filter(|_| !put.force);
-        let stop = StopRequest { force: put.force || put.timeout == 0, timeout_s };
+        let stop = StopRequest { force: put.force || put.timeout == 0, timeout_s, restart: false };
         match put.action.as_str() {
             "start" => Ok(Self::Start),
             "stop" => Ok(Self::Stop(stop)),
@@ -111,13 +111,14 @@ pub async fn change(
         Action::Start | Action::Unfreeze => switch.to(PowerState::Running, None).await,
         Action::Freeze => switch.to(PowerState::Frozen, None).await,
         Action::Restart(stop) => {
-            switch.to(PowerState::Stopped, Some(stop)).await?;
+            switch.to(PowerState::Stopped, Some(StopRequest { restart: true, ..stop })).await?;
             switch.to(PowerState::Running, None).await
         }
         Action::Stop(stop) => {
             switch.to(PowerState::Stopped, Some(stop)).await?;
             if is_ephemeral(instance) {
-                change::delete(server, caller, &path).await?;
+                // Its member deletes it, also when the daemon dies in between.
+                change::wait_until_gone(server, &(instance.key.clone(), Some(instance.uid))).await?;
             }
             Ok(())
         }
@@ -170,7 +171,11 @@ mod tests {
             (put("stop", 0, false), true, Some(0)),
             (put("stop", -1, true), true, None),
         ] {
-            assert_eq!(Action::read(&request), Ok(Action::Stop(StopRequest { force, timeout_s })), "{request:?}");
+            assert_eq!(
+                Action::read(&request),
+                Ok(Action::Stop(StopRequest { force, timeout_s, restart: false })),
+                "{request:?}"
+            );
         }
         assert_eq!(Action::read(&put("explode", -1, false)).expect_err("refused").message, "Unknown action: 'explode'");
     }
@@ -178,7 +183,7 @@ mod tests {
     #[test]
     fn what_is_so_already_is_refused_in_the_words_of_lxd() {
         let refusal = |action: Action, now| action.check(now).err().map(|error| error.message);
-        let stop = || Action::Stop(StopRequest { force: false, timeout_s: None });
+        let stop = || Action::Stop(StopRequest::default());
         assert_eq!(refusal(stop(), Power::Stopped).as_deref(), Some("The instance is already stopped"));
         assert_eq!(refusal(Action::Start, Power::Running).as_deref(), Some("The instance is already running"));
         assert_eq!(refusal(Action::Freeze, Power::Stopped).as_deref(), Some("The container isn't running"));

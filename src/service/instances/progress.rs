@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::place::member_of;
-use crate::api::{ApiError, internal, paths};
+use crate::api::{ApiError, RunningStep, paths};
 use crate::host::StepProgress;
 use crate::model::{Key, MemberName};
 use crate::service::commit;
@@ -54,15 +54,16 @@ async fn show(server: &Server, key: &Key, handle: &OperationHandle) -> ApiError 
 }
 
 /// How far this member is with a long step for an object: `unpacking the image: 45%`.
-pub fn here(server: &Server, key: &Key) -> Option<String> {
+fn here(server: &Server, key: &Key) -> Option<String> {
     server.steps.borrow().get(key).map(text_of)
 }
 
 async fn there(server: &Server, key: &Key, member: &MemberName) -> Option<String> {
     let record = server.replica.member(member).ok()?;
     let client = server.peers.client(record.spec.text("address"), Channel::Calls).ok()?;
-    let path = format!("{}?key={}", internal::STEPS, paths::escape(&key.to_string()));
-    client.with_timeout(ANSWER_MAX).get::<Option<String>>(&path).await.ok().flatten()
+    let steps = client.with_timeout(ANSWER_MAX).get::<Vec<RunningStep>>(paths::STEPS).await.ok()?;
+    let RunningStep { text, done, total, .. } = steps.into_iter().find(|step| step.key == *key)?;
+    Some(text_of(&StepProgress { text, done, total }))
 }
 
 fn text_of(progress: &StepProgress) -> String {

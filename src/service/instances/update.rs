@@ -9,11 +9,11 @@ use crate::api::{ApiError, InstancePut};
 use crate::kinds::instance::InstanceSpec;
 use crate::model::{Key, Object, Spec};
 use crate::service::access::caller::Caller;
-use crate::service::objects::change::{self, merged};
+use crate::service::objects::change;
 use crate::service::objects::path::ObjectPath;
 use crate::service::objects::records::{self, typed};
 use crate::service::server::Server;
-use crate::service::wire::{check_match, parse};
+use crate::service::wire::{check_match, merged, parse};
 
 /// The snapshot that a request brings back, if it does that.
 ///

@@ -23,7 +23,7 @@ use crate::service::commit::{self, Consistency, Decision, Progress, progress, pr
 use crate::service::error::store_failed;
 use crate::service::rng::SystemRng;
 use crate::service::server::Server;
-use crate::service::wire::check_match;
+use crate::service::wire::{check_match, merged};
 
 /// The limit for the members. Even a large pool is created in less.
 const WAIT: Duration = Duration::from_secs(120);
@@ -47,19 +47,6 @@ fn replaced(now: Map<String, Value>, mut fields: Map<String, Value>) -> Map<Stri
         }
     }
     fields
-}
-
-/// The fields after a `PATCH`: maps are merged, everything else is replaced.
-pub fn merged(mut now: Map<String, Value>, new: Map<String, Value>) -> Map<String, Value> {
-    for (field, value) in new {
-        match (now.get_mut(&field), value) {
-            (Some(Value::Object(old)), Value::Object(new)) => old.extend(new),
-            (_, value) => {
-                now.insert(field, value);
-            }
-        }
-    }
-    now
 }
 
 /// How an object is created.
@@ -404,12 +391,5 @@ mod tests {
 
     fn map(value: Value) -> Map<String, Value> {
         value.as_object().cloned().expect("an object")
-    }
-
-    #[test]
-    fn a_patch_merges_maps_and_replaces_the_rest() {
-        let now = map(json!({"description": "old", "config": {"a": "1", "b": "2"}}));
-        let new = map(json!({"description": "new", "config": {"b": "3"}}));
-        assert_eq!(Value::Object(merged(now, new)), json!({"description": "new", "config": {"a": "1", "b": "3"}}));
     }
 }

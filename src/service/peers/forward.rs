@@ -38,16 +38,18 @@ pub async fn to_member(
     }
     let (address, by) = (record.spec.text("address"), caller.audit());
     let forwarding = server.peers.forward(address, &by, request);
-    let silent = async {
-        while server.replica.liveness().is_reachable(member) {
-            sleep(LOOK_EVERY).await;
-        }
-    };
     tokio::select! {
         answer = forwarding => answer.map_err(ApiError::from),
-        () = silent => Err(ApiError::unavailable(format!(
+        () = until_offline(server, member) => Err(ApiError::unavailable(format!(
             "member {member} has gone offline during this request: whether it was done is unknown"
         ))),
+    }
+}
+
+/// Returns when a member is offline.
+pub async fn until_offline(server: &Server, member: &MemberName) {
+    while server.replica.liveness().is_reachable(member) {
+        sleep(LOOK_EVERY).await;
     }
 }
 

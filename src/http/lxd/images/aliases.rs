@@ -1,30 +1,22 @@
 //! `/1.0/images/aliases`: the names of images.
 
-use std::sync::Arc;
-
 use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method};
 use serde_json::Value;
 
-use super::ImageRequest;
 use crate::api::{ApiError, ImageAliasEntry, paths};
-use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::{CollectionRequest, ObjectRequest};
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::model::ProjectName;
-use crate::service::access::caller::Caller;
 use crate::service::images::catalog::{self, Catalog};
 use crate::service::images::{aliases, project_of, view};
 use crate::service::server::Server;
 use crate::service::wire::parse;
 
 /// `GET /1.0/images/aliases`.
-pub async fn list(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-) -> ApiResult {
+pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let entries = catalog_of(&server, query.project())?.aliases();
     let entries = entries.iter().map(|(name, (target, description))| view::alias(name, target, description));
@@ -35,12 +27,7 @@ pub async fn list(
 }
 
 /// `POST /1.0/images/aliases`.
-pub async fn add(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-    body: Bytes,
-) -> ApiResult {
+pub async fn add((State(server), Extension(caller), query): CollectionRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let entry: ImageAliasEntry = parse(&body)?;
     let project = project_of(&server.replica.store(), query.project())?;
@@ -49,7 +36,7 @@ pub async fn add(
 }
 
 /// `GET /1.0/images/aliases/NAME`.
-pub async fn show((State(server), Extension(caller), Path(name), query): ImageRequest) -> ApiResult {
+pub async fn show((State(server), Extension(caller), Path(name), query): ObjectRequest) -> ApiResult {
     caller.trusted()?;
     let (target, description) = catalog_of(&server, query.project())?.alias(&name).ok_or_else(aliases::not_found)?;
     let entry = view::alias(&name, &target, &description);
@@ -58,7 +45,7 @@ pub async fn show((State(server), Extension(caller), Path(name), query): ImageRe
 
 /// `PUT` and `PATCH /1.0/images/aliases/NAME`.
 pub async fn replace(
-    (State(server), Extension(caller), Path(name), query): ImageRequest,
+    (State(server), Extension(caller), Path(name), query): ObjectRequest,
     method: Method,
     headers: HeaderMap,
     body: Bytes,
@@ -70,7 +57,7 @@ pub async fn replace(
 }
 
 /// `POST /1.0/images/aliases/NAME`: another name.
-pub async fn rename((State(server), Extension(caller), Path(name), query): ImageRequest, body: Bytes) -> ApiResult {
+pub async fn rename((State(server), Extension(caller), Path(name), query): ObjectRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let entry: Value = parse(&body)?;
     let new = entry["name"].as_str().filter(|new| !new.is_empty());
@@ -81,7 +68,7 @@ pub async fn rename((State(server), Extension(caller), Path(name), query): Image
 }
 
 /// `DELETE /1.0/images/aliases/NAME`.
-pub async fn remove((State(server), Extension(caller), Path(name), query): ImageRequest) -> ApiResult {
+pub async fn remove((State(server), Extension(caller), Path(name), query): ObjectRequest) -> ApiResult {
     caller.trusted()?;
     let project = project_of(&server.replica.store(), query.project())?;
     aliases::remove(&server, &caller.audit(), &project, &name).await?;

@@ -11,10 +11,11 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_TYPE};
 use axum::response::Response;
 use tokio::io::AsyncReadExt as _;
 
-use super::{ImageRequest, find};
+use super::find;
 use crate::api::ApiError;
 use crate::api::multipart::{FORM, PartHead, end_text};
 use crate::host::{ByteStream, Fingerprint, Host, ImagePart, archive};
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::streaming::body_of;
 use crate::kinds::image::ImageSpec;
 use crate::service::images::files;
@@ -26,7 +27,7 @@ const BINARY: &str = "application/octet-stream";
 
 /// Sends the files.
 pub async fn export(
-    (State(server), Extension(caller), Path(digits), query): ImageRequest,
+    (State(server), Extension(caller), Path(digits), query): ObjectRequest,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
     let object = find(&server, query.project(), &digits)?;

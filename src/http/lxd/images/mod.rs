@@ -15,12 +15,11 @@ use serde_json::{Map, Value, json};
 
 use crate::api::{ApiError, paths};
 use crate::http::server::filter::Filter;
-use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::{CollectionRequest, ObjectRequest};
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::Resource as _;
 use crate::kinds::image::{Image, PREFIX_MIN, by_fingerprint};
 use crate::model::{Key, Object, Phase, ProjectName};
-use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
 use crate::service::images::update::{ImageUpdate, update};
 use crate::service::images::{no_image, project_of, view};
@@ -28,9 +27,6 @@ use crate::service::objects::change;
 use crate::service::objects::path::ObjectPath;
 use crate::service::operations::Subject;
 use crate::service::server::Server;
-
-/// The parts of a request for one image, or for one alias.
-type ImageRequest = (State<Arc<Server>>, Extension<Caller>, Path<String>, RequestQuery);
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {
@@ -47,11 +43,7 @@ pub fn routes() -> Router<Arc<Server>> {
         .route(&format!("{all_aliases}/{{*name}}"), one_alias)
 }
 
-async fn list(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-) -> ApiResult {
+async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let filter = Filter::read(query.value("filter"))?;
     let store = server.replica.store();
@@ -72,14 +64,14 @@ async fn list(
     ApiResponse::of(&shown)
 }
 
-async fn show((State(server), Extension(caller), Path(digits), query): ImageRequest) -> ApiResult {
+async fn show((State(server), Extension(caller), Path(digits), query): ObjectRequest) -> ApiResult {
     caller.trusted()?;
     let image = view::show(&find(&server, query.project(), &digits)?)?;
     Ok(ApiResponse::of(&image)?.tagged(&image.put))
 }
 
 async fn replace(
-    (State(server), Extension(caller), Path(digits), query): ImageRequest,
+    (State(server), Extension(caller), Path(digits), query): ObjectRequest,
     method: Method,
     headers: HeaderMap,
     body: Bytes,
@@ -91,7 +83,7 @@ async fn replace(
     ApiResponse::done()
 }
 
-async fn remove((State(server), Extension(caller), Path(digits), query): ImageRequest) -> ApiResult {
+async fn remove((State(server), Extension(caller), Path(digits), query): ObjectRequest) -> ApiResult {
     caller.trusted()?;
     if digits.len() < PREFIX_MIN {
         // A misspelt alias must not delete another image.

@@ -18,30 +18,23 @@ use super::resources;
 use crate::api::ApiError;
 use crate::api::multipart::{FORM, Multipart, PartHead};
 use crate::host::{ByteStream, Fingerprint, Host, ImagePart, ImageUpload};
-use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::http::server::streaming::{StreamedBody, stream_of, streamed};
 use crate::model::read_bool;
-use crate::service::access::caller::Caller;
 use crate::service::images::add::{self, ImageRequest};
 use crate::service::images::project_of;
 use crate::service::images::update::check_profiles;
 use crate::service::machine::failed;
 use crate::service::operations::Subject;
 use crate::service::peers::request_origin;
-use crate::service::server::Server;
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// After this pause between two pieces a client counts as gone.
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 
 /// Takes an image in. The operation ends when members have their copies.
-pub async fn upload(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-    request: Request,
-) -> ApiResult {
+pub async fn upload((State(server), Extension(caller), query): CollectionRequest, request: Request) -> ApiResult {
     caller.trusted()?;
     let (head, body) = streamed(request).into_parts();
     let content_type = text(&head.headers, CONTENT_TYPE.as_str());

@@ -10,11 +10,11 @@ use serde_json::{Map, Value, json};
 use crate::api::{ApiError, InstancesPost, SourceType, paths};
 use crate::http::server::filter::Filter;
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::Resource as _;
 use crate::kinds::instance::Instance;
 use crate::model::{Key, ProjectName};
-use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
 use crate::service::instances::now::{self, Detail};
 use crate::service::instances::place::{self, member_of};
@@ -26,12 +26,7 @@ use crate::service::wire::parse;
 
 /// `GET /1.0/instances`. With `recursion=1` the instances have their status, and with `recursion=2` their addresses and
 /// what they use. `all` is the path of the collection, as the client has called it.
-pub async fn list(
-    all: &'static str,
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-) -> ApiResult {
+pub async fn list(all: &'static str, (State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let (filter, project) = (Filter::read(query.value("filter"))?, project_of(&server, &query)?);
     if query.value("instance-type").is_some_and(|wanted| wanted != "container") {
@@ -80,12 +75,7 @@ pub fn in_project(project: &ProjectName) -> String {
 }
 
 /// `POST /1.0/instances`: the operation ends when the root of the instance is there. It does not run yet.
-pub async fn create(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    query: RequestQuery,
-    body: Bytes,
-) -> ApiResult {
+pub async fn create((State(server), Extension(caller), query): CollectionRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let post: InstancesPost = parse(&body)?;
     let key = create::create(&server, &caller, query.project(), query.target(), &post).await?;

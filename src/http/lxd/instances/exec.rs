@@ -7,10 +7,11 @@ use axum::response::{IntoResponse as _, Response};
 use serde_json::{Map, json};
 use uuid::Uuid;
 
-use super::{Here, InstanceRequest, on_its_member};
+use super::{Here, on_its_member};
 use crate::api::{ApiError, InstanceConsolePost, InstanceExecPost, paths};
 use crate::host::{ExecAsk, Power};
 use crate::http::server::forwarding;
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
 use crate::kinds::instance::machine_name;
 use crate::model::Object;
@@ -27,7 +28,7 @@ use crate::service::wire::parse;
 const EXECUTING: &str = "Executing command";
 
 /// `POST /1.0/instances/NAME/exec`.
-pub async fn exec(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn exec(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, exec_here).await
 }
 
@@ -86,7 +87,7 @@ fn finish(
 }
 
 /// `POST /1.0/instances/NAME/console`.
-pub async fn console(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn console(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, console_here).await
 }
 

@@ -7,10 +7,11 @@ use axum::http::{HeaderMap, HeaderValue};
 use axum::response::{IntoResponse as _, Response};
 use tokio::io::AsyncReadExt as _;
 
-use super::{Here, InstanceRequest, on_its_member};
+use super::{Here, on_its_member};
 use crate::api::ApiError;
 use crate::host::{ByteStream, FileAttributes, FoundContent, FoundFile, HostError, NewContent, NewFile};
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
 use crate::http::server::streaming::{StreamedBody, body_of, stream_of, streamed};
 use crate::kinds::instance::machine_name;
@@ -19,7 +20,7 @@ use crate::kinds::instance::machine_name;
 const LINK_BYTES_MAX: u64 = 4096;
 
 /// `GET /1.0/instances/NAME/files?path=PATH`: the content of a file, the names in a directory, or the target of a link.
-pub async fn read(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn read(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, read_here).await
 }
 
@@ -51,7 +52,7 @@ async fn read_here(here: Here, _: Request) -> Result<Response, ApiError> {
 }
 
 /// `POST /1.0/instances/NAME/files?path=PATH`. As in LXD, what is there already keeps its owner and its mode.
-pub async fn write(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn write(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, write_here).await
 }
 
@@ -92,7 +93,7 @@ async fn target_of(body: ByteStream) -> Result<String, ApiError> {
 }
 
 /// `DELETE /1.0/instances/NAME/files?path=PATH`: a file, a link or an empty directory.
-pub async fn remove(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn remove(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, remove_here).await
 }
 
@@ -108,7 +109,8 @@ fn path_of(query: &RequestQuery) -> Result<String, ApiError> {
     Ok(if path.starts_with('/') { path.to_owned() } else { format!("/{path}") })
 }
 
-fn raw(body: Body) -> Response {
+/// A response of bytes that mean nothing to the server.
+pub fn raw(body: Body) -> Response {
     let mut response = Response::new(body);
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
     response

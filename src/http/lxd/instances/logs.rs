@@ -5,14 +5,14 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::body::Body;
 use axum::extract::{Path, Request, State};
-use axum::http::HeaderValue;
-use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 
-use super::{Here, InstanceRequest, on_its_member};
+use super::files::raw;
+use super::{Here, on_its_member};
 use crate::api::{ApiError, paths};
 use crate::host::ContainerLog;
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
 use crate::kinds::instance::machine_name;
 use crate::service::access::caller::Caller;
@@ -26,12 +26,12 @@ const ENGINE: &str = "lxc.log";
 type LogRequest = (State<Arc<Server>>, Extension<Caller>, Path<(String, String)>, RequestQuery);
 
 /// `GET /1.0/instances/NAME/console`: what it has written to its console.
-pub async fn console(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn console(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, async |here: Here, _| log(&here, ContainerLog::Console).await).await
 }
 
 /// `DELETE /1.0/instances/NAME/console`: forgets that.
-pub async fn clear_console(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn clear_console(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, clear_console_here).await
 }
 
@@ -42,7 +42,7 @@ async fn clear_console_here(here: Here, _: Request) -> Result<Response, ApiError
 }
 
 /// `GET /1.0/instances/NAME/logs`: the paths of all logs.
-pub async fn list(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn list(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, list_here).await
 }
 
@@ -79,7 +79,7 @@ pub async fn remove(parts: LogRequest, request: Request) -> Result<Response, Api
     .await
 }
 
-fn split((server, caller, Path((name, file)), query): LogRequest) -> (String, InstanceRequest) {
+fn split((server, caller, Path((name, file)), query): LogRequest) -> (String, ObjectRequest) {
     (file, (server, caller, Path(name), query))
 }
 
@@ -87,12 +87,6 @@ async fn log(here: &Here, log: ContainerLog) -> Result<Response, ApiError> {
     let name = machine_name(&here.instance.key);
     let written = here.server.host.containers.log(&name, log).await.map_err(failed)?;
     Ok(raw(Body::from(written)))
-}
-
-fn raw(body: Body) -> Response {
-    let mut response = Response::new(body);
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
-    response
 }
 
 fn missing() -> ApiError {

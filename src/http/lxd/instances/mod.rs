@@ -20,6 +20,7 @@ use serde_json::Value;
 use crate::api::{ApiError, paths};
 use crate::http::server::forwarding;
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::model::Object;
 use crate::service::access::caller::Caller;
@@ -33,7 +34,7 @@ pub fn routes() -> Router<Arc<Server>> {
 
 fn below(all: &'static str) -> Router<Arc<Server>> {
     let inner = |name: &str| format!("{all}/{{name}}/{name}");
-    let list = move |server, caller, query| collection::list(all, server, caller, query);
+    let list = move |request| collection::list(all, request);
     let one = get(one::show).put(one::replace).patch(one::replace).post(one::rename).delete(one::remove);
     let snapshot = get(snapshots::show)
         .put(snapshots::replace)
@@ -54,9 +55,6 @@ fn below(all: &'static str) -> Router<Arc<Server>> {
         .route(&inner("backups"), get(no_backups).post(no_backups_yet))
 }
 
-/// The parts of a request for one instance.
-type InstanceRequest = (State<Arc<Server>>, Extension<Caller>, Path<String>, RequestQuery);
-
 /// An instance of this member, with the rest of the request for it.
 struct Here {
     server: Arc<Server>,
@@ -67,7 +65,7 @@ struct Here {
 
 /// Runs `work` on the member of the instance: here, or there by forwarding the request.
 async fn on_its_member<F: Future<Output = Result<Response, ApiError>>>(
-    (State(server), Extension(caller), Path(name), query): InstanceRequest,
+    (State(server), Extension(caller), Path(name), query): ObjectRequest,
     request: Request,
     work: impl FnOnce(Here, Request) -> F,
 ) -> Result<Response, ApiError> {

@@ -9,10 +9,11 @@ use axum::http::{HeaderMap, Method};
 use axum::response::{IntoResponse as _, Response};
 use serde_json::Map;
 
-use super::{Here, InstanceRequest, on_its_member};
+use super::{Here, on_its_member};
 use crate::api::{ApiError, InstancePost};
 use crate::host::Power;
 use crate::http::server::forwarding;
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
 use crate::model::{Key, Object, PartialState};
 use crate::plan::{lxd, read_set};
@@ -26,7 +27,7 @@ use crate::service::wire::parse;
 
 /// `GET /1.0/instances/NAME`; with `recursion=1` also what it uses. Its status is Error if its member cannot be asked.
 pub async fn show(
-    (State(server), Extension(caller), Path(name), query): InstanceRequest,
+    (State(server), Extension(caller), Path(name), query): ObjectRequest,
     request: Request,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
@@ -49,7 +50,7 @@ pub async fn show(
 /// `PUT` and `PATCH /1.0/instances/NAME`. What a container can have only once it is started again, it has then. A `PUT` that
 /// names a snapshot brings that back instead.
 pub async fn replace(
-    (State(server), Extension(caller), Path(name), query): InstanceRequest,
+    (State(server), Extension(caller), Path(name), query): ObjectRequest,
     method: Method,
     headers: HeaderMap,
     body: Bytes,
@@ -73,7 +74,7 @@ pub async fn replace(
 }
 
 /// `POST /1.0/instances/NAME`: another name.
-pub async fn rename(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn rename(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, rename_here).await
 }
 
@@ -97,7 +98,7 @@ async fn rename_here(here: Here, request: Request) -> Result<Response, ApiError>
 }
 
 /// `DELETE /1.0/instances/NAME`. An instance that runs is not deleted. One that was lost together with its member is.
-pub async fn remove(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn remove(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     let (State(server), Extension(caller), Path(name), query) = &parts;
     caller.trusted()?;
     match place::path(query.project(), name).object(&server.replica.store()) {

@@ -8,10 +8,10 @@ use axum::extract::{Path, State};
 use axum::http::HeaderMap;
 use serde_json::Map;
 
-use super::InstanceRequest;
 use super::collection::in_project;
 use crate::api::{ApiError, InstanceSnapshot, InstanceSnapshotPost, InstanceSnapshotPut, InstanceSnapshotsPost, paths};
 use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::plan::lxd::SnapshotChange;
 use crate::service::access::caller::Caller;
@@ -25,7 +25,7 @@ use crate::service::wire::{check_match, parse};
 type SnapshotRequest = (State<Arc<Server>>, Extension<Caller>, Path<(String, String)>, RequestQuery);
 
 /// `GET /1.0/instances/NAME/snapshots`.
-pub async fn list((State(server), Extension(caller), Path(name), query): InstanceRequest) -> ApiResult {
+pub async fn list((State(server), Extension(caller), Path(name), query): ObjectRequest) -> ApiResult {
     caller.trusted()?;
     let instance = place::path(query.project(), &name).object(&server.replica.store())?;
     let snapshots = View::new(&server.replica)?.snapshots(&instance)?;
@@ -38,7 +38,7 @@ pub async fn list((State(server), Extension(caller), Path(name), query): Instanc
 }
 
 /// `POST /1.0/instances/NAME/snapshots`: the operation ends when the snapshot is there.
-pub async fn create((State(server), Extension(caller), Path(name), query): InstanceRequest, body: Bytes) -> ApiResult {
+pub async fn create((State(server), Extension(caller), Path(name), query): ObjectRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let post: InstanceSnapshotsPost = parse(&body)?;
     let new = begin(&server, &caller, &place::path(query.project(), &name), &post).await?;

@@ -6,9 +6,10 @@ use axum::extract::Request;
 use axum::response::{IntoResponse as _, Response};
 use serde_json::Map;
 
-use super::{Here, InstanceRequest, on_its_member};
+use super::{Here, on_its_member};
 use crate::api::{ApiError, InstanceStatePut};
 use crate::http::server::forwarding;
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
 use crate::service::instances::power::{self, Action};
 use crate::service::instances::view::View;
@@ -17,7 +18,7 @@ use crate::service::peers::request_origin;
 use crate::service::wire::parse;
 
 /// `GET /1.0/instances/NAME/state`.
-pub async fn show(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn show(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, show_here).await
 }
 
@@ -28,7 +29,7 @@ async fn show_here(here: Here, _: Request) -> Result<Response, ApiError> {
 }
 
 /// `PUT /1.0/instances/NAME/state`: start, stop, restart, freeze and unfreeze.
-pub async fn change(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+pub async fn change(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_its_member(parts, request, change_here).await
 }
 
