@@ -104,7 +104,7 @@ fn time_of(text: &str) -> Result<Option<Timestamp>, ApiError> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
     use crate::kinds::image::Image;

@@ -382,14 +382,3 @@ pub async fn wait_until_done(server: &Server, key: &Key, target: Option<&MemberN
     })
     .await
 }
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    fn map(value: Value) -> Map<String, Value> {
-        value.as_object().cloned().expect("an object")
-    }
-}
