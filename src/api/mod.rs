@@ -48,5 +48,5 @@ pub use seedbed::{
 };
 pub use server::{Environment, ServerInfo, ServerPut, VERSION, extensions_digest};
 pub use snapshot::{InstanceSnapshotPost, InstanceSnapshotPut, InstanceSnapshotsPost};
-pub use volume::{StorageVolume, StorageVolumeSource, StorageVolumesPost};
+pub use volume::{StorageVolume, StorageVolumePost, StorageVolumeSnapshot, StorageVolumeSource, StorageVolumesPost};
 pub use websocket::{Socket, SocketMessage, client_socket, server_socket, websocket_accept, websocket_key};

@@ -61,6 +61,50 @@ pub struct StorageVolumeSource {
     /// `copy` or `migration`; empty for an empty volume.
     #[serde(rename = "type", deserialize_with = "null_as_default")]
     pub kind: String,
+    /// The volume that is copied: `NAME`, or `NAME/SNAPSHOT`.
+    pub name: String,
+    /// Its storage pool; empty for that of the copy.
+    pub pool: String,
+    /// Its project; empty for that of the copy.
+    pub project: String,
+    /// Its member; needed only where several have a volume of this name.
+    pub location: String,
+    /// Whether its snapshots are left out.
+    pub volume_only: bool,
+    /// Whether an earlier copy is brought up to date.
+    pub refresh: bool,
+}
+
+/// The body of `POST /1.0/storage-pools/POOL/volumes/custom/NAME`: another name, or another pool.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StorageVolumePost {
+    /// The new name.
+    pub name: String,
+    /// The new storage pool; empty for the same.
+    pub pool: String,
+    /// The new project; empty for the same.
+    pub project: String,
+    /// Whether another server gets it.
+    pub migration: bool,
+}
+
+/// One snapshot of a volume.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StorageVolumeSnapshot {
+    /// `VOLUME/SNAPSHOT` in lists, and `SNAPSHOT` by itself, as in LXD.
+    pub name: String,
+    /// The description that the volume had.
+    pub description: String,
+    /// The keys that the volume had.
+    pub config: Config,
+    /// `filesystem`.
+    pub content_type: String,
+    /// When it was created, in RFC 3339.
+    pub created_at: String,
+    /// When it is deleted by itself, in RFC 3339; `None` for never.
+    pub expires_at: Option<String>,
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ pub mod project;
 pub mod records;
 pub mod registry;
 pub mod server;
+pub mod snapshots;
 pub mod source;
 pub mod storage_pool;
 pub mod storage_volume;

@@ -195,6 +195,21 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "volumes_of_all_projects_are_filtered_and_their_member_counts_what_is_in_them",
     ),
     (
+        "storage_api_volume_rename",
+        "tests/cluster/volumes.rs",
+        "real_volumes_have_snapshots_copies_and_other_names_and_pools",
+    ),
+    (
+        "storage_api_local_volume_handling",
+        "tests/cluster/volumes.rs",
+        "real_volumes_have_snapshots_copies_and_other_names_and_pools",
+    ),
+    (
+        "storage_api_volume_snapshots",
+        "tests/cluster/volumes.rs",
+        "real_volumes_have_snapshots_copies_and_other_names_and_pools",
+    ),
+    (
         "storage_volume_state",
         "src/daemon/tests/volumes.rs",
         "volumes_of_all_projects_are_filtered_and_their_member_counts_what_is_in_them",

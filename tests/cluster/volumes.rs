@@ -86,3 +86,97 @@ fn a_real_volume_outlives_the_containers_that_it_is_attached_to() {
         assert!(!exists(&lab.nodes[2], volume), "nothing is left of it");
     });
 }
+
+#[test]
+fn real_volumes_have_snapshots_copies_and_other_names_and_pools() {
+    if let Some(program) = lacking(&["lxc", "lxc-start", "busybox"]) {
+        return skip(&format!("{program} is needed (Debian packages lxd-client, lxc and busybox-static)"));
+    }
+    with_three(|lab| {
+        lab.start_all();
+        let image = furnish(lab);
+        lab.nodes[0].run_ok(&["storage", "create", "other", "dir"]);
+        for (turn, (line, expected)) in [
+            (format!("image import {image} --alias busybox").as_str(), "exit 0"),
+            ("storage volume create data home --target node3", "exit 0"),
+            ("init busybox c1 --target node3", "exit 0"),
+            ("storage volume attach data home c1 /srv", "exit 0"),
+            ("start c1", "exit 0"),
+            ("exec c1 -- sh -c 'echo first > /srv/notes'", "exit 0"),
+            ("storage volume snapshot data home", "exit 0"),
+            ("storage volume rename data home/snap0 home/first", "exit 0"),
+            ("storage volume list data --format csv", "custom (snapshot),home/first"),
+            ("exec c1 -- sh -c 'echo second > /srv/notes'", "exit 0"),
+            ("storage volume restore data home first", "the container `c1` runs with it"),
+            ("storage volume rename data home house", "used by instance/c1"),
+            ("storage volume move data/home other/home", "used by instance/c1"),
+            ("stop c1", "exit 0"),
+            ("storage volume copy data/home data/now", "exit 0"),
+            ("storage volume copy data/home/first other/then", "exit 0"),
+            ("storage volume copy data/home data/now", "already exists"),
+            ("storage volume detach data home c1", "exit 0"),
+            ("storage volume rename data home house", "exit 0"),
+            ("storage volume move data/house other/house", "exit 0"),
+            ("storage volume restore other house first", "exit 0"),
+            ("storage volume delete other house/first", "exit 0"),
+            ("storage volume attach data now c1 /srv", "exit 0"),
+            ("storage volume attach other then c1 /mnt", "exit 0"),
+            ("storage volume attach other house c1 /var", "exit 0"),
+            ("start c1", "exit 0"),
+            // The restore that was refused has not happened later.
+            ("exec c1 -- cat /srv/notes /mnt/notes /var/notes", "second\nfirst\nfirst\n"),
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            let said = lxc(lab, &lab.nodes[turn % 3], line);
+            assert!(said.contains(expected), "lxc {line}\n{said}");
+        }
+        let ours = |line: &str| lab.nodes[0].run_ok(&format!("storage volume {line}").split(' ').collect::<Vec<_>>());
+        for line in [
+            "copy data/now data/a --volume-only",
+            "snapshot data a",
+            "rename data a/snap0 a/kept",
+            "rename data a b",
+            "move data/b other/c",
+            "restore other c kept",
+        ] {
+            ours(line);
+        }
+        let listed = ours("list other --format csv");
+        assert!(listed.contains("c/kept") && !listed.contains("/first"), "{listed}");
+        for name in ["home", "house", "a", "b"] {
+            for folder in ["custom", "custom-snapshots"] {
+                assert!(
+                    !exists(&lab.nodes[2], &format!("storage-pools/data/{folder}/default_{name}")),
+                    "{folder} {name}"
+                );
+            }
+        }
+    });
+}
+
+#[test]
+fn declared_volumes_are_applied_exported_and_watched_for_drift() {
+    with_three(|lab| {
+        lab.start_imagined();
+        furnish(lab);
+        let one = &lab.nodes[0];
+        let text = "storage_volumes: [{name: cache, pool: data, config: {user.a: one}, members: {'*': {}}}]";
+        let site = lab.write("site.yaml", text);
+        for command in ["apply", "apply", "drift"] {
+            let said = one.run_exit(&[command, &site], 0);
+            assert!(!said.contains("not applied"), "{said}");
+        }
+        one.run_ok(&["storage", "volume", "snapshot", "data", "cache", "--target", "node2"]);
+        one.run_ok(&["plan", &lab.write("export.yaml", &one.run_ok(&["export"]))]);
+        one.run_ok(&["storage", "volume", "set", "data", "cache", "user.a=two", "--target", "node2"]);
+        let drift = one.run_exit(&["drift", &site], 2);
+        assert!(drift.contains("storage-volume/data/custom/cache@node2"), "{drift}");
+        one.run_ok(&["apply", &site]);
+        assert!(
+            one.run_ok(&["storage", "volume", "list", "data"]).contains("cache/snap0"),
+            "no apply takes a snapshot away"
+        );
+    });
+}

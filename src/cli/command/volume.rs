@@ -1,5 +1,7 @@
 //! `seedbed storage volume`: what is kept in storage pools and attached to instances, as in LXD's client.
 
+mod copies;
+
 use bytes::Bytes;
 use clap::{Args, Command, Subcommand};
 use hyper::Method;
@@ -76,6 +78,8 @@ pub enum VolumeVerb {
     },
     /// Take one away from an instance; what is in it stays
     Detach(Device),
+    #[command(flatten)]
+    Copies(copies::CopyVerb),
 }
 
 /// The member and the project of a volume.
@@ -93,7 +97,7 @@ pub struct Place {
 pub struct Named {
     /// The storage pool
     pool: String,
-    /// The volume
+    /// The volume, or VOLUME/SNAPSHOT
     name: String,
     #[command(flatten)]
     place: Place,
@@ -122,7 +126,13 @@ impl Place {
 
 impl Named {
     fn path(&self) -> String {
-        self.place.with_query(paths::volume(&self.pool, &self.name), &[])
+        match self.name.split_once('/') {
+            Some((volume, snapshot)) => {
+                let path = format!("{}/snapshots/{}", paths::volume(&self.pool, volume), paths::escape(snapshot));
+                self.place.with_query(path, &[])
+            }
+            None => self.place.with_query(paths::volume(&self.pool, &self.name), &[]),
+        }
     }
 }
 
@@ -161,6 +171,7 @@ pub async fn run(verb: &VolumeVerb, session: &Session) -> Result<Exit, Failure> 
             change_config(&volume.path(), session, |config| unset(volume, keys, config)).await?;
         }
         VolumeVerb::Attach { device, words } => attach(device, words, session).await?,
+        VolumeVerb::Copies(verb) => copies::run(verb, session).await?,
         VolumeVerb::Detach(device) => detach(device, session).await?,
     }
     Ok(Exit::Done)

@@ -1,6 +1,8 @@
 //! `/1.0/storage-pools/POOL/volumes`: custom volumes, and the roots of instances beside them. Any member answers; only how much
 //! is in a volume is asked of the member that has it.
 
+mod snapshots;
+
 use std::sync::Arc;
 
 use axum::body::Bytes;
@@ -11,21 +13,23 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use serde_json::{Map, Value, json};
 
-use crate::api::{ApiError, StorageVolume, StorageVolumesPost, paths};
+use crate::api::{ApiError, StorageVolume, StorageVolumePost, StorageVolumesPost, paths};
 use crate::http::server::filter::Filter;
 use crate::http::server::forwarding;
 use crate::http::server::query::RequestQuery;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::storage_volume::StorageVolume as Kind;
-use crate::model::ProjectName;
+use crate::model::{Key, ProjectName};
 use crate::service::access::caller::Caller;
-use crate::service::error::store_failed;
+use crate::service::instances::progress::follow;
 use crate::service::machine::failed;
 use crate::service::objects::change::{self, ObjectUpdate};
-use crate::service::objects::path::ObjectPath;
 use crate::service::objects::view::{self, Usage};
+use crate::service::operations::Subject;
+use crate::service::operations::handle::OperationHandle;
 use crate::service::server::Server;
-use crate::service::volumes::{OnMachine, VolumeRequest, create, view as volumes};
+use crate::service::volumes::snapshots::restore;
+use crate::service::volumes::{OnMachine, VolumeRequest, copy, create, view as volumes};
 use crate::service::wire::parse;
 
 /// The type of volumes that clients make. All others belong to instances and images.
@@ -37,7 +41,7 @@ const ROOT: &str = "container";
 const EDITABLE: [&str; 2] = ["config", "description"];
 
 /// Collections below each volume that are always empty in this version. An empty list keeps clients working.
-const EMPTY: [&str; 2] = ["snapshots", "backups"];
+const EMPTY: [&str; 1] = ["backups"];
 
 /// The parts of a request for one volume: the pool, the type and the name.
 type OneRequest = (State<Arc<Server>>, Extension<Caller>, Path<(String, String, String)>, RequestQuery);
@@ -50,6 +54,7 @@ pub fn routes() -> Router<Arc<Server>> {
         .route(all, get(list).post(create_any))
         .route(&format!("{all}/{{type}}"), get(list_of_type).post(create_of_type))
         .route(&one, get(show).put(replace).patch(replace).post(rename).delete(remove))
+        .merge(snapshots::routes(&one))
         .route(&format!("{one}/state"), get(state));
     EMPTY.iter().fold(router, |router, name| router.route(&format!("{one}/{name}"), get(nothing).post(nothing_yet)))
 }
@@ -93,7 +98,8 @@ fn path_of(pool: &str, volume: &StorageVolume) -> String {
     let project = (project != ProjectName::DEFAULT).then(|| format!("project={}", paths::escape(project)));
     let target = (location != "none").then(|| format!("target={}", paths::escape(location)));
     let query: Vec<String> = project.into_iter().chain(target).collect();
-    let path = format!("{}/{kind}/{}", paths::volumes(pool), paths::escape(name));
+    let names: Vec<String> = name.split('/').map(paths::escape).collect();
+    let path = format!("{}/{kind}/{}", paths::volumes(pool), names.join("/snapshots/"));
     if query.is_empty() { path } else { format!("{path}?{}", query.join("&")) }
 }
 
@@ -121,15 +127,26 @@ async fn create_of_type(
 }
 
 async fn created(
-    server: &Server,
+    server: &Arc<Server>,
     caller: &Caller,
     pool: String,
     query: &RequestQuery,
     post: StorageVolumesPost,
 ) -> ApiResult {
     let request = VolumeRequest { project: query.project(), pool, name: post.name.clone(), target: query.target() };
+    if post.kind == CUSTOM && post.source.kind == "copy" {
+        let key = copy::copy(server, caller, &request, &post).await?;
+        return following(server, request.subject(server, "Copying storage volume"), key);
+    }
     create::create(server, caller, &request, &post).await?;
     ApiResponse::done()
+}
+
+/// An operation that ends when the member has done what was committed of a volume.
+fn following(server: &Arc<Server>, subject: Subject, key: Key) -> ApiResult {
+    let here = Arc::clone(server);
+    let work = async move |handle: OperationHandle| follow(&here, &key, &handle).await.map(|()| Map::new());
+    ApiResponse::operation(&server.operations.start(subject, work))
 }
 
 /// The custom volume that a request names.
@@ -170,12 +187,13 @@ async fn replace(
     caller.trusted()?;
     let request = asked(names, &query)?;
     let mut fields: Map<String, Value> = parse(&body)?;
-    if fields.get("restore").and_then(Value::as_str).is_some_and(|snapshot| !snapshot.is_empty()) {
-        return Err(ApiError::new(501, "this version makes no snapshots of volumes, so there is none to restore"));
+    let path = request.current(&server).await?;
+    if let Some(snapshot) = fields.get("restore").and_then(Value::as_str).filter(|snapshot| !snapshot.is_empty()) {
+        restore(&server, &caller, &path, snapshot).await?;
+        return ApiResponse::done();
     }
     // Clients send back all that they were shown.
     fields.retain(|field, _| EDITABLE.contains(&field.as_str()));
-    let path = current(&server, &request).await?;
     let update = ObjectUpdate { headers: &headers, method: &method, fields: &fields, target: None };
     change::update(&server, &caller, &path, &update).await?;
     ApiResponse::done()
@@ -183,23 +201,30 @@ async fn replace(
 
 async fn remove((State(server), Extension(caller), Path(names), query): OneRequest) -> ApiResult {
     caller.trusted()?;
-    let path = current(&server, &asked(names, &query)?).await?;
+    let path = asked(names, &query)?.current(&server).await?;
     change::delete(&server, &caller, &path).await?;
     ApiResponse::done()
 }
 
-/// The volume that is to be changed. One that was made through another member is known here, too.
-async fn current(server: &Server, request: &VolumeRequest) -> Result<ObjectPath, ApiError> {
-    server.replica.require_current().await?;
-    let store = server.replica.store();
-    store.barrier().await.map_err(store_failed)?;
-    request.find(&store)
-}
-
-async fn rename((State(server), Extension(caller), Path(names), query): OneRequest) -> ApiResult {
+/// `POST …/NAME`: another name at once, another pool as an operation.
+async fn rename((State(server), Extension(caller), Path(names), query): OneRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
-    asked(names, &query)?.find(&server.replica.store())?;
-    Err(ApiError::new(501, "volumes can neither get other names nor move to other pools and members yet"))
+    let request = asked(names, &query)?;
+    let from = request.current(&server).await?;
+    let StorageVolumePost { name, pool, project, migration } = parse(&body)?;
+    if migration || (!project.is_empty() && project != request.project.0) {
+        return Err(ApiError::new(501, "volumes cannot move to other servers and projects"));
+    }
+    if pool.is_empty() || pool == request.pool {
+        copy::rename(&server, &caller, &from, &VolumeRequest { name, ..request }).await?;
+        return ApiResponse::done();
+    }
+    let (subject, here) = (request.subject(&server, "Moving storage volume"), Arc::clone(&server));
+    let to = VolumeRequest { name, pool, ..request };
+    let work = async move |handle: OperationHandle| {
+        copy::relocate(&here, &caller, (&from, &to), &handle).await.map(|()| Map::new())
+    };
+    ApiResponse::operation(&server.operations.start(subject, work))
 }
 
 /// `GET …/state`: how much is in a volume. Only its member can tell.
@@ -235,5 +260,5 @@ async fn nothing((State(server), Extension(caller), Path(names), query): OneRequ
 
 async fn nothing_yet(Extension(caller): Extension<Caller>) -> ApiResult {
     caller.trusted()?;
-    Err(ApiError::new(501, "this version makes no snapshots and no backups of volumes"))
+    Err(ApiError::new(501, "this version makes no backups of volumes"))
 }

@@ -12,6 +12,7 @@ use crate::host::{
     StepContext, VolumeAsk, VolumeStep, fetch_image,
 };
 use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice};
+use crate::kinds::snapshots::lost_notice;
 use crate::model::{Condition, Config, Key};
 
 /// Creates, changes and removes instances on one member.
@@ -119,9 +120,8 @@ impl Actuator for InstanceActuator {
 
     fn notice(&self, local: &Local<InstanceSpec>, have: &Observed) -> Option<Notice> {
         let lost = have.root.as_ref().map(|root| local.spec.lost_snapshots(root)).unwrap_or_default();
-        if !lost.is_empty() {
-            let message = format!("the files of its snapshots are gone: {}; delete these snapshots", lost.join(", "));
-            return Some(Notice { reason: Condition::SNAPSHOT_LOST, message });
+        if let Some(notice) = lost_notice(&lost) {
+            return Some(notice);
         }
         let parts = have.container.as_ref().map(|container| container.needs_restart.join(", "));
         let parts = parts.filter(|parts| !parts.is_empty())?;

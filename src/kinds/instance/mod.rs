@@ -48,6 +48,7 @@ use super::registry::{
     AnyActuator, Column, Completion, Form, Handling, Need, OtherObjects, Problem, Prune, Requirements, Resource,
     Routes, Scope, Texts, UnknownFields, Words, lenient,
 };
+use super::snapshots::RestoreRequest;
 use super::tables::restricted;
 use crate::model::{ClusterState, Config, Finding, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
@@ -55,7 +56,7 @@ pub use expand::{Expanded, expand};
 pub use names::machine_name;
 pub use origin::{Origin, OtherInstance};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
-pub use snapshots::{RestoreRequest, Snapshot};
+pub use snapshots::Snapshot;
 
 /// The kind.
 pub struct Instance;
@@ -215,6 +216,10 @@ impl Resource for Instance {
             group: spec.config.value(CLUSTER_GROUP).map(str::to_owned),
             with_volumes: volumes::members(&volumes::used(key, &check::expanded(key, spec, state), state)),
         }
+    }
+
+    fn snapshot(&self, spec: &InstanceSpec) -> Option<Spec> {
+        Spec::of(&json!({ "instance": spec.content() })).ok()
     }
 
     fn forbidden(&self, project: &Config, spec: &InstanceSpec) -> Vec<Problem> {

@@ -1,9 +1,4 @@
-//! Snapshots of an instance, and the wish to go back to one. Pure.
-//!
-//! What is asked for stands in the spec under the number of its request: the revision of the state that it was decided on. The
-//! member fulfils the requests in their order, and the root itself remembers the latest. So each is fulfilled once, whatever
-//! happens in between, and a snapshot that was lost is told from one that is still to be made. The files of a snapshot have
-//! that number for a name: they are found under any name of the snapshot, and are never taken for those of a later one.
+//! [Snapshots](crate::kinds::snapshots) of an instance: they keep its configuration beside its files. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::InstanceSpec;
 use crate::host::{HostError, VolumeSeen, VolumeStep};
+use crate::kinds::snapshots::{self, RestoreRequest, is_lost};
 use crate::model::{Revision, Timestamp};
 
 /// A snapshot of an instance.
@@ -25,15 +21,6 @@ pub struct Snapshot {
     pub expires_at: Option<Timestamp>,
     /// The instance as it was configured then.
     pub instance: InstanceSpec,
-}
-
-/// The wish to bring back a snapshot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RestoreRequest {
-    /// The request for that snapshot.
-    pub snapshot: Revision,
-    /// This request.
-    pub request: Revision,
 }
 
 impl InstanceSpec {
@@ -70,28 +57,7 @@ impl InstanceSpec {
 /// When the files are gone that are to come back.
 pub fn steps(spec: &InstanceSpec, root: &VolumeSeen, doing: &str) -> Result<Vec<VolumeStep>, HostError> {
     let wanted: BTreeSet<Revision> = spec.snapshots.values().map(|snapshot| snapshot.request).collect();
-    // What a person has put there has no number.
-    let is_left = |name: &&String| name.parse::<u64>().is_ok_and(|request| !wanted.contains(&Revision(request)));
-    let left = root.snapshots.iter().filter(is_left).map(|name| VolumeStep::RemoveSnapshot { name: name.clone() });
-    let is_open = |request: &Revision| *request > root.fulfilled && !has(*request, root);
-    let make = |request: Revision| (request, VolumeStep::Snapshot { name: request.to_string(), request });
-    let mut asked: BTreeMap<Revision, VolumeStep> = wanted.iter().copied().filter(is_open).map(make).collect();
-    if let Some(RestoreRequest { snapshot, request }) = spec.restore.filter(|it| it.request > root.fulfilled) {
-        if is_lost(snapshot, root) {
-            return Err(HostError::lasting(doing, "SnapshotLost", "the files of the snapshot to restore are gone")
-                .hinting("delete that snapshot: the instance then stays as it is"));
-        }
-        asked.insert(request, VolumeStep::Restore { snapshot: snapshot.to_string(), request });
-    }
-    Ok(left.chain(asked.into_values()).collect())
-}
-
-fn has(request: Revision, root: &VolumeSeen) -> bool {
-    root.snapshots.contains(&request.to_string())
-}
-
-fn is_lost(request: Revision, root: &VolumeSeen) -> bool {
-    request <= root.fulfilled && !has(request, root)
+    snapshots::steps(&wanted, spec.restore, root, doing)
 }
 
 #[cfg(test)]

@@ -102,6 +102,8 @@ pub trait Kind: Send + Sync {
     fn needs_preflight(&self, spec: &Spec, own: &BTreeMap<MemberName, Config>, is_new: bool) -> bool;
     /// See [`Resource::declared_config`].
     fn declared_config(&self, name: &str, own: &Config) -> Config;
+    /// See [`Resource::snapshot`].
+    fn snapshot(&self, spec: &Spec) -> Option<Spec>;
     /// See [`Resource::arguments`].
     fn arguments(&self, key: &Key) -> String;
     /// See [`Resource::shown`].
@@ -318,6 +320,10 @@ impl<R: Resource> Kind for R {
 
     fn declared_config(&self, name: &str, own: &Config) -> Config {
         Resource::declared_config(self, name, own)
+    }
+
+    fn snapshot(&self, spec: &Spec) -> Option<Spec> {
+        Resource::snapshot(self, &parse::<R>(spec).ok()?)
     }
 
     fn arguments(&self, key: &Key) -> String {

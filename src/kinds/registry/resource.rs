@@ -207,6 +207,12 @@ pub trait Resource: Send + Sync + 'static {
             .collect()
     }
 
+    /// What a [snapshot](crate::kinds::snapshots) keeps of the object beside its files; `None` for kinds without snapshots.
+    fn snapshot(&self, spec: &Self::Spec) -> Option<Spec> {
+        let _ = spec;
+        None
+    }
+
     /// How commands name the object, after the noun of its kind.
     fn arguments(&self, key: &Key) -> String {
         key.name.clone()

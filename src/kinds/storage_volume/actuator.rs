@@ -1,37 +1,68 @@
-//! The actuator of custom volumes: it makes, resizes and removes them on their member.
+//! The actuator of custom volumes: it makes, resizes and removes them on their member, and keeps their snapshots.
 
-use super::StorageVolumeSpec;
+use std::fmt;
+
+use super::{StorageVolumeSpec, VolumeOrigin};
 use crate::host::{
     Host, HostError, StepContext, Unfit, VolumeAsk, VolumeMedium, VolumeSeen, VolumeSource, VolumeStep, no_quota,
 };
 use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::registry::{Actuator, Intent, Local};
+use crate::kinds::registry::{Actuator, Intent, Local, Notice};
+use crate::kinds::snapshots;
 use crate::kinds::tables::value::read_size;
 
 /// Creates, changes and removes volumes on one member.
 pub struct VolumeActuator;
 
+/// What stands of a volume.
+#[derive(Clone, Debug, Default)]
+pub struct ObservedVolume {
+    /// What stands under its name.
+    own: Option<VolumeSeen>,
+    /// The volume that its files come from, while it is there and that matters.
+    other: Option<VolumeAsk>,
+}
+
+/// A step, and the volume that it is done with.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StepOn(VolumeAsk, VolumeStep);
+
+impl fmt::Display for StepOn {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.1.fmt(f)
+    }
+}
+
 impl Actuator for VolumeActuator {
     type Spec = StorageVolumeSpec;
-    type Observed = VolumeSeen;
-    type Step = VolumeStep;
+    type Observed = ObservedVolume;
+    type Step = StepOn;
 
-    async fn observe(&self, host: &Host, local: &Local<StorageVolumeSpec>) -> Result<Option<VolumeSeen>, HostError> {
-        host.volumes.look(&ask(local)?).await
+    async fn observe(
+        &self,
+        host: &Host,
+        local: &Local<StorageVolumeSpec>,
+    ) -> Result<Option<ObservedVolume>, HostError> {
+        let own = host.volumes.look(&ask(local)?).await?;
+        let is_made = own.as_ref().is_some_and(|own| own.is_made && own.medium == VolumeMedium::Ours);
+        let other = if is_made { None } else { other(host, local).await? };
+        Ok((own.is_some() || other.is_some()).then_some(ObservedVolume { own, other }))
     }
 
     fn steps(
         &self,
         local: &Local<StorageVolumeSpec>,
         intent: Intent,
-        have: Option<&VolumeSeen>,
-    ) -> Result<Vec<VolumeStep>, HostError> {
+        have: Option<&ObservedVolume>,
+    ) -> Result<Vec<StepOn>, HostError> {
+        let (wanted, have) = (ask(local)?, have.cloned().unwrap_or_default());
         match intent {
-            Intent::Present => present(local, have),
-            // What an earlier volume of the name has left is not its own.
+            Intent::Present => Ok(present(local, have)?.into_iter().map(|step| StepOn(wanted.clone(), step)).collect()),
+            // What an earlier volume of the name has left is not its own; what it has under its own earlier name is.
             Intent::Absent => {
-                let own = have.filter(|have| have.medium == VolumeMedium::Ours);
-                Ok(own.map(|_| VolumeStep::Remove).into_iter().collect())
+                let own = have.own.filter(|own| own.medium == VolumeMedium::Ours).map(|_| wanted);
+                let earlier = have.other.filter(|_| matches!(local.spec.origin, Some(VolumeOrigin::Renamed { .. })));
+                Ok(own.into_iter().chain(earlier).map(|volume| StepOn(volume, VolumeStep::Remove)).collect())
             }
         }
     }
@@ -51,27 +82,59 @@ impl Actuator for VolumeActuator {
     async fn act(
         &self,
         host: &Host,
-        local: &Local<StorageVolumeSpec>,
-        step: &VolumeStep,
+        _: &Local<StorageVolumeSpec>,
+        StepOn(volume, step): &StepOn,
         context: &StepContext,
     ) -> Result<(), HostError> {
-        host.volumes.act(&ask(local)?, step, context).await
+        host.volumes.act(volume, step, context).await
+    }
+
+    /// A copy takes long.
+    fn is_cancellable(&self, StepOn(_, step): &StepOn) -> bool {
+        matches!(step, VolumeStep::Make(source) if *source != VolumeSource::Empty)
+    }
+
+    fn notice(&self, local: &Local<StorageVolumeSpec>, have: &ObservedVolume) -> Option<Notice> {
+        let own = have.own.as_ref()?;
+        let lost = local.spec.snapshots.iter().filter(|(_, snapshot)| snapshots::is_lost(snapshot.request, own));
+        snapshots::lost_notice(&lost.map(|(name, _)| name.as_str()).collect::<Vec<_>>())
     }
 }
 
-fn present(local: &Local<StorageVolumeSpec>, have: Option<&VolumeSeen>) -> Result<Vec<VolumeStep>, HostError> {
-    let wanted = ask(local)?;
-    if let Some(have) = have.filter(|have| have.is_made) {
-        have.medium.refuse(doing(local))?;
-        let is_resized = have.size != wanted.size;
-        return Ok(is_resized.then_some(VolumeStep::Resize).into_iter().collect());
+/// The volume that the files come from. A later volume may have its name by now, and is never taken for it.
+async fn other(host: &Host, local: &Local<StorageVolumeSpec>) -> Result<Option<VolumeAsk>, HostError> {
+    let origin = local.spec.origin.as_ref().filter(|_| !local.known);
+    let Some(other) = origin.and_then(|origin| origin.other().ask()) else { return Ok(None) };
+    // A rename that a crash has interrupted has marked it as this one already.
+    for volume in [other.clone(), VolumeAsk { uid: local.uid, ..other }] {
+        if host.volumes.look(&volume).await?.is_some_and(|seen| seen.is_made && seen.medium == VolumeMedium::Ours) {
+            return Ok(Some(volume));
+        }
+    }
+    Ok(None)
+}
+
+fn present(local: &Local<StorageVolumeSpec>, have: ObservedVolume) -> Result<Vec<VolumeStep>, HostError> {
+    let (wanted, spec) = (ask(local)?, &local.spec);
+    if let Some(own) = have.own.filter(|own| own.is_made) {
+        own.medium.refuse(doing(local))?;
+        let resize = (own.size != wanted.size).then_some(VolumeStep::Resize);
+        let requests = spec.snapshots.values().map(|snapshot| snapshot.request).collect();
+        return Ok(resize.into_iter().chain(snapshots::steps(&requests, spec.restore, &own, &doing(local))?).collect());
     }
     if local.known {
         let cause = format!("the volume `{}` was there, and is gone", wanted.id);
         return Err(HostError::lasting(doing(local), "VolumeLost", cause)
             .hinting("bring it back; or delete it, and create it again"));
     }
-    Ok(vec![VolumeStep::Make(VolumeSource::Empty)])
+    match (&spec.origin, have.other) {
+        (None, _) => Ok(vec![VolumeStep::Make(VolumeSource::Empty)]),
+        (Some(origin), Some(other)) => Ok(vec![origin.step(other.id, !spec.snapshots.is_empty())]),
+        (Some(origin), None) => {
+            Err(HostError::lasting(doing(local), "SourceGone", format!("{} is gone", origin.other().key))
+                .hinting("delete this one, which has no files yet"))
+        }
+    }
 }
 
 /// The volume on the machine. A size of 0 is no limit, as in LXD.
@@ -160,6 +223,36 @@ mod tests {
         for _ in 0..2 {
             assert!(matches!(converge(&fake, &absent(&work)).await, ActOutcome::Gone));
             assert_eq!(count(&fake, "btrfs").await, 0);
+        }
+    }
+
+    /// The volume `new`, which begins with `home`: as a `copy` `of` it, or `renamed` `from` it.
+    fn beginning_with(home: &Work, (how, field): (&str, &str)) -> Work {
+        let mut new = home.clone();
+        let origin = json!({ how: { field: {"key": home.local.key, "uid": home.local.uid} } });
+        new.local.spec.0.insert("origin".to_owned(), origin);
+        (new.local.key.name, new.local.uid) = ("dir/custom/new".to_owned(), Revision(9));
+        new
+    }
+
+    #[tokio::test]
+    async fn a_later_volume_of_the_name_is_neither_copied_nor_taken_over() {
+        let (fake, home) = (machine().await, volume("dir", json!({})));
+        let mut later = home.clone();
+        later.local.uid = Revision(8);
+        done(converge(&fake, &later).await);
+        for how in [("copy", "of"), ("renamed", "from")] {
+            assert_eq!(reason(converge(&fake, &beginning_with(&home, how)).await), "SourceGone");
+        }
+    }
+
+    #[tokio::test]
+    async fn what_is_deleted_before_it_is_made_leaves_its_original_and_takes_its_earlier_name_along() {
+        let (fake, home) = (machine().await, volume("dir", json!({})));
+        done(converge(&fake, &home).await);
+        for (how, left) in [(("copy", "of"), 1), (("renamed", "from"), 0)] {
+            assert!(matches!(converge(&fake, &absent(&beginning_with(&home, how))).await, ActOutcome::Gone));
+            assert_eq!(count(&fake, "dir").await, left);
         }
     }
 

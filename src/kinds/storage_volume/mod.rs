@@ -4,6 +4,7 @@
 //! have a volume of one name. Instances name a volume without its member, and use the one of the member that they are on.
 
 mod actuator;
+mod origin;
 
 use std::collections::BTreeMap;
 
@@ -15,8 +16,11 @@ use super::registry::{
     AnyActuator, Completion, Export, Handling, Need, Problem, Prune, Resource, Routes, Scope, Texts, UnknownFields,
     Words, lenient,
 };
+use super::snapshots::{RestoreRequest, SnapshotRecord};
 use super::tables::{key_table, value};
-use crate::model::{Config, Key, MemberName, PlacementPolicy, ProjectName};
+use crate::model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
+
+pub use origin::{OtherVolume, VolumeOrigin};
 
 /// The kind.
 pub struct StorageVolume;
@@ -31,6 +35,19 @@ pub struct StorageVolumeSpec {
     /// Its configuration keys, such as `size`.
     #[serde(default, deserialize_with = "lenient")]
     pub config: Config,
+    /// Its snapshots by name.
+    // These three are in no schema, so that nobody but the requests for them can write them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(skip)]
+    pub snapshots: BTreeMap<String, SnapshotRecord>,
+    /// The latest request to restore one of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub restore: Option<RestoreRequest>,
+    /// The volume that its files come from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub origin: Option<VolumeOrigin>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -66,6 +83,7 @@ impl Resource for StorageVolume {
         prune: Prune::UntilMade,
         export: Export::Never,
         moves: false,
+        of_data: &["snapshots", "restore", "origin"],
         routes: Routes::Own,
         ..Handling::USUAL
     };
@@ -108,6 +126,11 @@ impl Resource for StorageVolume {
         spec.config.value("size").is_some()
     }
 
+    fn snapshot(&self, spec: &StorageVolumeSpec) -> Option<Spec> {
+        let (description, config) = (spec.description.clone(), spec.config.clone());
+        Spec::of(&StorageVolumeSpec { description, config, ..StorageVolumeSpec::default() }).ok()
+    }
+
     fn arguments(&self, key: &Key) -> String {
         let target = key.location.as_ref().map(|member| format!(" --target {member}")).unwrap_or_default();
         VolumeName::of(key)
@@ -136,7 +159,7 @@ mod tests {
     use super::*;
     use crate::kinds::registry::Kind;
     use crate::kinds::registry::seeded_rng::SeededRng;
-    use crate::model::{ClusterState, Object, Spec};
+    use crate::model::{ClusterState, Object};
 
     fn spec(value: serde_json::Value) -> Spec {
         Spec(value.as_object().cloned().expect("an object"))

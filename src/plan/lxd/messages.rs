@@ -132,6 +132,10 @@ impl<'a> Messages<'a> {
             .hinting(format!("used by {}", names.join(", ")))
     }
 
+    pub fn snapshot_not_found(&self) -> Refusal {
+        Refusal::new(404, self.not_found().message.replace(" not found", " snapshot not found"))
+    }
+
     pub fn being_removed(&self) -> Refusal {
         Refusal::new(409, format!("The {} is being removed", self.spoken))
             .hinting(format!("try again after that; to keep it: seedbed undelete {}", self.key))

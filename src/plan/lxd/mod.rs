@@ -15,6 +15,7 @@ mod power;
 mod rename;
 mod snapshots;
 mod update;
+mod volumes;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -34,6 +35,7 @@ pub use power::set_power;
 pub use rename::{rename, rename_instance};
 pub use snapshots::{SnapshotChange, change_snapshots, next_snapshot_name, restore_snapshot};
 pub use update::update;
+pub use volumes::{copy_volume, movable_volume, rename_volume};
 
 /// A request with the state that it is checked against.
 #[derive(Clone, Debug)]

@@ -79,7 +79,8 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))
 }
 
-fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), Refusal> {
+/// Refuses another name for what is protected, not whole, or declared by a manifest.
+pub fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), Refusal> {
     if stored.management.protect {
         return Err(messages.protected());
     }
@@ -97,7 +98,7 @@ fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), Refus
 }
 
 /// The deletion of the old object and the creation of the new one. Hosts do removals first.
-fn replacement(object: &Object, from: &Key, to: &Key) -> [Change; 2] {
+pub fn replacement(object: &Object, from: &Key, to: &Key) -> [Change; 2] {
     let mut key = object.key.clone();
     if object.key == *from {
         key = to.clone();

@@ -1,20 +1,25 @@
-//! Snapshots of instances: `…/NAME/snapshots`, and `PUT …/NAME` with `restore`. The entry says what is asked for, and the member
-//! of the instance does it.
+//! Snapshots of instances and volumes: `…/NAME/snapshots`, and `PUT …/NAME` with `restore`. The entry says what is asked for,
+//! and the member of the object does it.
 
 use std::collections::BTreeMap;
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
 use crate::kinds::Resource as _;
+use crate::kinds::instance::InstanceSpec;
 use crate::kinds::instance::power::started_again;
-use crate::kinds::instance::{InstanceSpec, Snapshot};
 use crate::kinds::project::Project;
+use crate::kinds::snapshots::{RestoreRequest, SnapshotRecord, WithSnapshots};
 use crate::model::{Command, Object, Spec, Stage, Timestamp, read_bool};
 use crate::plan::rules::restricted::restrict;
 
 /// LXD takes longer ones; they would not fit into the line of a request with their instance.
 const NAME_BYTES_MAX: usize = 255;
 
-/// A change of an instance's snapshots.
+/// A change of an object's snapshots.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SnapshotChange {
     /// A new one.
@@ -43,15 +48,23 @@ pub enum SnapshotChange {
         /// That moment; `None` for never.
         expires_at: Option<Timestamp>,
     },
+    /// The files of one come back, and the configuration stays as it is.
+    RestoreFiles {
+        /// Its name.
+        name: String,
+    },
+    /// A restore that has not happened yet does not happen later.
+    CancelRestore,
 }
 
-/// Changes the snapshots of an instance.
+/// Changes the snapshots of an instance or a volume.
 ///
 /// # Errors
 /// LXD's refusals, and that the member of the instance does not answer.
 pub fn change_snapshots(request: &ApiRequest<'_>, change: &SnapshotChange) -> Result<Command, Refusal> {
     let (kind, stored) = guard::at_its_member(request)?;
-    let mut spec = typed(stored)?;
+    let mut spec: WithSnapshots = read(stored)?;
+    let missing = || Messages::of(kind, request.key).snapshot_not_found();
     match change {
         SnapshotChange::Add { name, expires_at } => {
             must_be_name(name)?;
@@ -59,8 +72,10 @@ pub fn change_snapshots(request: &ApiRequest<'_>, change: &SnapshotChange) -> Re
             if spec.snapshots.contains_key(name) {
                 return Err(Refusal::new(409, format!("Snapshot \"{}/{name}\" already exists", request.key.name)));
             }
-            let (created_at, instance) = (request.stamp.at, spec.content());
-            let snapshot = Snapshot { request: request.state.revision, created_at, expires_at: *expires_at, instance };
+            let impossible = || Refusal::new(400, format!("{} can have no snapshots", request.key));
+            let (created_at, content) = (request.stamp.at, kind.snapshot(&stored.spec).ok_or_else(impossible)?);
+            let snapshot =
+                SnapshotRecord { request: request.state.revision, created_at, expires_at: *expires_at, content };
             spec.snapshots.insert(name.clone(), snapshot);
         }
         SnapshotChange::Remove { name } => {
@@ -79,6 +94,11 @@ pub fn change_snapshots(request: &ApiRequest<'_>, change: &SnapshotChange) -> Re
         SnapshotChange::Expire { name, expires_at } => {
             spec.snapshots.get_mut(name).ok_or_else(missing)?.expires_at = *expires_at;
         }
+        SnapshotChange::RestoreFiles { name } => {
+            let snapshot = spec.snapshots.get(name).ok_or_else(missing)?.request;
+            spec.restore = Some(RestoreRequest { snapshot, request: request.state.revision });
+        }
+        SnapshotChange::CancelRestore => spec.restore = None,
     }
     let spec = stored_form(&spec)?;
     Ok(request.command(vec![request.put(kind, Stage::Live, spec, stored.member_configs())], Vec::new()))
@@ -86,7 +106,7 @@ pub fn change_snapshots(request: &ApiRequest<'_>, change: &SnapshotChange) -> Re
 
 /// The name of a snapshot that nobody has named: `snap0`, and later ones count on.
 pub fn next_snapshot_name(request: &ApiRequest<'_>) -> String {
-    let spec = request.state.get(request.key).and_then(|stored| typed(stored).ok());
+    let spec = request.state.get(request.key).and_then(|stored| read::<WithSnapshots>(stored).ok());
     let names = spec.iter().flat_map(|spec| spec.snapshots.keys());
     let last = names.filter_map(|name| name.strip_prefix("snap")?.parse::<u32>().ok()).max();
     format!("snap{}", last.map_or(0, |last| last.saturating_add(1)))
@@ -116,19 +136,20 @@ pub fn restore_snapshot(request: &ApiRequest<'_>, name: &str) -> Result<Command,
     Ok(request.command(vec![request.put(kind, Stage::Live, spec, placements)], relied_upon))
 }
 
-fn missing() -> Refusal {
-    Refusal::new(404, "Instance snapshot not found")
-}
-
 /// A stored instance as its type.
 pub fn typed(stored: &Object) -> Result<InstanceSpec, Refusal> {
+    read(stored)
+}
+
+/// The spec of a stored object as a type.
+pub fn read<T: DeserializeOwned>(stored: &Object) -> Result<T, Refusal> {
     let unreadable = |cause| Refusal::new(500, format!("{} cannot be read: {cause}", stored.key));
     stored.spec.read().map_err(unreadable)
 }
 
-/// An instance in its stored form.
-pub fn stored_form(spec: &InstanceSpec) -> Result<Spec, Refusal> {
-    Spec::of(spec).map_err(|cause| Refusal::new(500, format!("the instance cannot be written: {cause}")))
+/// A spec in its stored form.
+pub fn stored_form(spec: &impl Serialize) -> Result<Spec, Refusal> {
+    Spec::of(spec).map_err(|cause| Refusal::new(500, format!("the object cannot be written: {cause}")))
 }
 
 /// LXD's rule for snapshots: their names stand in paths.

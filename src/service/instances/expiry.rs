@@ -1,4 +1,4 @@
-//! Deletes snapshots whose time is over. The member of their instance does it.
+//! Deletes snapshots whose time is over. The member of their instance or volume does it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,13 +6,16 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::place::{self, member_of};
+use super::place::member_of;
 use super::snapshots;
 use crate::kinds::Resource as _;
-use crate::kinds::instance::{Instance, InstanceSpec};
+use crate::kinds::instance::Instance;
+use crate::kinds::snapshots::WithSnapshots;
+use crate::kinds::storage_volume::StorageVolume;
 use crate::model::{MemberName, Object, Timestamp};
 use crate::plan::lxd::SnapshotChange;
 use crate::service::access::caller::Caller;
+use crate::service::objects::path::ObjectPath;
 use crate::service::replica::LocalMember;
 use crate::service::server::Server;
 
@@ -27,32 +30,34 @@ pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::R
             _ = stop.changed() => return,
         }
         let me = server.replica.node().name.clone();
-        match node.store.list(Instance::KIND) {
-            Ok(instances) => remove_expired(&server, &instances, &me).await,
-            Err(error) => tracing::warn!(%error, "the instances cannot be read"),
+        for kind in [Instance::KIND, StorageVolume::KIND] {
+            match node.store.list(kind) {
+                Ok(objects) => remove_expired(&server, &objects, &me).await,
+                Err(error) => tracing::warn!(%error, kind, "the snapshots cannot be read"),
+            }
         }
     }
 }
 
-async fn remove_expired(server: &Server, instances: &[Object], me: &MemberName) {
-    for instance in instances.iter().filter(|instance| member_of(instance) == Some(me)) {
-        let path = place::path(instance.key.project.clone(), &instance.key.name);
-        for name in expired(instance, server.replica.now()) {
+async fn remove_expired(server: &Server, objects: &[Object], me: &MemberName) {
+    for object in objects.iter().filter(|object| member_of(object) == Some(me)) {
+        let Some(path) = ObjectPath::of(&object.key) else { continue };
+        for name in expired(object, server.replica.now()) {
             let change = SnapshotChange::Remove { name };
             if let Err(error) = snapshots::revise(server, &Caller::Member(me.clone()), &path, &change).await {
-                let (instance, error) = (&instance.key, error.message);
-                tracing::warn!(%instance, %error, "a snapshot whose time is over cannot be deleted yet");
+                let (object, error) = (&object.key, error.message);
+                tracing::warn!(%object, %error, "a snapshot whose time is over cannot be deleted yet");
             }
         }
     }
 }
 
 /// The names of the snapshots whose time is over.
-fn expired(instance: &Object, now: Timestamp) -> Vec<String> {
-    if !instance.spec.0.contains_key("snapshots") {
+fn expired(object: &Object, now: Timestamp) -> Vec<String> {
+    if !object.spec.0.contains_key("snapshots") {
         return Vec::new();
     }
-    let spec: Option<InstanceSpec> = instance.spec.read().ok();
+    let spec: Option<WithSnapshots> = object.spec.read().ok();
     let snapshots = spec.into_iter().flat_map(|spec| spec.snapshots);
     snapshots.filter(|(_, snapshot)| snapshot.expires_at.is_some_and(|at| at <= now)).map(|(name, _)| name).collect()
 }

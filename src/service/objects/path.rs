@@ -26,6 +26,11 @@ impl ObjectPath {
         Self { kind, project, name: name.to_owned(), location: None }
     }
 
+    /// The object with this key; `None` for a kind that this version does not know.
+    pub fn of(key: &Key) -> Option<Self> {
+        Some(Self { location: key.location.clone(), ..Self::new(kinds::of(key)?, key.project.clone(), &key.name) })
+    }
+
     /// The object of this name that belongs to a member.
     #[must_use]
     pub fn located(self, member: &MemberName) -> Self {

@@ -4,7 +4,6 @@ use serde_json::json;
 
 use super::VolumeRequest;
 use crate::api::{ApiError, StorageVolumesPost};
-use crate::model::Phase;
 use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
 use crate::service::objects::change::{self, CreateMode};
@@ -32,11 +31,7 @@ pub async fn create(
         }
         None => server.replica.node().name.clone(),
     };
-    let path = request.path().located(&member);
-    let there = store.get(&path.key(&store)?).map_err(store_failed)?;
-    if there.is_some_and(|there| there.phase != Phase::Deleting) {
-        return Err(ApiError::conflict("Volume by that name already exists"));
-    }
+    let path = request.free_on(&member, &store)?;
     let spec = records::spec_of(&json!({"config": post.config, "description": post.description}))?;
     let key = change::begin_create(server, caller, &path, &spec, &CreateMode::Create).await?;
     change::wait_until_done(server, &key, None).await.map_err(|error| {
@@ -57,10 +52,7 @@ fn refuse_others(post: &StorageVolumesPost) -> Result<(), ApiError> {
         return Err(ApiError::new(501, text));
     }
     if !matches!(post.source.kind.as_str(), "" | "none") {
-        return Err(ApiError::new(
-            501,
-            "volumes cannot be copied yet: make an empty one, and copy the files in an instance",
-        ));
+        return Err(ApiError::new(501, "volumes cannot be copied from other servers"));
     }
     Ok(())
 }
@@ -74,7 +66,7 @@ mod tests {
     fn what_this_version_does_not_make_is_named() {
         let custom = StorageVolumesPost { kind: "custom".to_owned(), ..StorageVolumesPost::default() };
         assert_eq!(refuse_others(&custom), Ok(()));
-        let source = StorageVolumeSource { kind: "copy".to_owned() };
+        let source = StorageVolumeSource { kind: "migration".to_owned(), ..StorageVolumeSource::default() };
         for (post, status) in [
             (StorageVolumesPost { kind: "container".to_owned(), ..custom.clone() }, 400),
             (StorageVolumesPost { content_type: "block".to_owned(), ..custom.clone() }, 501),

@@ -1,20 +1,26 @@
 //! Custom volumes, as clients name them: by pool and name, and by the member only where several have one of that name.
 
+pub mod copy;
 pub mod create;
+pub mod snapshots;
 pub mod view;
 
-use crate::api::ApiError;
+use serde_json::{Map, json};
+
+use crate::api::{ApiError, paths};
 use crate::host::{VolumeId, VolumeKind};
 use crate::kinds::Resource as _;
 use crate::kinds::custom_volume::VolumeName;
 use crate::kinds::instance::machine_name;
 use crate::kinds::storage_pool::StoragePool;
 use crate::kinds::storage_volume::StorageVolume;
-use crate::model::{MemberName, ProjectName};
+use crate::model::{MemberName, Phase, ProjectName};
 use crate::service::error::store_failed;
 use crate::service::instances::place;
 use crate::service::machine::stored;
 use crate::service::objects::path::ObjectPath;
+use crate::service::operations::Subject;
+use crate::service::server::Server;
 use crate::store::Store;
 
 /// A volume as a request names it.
@@ -44,6 +50,35 @@ impl VolumeRequest {
     fn path(&self) -> ObjectPath {
         let name = VolumeName { pool: &self.pool, name: &self.name }.key(&self.project).name;
         ObjectPath::new(&StorageVolume, self.project.clone(), &name)
+    }
+
+    /// The subject of an operation on the volume.
+    pub fn subject(&self, server: &Server, description: &'static str) -> Subject {
+        let resources =
+            Map::from_iter([("storage_volumes".to_owned(), json!([paths::volume(&self.pool, &self.name)]))]);
+        Subject { resources, project: Some(self.project.clone()), ..server.subject(description) }
+    }
+
+    /// The volume that is to be changed. One that was made through another member is known here, too.
+    ///
+    /// # Errors
+    /// Those of [`find`](Self::find), and that this member has lost touch with its cluster.
+    pub async fn current(&self, server: &Server) -> Result<ObjectPath, ApiError> {
+        server.replica.require_current().await?;
+        let store = server.replica.store();
+        store.barrier().await.map_err(store_failed)?;
+        self.find(&store)
+    }
+
+    /// The path of a new volume of this name on a member.
+    fn free_on(&self, member: &MemberName, store: &Store) -> Result<ObjectPath, ApiError> {
+        let path = self.path().located(member);
+        match store.get(&path.key(store)?).map_err(store_failed)? {
+            Some(there) if there.phase != Phase::Deleting => {
+                Err(ApiError::conflict("Volume by that name already exists"))
+            }
+            Some(_) | None => Ok(path),
+        }
     }
 
     /// The member that has the volume, and the volume as that machine knows it.

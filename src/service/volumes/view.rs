@@ -1,6 +1,7 @@
 //! Volumes in the form of LXD's API: custom ones, and the roots of instances.
 
-use crate::api::{ApiError, StorageVolume};
+use super::snapshots;
+use crate::api::{ApiError, StorageVolume, StorageVolumeSnapshot};
 use crate::kinds::Resource as _;
 use crate::kinds::custom_volume::VolumeName;
 use crate::kinds::instance::Instance;
@@ -35,7 +36,12 @@ pub fn list(replica: &Replica, pool: &str, project: Option<&ProjectName>) -> Res
         is_in_pool && owner.as_ref().is_none_or(|owner| object.key.project == *owner)
     });
     let (usage, is_clustered) = (Usage::of(replica, &custom)?, replica.is_clustered()?);
-    let mut all: Vec<StorageVolume> = custom.iter().map(|object| show(object, &usage, is_clustered)).collect();
+    let mut all = Vec::new();
+    for object in &custom {
+        let volume = show(object, &usage, is_clustered);
+        all.push(volume.clone());
+        all.extend(snapshots::list(object)?.into_iter().map(|snapshot| snapshot_of(&volume, snapshot)));
+    }
     all.extend(roots(replica, pool, project)?);
     Ok(all)
 }
@@ -49,6 +55,13 @@ pub fn show(object: &Object, usage: &Usage, is_clustered: bool) -> StorageVolume
         used_by: usage.paths(&object.key),
         ..bare("custom", name, object, object.key.location.as_ref().filter(|_| is_clustered))
     }
+}
+
+/// LXD lists snapshots among the volumes, as `VOLUME/SNAPSHOT`.
+fn snapshot_of(volume: &StorageVolume, snapshot: StorageVolumeSnapshot) -> StorageVolume {
+    let StorageVolumeSnapshot { name, description, config, created_at, .. } = snapshot;
+    let name = format!("{}/{name}", volume.name);
+    StorageVolume { name, description, config, created_at, used_by: Vec::new(), ..volume.clone() }
 }
 
 fn bare(kind: &str, name: &str, object: &Object, member: Option<&MemberName>) -> StorageVolume {

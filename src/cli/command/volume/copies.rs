@@ -1,0 +1,107 @@
+//! `seedbed storage volume snapshot`, `restore`, `rename`, `copy` and `move`.
+
+use clap::{Args, Subcommand};
+use hyper::Method;
+use serde_json::{Value, json};
+
+use super::{Named, Place};
+use crate::api::paths;
+use crate::cli::failure::Failure;
+use crate::cli::session::Session;
+
+/// The commands that keep the files of a volume, or take them elsewhere.
+#[derive(Subcommand, Debug)]
+pub enum CopyVerb {
+    /// Keep how one is now
+    Snapshot {
+        #[command(flatten)]
+        volume: Named,
+        /// The name of the snapshot; snap0, snap1 … without it
+        snapshot: Option<String>,
+    },
+    /// Bring back the files of a snapshot; what was written since is lost
+    Restore {
+        #[command(flatten)]
+        volume: Named,
+        /// The snapshot
+        snapshot: String,
+    },
+    /// Give one, or a snapshot of it, another name
+    Rename {
+        #[command(flatten)]
+        volume: Named,
+        /// The new name
+        new_name: String,
+    },
+    /// Copy one, or a snapshot of it
+    #[command(visible_alias = "cp")]
+    Copy {
+        #[command(flatten)]
+        ends: Ends,
+        /// Leave its snapshots out
+        #[arg(long)]
+        volume_only: bool,
+    },
+    /// Move one with its snapshots to another pool
+    #[command(visible_alias = "mv")]
+    Move(Ends),
+}
+
+/// The source and the destination of a copy or a move.
+#[derive(Args, Debug)]
+pub struct Ends {
+    /// The volume
+    #[arg(value_name = "POOL/VOLUME", value_parser = in_pool)]
+    from: (String, String),
+    /// Its new place
+    #[arg(value_name = "POOL/NAME", value_parser = in_pool)]
+    to: (String, String),
+    #[command(flatten)]
+    place: Place,
+}
+
+/// Runs it.
+///
+/// # Errors
+/// An error of the daemon.
+pub async fn run(verb: &CopyVerb, session: &Session) -> Result<(), Failure> {
+    let (method, path, body, done) = request(verb);
+    session.change(method, &path, &body, None).await?;
+    session.screen.say(&format!("Storage volume {done}"));
+    Ok(())
+}
+
+/// The method, path and body of the request, and what is said when it is done.
+fn request(verb: &CopyVerb) -> (Method, String, Value, String) {
+    match verb {
+        CopyVerb::Snapshot { volume: Named { pool, name, place }, snapshot } => {
+            let path = place.with_query(format!("{}/snapshots", paths::volume(pool, name)), &[]);
+            (Method::POST, path, json!({ "name": snapshot }), format!("{name} has a new snapshot"))
+        }
+        CopyVerb::Restore { volume, snapshot } => (
+            Method::PUT,
+            volume.path(),
+            json!({ "restore": snapshot }),
+            format!("{} restored to {snapshot}", volume.name),
+        ),
+        CopyVerb::Rename { volume, new_name } => {
+            let of_volume = volume.name.split_inclusive('/').next().filter(|start| start.ends_with('/'));
+            let name = of_volume.and_then(|start| new_name.strip_prefix(start)).unwrap_or(new_name);
+            (Method::POST, volume.path(), json!({ "name": name }), format!("{} renamed to {new_name}", volume.name))
+        }
+        CopyVerb::Copy { ends: Ends { from, to: (pool, name), place }, volume_only } => {
+            let source = json!({"type": "copy", "pool": from.0, "name": from.1, "volume_only": volume_only});
+            let path = place.with_query(format!("{}/custom", paths::volumes(pool)), &[]);
+            (Method::POST, path, json!({"name": name, "source": source}), format!("{} copied to {pool}/{name}", from.1))
+        }
+        CopyVerb::Move(Ends { from, to: (pool, name), place }) => {
+            let path = place.with_query(paths::volume(&from.0, &from.1), &[]);
+            (Method::POST, path, json!({"name": name, "pool": pool}), format!("{} moved to {pool}/{name}", from.1))
+        }
+    }
+}
+
+fn in_pool(text: &str) -> Result<(String, String), &'static str> {
+    let (pool, name) = text.split_once('/').ok_or("name the pool, too: POOL/VOLUME")?;
+    Ok((pool.to_owned(), name.to_owned()))
+}

@@ -1,0 +1,76 @@
+//! Custom volumes that begin with another one: copies, and other names.
+
+use super::copy::CopiedPart;
+use super::create::create_on;
+use super::messages::Messages;
+use super::rename::{check_renamable, replacement};
+use super::snapshots::{read, stored_form};
+use super::{ApiRequest, Refusal, guard};
+use crate::kinds::Rng;
+use crate::kinds::storage_volume::{OtherVolume, StorageVolume, StorageVolumeSpec, VolumeOrigin};
+use crate::model::{Change, Command, Key, Object, Spec};
+use crate::plan::rules::references;
+
+/// Creates a copy of `source`, which has `spec`.
+///
+/// # Errors
+/// LXD's refusals of new volumes, and that the member of the source is still busy with it.
+pub fn copy_volume(
+    request: &ApiRequest<'_>,
+    spec: &Spec,
+    (source, part): (&Object, CopiedPart),
+    rng: &mut dyn Rng,
+) -> Result<Command, Refusal> {
+    must_be_settled(source)?;
+    let snapshot = if let CopiedPart::Snapshot(request) = part { Some(request) } else { None };
+    let mut command = create_on(request, spec, None, rng)?;
+    let Command::Write(write) = &mut command else { return Ok(command) };
+    for change in &mut write.changes {
+        let Change::Put(put) = change else { continue };
+        let mut new: StorageVolumeSpec = put.spec.read().map_err(|cause| Refusal::new(500, cause.to_string()))?;
+        new.origin = Some(VolumeOrigin::Copy { of: OtherVolume::of(source), snapshot });
+        if part == CopiedPart::WithSnapshots {
+            new.snapshots = read::<StorageVolumeSpec>(source)?.snapshots;
+        }
+        put.spec = stored_form(&new)?;
+    }
+    Ok(command)
+}
+
+/// Gives a volume another name in its pool; `name` is that of the new key. Its record goes at once and nothing of it is
+/// removed: the new object names the old one, and its member takes over what that had.
+///
+/// # Errors
+/// Those of [`movable_volume`], and that the name is taken or impossible.
+pub fn rename_volume(request: &ApiRequest<'_>, name: &str) -> Result<Command, Refusal> {
+    let stored = movable_volume(request)?;
+    let to = Key { name: name.to_owned(), ..request.key.clone() };
+    if request.state.get(&to).is_some() {
+        return Err(Refusal::new(409, "Volume by that name already exists"));
+    }
+    let origin = Some(VolumeOrigin::Renamed { from: OtherVolume::of(stored) });
+    let spec = stored_form(&StorageVolumeSpec { origin, ..read(stored)? })?;
+    guard::validate_as(request, &StorageVolume, &to, &spec, &stored.member_configs())?;
+    let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
+    Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))
+}
+
+/// The volume of a request, if it may leave its name or its pool.
+///
+/// # Errors
+/// When it is in use, protected or declared by a manifest, and when its member is busy with it or does not answer.
+pub fn movable_volume<'a>(request: &ApiRequest<'a>) -> Result<&'a Object, Refusal> {
+    let (kind, stored) = guard::at_its_member(request)?;
+    let messages = Messages::of(kind, request.key);
+    check_renamable(stored, &messages)?;
+    must_be_settled(stored)?;
+    match references::users(std::slice::from_ref(request.key), request.state).remove(request.key) {
+        Some(users) => Err(messages.in_use(&users)),
+        None => Ok(stored),
+    }
+}
+
+fn must_be_settled(volume: &Object) -> Result<(), Refusal> {
+    let text = || format!("{} is not yet as it was asked to be", volume.key);
+    volume.has_arrived().then_some(()).ok_or_else(|| Refusal::new(409, text()).hinting("seedbed status says why"))
+}

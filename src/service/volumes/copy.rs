@@ -1,0 +1,117 @@
+//! Copies of custom volumes, other names, and moves to other pools.
+
+use serde_json::json;
+
+use super::VolumeRequest;
+use crate::api::{ApiError, StorageVolumeSource, StorageVolumesPost};
+use crate::kinds::snapshots::WithSnapshots;
+use crate::model::{Key, MemberName, Object, PartialState, Spec};
+use crate::plan::lxd::{self, ApiRequest, CopiedPart};
+use crate::plan::read_set;
+use crate::service::access::caller::Caller;
+use crate::service::instances::progress::follow;
+use crate::service::objects::change;
+use crate::service::objects::path::ObjectPath;
+use crate::service::objects::records::{self, typed};
+use crate::service::operations::handle::OperationHandle;
+use crate::service::rng::SystemRng;
+use crate::service::server::Server;
+
+/// Commits the copy that a request asks for, without waiting for its member. Returns its key.
+///
+/// # Errors
+/// When there is no such volume or snapshot, and when the name of the copy is taken.
+pub async fn copy(
+    server: &Server,
+    caller: &Caller,
+    new: &VolumeRequest,
+    post: &StorageVolumesPost,
+) -> Result<Key, ApiError> {
+    let StorageVolumeSource { name, pool, project, location, volume_only, refresh, .. } = &post.source;
+    if *refresh || (!project.is_empty() && *project != new.project.0) {
+        return Err(ApiError::new(501, "copies are made anew, and in the project of their volume only"));
+    }
+    let (name, snapshot) = name.split_once('/').map_or((name.as_str(), None), |(of, name)| (of, Some(name)));
+    let of = VolumeRequest {
+        project: new.project.clone(),
+        pool: if pool.is_empty() { new.pool.clone() } else { pool.clone() },
+        name: name.to_owned(),
+        target: if location.is_empty() { new.target.clone() } else { Some(MemberName(location.clone())) },
+    };
+    let of = of.current(server).await?.object(&server.replica.store())?;
+    let WithSnapshots { mut snapshots, rest, .. } = typed(&of)?;
+    let (then, part) = match snapshot.map(|name| snapshots.remove(name)) {
+        None if *volume_only => (rest, CopiedPart::Alone),
+        None => (rest, CopiedPart::WithSnapshots),
+        Some(Some(found)) => (found.content, CopiedPart::Snapshot(found.request)),
+        Some(None) => return Err(ApiError::not_found("Storage volume snapshot not found")),
+    };
+    begin(server, caller, new, &spec_of(post, &then)?, (&of, part), None).await
+}
+
+/// Gives a volume another name in its pool, and waits for its member.
+///
+/// # Errors
+/// See [`lxd::rename_volume`].
+pub async fn rename(server: &Server, caller: &Caller, from: &ObjectPath, to: &VolumeRequest) -> Result<(), ApiError> {
+    let name = to.path().name;
+    let extent = |key: &Key, known: &PartialState| read_set::of_rename(key, &name, known);
+    let old = change::begin(server, caller, from, &extent, |ask| lxd::rename_volume(ask, &name)).await?;
+    change::wait_until_done(server, &Key { name, ..old }, None).await
+}
+
+/// Moves a volume with its snapshots: it is deleted once its copy is whole. A crash in between leaves both.
+///
+/// # Errors
+/// See [`lxd::movable_volume`]; and why the copy cannot be made.
+pub async fn relocate(
+    server: &Server,
+    caller: &Caller,
+    (from, to): (&ObjectPath, &VolumeRequest),
+    handle: &OperationHandle,
+) -> Result<(), ApiError> {
+    let store = server.replica.store();
+    let of = from.object(&store)?;
+    let spec = spec_of(&StorageVolumesPost::default(), &of.spec)?;
+    let key = begin(server, caller, to, &spec, (&of, CopiedPart::WithSnapshots), Some(&of.key)).await?;
+    let stays = |error: ApiError| ApiError { message: format!("{}; {} stays", error.message, of.key), ..error };
+    follow(server, &key, handle).await.map_err(stays)?;
+    let is_whole = store.get(&key).is_ok_and(|copy| copy.is_some_and(|copy| copy.has_arrived()));
+    let is_same = from.object(&store).is_ok_and(|now| (now.uid, now.generation) == (of.uid, of.generation));
+    if !(is_whole && is_same) {
+        return Err(stays(ApiError::conflict(format!("the volume or its copy {key} was changed during the move"))));
+    }
+    change::delete(server, caller, from).await.map(drop).map_err(stays)
+}
+
+/// Commits a copy. `leaving` is the volume that is deleted afterwards: nothing is copied unless it can be.
+async fn begin(
+    server: &Server,
+    caller: &Caller,
+    new: &VolumeRequest,
+    spec: &Spec,
+    (of, part): (&Object, CopiedPart),
+    leaving: Option<&Key>,
+) -> Result<Key, ApiError> {
+    let member = of.key.location.as_ref().filter(|member| new.target.as_ref().is_none_or(|target| target == *member));
+    let member = member.ok_or_else(|| ApiError::new(501, format!("a copy of {} stays on its member", of.key)))?;
+    let path = new.free_on(member, &server.replica.store())?;
+    let extent = |key: &Key, known: &PartialState| {
+        let mut reads = read_set::of_request(key, spec, true, known);
+        reads.extend(leaving.map(|key| read_set::of_removal(key, known)).unwrap_or_default());
+        reads
+    };
+    let decide = |ask: &ApiRequest<'_>| {
+        if let Some(key) = leaving {
+            lxd::movable_volume(&ApiRequest { key, ..ask.clone() })?;
+        }
+        lxd::copy_volume(ask, spec, (of, part), &mut SystemRng)
+    };
+    change::begin(server, caller, &path, &extent, decide).await
+}
+
+/// What the copy has: what the request says wins over what the volume has.
+fn spec_of(post: &StorageVolumesPost, of: &Spec) -> Result<Spec, ApiError> {
+    let description = if post.description.is_empty() { of.text("description") } else { &post.description };
+    records::spec_of(&json!({"config": of.config().overlaid(&post.config), "description": description}))
+}

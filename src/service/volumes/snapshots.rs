@@ -1,0 +1,50 @@
+//! Snapshots of custom volumes. They are made, renamed and deleted as [those of instances](crate::service::instances::snapshots)
+//! are; a restore brings back the files alone, as in LXD.
+
+use crate::api::{ApiError, StorageVolumeSnapshot};
+use crate::kinds::snapshots::{SnapshotRecord, WithSnapshots};
+use crate::model::Object;
+use crate::plan::lxd::SnapshotChange;
+use crate::service::access::caller::Caller;
+use crate::service::events::rfc3339;
+use crate::service::instances::snapshots::revise;
+use crate::service::objects::change;
+use crate::service::objects::path::ObjectPath;
+use crate::service::objects::records::typed;
+use crate::service::server::Server;
+
+/// The snapshots of a volume, the oldest first.
+///
+/// # Errors
+/// When the volume cannot be read.
+pub fn list(volume: &Object) -> Result<Vec<StorageVolumeSnapshot>, ApiError> {
+    let mut all: Vec<(String, SnapshotRecord)> = typed::<WithSnapshots>(volume)?.snapshots.into_iter().collect();
+    all.sort_by_key(|(_, snapshot)| snapshot.request);
+    Ok(all.into_iter().map(show).collect())
+}
+
+/// Brings back the files of a snapshot, and waits for that. What cannot be done now is taken back: done later, it would
+/// destroy what was written in between.
+///
+/// # Errors
+/// When there is no such snapshot, when a container runs with the volume, and when its member is offline.
+pub async fn restore(server: &Server, caller: &Caller, path: &ObjectPath, name: &str) -> Result<(), ApiError> {
+    let key = revise(server, caller, path, &SnapshotChange::RestoreFiles { name: name.to_owned() }).await?;
+    let Err(error) = change::wait_until_done(server, &key, None).await else { return Ok(()) };
+    let left = match revise(server, caller, path, &SnapshotChange::CancelRestore).await {
+        Ok(_) => "it is not tried again".to_owned(),
+        Err(_) => format!("its member tries again; to give up, delete the snapshot {name}"),
+    };
+    Err(ApiError { message: format!("{}; {left}", error.message), ..error })
+}
+
+fn show((name, snapshot): (String, SnapshotRecord)) -> StorageVolumeSnapshot {
+    StorageVolumeSnapshot {
+        name,
+        description: snapshot.content.text("description").to_owned(),
+        config: snapshot.content.config(),
+        content_type: "filesystem".to_owned(),
+        created_at: rfc3339(snapshot.created_at),
+        expires_at: snapshot.expires_at.map(rfc3339),
+    }
+}
