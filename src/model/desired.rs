@@ -19,6 +19,13 @@ pub struct Desired {
     pub objects: BTreeMap<Key, Declared>,
 }
 
+impl Desired {
+    /// Whether this stored object is declared: by its key, or together with its namesakes on other members.
+    pub fn declares(&self, key: &Key) -> bool {
+        self.objects.contains_key(key) || (key.location.is_some() && self.objects.contains_key(&key.unlocated()))
+    }
+}
+
 /// One declared object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Declared {

@@ -52,6 +52,12 @@ impl Key {
         Self { location: Some(member.clone()), ..self }
     }
 
+    /// The key that stands for this object and its namesakes on other members.
+    #[must_use]
+    pub fn unlocated(&self) -> Self {
+        Self { location: None, ..self.clone() }
+    }
+
     /// The record of a member.
     pub fn member(name: &MemberName) -> Self {
         Self::new(Self::MEMBER, name.as_str())

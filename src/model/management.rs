@@ -17,6 +17,9 @@ pub struct Management {
     /// Whether the object is protected against deletion.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub protect: bool,
+    /// Whether pruning may delete the object with its data: its last declaration said `delete: allow`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_delete: bool,
     /// What applying a manifest does with the object.
     #[serde(default, skip_serializing_if = "ApplyMode::is_default")]
     pub apply: ApplyMode,
@@ -63,6 +66,9 @@ pub struct Policy {
     /// Whether the object is protected against deletion; when it is not declared, the stored value stays.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect: Option<bool>,
+    /// Whether pruning may delete the object with its data; it may not when that is not declared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delete: Option<bool>,
 }
 
 impl Management {
@@ -99,6 +105,21 @@ pub struct Claim {
 }
 
 impl Policy {
+    /// The value of `delete` in manifests.
+    pub fn delete_word(may_delete: bool) -> &'static str {
+        if may_delete { "allow" } else { "deny" }
+    }
+
+    /// This policy with what a later layer declares.
+    #[must_use]
+    pub fn overlaid(self, upper: Self) -> Self {
+        Self {
+            apply: upper.apply.or(self.apply),
+            protect: upper.protect.or(self.protect),
+            delete: upper.delete.or(self.delete),
+        }
+    }
+
     /// Whether nothing is declared.
     pub fn is_default(&self) -> bool {
         *self == Self::default()

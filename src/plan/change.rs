@@ -44,7 +44,10 @@ pub struct PlannedChange {
     /// The members that the change may cut off from the cluster, each with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cuts_off: Vec<String>,
-    /// The objects that use this one.
+    /// What runs, and takes up the change only when somebody restarts it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restart_needed: Vec<Key>,
+    /// The objects that use this one, also through others.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub used_by: Vec<Key>,
     /// Whether the object is deleted because the apply that created it is rolled back.
@@ -80,6 +83,7 @@ impl PlannedChange {
             impact: Impact::Live,
             restarts: String::new(),
             cuts_off: Vec::new(),
+            restart_needed: Vec::new(),
             used_by: Vec::new(),
             is_undone: false,
             barred: Vec::new(),

@@ -54,6 +54,7 @@ fn last_declared(object: &Object) -> Option<Declared> {
     let mut spec = applied.clone();
     spec.0.retain(|field, value| !is_of_members(field, value));
     // Objects with the modes `if-not-present` and `ignore` cannot drift.
-    let policy = Policy { apply: Some(object.management.apply), protect: None };
+    let policy =
+        Policy { apply: Some(object.management.apply), protect: None, delete: Some(object.management.may_delete) };
     Some(Declared { spec, members, policy, ..Declared::default() })
 }

@@ -41,7 +41,8 @@ pub fn export(state: &ClusterState) -> Export {
         if !secrets.is_empty() {
             export.secrets.insert(object.key.clone(), secrets);
         }
-        export.desired.objects.insert(object.key.clone(), declared);
+        let key = if is_clustered { object.key.clone() } else { object.key.unlocated() };
+        export.desired.objects.insert(key, declared);
     }
     export
 }
@@ -74,7 +75,10 @@ pub(super) fn declare(object: &Object) -> Declared {
     }
     let before = DeclaredConfigs::read(object.applied.as_ref());
     let own = object.placements.iter().map(|(member, placement)| (member.clone(), own(&object.key, placement)));
-    let members = with_shared(own.collect(), before.members.get(MemberName::EVERY));
+    let mut members = with_shared(own.collect(), before.members.get(MemberName::EVERY));
+    if let Some(member) = &object.key.location {
+        members.entry(member.clone()).or_default();
+    }
     Declared { spec, members, policy: policy(object), ..Declared::default() }
 }
 
@@ -102,8 +106,12 @@ fn absent_values(object: &Object) -> Vec<(&'static str, &'static str)> {
 // Only settings that differ from the default. The owner is not exported, because it is the source that declares the
 // file.
 fn policy(object: &Object) -> Policy {
-    let Management { source: _, protect, apply, heal: _, waves: _ } = object.management;
-    Policy { apply: (apply != ApplyMode::default()).then_some(apply), protect: protect.then_some(true) }
+    let Management { source: _, protect, may_delete, apply, heal: _, waves: _ } = object.management;
+    Policy {
+        apply: (apply != ApplyMode::default()).then_some(apply),
+        protect: protect.then_some(true),
+        delete: may_delete.then_some(true),
+    }
 }
 
 fn own(key: &Key, placement: &Placement) -> Config {

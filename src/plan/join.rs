@@ -46,7 +46,10 @@ pub struct Admission {
 /// A joining member takes its storage pools, networks, profiles and projects from the cluster. Keys that the file
 /// leaves out agree with any value, and so do the member's own keys.
 pub fn compare(desired: &Desired, state: &ClusterState) -> Vec<Difference> {
-    let of_the_cluster = |key: &&Key| key.kind.as_str() != Key::MEMBER;
+    // What lives on single members may be waiting for this one.
+    let is_to_come =
+        |key: &Key| state.get(key).is_none() && kinds::of(key).is_some_and(|kind| kind.placement_policy().is_chosen());
+    let of_the_cluster = |key: &&Key| key.kind.as_str() != Key::MEMBER && !is_to_come(key);
     let keys = desired.objects.keys().filter(of_the_cluster);
     keys.flat_map(|key| compare_one(key, &desired.objects[key], desired, state)).collect()
 }

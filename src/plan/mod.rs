@@ -65,5 +65,5 @@ pub use rollout::planned_waves::PlannedWaves;
 pub use rollout::progress::{RolloutProgress, may_act};
 pub use rules::ownership::{HELD, with_management};
 pub use rules::prune::NOT_PRUNED;
-pub use rules::references::users;
+pub use rules::references::{meant, users};
 pub use select::{Selected, of_selection, select};

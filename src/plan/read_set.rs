@@ -87,6 +87,7 @@ pub fn of_comparison(desired: &Desired) -> ReadSet {
     for key in desired.objects.keys() {
         add_object(&mut reads, key);
         reads.keys.extend(kinds::companion(key));
+        reads.kinds.extend(kinds::is_local(key).then(|| key.kind.clone()));
     }
     reads
 }

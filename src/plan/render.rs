@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::change::{Action, FieldChange, MemberRow, PlannedChange};
-use super::impact::effect::used_by;
+use super::impact::effect::{restart_needed, used_by};
 use super::impact::lockout::{CUT_OFF, SAFE_APPLY_HINT};
 use super::report::{OfflineMember, Plan};
 use super::rollout::planned_waves::PlannedWaves;
@@ -311,11 +311,13 @@ fn visible(text: &str) -> String {
 /// The interruption and the users of the changed object.
 fn usage(change: &PlannedChange, options: &RenderOptions<'_>) -> String {
     let stops = if change.restarts.is_empty() { String::new() } else { format!("restarts {}", change.restarts) };
-    let parts: Vec<String> = [stops, used_by(&change.used_by)].into_iter().filter(|part| !part.is_empty()).collect();
+    let parts = [stops, restart_needed(&change.restart_needed), used_by(&change.used_by)];
+    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     if parts.is_empty() {
         return String::new();
     }
-    let style = if change.restarts.is_empty() { Style::Dim } else { Style::Changed };
+    let style =
+        if change.restarts.is_empty() && change.restart_needed.is_empty() { Style::Dim } else { Style::Changed };
     format!("{}\n", options.paint(style, &format!("        {}", parts.join("; "))))
 }
 

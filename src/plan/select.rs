@@ -164,7 +164,8 @@ impl<'a> DeclaredSet<'a> {
         implied.retain(|profile, _| !desired.objects.contains_key(profile));
         let mut set = Self { desired, state, mode, implied, by_effective_key: BTreeMap::new() };
         for key in desired.objects.keys() {
-            let effective = set.effective(key);
+            // Those who need a volume name it without its member.
+            let effective = set.effective(key).unlocated();
             set.by_effective_key.entry(effective).or_default().push(key.clone());
         }
         set
@@ -221,7 +222,7 @@ impl<'a> DeclaredSet<'a> {
         let mut objects: BTreeMap<Key, Declared> = chosen.keys.iter().filter_map(pick).collect();
         // Implied objects need no selection, unless they exist and were excluded.
         chosen.needed_by.retain(|key, _| !self.implied.contains_key(key));
-        let policy = Policy { apply: Some(ApplyMode::Ignore), protect: None };
+        let policy = Policy { apply: Some(ApplyMode::Ignore), ..Policy::default() };
         objects.extend(untouched.into_iter().map(|key| (key, Declared { policy, ..Declared::default() })));
         let left_out = self.desired.objects.keys().filter(|key| !chosen.keys.contains(*key)).cloned().collect();
         let needed_by = chosen.needed_by.into_iter().map(|(key, by)| (self.effective(&key), by)).collect();

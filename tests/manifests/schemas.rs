@@ -166,6 +166,7 @@ impl Variant {
         }
         let mut object = self.spec.0.clone();
         object.insert("name".to_owned(), json!("x"));
+        object.extend(self.kind.handling().parent.map(|parent| (parent.field.to_owned(), json!("x"))));
         match at {
             At::Config => object.insert("config".to_owned(), config),
             At::Member => object.insert("members".to_owned(), json!({ "node1": config })),

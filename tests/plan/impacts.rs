@@ -1,7 +1,7 @@
 //! What a plan says of its changes: what stops, who is concerned, and in which order it is done.
 
 use seedbed::model::{Change, Command, Key, Timestamp};
-use seedbed::plan::{Impact, Mode, Plan, RenderOptions, read_set, users};
+use seedbed::plan::{Impact, Mode, Plan, RenderOptions};
 
 use crate::world::{World, manifest};
 
@@ -13,11 +13,10 @@ profiles:
 - {name: shop, devices: {root: {type: disk, path: /, pool: data}}}
 ";
 
-fn with_users(world: &World, plan: Plan) -> Plan {
-    let keys = plan.changing();
-    let part = world.state().part(&|known| read_set::of_users(&keys, known));
-    assert_eq!(users(&keys, &part), users(&keys, world.state()), "users must not depend on what is not asked for");
-    plan.with_users(users(&keys, &part))
+pub fn with_users(world: &World, plan: Plan) -> Plan {
+    let part = world.state().part(&|known| plan.users_read_set(known));
+    assert_eq!(plan.clone().with_users(&part), plan.clone().with_users(world.state()));
+    plan.with_users(&part)
 }
 
 #[test]

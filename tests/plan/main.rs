@@ -19,4 +19,5 @@ mod selections;
 mod two_phase;
 mod unconfirmed;
 mod waves;
+mod workloads;
 mod world;

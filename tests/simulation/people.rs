@@ -48,7 +48,8 @@ fn in_the_manifest() -> Vec<(&'static str, &'static str)> {
         let is_plain = kind.handling().prune != Prune::Never && kind.owner(&Key::new("", "")).is_none();
         is_plain && !kind.words().section.is_empty() && !is_known(kind.words().kind)
     });
-    IN_THE_MANIFEST.iter().copied().chain(others.map(|kind| (kind.words().kind, "sample"))).collect()
+    let name = |kind: &dyn kinds::Kind| if kind.handling().parent.is_some() { "data/custom/sample" } else { "sample" };
+    IN_THE_MANIFEST.iter().copied().chain(others.map(|kind| (kind.words().kind, name(*kind)))).collect()
 }
 
 impl People {
@@ -181,7 +182,7 @@ impl People {
 
     fn delete_something(&mut self, known: &Known<'_>) -> Option<Command> {
         let asked: Vec<Key> = objects().collect();
-        let of_people = |key: &&Key| asked.contains(key);
+        let of_people = |key: &&Key| asked.contains(&key.unlocated());
         let keys: Vec<Key> = known.state.objects.keys().filter(of_people).cloned().collect();
         let key = self.dice.pick(&keys)?.clone();
         let stamp = self.stamp(known);

@@ -92,7 +92,11 @@ impl StatusView {
         let silent = silent(&reply.liveness);
         let wanted: BTreeSet<&Key> = keys.iter().collect();
         let is_wanted = |object: &&Object| {
-            if keys.is_empty() { is_listed(object) } else { wanted.contains(&object.key) }
+            if keys.is_empty() {
+                is_listed(object)
+            } else {
+                wanted.contains(&object.key) || wanted.contains(&object.key.unlocated())
+            }
         };
         let waves = RolloutProgress::of_all(&reply.objects);
         let outdated = reply.outdated.clone();

@@ -72,22 +72,28 @@ async fn wait_for_news(server: &Server, query: &RequestQuery, after: Revision) {
 
 /// All objects, or those with these keys.
 fn all_objects(store: &Store, keys: &BTreeSet<Key>) -> Result<ObjectsReply, ApiError> {
+    let kinds: BTreeSet<_> = keys.iter().filter(|key| kinds::is_local(key)).map(|key| key.kind.clone()).collect();
     let state = match keys.is_empty() {
         true => store.state(),
-        false => store.part(&|_| ReadSet { keys: keys.clone(), ..ReadSet::default() }),
+        false => store.part(&|_| ReadSet { keys: keys.clone(), kinds: kinds.clone(), ..ReadSet::default() }),
     };
     let state = state.map_err(store_failed)?;
     Ok(ObjectsReply {
         revision: state.revision,
-        objects: state.objects.into_values().collect(),
+        objects: state.objects.into_values().filter(|object| is_asked(&object.key, keys)).collect(),
         ..ObjectsReply::default()
     })
+}
+
+/// A key without a location stands for its namesakes on all members.
+fn is_asked(key: &Key, keys: &BTreeSet<Key>) -> bool {
+    keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated())
 }
 
 /// The changed objects, of all or of those with these keys.
 fn changed_objects(news: ChangesSince, since: Option<Revision>, keys: &BTreeSet<Key>) -> ObjectsReply {
     let mut reply = ObjectsReply { revision: news.revision, since, ..ObjectsReply::default() };
-    for (key, object) in news.objects.into_iter().filter(|(key, _)| keys.is_empty() || keys.contains(key)) {
+    for (key, object) in news.objects.into_iter().filter(|(key, _)| is_asked(key, keys)) {
         match object {
             Some(object) => reply.objects.push(object),
             None => reply.gone.push(key),

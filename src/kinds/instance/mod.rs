@@ -50,7 +50,7 @@ use super::registry::{
 };
 use super::snapshots::RestoreRequest;
 use super::tables::restricted;
-use crate::model::{ClusterState, Config, Finding, Key, MemberName, PlacementPolicy, ProjectName, Spec};
+use crate::model::{ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec};
 
 pub use expand::{Expanded, expand};
 pub use names::machine_name;
@@ -216,6 +216,14 @@ impl Resource for Instance {
             group: spec.config.value(CLUSTER_GROUP).map(str::to_owned),
             with_volumes: volumes::members(&volumes::used(key, &check::expanded(key, spec, state), state)),
         }
+    }
+
+    fn needs_restart(&self, instance: &Object, changed: &Key, paths: &[&str]) -> bool {
+        let own = instance.spec.config();
+        // Its own keys win over those of its profiles.
+        let counts = |key: &&str| *changed == instance.key || !own.contains_key(*key);
+        let mut keys = paths.iter().filter_map(|path| path.strip_prefix("config.")).filter(counts);
+        power::is_up(instance) && keys.any(|key| key == "security.nesting" || key.starts_with("environment."))
     }
 
     fn snapshot(&self, spec: &InstanceSpec) -> Option<Spec> {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::host::{ContainerStep, Ending, Power};
-use crate::model::{Config, Spec};
+use crate::model::{Config, Object, Spec};
 
 /// The key in which a member remembers what it has followed. The values are those of LXD, and [`ENDED`].
 pub const LAST_POWER: &str = "volatile.last_state.power";
@@ -63,6 +63,12 @@ pub struct StopRequest {
     /// Whether it is started again afterwards: an ephemeral instance stays then.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restart: bool,
+}
+
+/// Whether the member of an instance has last reported that it runs or is frozen.
+pub fn is_up(instance: &Object) -> bool {
+    let mut last = instance.assigned().filter_map(|(_, placement)| placement.config.value(LAST_POWER));
+    last.any(|last| ![OFF, ENDED].contains(&last))
 }
 
 /// Whether an instance has ended for good: by itself, or because somebody has stopped it. `own` has what its member remembers.

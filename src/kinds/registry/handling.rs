@@ -9,6 +9,8 @@ pub struct Handling {
     pub export: Export,
     /// The fields that a manifest may declare, for kinds whose other fields the cluster writes; empty for all fields.
     pub declared_fields: &'static [&'static str],
+    /// The object within which names are unique; `None` when they are so within a project.
+    pub parent: Option<Parent>,
     /// Whether objects can be renamed.
     pub rename: Rename,
     /// Whether an object moves when another member is named for it. One whose data cannot travel yet stays where it is.
@@ -34,6 +36,7 @@ impl Handling {
         prune: Prune::Free,
         export: Export::Always,
         declared_fields: &[],
+        parent: None,
         rename: Rename::Never,
         moves: true,
         in_lxd: true,
@@ -43,6 +46,15 @@ impl Handling {
         chosen_by_members: &[],
         of_data: &[],
     };
+}
+
+/// The object that others are named within, such as the pool of a volume. Their keys have both names: `data/custom/home`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Parent {
+    /// The field that names it in a manifest: `pool`.
+    pub field: &'static str,
+    /// What stands between the two names in a key: `/custom/`.
+    pub separator: &'static str,
 }
 
 /// Whether objects are pruned that their source no longer declares.

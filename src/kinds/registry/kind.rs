@@ -18,7 +18,7 @@ use super::requirements::Requirements;
 use super::resource::Resource;
 use super::unknown_fields;
 use crate::kinds::declared_object::DeclaredObject;
-use crate::model::{ClusterState, Config, Finding, Key, MemberName, PlacementPolicy, ProjectName, Spec};
+use crate::model::{ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec};
 
 /// A kind in the registry. The methods are documented at [`Resource`]. For a spec that does not parse they return an
 /// empty result, unless noted.
@@ -96,6 +96,8 @@ pub trait Kind: Send + Sync {
     fn beyond_sources(&self, old: Option<&Spec>, new: &Spec) -> Vec<Problem>;
     /// See [`Resource::restarts`].
     fn restarts(&self, keys: &[&str]) -> Option<&'static str>;
+    /// See [`Resource::needs_restart`].
+    fn needs_restart(&self, object: &Object, changed: &Key, paths: &[&str]) -> bool;
     /// See [`Resource::cuts_off`].
     fn cuts_off(&self, change: &ObjectChange<'_>, members: &[MemberAddress<'_>]) -> Vec<String>;
     /// See [`Resource::needs_preflight`].
@@ -308,6 +310,10 @@ impl<R: Resource> Kind for R {
 
     fn restarts(&self, keys: &[&str]) -> Option<&'static str> {
         Resource::restarts(self, keys)
+    }
+
+    fn needs_restart(&self, object: &Object, changed: &Key, paths: &[&str]) -> bool {
+        Resource::needs_restart(self, object, changed, paths)
     }
 
     fn cuts_off(&self, change: &ObjectChange<'_>, members: &[MemberAddress<'_>]) -> Vec<String> {

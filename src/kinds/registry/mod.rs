@@ -27,7 +27,7 @@ pub use actuator::{ActOutcome, Actuator, AnyActuator, Intent, Local, Notice, Wor
 pub use column::{Column, Form};
 pub use completion::{Completion, OtherObjects, Rng};
 pub use field::lenient;
-pub use handling::{Export, Handling, Prune, Rename, Routes};
+pub use handling::{Export, Handling, Parent, Prune, Rename, Routes};
 pub use inputs::{Input, InputContent, Inputs};
 pub use kind::{Kind, TypedSpec};
 pub use lockout::{MemberAddress, ObjectChange, ValueChange};

@@ -17,7 +17,7 @@ use super::need::Need;
 use super::problem::Problem;
 use super::requirements::Requirements;
 use crate::kinds::declared_object::DeclaredObject;
-use crate::model::{ClusterState, Config, Finding, Key, MemberName, PlacementPolicy, ProjectName, Spec};
+use crate::model::{ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec};
 
 /// A resource kind with its spec as a type.
 pub trait Resource: Send + Sync + 'static {
@@ -182,6 +182,13 @@ pub trait Resource: Send + Sync + 'static {
     fn restarts(&self, keys: &[&str]) -> Option<&'static str> {
         let _ = keys;
         None
+    }
+
+    /// Whether a stored object takes up a change only when it is restarted. The change is that of `changed`, which is the object
+    /// itself or one that it uses; `paths` are those of a plan: `config.security.nesting`.
+    fn needs_restart(&self, object: &Object, changed: &Key, paths: &[&str]) -> bool {
+        let _ = (object, changed, paths);
+        false
     }
 
     /// How the change may cut members off from each other or from users, one sentence each.

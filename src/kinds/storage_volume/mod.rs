@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::custom_volume::VolumeName;
 use super::registry::{
-    AnyActuator, Completion, Export, Handling, Need, Problem, Prune, Resource, Routes, Scope, Texts, UnknownFields,
+    AnyActuator, Completion, Handling, Need, Parent, Problem, Prune, Resource, Routes, Scope, Texts, UnknownFields,
     Words, lenient,
 };
 use super::snapshots::{RestoreRequest, SnapshotRecord};
@@ -35,6 +35,15 @@ pub struct StorageVolumeSpec {
     /// Its configuration keys, such as `size`.
     #[serde(default, deserialize_with = "lenient")]
     pub config: Config,
+    /// The type of the volume: `custom`.
+    #[serde(default, rename = "type", deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    pub volume_type: String,
+    /// What is in it: `filesystem`. LXD and Incus also have `block` and `iso`.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    pub content_type: String,
+    /// What LXD and Incus copy it from. Here a declared volume begins empty.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
+    pub source: BTreeMap<String, String>,
     /// Its snapshots by name.
     // These three are in no schema, so that nobody but the requests for them can write them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -68,8 +77,7 @@ impl Resource for StorageVolume {
 
     const WORDS: Words = Words {
         kind: "storage-volume",
-        // The section of manifests does not say which member a volume is on.
-        section: "",
+        section: "storage_volumes",
         collection: "storage-volumes",
         noun: "storage volume",
         spoken: "storage volume",
@@ -81,7 +89,8 @@ impl Resource for StorageVolume {
     const HANDLING: Handling = Handling {
         // What is in it may be nowhere else.
         prune: Prune::UntilMade,
-        export: Export::Never,
+        declared_fields: &["description", "config"],
+        parent: Some(Parent { field: "pool", separator: "/custom/" }),
         moves: false,
         of_data: &["snapshots", "restore", "origin"],
         routes: Routes::Own,
@@ -90,17 +99,19 @@ impl Resource for StorageVolume {
     const TEXTS: Texts = Texts { exists_alone: "already exists", ..Texts::USUAL };
 
     fn entities(&self, _: &StorageVolumeSpec) -> Vec<&'static str> {
-        ENTITIES.to_vec()
+        // Manifests for LXD and Incus have the keys of other drivers.
+        let others = key_table::entities().filter(|it| it.starts_with("storage-volume-") && !ENTITIES.contains(it));
+        ENTITIES.into_iter().chain(others).collect()
     }
 
-    fn check(&self, key: &Key, _: &StorageVolumeSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
+    fn check(&self, key: &Key, spec: &StorageVolumeSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
         let (name, fault) = match VolumeName::of(key) {
             Some(VolumeName { name, .. }) => (name, name_fault(&key.project, name)),
             None => (key.name.as_str(), Some("it is no POOL/custom/NAME")),
         };
         let problem =
             |fault| Problem::at_value("SB018", &["name"], format!("`{name}` cannot name a storage volume: {fault}"));
-        fault.map(problem).into_iter().collect()
+        fault.map(problem).into_iter().chain(unsupported(spec)).collect()
     }
 
     fn needs(&self, key: &Key, _: &StorageVolumeSpec) -> Vec<Need> {
@@ -140,6 +151,31 @@ impl Resource for StorageVolume {
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
         Some(&actuator::VolumeActuator)
     }
+}
+
+/// What volumes of LXD and Incus may have, and those of this version cannot.
+fn unsupported(spec: &StorageVolumeSpec) -> Vec<Problem> {
+    let copied = spec.source.get("type").map_or("", String::as_str);
+    let fields = [
+        ("type", &*spec.volume_type, "custom"),
+        ("content_type", &*spec.content_type, "filesystem"),
+        ("source", copied, "none"),
+    ];
+    let fields = fields.into_iter().filter(|(_, given, usual)| !given.is_empty() && given != usual);
+    let fields = fields.map(|(field, given, _)| {
+        Problem::at_value("SB050", &[field], format!("this version makes no storage volume with the {field} `{given}`"))
+    });
+    let all = StorageVolume.entities(spec);
+    let is_foreign =
+        |key: &&String| key_table::lookup_any(&ENTITIES, key).is_none() && key_table::lookup_any(&all, key).is_some();
+    let keys = spec.config.keys().filter(is_foreign).map(|key| {
+        Problem::at_key(
+            "SB050",
+            &["config", key],
+            format!("`{key}` is no key of volumes in dir and btrfs pools, the only ones of this version"),
+        )
+    });
+    fields.chain(keys).collect()
 }
 
 /// The problem with the name of a volume. It is the name of a directory on the machine.

@@ -1,5 +1,6 @@
 //! Reports references to objects that the set does not declare.
 
+use crate::kinds::custom_volume::{self, VolumeName};
 use crate::kinds::project::Project;
 use crate::kinds::tables::key_table;
 use crate::kinds::{self, Need, Resource as _, Spot, Strength};
@@ -40,8 +41,12 @@ pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&Clu
 fn server_volumes(set: &ObjectSet<'_>, index: &SetIndex<'_>) -> Vec<Finding> {
     let Some(server) = set.objects.get(&Key::server()) else { return Vec::new() };
     let config = server.declared.spec.config().overlaid(&server.declared.here);
+    let is_declared = |volume: &str| {
+        let mut declared = index.of_kind(custom_volume::KIND).filter_map(VolumeName::of);
+        declared.any(|VolumeName { pool, name }| volume.split_once('/') == Some((pool, name)))
+    };
     let volumes = ["storage.images_volume", "storage.backups_volume"].into_iter().filter_map(|key| {
-        let volume = config.value(key).filter(|volume| !index.volumes.contains(*volume))?;
+        let volume = config.value(key).filter(|volume| !is_declared(volume))?;
         let message = format!("`{key}` names the storage volume `{volume}`, which these files do not declare");
         let place = server.place(&["config".to_owned(), key.to_owned()], Spot::Value);
         Some(

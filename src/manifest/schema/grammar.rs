@@ -76,28 +76,6 @@ pub struct MemberGrammar {
     pub config: Option<Config>,
 }
 
-/// One entry of `storage_volumes`.
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "only the schema is used: this version does not apply the section")]
-pub struct StorageVolumeGrammar {
-    /// The name of the volume.
-    name: String,
-    /// The storage pool of the volume.
-    pool: String,
-    /// The type of the volume.
-    r#type: Option<String>,
-    /// The type of its content: `filesystem`, `block` or `iso`.
-    content_type: Option<String>,
-    /// Free text.
-    description: Option<String>,
-    /// The project of the volume.
-    project: Option<String>,
-    /// The source that it is copied from.
-    source: Option<BTreeMap<String, String>>,
-    /// Its configuration keys.
-    config: Option<Config>,
-}
-
 /// One entry of `certificates`.
 #[derive(JsonSchema)]
 #[expect(dead_code, reason = "only the schema is used: this version does not apply the section")]

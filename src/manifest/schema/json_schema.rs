@@ -6,9 +6,10 @@ use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
-use super::grammar::{CertificateGrammar, ClusterGrammar, StorageVolumeGrammar};
+use super::grammar::{CertificateGrammar, ClusterGrammar};
 use super::section::{self, LEGACY_FIELDS, Section};
-use crate::model::{ApplyMode, PlacementPolicy};
+use crate::kinds::Prune;
+use crate::model::{ApplyMode, PlacementPolicy, Policy};
 
 /// The schema, built once.
 pub static SCHEMA: LazyLock<Value> = LazyLock::new(grammar);
@@ -29,9 +30,7 @@ pub fn grammar() -> Value {
         };
         sections.insert(section.name.to_owned(), schema);
     }
-    for (name, schema) in unapplied(&mut generator) {
-        sections.entry(name).or_insert_with(|| list_of(schema));
-    }
+    sections.insert("certificates".to_owned(), list_of(closed(plain::<CertificateGrammar>(&mut generator))));
     sections.insert("cluster".to_owned(), cluster(&mut generator));
     sections.values_mut().for_each(loosen);
     let mut schema = json!({
@@ -56,13 +55,6 @@ fn list_of(item: Value) -> Value {
     list
 }
 
-fn unapplied(generator: &mut SchemaGenerator) -> [(String, Value); 2] {
-    [
-        ("storage_volumes".to_owned(), closed(plain::<StorageVolumeGrammar>(generator))),
-        ("certificates".to_owned(), closed(plain::<CertificateGrammar>(generator))),
-    ]
-}
-
 fn closed(mut object: Value) -> Value {
     object["additionalProperties"] = json!(false);
     object
@@ -75,6 +67,10 @@ fn entry(section: &Section, generator: &mut SchemaGenerator) -> Value {
     let properties = &mut schema["properties"];
     let spoken = kind.words().spoken;
     properties["name"] = json!({ "type": "string", "description": format!("The name of the {spoken}.") });
+    let parent = kind.handling().parent.map(|parent| parent.field);
+    if let Some(field) = parent {
+        properties[field] = json!({ "type": "string", "description": format!("The {field} that the {spoken} is in.") });
+    }
     if section.has_projects() {
         properties["project"] = json!({
             "type": "string", "default": "default", "description": format!("The project that the {spoken} belongs to."),
@@ -85,6 +81,12 @@ fn entry(section: &Section, generator: &mut SchemaGenerator) -> Value {
         properties["members"] = json!({ "type": "object", "description": described, "additionalProperties": texts() });
     }
     manage(properties);
+    if kind.handling().prune == Prune::UntilMade {
+        properties["delete"] = json!({
+            "type": "string", "enum": [Policy::delete_word(false), Policy::delete_word(true)], "default": Policy::delete_word(false),
+            "description": "Whether a source that prunes may delete it with its data once it is no longer declared. Apply delete: allow first, and take the object out of the files afterwards.",
+        });
+    }
     if let Some(config) = properties.get_mut("config") {
         let described = config["description"].take();
         *config = texts();
@@ -93,7 +95,7 @@ fn entry(section: &Section, generator: &mut SchemaGenerator) -> Value {
     for (_, field) in LEGACY_FIELDS.iter().filter(|(name, _)| *name == section.name) {
         properties[*field] = json!({ "deprecated": true, "description": "Printed by LXD; it has no effect here." });
     }
-    let required = schema["required"].as_array().into_iter().flatten().cloned();
+    let required = schema["required"].as_array().into_iter().flatten().cloned().chain(parent.map(Value::from));
     schema["required"] = std::iter::once(json!("name")).chain(required.filter(|field| field != "name")).collect();
     schema
 }

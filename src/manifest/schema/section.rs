@@ -15,7 +15,7 @@ pub struct Section {
 }
 
 /// Sections of LXD or Incus that Seedbed does not apply yet.
-const UNAPPLIED: [&str; 2] = ["storage_volumes", "certificates"];
+const UNAPPLIED: [&str; 1] = ["certificates"];
 
 /// Fields that LXD prints or had in the past, and that have no effect: section and field.
 pub const LEGACY_FIELDS: [(&str, &str); 10] = [

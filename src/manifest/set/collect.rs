@@ -6,8 +6,8 @@ use std::sync::LazyLock;
 use serde_json::{Map, Value as Json};
 
 use super::object_set::{ObjectSet, Origin, SetObject};
-use crate::kinds;
 use crate::kinds::tables::value;
+use crate::kinds::{self, Parent};
 use crate::manifest::schema::json_schema::SCHEMA;
 use crate::manifest::schema::section::{self, LEGACY_FIELDS, Section};
 use crate::manifest::schema::validate::SchemaResult;
@@ -32,10 +32,6 @@ pub fn gather<'d>(document: &'d Document<'d>, validation: &SchemaResult, set: &m
         for (index, node) in entry.value.items().iter().enumerate() {
             reader.object(vec![section.name.to_owned(), index.to_string()], node, set);
         }
-    }
-    for volume in document.root.get("storage_volumes").map(YamlNode::items).unwrap_or_default() {
-        let text = |field: &str| volume.get(field).and_then(YamlNode::text).unwrap_or_default().to_owned();
-        set.volumes.insert(text("pool") + "/" + &text("name"));
     }
     for entry in document.root.entries().iter().filter(|entry| section::unapplied().any(|name| name == entry.key)) {
         if entry.value.items().is_empty() {
@@ -91,6 +87,8 @@ impl<'d> Reader<'_, 'd> {
             let below = || [path.as_slice(), &[entry.key.to_string()]].concat();
             match &*entry.key {
                 "name" | "project" => {}
+                field if self.section.kind.handling().parent.is_some_and(|parent| parent.field == field) => {}
+                "delete" => policy.delete = entry.value.text().map(|word| word == Policy::delete_word(true)),
                 "members" if self.section.kind.placement_policy() != PlacementPolicy::Record => {
                     members = self.members(&entry.value, &below());
                 }
@@ -101,16 +99,26 @@ impl<'d> Reader<'_, 'd> {
                 field => self.field(field, &entry.value, below, &mut spec),
             }
         }
-        let key = self.key(node, name.text().unwrap_or_default());
+        let Some(key) = self.key(node, name.text().unwrap_or_default(), &members) else { return };
         let mut found = self.found(spec, members, path, name.span);
         found.declared.policy = policy;
         set.insert(key, found);
     }
 
-    fn key(&self, node: &YamlNode<'d>, name: &str) -> Key {
+    /// `None` when the parent is missing, which the schema has reported.
+    fn key(&self, node: &YamlNode<'d>, name: &str, members: &BTreeMap<MemberName, Config>) -> Option<Key> {
         let project = node.get("project").and_then(YamlNode::text).filter(|text| !text.is_empty());
         let project = project.filter(|_| self.section.has_projects()).map(ProjectName::from).unwrap_or_default();
-        Key::in_project(self.section.kind.words().kind, &project, name)
+        let kind = self.section.kind;
+        let mut key = Key::in_project(kind.words().kind, &project, name);
+        if let Some(Parent { field, separator }) = kind.handling().parent {
+            key.name = [node.get(field)?.text()?, separator, name].concat();
+        }
+        // Namesakes on different members are different objects. The plan tells those of one declaration apart.
+        if kind.placement_policy() == PlacementPolicy::Fixed && members.len() == 1 {
+            key.location = members.keys().find(|member| !member.is_every()).cloned();
+        }
+        Some(key)
     }
 
     fn found(

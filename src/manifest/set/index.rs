@@ -1,4 +1,4 @@
-//! A compact index of the whole set, for rules across files: names, subnets, volumes.
+//! A compact index of the whole set, for rules across files: names and subnets.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -18,8 +18,6 @@ pub struct SetIndex<'s> {
     pub objects: BTreeMap<Key, CompactPlace>,
     /// The declared subnets, by network and family.
     pub subnets: BTreeMap<(Key, Family), Subnet>,
-    /// The declared storage volumes, as `POOL/NAME`.
-    pub volumes: BTreeSet<String>,
     /// Objects that are declared in two batches.
     duplicates: BTreeSet<Key>,
 }
@@ -28,24 +26,16 @@ impl<'s> SetIndex<'s> {
     /// An empty index of these sources.
     pub fn new(sources: &'s [Source]) -> Self {
         let files = sources.iter().enumerate().map(|(index, source)| (source.path.as_str(), narrow(index))).collect();
-        Self {
-            sources,
-            files,
-            objects: BTreeMap::new(),
-            subnets: BTreeMap::new(),
-            volumes: BTreeSet::new(),
-            duplicates: BTreeSet::new(),
-        }
+        Self { sources, files, objects: BTreeMap::new(), subnets: BTreeMap::new(), duplicates: BTreeSet::new() }
     }
 
     /// The number of entries.
     pub fn size(&self) -> usize {
-        self.objects.len() + self.subnets.len() + self.volumes.len()
+        self.objects.len() + self.subnets.len()
     }
 
     /// Adds the objects of a batch.
     pub fn absorb(&mut self, set: &mut ObjectSet<'_>, part: usize) {
-        self.volumes.append(&mut set.volumes);
         for (key, found) in &set.objects {
             let seen = self.seen(&found.declared.at, part);
             match self.objects.get(key) {

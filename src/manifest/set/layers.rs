@@ -14,7 +14,6 @@ impl<'d> ObjectSet<'d> {
     /// Overlays another layer.
     #[must_use]
     pub fn overlaid_with(mut self, upper: ObjectSet<'d>) -> Self {
-        self.volumes.extend(upper.volumes);
         self.findings.absorb(upper.findings);
         self.duplicates.extend(upper.duplicates);
         for (key, found) in upper.objects {
@@ -38,6 +37,7 @@ impl<'d> SetObject<'d> {
             *own = own.overlaid(&config);
         }
         self.declared.here = self.declared.here.overlaid(&upper.declared.here);
+        self.declared.policy = self.declared.policy.overlaid(upper.declared.policy);
         nothing.iter().for_each(|path| remove_path(&mut self.declared, path));
         // Whether a key is member-specific may depend on the driver, which only the lower layer may declare.
         let here = split(self.kind, &mut self.declared.spec);

@@ -1,6 +1,6 @@
 //! The objects of a set of documents, each with its places in the text.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::kinds::tables::{key_table, value};
 use crate::kinds::{self, Examined, Kind, Need, Problem, Spot};
@@ -18,8 +18,6 @@ pub const LIKELY_MAX: usize = 100;
 pub struct ObjectSet<'d> {
     /// The objects, without duplicates.
     pub objects: BTreeMap<Key, SetObject<'d>>,
-    /// The declared storage volumes, as `POOL/NAME`.
-    pub volumes: BTreeSet<String>,
     /// Duplicate declarations.
     pub duplicates: Vec<(Key, Place)>,
     /// The findings.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value};
 
 use crate::kinds;
-use crate::model::{ApplyMode, Config, Key, Management, Spec};
+use crate::model::{ApplyMode, Config, Key, Management, Policy, Spec};
 use crate::plan::change::FieldChange;
 
 /// The differences between two specs. `computed` lists the paths whose values the system has chosen.
@@ -24,10 +24,12 @@ pub fn between_configs(key: &Key, before: Option<&Config>, after: &Config) -> Ve
 pub fn of_management(before: Option<&Management>, after: &Management) -> Vec<FieldChange> {
     let word = |is: bool| is.then(|| "true".to_owned());
     let mode = |of: &Management| (of.apply != ApplyMode::default()).then(|| of.apply.to_string());
+    let allowed = |of: &Management| of.may_delete.then(|| Policy::delete_word(true).to_owned());
     let usual = Management { source: after.source.clone(), ..Management::default() };
     let before = before.unwrap_or(&usual);
     let pairs = [
         ("apply", mode(before), mode(after)),
+        ("delete", allowed(before), allowed(after)),
         ("protect", word(before.protect), word(after.protect)),
         ("source", before.source.clone(), after.source.clone()),
     ];

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
+use super::locations;
 use super::merge::merge_stored;
 use crate::kinds::project::{Project, with_default_features};
 use crate::kinds::{self, Resource as _, effective_key};
@@ -17,14 +18,15 @@ pub fn expand(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeMap<K
     let features = |project: &ProjectName| features(project, &desired.objects, state, mode);
     let mut wanted = BTreeMap::new();
     for (key, declared) in &desired.objects {
-        let mut declared = declared.clone();
         // Two projects without profiles of their own may both declare the same profile of the default project. Equal
         // declarations are no conflict; different ones were reported when the files were read.
-        let effective = effective_key(key, features);
-        if let Some(earlier) = wanted.remove(&effective) {
-            declared = merged_declarations(earlier, declared);
+        for effective in locations::keys(effective_key(key, features), declared, state) {
+            let mut declared = locations::declaration(&effective, declared);
+            if let Some(earlier) = wanted.remove(&effective) {
+                declared = merged_declarations(earlier, declared);
+            }
+            wanted.insert(effective, declared);
         }
-        wanted.insert(effective, declared);
     }
     // An ignored object that does not exist counts as undeclared, so that no other object may refer to it.
     wanted.retain(|key, declared: &mut Declared| {
@@ -44,11 +46,8 @@ pub fn expand(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeMap<K
 
 /// The effective keys of the objects that are declared themselves.
 pub fn explicit(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeSet<Key> {
-    desired
-        .objects
-        .keys()
-        .map(|key| effective_key(key, |project| features(project, &desired.objects, state, mode)))
-        .collect()
+    let effective = |key: &Key| effective_key(key, |project| features(project, &desired.objects, state, mode));
+    desired.objects.iter().flat_map(|(key, declared)| locations::keys(effective(key), declared, state)).collect()
 }
 
 /// The configuration of a project after the plan; `None` when it neither exists nor is declared.
@@ -114,7 +113,7 @@ fn merged_declarations(earlier: Declared, later: Declared) -> Declared {
             }
         }
     }
-    Declared { spec, ..earlier }
+    Declared { spec, policy: earlier.policy.overlaid(later.policy), ..earlier }
 }
 
 /// The companion that a declared object implies.

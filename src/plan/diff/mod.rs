@@ -3,6 +3,7 @@
 pub mod choices;
 pub mod fields;
 pub mod implied;
+pub mod locations;
 pub mod merge;
 pub mod object;
 pub mod placement;

@@ -2,6 +2,7 @@
 
 use super::choices::{ProjectedObjects, with_paths, with_requested_choices};
 use super::fields;
+use super::locations::awaited_member;
 use super::merge::{is_unset, merge, merge_stored};
 use super::placement::{DeclaredConfigs, Placed, place};
 use super::projected::Projected;
@@ -49,6 +50,9 @@ pub fn change(
     }
     if let Some(outcome) = excluded(key, declared, stored)? {
         return Ok(outcome);
+    }
+    if let Some(note) = awaited_member(kind, key, declared, input) {
+        return Ok(Outcome::Noted(note));
     }
     let mode = ownership::mode(declared, input.context.mode);
     let diff = ObjectDiff { kind, key, declared, stored, input, mode, management };

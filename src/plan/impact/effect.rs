@@ -1,11 +1,13 @@
 //! The effect of a change on running workloads: interruptions, and the users of an object.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::kinds;
-use crate::model::Key;
+use crate::model::{ClusterState, Key, PartialState, ReadSet};
 use crate::plan::change::{Action, PlannedChange};
+use crate::plan::read_set;
 use crate::plan::report::Plan;
+use crate::plan::rules::references::users;
 
 impl PlannedChange {
     /// What is interrupted, in words; empty when nothing is. A new object interrupts nothing.
@@ -32,13 +34,49 @@ impl Plan {
         self.changes.iter().filter(exists).map(|change| change.key.clone()).collect()
     }
 
-    /// Sets the users of each changed object, as [`users`](crate::plan::users) returns them.
+    /// The read set of [`with_users`](Self::with_users).
+    pub fn users_read_set(&self, known: &PartialState) -> ReadSet {
+        let mut keys = self.changing();
+        keys.extend(intermediaries(&users(&keys, &known.state)));
+        let mut reads = read_set::of_users(&keys, known);
+        reads.keys.extend(keys);
+        reads
+    }
+
+    /// Sets the blast radius of each change: the users of the object, theirs, and those among them that need a restart.
     #[must_use]
-    pub fn with_users(mut self, mut users: BTreeMap<Key, Vec<Key>>) -> Self {
+    pub fn with_users(mut self, state: &ClusterState) -> Self {
+        let mut direct = users(&self.changing(), state);
+        let indirect = users(&intermediaries(&direct), state);
         for change in &mut self.changes {
-            change.used_by = users.remove(&change.key).unwrap_or_default();
+            let direct = direct.remove(&change.key).unwrap_or_default();
+            let all: BTreeSet<&Key> =
+                direct.iter().filter_map(|user| indirect.get(user)).flatten().chain(&direct).collect();
+            let paths: Vec<&str> = change.fields.iter().map(|field| field.path.as_str()).collect();
+            let needs_restart = |key: &&Key| {
+                kinds::of(key).zip(state.get(key)).is_some_and(|(kind, it)| kind.needs_restart(it, &change.key, &paths))
+            };
+            change.restart_needed = direct.iter().chain([&change.key]).filter(needs_restart).cloned().collect();
+            change.used_by = all.into_iter().cloned().collect();
         }
         self
+    }
+}
+
+/// The users through which others may use an object: the profile with a pool, for the instances with that profile.
+fn intermediaries(users: &BTreeMap<Key, Vec<Key>>) -> Vec<Key> {
+    let is_named = |key: &&Key| kinds::all().iter().any(|kind| kind.names().contains(&key.kind.as_str()));
+    users.values().flatten().filter(is_named).collect::<BTreeSet<_>>().into_iter().cloned().collect()
+}
+
+/// `restart needed: web1, web2`; empty without any.
+pub fn restart_needed(keys: &[Key]) -> String {
+    const NAMED_MAX: usize = 5;
+    let names: Vec<&str> = keys.iter().take(NAMED_MAX).map(|key| key.name.as_str()).collect();
+    match keys.len() {
+        0 => String::new(),
+        1..=NAMED_MAX => format!("restart needed: {}", names.join(", ")),
+        all => format!("restart needed: {} and {} more", names.join(", "), all - NAMED_MAX),
     }
 }
 

@@ -87,10 +87,10 @@ fn continued(
     (order, waves.max_failures.max(failed))
 }
 
-// A record changes on all members as soon as it is stored, and what lives on chosen members waits for no others: people start
-// and stop it meanwhile.
+// A record changes on all members as soon as it is stored. Copies wait for no wave: any member may need them in its own.
 fn affects_members(change: &PlannedChange) -> bool {
-    let is_everywhere = kinds::of(&change.key)
-        .is_some_and(|kind| kind.placement_policy() == PlacementPolicy::Everywhere && kind.actuator().is_some());
-    is_everywhere && matches!(change.action, Action::Create | Action::Resume | Action::Retry | Action::Update)
+    let is_realised = kinds::of(&change.key).is_some_and(|kind| {
+        !matches!(kind.placement_policy(), PlacementPolicy::Replicas(_)) && kind.actuator().is_some()
+    });
+    is_realised && matches!(change.action, Action::Create | Action::Resume | Action::Retry | Action::Update)
 }

@@ -60,14 +60,15 @@ pub fn decide(
     let is_implied = !input.explicit.contains(key);
     let apply = declared.policy.apply.unwrap_or_default();
     let protect = declared.policy.protect.unwrap_or(now.protect);
+    let may_delete = declared.policy.delete.unwrap_or_default();
     let management = match (is_left_alone, is_foreign) {
         _ if is_implied => now,
         (true, true) => now,
-        (true, false) if is_ours && source.is_some() => Management { protect, apply, heal, ..now },
+        (true, false) if is_ours && source.is_some() => Management { protect, may_delete, apply, heal, ..now },
         (true, false) if apply == ApplyMode::IfNotPresent => Management { protect, ..now },
         (true, false) => now,
         (false, true) if !*take_over => return Err(Box::new(foreign_owner(key, declared, &now, source))),
-        (false, _) => Management { source: source.map(str::to_owned), protect, apply, heal, ..now },
+        (false, _) => Management { source: source.map(str::to_owned), protect, may_delete, apply, heal, ..now },
     };
     Ok(Ownership { management, is_left_alone })
 }

@@ -1,4 +1,5 @@
-//! Pruning: deletes objects that a source owns but no longer declares, if the claim allows it and no data is lost.
+//! Pruning: deletes objects that a source owns but no longer declares, if the claim allows it. Data goes only with
+//! an object that says `delete: allow`.
 
 use std::collections::BTreeMap;
 
@@ -122,9 +123,11 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     }
     let is_realised = object.placements.values().any(|placement| placement.realised > Generation(0));
     let keeps_data = kinds::of(&object.key).filter(|kind| kind.handling().prune == Prune::UntilMade && is_realised);
-    if let Some(kind) = keeps_data {
+    if let Some(kind) = keeps_data.filter(|_| !object.management.may_delete) {
         let (noun, name) = (kind.words().noun, kind.arguments(&object.key));
-        return Some(format!("it may contain data; to delete it: seedbed {noun} delete {name}"));
+        return Some(format!(
+            "it may contain data; to delete it: seedbed {noun} delete {name}, or declare it with `delete: allow` first"
+        ));
     }
     if object.placement_policy == PlacementPolicy::Record || object.phase == Phase::Pending {
         return None;
@@ -142,8 +145,8 @@ fn after(input: &PlanInput<'_>, changes: &[(PlannedChange, Change)]) -> ClusterS
         let Change::Put(put) = change else { continue };
         if let Some(object) = state.objects.get_mut(&put.key) {
             object.spec = put.spec.clone();
-        } else if let Some(template) = input.state.objects.values().next() {
-            let object = Object { key: put.key.clone(), spec: put.spec.clone(), ..template.clone() };
+        } else {
+            let object = Object { spec: put.spec.clone(), ..Object::blank(put.key.clone()) };
             state.objects.insert(put.key.clone(), object);
         }
     }

@@ -69,7 +69,7 @@ pub struct DriftScope<'a> {
 
 impl DriftScope<'_> {
     fn covers(&self, object: &Object) -> bool {
-        let declared = self.request.desired.as_ref().is_none_or(|desired| desired.objects.contains_key(&object.key));
+        let declared = self.request.desired.as_ref().is_none_or(|desired| desired.declares(&object.key));
         let source = self.request.source.as_ref();
         declared && source.is_none_or(|source| object.management.source.as_ref() == Some(source))
     }
@@ -163,7 +163,7 @@ fn attributed(item: DriftItem, record: Option<&ChainedEntry>) -> DriftItem {
 /// Adds declared objects that do not exist: they were removed, or never applied.
 pub fn add_missing(state: &ClusterState, scope: &DriftScope<'_>, history: &[ChainedEntry], report: &mut DriftReport) {
     let declared = scope.request.desired.iter().flat_map(|desired| desired.objects.keys());
-    for key in declared.filter(|key| state.get(key).is_none()) {
+    for key in declared.filter(|key| plan::meant(key, state).is_empty()) {
         let text = key.to_string();
         let last = history.iter().find(|it| it.entry.what.iter().any(|deed| deed.key == text));
         let is_removed =

@@ -8,7 +8,7 @@ use super::{confirm, history};
 use crate::api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
 use crate::manifest::{self, Source};
 use crate::model::{Claim, Desired, Key, Selection};
-use crate::plan::{Mode, Plan, read_set, users};
+use crate::plan::{Mode, Plan};
 use crate::service::blocking;
 use crate::service::commit::settle;
 use crate::service::error::store_failed;
@@ -40,15 +40,13 @@ pub async fn planned(server: &Server, request: PlanRequest) -> Result<Plan, ApiE
 }
 
 fn with_users(replica: &Replica, plan: Plan) -> Result<Plan, ApiError> {
-    let keys = plan.changing();
     let state = replica.store().part(&|known| {
-        let mut extent = read_set::of_users(&keys, known);
+        let mut extent = plan.users_read_set(known);
         extent.kinds.insert(Key::MEMBER.into());
-        extent.keys.extend(keys.iter().cloned());
         extent
     });
     let state = state.map_err(store_failed)?;
-    Ok(plan.with_users(users(&keys, &state)).with_cut_offs(&state))
+    Ok(plan.with_users(&state).with_cut_offs(&state))
 }
 
 /// Plans and commits in the name of `by`. With `wait` it returns when members have done what was committed, or after

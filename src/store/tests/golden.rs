@@ -110,6 +110,7 @@ fn managed() -> Management {
     Management {
         source: Some("site".to_owned()),
         protect: true,
+        may_delete: false,
         apply: ApplyMode::IfNotPresent,
         heal: Heal::Off,
         waves: None,

@@ -17,7 +17,9 @@ pub fn check(moment: &Moment<'_>) -> Result<(), String> {
 }
 
 fn nothing_is_left(moment: &Moment<'_>, object: &Object) -> Result<(), String> {
-    for (name, member) in moment.members {
+    // Its namesakes on other members are other objects.
+    let may_have_it = |name| object.key.location.as_ref().is_none_or(|location| location == name);
+    for (name, member) in moment.members.iter().filter(|(name, _)| may_have_it(*name)) {
         if member.machine.has_traces(name, object) {
             return Err(format!("the record of {} has gone, and {name} still has it", object.key));
         }

@@ -201,8 +201,8 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule("SB049", "a network that cannot be changed in place", "The change would need a new network."),
     rule(
         "SB050",
-        "an unsupported network type",
-        "OVN networks need Open vSwitch and a control plane on every member, which this version does not manage.",
+        "an unsupported type of network or volume",
+        "OVN networks need Open vSwitch and a control plane on every member, which this version does not manage. Its storage volumes hold files, begin empty, and are in dir and btrfs pools.",
     ),
     rule(
         "SB051",

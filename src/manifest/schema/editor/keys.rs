@@ -42,13 +42,6 @@ impl Definitions {
         self.map_of(&name, merged(entities, own))
     }
 
-    /// The same map, but with other keys allowed.
-    pub fn open_map(&mut self, entities: &[&'static str]) -> Value {
-        let mut schema = closed(merged(entities, |_| true));
-        schema["additionalProperties"] = values::free();
-        schema
-    }
-
     /// A reference to the map of these keys.
     pub fn map_of(&mut self, name: &str, keys: Vec<Known>) -> Value {
         self.define(name, || closed(keys))
@@ -59,11 +52,6 @@ impl Definitions {
         self.0.entry(name).or_insert_with(schema);
         json!({ "$ref": format!("#/$defs/{name}") })
     }
-}
-
-/// The names of the entities with this prefix.
-pub fn entities(start: &str) -> impl Iterator<Item = &'static str> {
-    key_table::entities().filter(move |entity| entity.starts_with(start))
 }
 
 /// The keys of several entities without duplicates. The first entity with a key provides its description.

@@ -33,8 +33,6 @@ pub fn schema() -> Value {
         }
     }
     members(&mut schema["properties"]["cluster"], &mut definitions);
-    let volumes: Vec<&str> = keys::entities("storage-volume-").collect();
-    schema["properties"]["storage_volumes"]["items"]["properties"]["config"] = definitions.open_map(&volumes);
     schema["$defs"] = Value::Object(definitions.into_map());
     text::tidy(&mut schema);
     schema

@@ -73,14 +73,21 @@ fn list(section: &Section, desired: &Desired, options: &EmitOptions) -> Option<E
 }
 
 fn object(section: &Section, key: &Key, declared: &Declared, options: &EmitOptions) -> Tree {
-    let mut entries = vec![Tree::Text(key.name.clone()).under("name")];
+    let parent = section.kind.handling().parent;
+    let mut entries = match parent.and_then(|parent| Some((parent.field, key.name.split_once(parent.separator)?))) {
+        Some((field, (parent, name))) => {
+            vec![Tree::Text(name.to_owned()).under("name"), Tree::Text(parent.to_owned()).under(field)]
+        }
+        None => vec![Tree::Text(key.name.clone()).under("name")],
+    };
     if section.has_projects() && !key.project.is_default() {
         entries.push(Tree::Text(key.project.as_str().to_owned()).under("project"));
     }
     entries.extend(comments(options, key));
-    let Policy { apply, protect } = declared.policy;
+    let Policy { apply, protect, delete } = declared.policy;
     entries.extend(apply.map(|mode| Tree::Text(mode.to_string()).under("apply")));
     entries.extend(protect.map(|flag| Tree::Text(flag.to_string()).under("protect")));
+    entries.extend(delete.map(|may| Tree::Text(Policy::delete_word(may).to_owned()).under("delete")));
     entries.extend(fields(&declared.spec, &declared.here));
     if !declared.members.is_empty() {
         let own = declared.members.iter().map(|(name, config)| map(config).under(name.as_str()));

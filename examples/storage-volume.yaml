@@ -1,0 +1,17 @@
+# Custom volumes. Each lives on one member, and an instance that attaches one is placed there.
+# yaml-language-server: $schema=../schemas/seedbed.schema.json
+storage_pools:
+- name: data
+  driver: dir
+
+storage_volumes:
+- name: database
+  pool: data
+  description: Outlives the containers that use it
+  members:
+    node2: {}
+- name: cache
+  pool: data
+  delete: allow        # a source that prunes may delete it with its files
+  members:
+    "*": {}            # one of this name on every member

@@ -1,0 +1,46 @@
+//! Locations: one declaration of what belongs to single members, such as a volume, stands for one object on each of them.
+
+use std::collections::BTreeSet;
+
+use crate::kinds::{self, Kind};
+use crate::model::{ClusterState, Declared, Finding, Key, MemberName, Severity};
+use crate::plan::context::PlanInput;
+use crate::plan::rules::references;
+
+/// The keys of the objects that a declaration stands for. `key` is its effective key.
+///
+/// Without `members` it stands for those that exist. A new one goes to the first member by name, so that all members make
+/// the same plan of it.
+pub fn keys(key: Key, declared: &Declared, state: &ClusterState) -> Vec<Key> {
+    if !kinds::is_local(&key) {
+        return vec![key];
+    }
+    let named = |member: &MemberName| if member.is_every() { state.members() } else { vec![member.clone()] };
+    let mut members: BTreeSet<MemberName> = declared.members.keys().flat_map(named).collect();
+    if members.is_empty() {
+        members.extend(references::meant(&key, state).into_iter().filter_map(|stored| stored.location));
+    }
+    if members.is_empty() {
+        members.extend(state.members().into_iter().min());
+    }
+    members.iter().map(|member| key.clone().located(member)).collect()
+}
+
+/// What a declaration says of one of its [`keys`].
+pub fn declaration(key: &Key, declared: &Declared) -> Declared {
+    match &key.location {
+        Some(member) => Declared { members: [(member.clone(), declared.own(member))].into(), ..declared.clone() },
+        None => declared.clone(),
+    }
+}
+
+/// The note on a new object for a member that the same files declare, and that has not joined yet. The files that form a
+/// cluster are applied while it has one member.
+pub fn awaited_member(kind: &dyn Kind, key: &Key, declared: &Declared, input: &PlanInput<'_>) -> Option<Finding> {
+    let is_new = kind.placement_policy().is_chosen() && input.state.get(key).is_none();
+    let is_awaited =
+        |member: &&MemberName| !input.members.contains(member) && input.wanted.contains_key(&Key::member(member));
+    let member = declared.members.keys().filter(|_| is_new).find(is_awaited)?;
+    let finding = Finding::warning("SB067", format!("{key} is not created: its member {member} has not joined yet"));
+    Some(Finding { severity: Severity::Note, ..finding }.at(declared.at.clone()).helping("apply again after that"))
+}

@@ -1,0 +1,114 @@
+//! Instances and volumes as desired state: where they go, what a change reaches, and when their data may be pruned.
+
+use seedbed::kinds::instance::{LAST_POWER, PowerState};
+use seedbed::manifest::{self, EmitOptions};
+use seedbed::model::{Canary, Claim, Config, Key, PlacementPolicy};
+use seedbed::plan::lxd::{ApiRequest, Stamp, set_power};
+use seedbed::plan::{self, Action, Mode, Plan};
+use serde_json::json;
+
+use crate::impacts::with_users;
+use crate::world::{World, manifest};
+
+const SHOP: &str = include_str!("../../examples/three-tier.yaml");
+const POOL: &str = "storage_pools: [{name: data, driver: dir}]\n";
+
+fn applied(world: &mut World, claim: &Claim, text: &str) -> Plan {
+    let plan = world.apply_as(claim, &manifest(text), Mode::Declarative);
+    world.settle();
+    plan
+}
+
+fn shop() -> World {
+    let mut world = World::with_members(3);
+    applied(&mut world, &Claim::default(), SHOP);
+    world
+}
+
+fn keys(plan: &Plan, action: Action) -> Vec<String> {
+    plan.changes.iter().filter(|change| change.action == action).map(|change| change.key.to_string()).collect()
+}
+
+#[test]
+fn a_declaration_stands_for_a_volume_on_each_of_its_members() {
+    for (members, expected) in
+        [("{}", "1"), ("{node2: {}}", "2"), ("{node2: {}, node3: {}}", "23"), ("{'*': {}}", "123")]
+    {
+        let mut world = World::with_members(3);
+        let text = |members: &str| format!("{POOL}storage_volumes: [{{name: a, pool: data, members: {members}}}]");
+        let created = keys(&applied(&mut world, &Claim::default(), &text(members)), Action::Create);
+        let on: String =
+            created.iter().filter_map(|key| key.strip_prefix("storage-volume/data/custom/a@node")).collect();
+        assert_eq!(on, expected);
+        for again in [members, "{}"] {
+            assert!(applied(&mut world, &Claim::default(), &text(again)).is_empty(), "{members}, then {again}");
+        }
+        let exported = manifest::emit(&plan::export(world.state()).desired, &EmitOptions::default());
+        let copy = applied(&mut World::with_members(3), &Claim::default(), &exported);
+        assert_eq!(keys(&copy, Action::Create), created, "{exported}");
+    }
+}
+
+#[test]
+fn an_instance_goes_where_its_declared_volume_is() {
+    assert!(shop().object("instance/db").placements.contains_key("node3"));
+}
+
+#[test]
+fn what_is_for_a_member_that_has_not_joined_waits_for_it() {
+    let members = "cluster: {enabled: true, members: {node2: {address: '10.0.0.2:8443'}}}";
+    let text = format!("{POOL}storage_volumes: [{{name: a, pool: data, members: {{node2: {{}}}}}}]\n{members}");
+    let plan = applied(&mut World::with_members(1), &Claim::default(), &text);
+    assert_eq!(keys(&plan, Action::Create), ["storage-pool/data"]);
+    assert!(plan.notes.iter().any(|note| note.message.contains("a@node2 is not created")), "{:?}", plan.notes);
+}
+
+#[test]
+fn data_is_pruned_only_where_the_last_declaration_allowed_it() {
+    let mut world = World::with_members(3);
+    world.put(&Key::new("source", "site"), PlacementPolicy::Record, json!({"path": "/srv", "config": {}}));
+    let claim = Claim { source: Some("site".to_owned()), prune: Some(10), ..Claim::default() };
+    let text = SHOP.replace("protect: true", "delete: allow");
+    applied(&mut world, &claim, &text);
+    applied(&mut world, &claim, &text.replace("delete: allow, members: {node2", "members: {node2"));
+    let plan = applied(&mut world, &claim, POOL);
+    assert_eq!(keys(&plan, Action::Delete), ["instance/web1"]);
+    let notes: Vec<&str> = plan.notes.iter().map(|note| note.message.as_str()).collect();
+    for (what, why) in [("instance/web2", "`delete: allow`"), ("storage-volume/", "instance/db uses it")] {
+        assert!(notes.iter().any(|note| note.starts_with(what) && note.contains(why)), "{notes:#?}");
+    }
+}
+
+#[test]
+fn a_change_names_the_instances_that_it_reaches_and_those_that_need_a_restart() {
+    let mut world = shop();
+    world.learn("instance/web1", "node1", Config::from([(LAST_POWER, "RUNNING")]));
+    world.learn("instance/web2", "node2", Config::from([(LAST_POWER, "STOPPED")]));
+    for (from, to, instances, restarted) in [
+        ("UPSTREAM: app", "UPSTREAM: other", 2, vec!["web1"]),
+        ("512MiB", "1GiB", 4, vec![]),
+        ("ipv6.address: none", "ipv6.address: none\n    bridge.mtu: 1400", 4, vec![]),
+    ] {
+        let plan = world.plan(&manifest(&SHOP.replace(from, to)), Mode::Declarative).expect("a plan");
+        let change = with_users(&world, plan).changes.remove(0);
+        assert_eq!(change.used_by.iter().filter(|key| key.kind.as_str() == "instance").count(), instances, "{to}");
+        assert_eq!(change.restart_needed.iter().map(|key| key.name.as_str()).collect::<Vec<_>>(), restarted, "{to}");
+    }
+}
+
+#[test]
+fn waves_go_over_instances_and_what_a_person_asks_of_one_waits_for_none() {
+    let mut world = shop();
+    let claim = Claim { canary: Some(Canary { waves: "node1,1".to_owned(), max_failures: 0 }), ..Claim::default() };
+    world.apply_as(&claim, &manifest(&SHOP.replace("delete: allow", "config: {limits.cpu: 1}")), Mode::Declarative);
+    let waits = |world: &World| {
+        world.object("instance/web2").management.waves.as_ref().is_some_and(|it| it.kept.contains_key("node2"))
+    };
+    assert!(waits(&world));
+    let (key, World { liveness, here, .. }) = (Key::new("instance", "web2"), &world);
+    let stamp = Stamp { request: "stop".to_owned(), at: liveness.at, by: "test".to_owned() };
+    let stop =
+        set_power(&ApiRequest { state: world.state(), liveness, here, key: &key, stamp }, PowerState::Stopped, None);
+    world.commit(&stop.expect("it is stopped"));
+    assert!(!waits(&world));
+}
