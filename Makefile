@@ -19,7 +19,8 @@ DENY_VERSION := 0.20.2
 # The profile is in Cargo.toml: a release is optimised for much longer, and this is to be shown soon.
 demo: packages toolchain
 	cargo build --profile demo
-	./target/demo/seedbed sandbox examples/three-members.yaml
+	./target/demo/seedbed sandbox examples/three-members.yaml \
+	    $$(examples/busybox-image.sh target/busybox.tar.gz && echo --image target/busybox.tar.gz)
 
 test: packages toolchain
 	cargo fmt --check

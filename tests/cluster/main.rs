@@ -4,6 +4,7 @@ mod bad_input;
 mod chaos;
 mod commits;
 mod confirm;
+mod demo;
 mod exports;
 mod forming;
 mod founding;

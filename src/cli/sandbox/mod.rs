@@ -1,5 +1,6 @@
 //! `seedbed sandbox`: runs a whole cluster on this machine from one manifest, shows it, and removes it again.
 
+mod container;
 mod form;
 mod member;
 mod netns;
@@ -34,6 +35,9 @@ pub struct SandboxArgs {
     /// Keep it running, and say how to use it
     #[arg(long)]
     keep: bool,
+    /// End with a container of this image: launched, used and deleted again
+    #[arg(long, value_name = "FILE")]
+    image: Option<PathBuf>,
     /// What the daemons work on: this machine (root only), or a simulated one
     #[arg(long, value_enum)]
     host: Option<HostChoice>,
@@ -111,6 +115,9 @@ impl Sandbox<'_> {
         let invocation = apply::Invocation::new(input.loaded.desired, input.sources, &[file], &apply::How::default());
         let exit = apply::carry_out(&invocation, self.args.timeout, &first.session).await?;
         show::ending(exit, &invocation, &first.session).await?;
+        if let Some(image) = self.args.image.as_ref().filter(|_| exit == Exit::Done) {
+            container::show(self.screen, image, &self.record.members).await?;
+        }
         Ok(exit)
     }
 

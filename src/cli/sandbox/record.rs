@@ -48,7 +48,7 @@ impl Record {
         serde_json::from_slice(&text).map_err(|cause| Failure::because(format!("read {}", file.display()), &cause))
     }
 
-    /// Ends the daemons, removes the namespaces, and removes the directory.
+    /// Ends the daemons and their containers, removes the namespaces, and removes the directory.
     ///
     /// # Errors
     /// When the directory cannot be removed.
@@ -56,6 +56,7 @@ impl Record {
         let daemons: Vec<(u32, &Path)> =
             self.pids.iter().copied().zip(self.members.iter().map(|member| member.state_dir.as_path())).collect();
         super::process::end(&daemons).await;
+        futures_util::future::join_all(self.members.iter().map(super::container::end_all)).await;
         let namespaces = self.members.iter().filter_map(|member| member.namespace.clone());
         super::netns::remove(&namespaces.chain(self.bridge_namespace.clone()).collect::<Vec<_>>()).await;
         std::fs::remove_dir_all(dir).map_err(|cause| Failure::because(format!("remove {}", dir.display()), &cause))

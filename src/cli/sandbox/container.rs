@@ -1,0 +1,67 @@
+//! The container of a sandbox: the commands that a person would type, each shown and then run.
+
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Instant;
+
+use super::member::SandboxMember;
+use crate::cli::duration;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::screen::Screen;
+use crate::host::linux::{Command, Runner as _, Tools};
+
+/// Imports an image on the first member, launches it from there on the second, runs a program in it, and deletes it. What the
+/// machine lacks for that is said, and is no error.
+///
+/// # Errors
+/// When one of the commands fails; it has said why.
+pub async fn show(screen: Screen, image: &Path, members: &[SandboxMember]) -> Result<(), Failure> {
+    let Some(first) = members.first() else { return Ok(()) };
+    screen.say("");
+    if let Some(lack) = lack(first).await {
+        screen.say(&format!("No container is shown: {lack}."));
+        return Ok(());
+    }
+    let (begun, target) = (Instant::now(), members.get(1).unwrap_or(first).name.as_str());
+    for words in [
+        &["image", "import", &image.to_string_lossy(), "--alias", "demo"][..],
+        &["launch", "demo", "c1", "--target", target],
+        &["exec", "c1", "--", "ps"],
+        &["delete", "c1", "--force"],
+    ] {
+        screen.say(&format!("{}# seedbed {}", first.name, words.join(" ")));
+        run(first, words).await?;
+    }
+    screen.say(&format!("From an image file to a container and back in {}", duration::show(begun.elapsed())));
+    Ok(())
+}
+
+/// Ends the containers of a member, which outlive its daemon.
+pub async fn end_all(member: &SandboxMember) {
+    let (Some(namespace), all) = (&member.namespace, member.state_dir.join("containers")) else { return };
+    for container in std::fs::read_dir(&all).into_iter().flatten().flatten() {
+        let (all, name) = (all.to_string_lossy(), container.file_name());
+        let words =
+            ["netns", "exec", namespace, "lxc-stop", "--kill", "--lxcpath", &all, "--name", &name.to_string_lossy()];
+        let _may_have_stopped = Tools.run(Command::new("ip", words)).await;
+    }
+}
+
+async fn lack(member: &SandboxMember) -> Option<&'static str> {
+    if member.namespace.is_none() {
+        return Some("that needs root, and real hosts");
+    }
+    let engine = Tools.run(Command::new("lxc-start", ["--version"])).await;
+    engine.is_err().then_some("that needs the package lxc")
+}
+
+async fn run(member: &SandboxMember, words: &[&str]) -> Result<(), Failure> {
+    let doing = format!("run `seedbed {}` on {}", words.join(" "), member.name);
+    let failed = |cause: std::io::Error| Failure::because(doing.clone(), &cause);
+    let mut command = tokio::process::Command::new(std::env::current_exe().map_err(failed)?);
+    command.args(words).env("SEEDBED_DIR", &member.state_dir).kill_on_drop(true);
+    // Standard output has the data of the sandbox itself.
+    let status = command.stdin(Stdio::null()).stdout(std::io::stderr()).status().await.map_err(failed)?;
+    status.success().then_some(()).ok_or_else(|| Failure::new(Exit::Failed, format!("{doing}: {status}")))
+}
