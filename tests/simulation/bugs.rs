@@ -26,6 +26,8 @@ pub struct Bug {
     pub covets: bool,
     /// Whether a member acts before it has caught up with what was known when it started.
     pub hasty: bool,
+    /// Whether a member takes the instances of others for its own.
+    pub ignores_placement: bool,
 }
 
 /// The program as it is.
@@ -39,10 +41,12 @@ pub const NONE: Bug = Bug {
     reports: |_, _, reports| reports,
     covets: false,
     hasty: false,
+    ignores_placement: false,
 };
 
 /// All planted bugs.
 pub static ALL: &[Bug] = &[
+    Bug { name: "a member runs the instances of others", caught_by: &["once"], ignores_placement: true, ..NONE },
     Bug {
         name: "a member does not wait for its turn",
         caught_by: &["waves"],

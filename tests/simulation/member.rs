@@ -62,6 +62,18 @@ impl Lister for Seen<'_> {
     }
 }
 
+/// The state as a member sees it that takes the running instances of others for its own.
+fn with_all_instances_on(member: &MemberName, state: &ClusterState) -> ClusterState {
+    let mut state = state.clone();
+    let runs = |object: &&mut Object| object.spec.text("state") == "running" && object.has_arrived();
+    for instance in state.objects.values_mut().filter(runs) {
+        let Some(mut placement) = instance.placements.values().next().cloned() else { continue };
+        (placement.observed, placement.realised, placement.config) = Default::default();
+        instance.placements.entry(member.clone()).or_insert(placement);
+    }
+    state
+}
+
 impl Member {
     pub fn new(name: &MemberName, seed: u64) -> Self {
         Self {
@@ -138,7 +150,8 @@ impl Member {
             Controller::new(self.name.clone(), self.machine.host(bug.covets), under_way)
         });
         if bug.acts {
-            let seen = Seen { state: &self.replica, bug };
+            let mistaken = bug.ignores_placement.then(|| with_all_instances_on(&self.name, &self.replica));
+            let seen = Seen { state: mistaken.as_ref().unwrap_or(&self.replica), bug };
             controller.look(&seen, trigger).expect("memory can be read");
             controller.start(&seen);
             let _ = poll_once(&mut Box::pin(controller.ended(dice)));
