@@ -8,8 +8,8 @@ LXD = {
     "preseed_cmd": "LXD_DIR={dir} nsenter --net=/run/netns/{ns} lxd init --preseed",
     "list_cmd": "LXD_DIR={dir} lxc cluster list",
     "import_cmd": "LXD_DIR={dir} lxc image import {image} --alias bb",
-    "launch_cmd": "LXD_DIR={dir} lxc launch bb {c} --target {target}",
-    "exec_cmd": "LXD_DIR={dir} lxc exec {c} -- sh -c :",
+    "launch_cmd": "LXD_DIR={dir} lxc launch bb {c} --target {target} --storage {pool}",
+    "exec_cmd": "LXD_DIR={dir} lxc exec {c} -- true",
     "delete_cmd": "LXD_DIR={dir} lxc delete -f {c}",
     "sock": "{dir}/unix.socket", "cert": "{dir}/cluster.crt", "leader_role": "database-leader",
     "voter_role": "database", "join": "full",
@@ -19,6 +19,10 @@ SEEDBED = {
     "ready_cmd": "SEEDBED_DIR={dir} {bin} waitready --timeout 60",
     "preseed_cmd": "SEEDBED_DIR={dir} {bin} init --preseed",
     "list_cmd": "SEEDBED_DIR={dir} {bin} cluster list",
+    "import_cmd": "SEEDBED_DIR={dir} {bin} image import {image} --alias bb",
+    "launch_cmd": "SEEDBED_DIR={dir} {bin} launch bb {c} --target {target} --storage {pool}",
+    "exec_cmd": "SEEDBED_DIR={dir} {bin} exec {c} -- true",
+    "delete_cmd": "SEEDBED_DIR={dir} {bin} delete --force {c}",
     "apply_cmd": "SEEDBED_DIR={dir} {bin} apply --yes --timeout 120s {file}",
     "sock": "{dir}/unix.socket", "cert": "{dir}/cluster.crt", "leader_role": "database-leader",
     "voter_role": "database", "join": "seed",
@@ -57,7 +61,7 @@ def sh(cmd, stdin=None, timeout=180):
     """Run a shell command; (seconds, exit status, last line of output)."""
     t = clock()
     try:
-        p = subprocess.run(cmd, shell=True, input=stdin, text=True, timeout=timeout,
+        p = subprocess.run(cmd, shell=True, input=stdin or "", text=True, timeout=timeout,
                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         rc, out = p.returncode, p.stdout
     except subprocess.TimeoutExpired:

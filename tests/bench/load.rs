@@ -39,14 +39,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 fn print(all: &mut Outcome, took: Duration) {
     all.millis.sort_by(f64::total_cmp);
     let at = |part: usize| all.millis.get(all.millis.len() * part / 100).copied().unwrap_or(f64::NAN);
-    let line = serde_json::json!({
-        "rate": all.millis.len() as f64 / took.as_secs_f64(),
-        "p50_ms": at(50),
-        "p99_ms": at(99),
-        "errors": all.errors.len(),
-        "sample": all.errors.first(),
-    });
-    println!("{line}");
+    let (rate, p50, p99, errors) = (all.millis.len() as f64 / took.as_secs_f64(), at(50), at(99), all.errors.len());
+    // Printable ASCII is quoted alike in Rust and in JSON.
+    let sample: String =
+        all.errors.iter().take(1).flat_map(|it| it.chars()).filter(|it| matches!(it, ' '..='~')).collect();
+    println!(r#"{{"rate": {rate}, "p50_ms": {p50}, "p99_ms": {p99}, "errors": {errors}, "sample": {sample:?}}}"#);
 }
 
 fn create_until(socket: &str, prefix: &str, until: Instant) -> Outcome {

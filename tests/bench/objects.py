@@ -3,7 +3,7 @@
 
 `make bench-objects` runs it, and so does `tests/bench/objects.py [PROGRAM]`. Nothing needs root: the machine is imagined, so
 that only the store and the loops count. COUNTS (10000,100000), IDLE (60) and LABEL are the knobs; one line of JSON for each
-count, and a table at the end. PROGRAM is target/demo/seedbed unless named.
+count, and a table at the end. PROGRAM is target/release/seedbed unless named.
 """
 
 import http.client
@@ -132,7 +132,7 @@ ROWS = {
 
 
 def main():
-    program = Path(sys.argv[1] if len(sys.argv) > 1 else "target/demo/seedbed").resolve()
+    program = Path(sys.argv[1] if len(sys.argv) > 1 else "target/release/seedbed").resolve()
     found = []
     for count in COUNTS:
         with tempfile.TemporaryDirectory(prefix="seedbed-objects") as top:
@@ -141,7 +141,7 @@ def main():
     print("\n| one member | " + " | ".join(f"{figures['objects']:,} objects" for figures in found) + " |")
     print("|---|" + "---|" * len(found))
     for name, text in ROWS.items():
-        print(f"| {text} | " + " | ".join(f"{figures[name]:.3g}" for figures in found) + " |")
+        print(f"| {text} | " + " | ".join(f"{figures[name]:,.1f}" for figures in found) + " |")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""table.py CLUSTER.json ETCD.json: the README's table from the raw figures of one run of `make bench`."""
+"""table.py CLUSTER.json CONTAINERS.json ETCD.json: the README's table from the raw figures of one run of `make bench`."""
 import datetime, json, os, platform, statistics, sys
 
 ROWS = [  # what, LXD's metrics (added up), Seedbed's metrics, target, unit
@@ -16,7 +16,7 @@ ROWS = [  # what, LXD's metrics (added up), Seedbed's metrics, target, unit
     ("profile create through the leader, p50", ["profile.create_leader.p50_ms"], ["profile.create_leader.p50_ms"], 1.5, "ms"),
     ("profile create through a follower, p50", ["profile.create_follower.p50_ms"], ["profile.create_follower.p50_ms"], 2, "ms"),
     ("profile creates a second, 8 clients", ["load.create_8c_per_s"], ["load.create_8c_per_s"], 2500, "/s"),
-    ("profile creates a second, 64 clients", ["load.create_64c_per_s"], ["load.create_64c_per_s"], "etcd", "/s"),
+    ("profile creates a second, 64 clients", ["load.create_64c_per_s"], ["load.create_64c_per_s"], "etcd in this run", "/s"),
     ("profile read through the leader, p50", ["profile.read_leader.p50_ms"], ["profile.read_leader.p50_ms"], 0.3, "ms"),
     ("profile read through a follower, p50", ["profile.read_follower.p50_ms"], ["profile.read_follower.p50_ms"], 0.3, "ms"),
     ("members list, p50", ["members.leader.p50_ms"], ["members.leader.p50_ms"], 0.3, "ms"),
@@ -31,6 +31,14 @@ ROWS = [  # what, LXD's metrics (added up), Seedbed's metrics, target, unit
     ("idle CPU of a follower", ["res.idle_cpu_follower_pct"], ["res.idle_cpu_follower_pct"], 0.1, "%"),
     ("written per commit, leader", ["res.write_leader_KiB_per_commit"], ["res.write_leader_KiB_per_commit"], 8, "KiB"),
     ("written per commit, follower", ["res.write_follower_KiB_per_commit"], ["res.write_follower_KiB_per_commit"], 8, "KiB"),
+    ("launch of busybox, btrfs pool", ["launch.btrfs_s"], ["launch.btrfs_s"], 0.12, "s"),
+    ("launch of busybox, dir pool", ["launch.dir_s"], ["launch.dir_s"], 0.15, "s"),
+    ("exec `true`", ["launch.exec_s"], ["launch.exec_s"], 0.02, "s"),
+    ("delete of a running container", ["launch.delete_s"], ["launch.delete_s"], 0.1, "s"),
+    ("list of 1,000 instances", ["listing.all_ms"], ["listing.all_ms"], 30, "ms"),
+    ("100 launches by `lxd-benchmark`, first tenth", ["rate.first_per_s"], ["rate.first_per_s"], None, "/s"),
+    ("the same, last tenth", ["rate.last_per_s"], ["rate.last_per_s"], "first tenth less 15 % noise", "/s"),
+    ("resident memory of a member with 20 containers", ["memory.rss_MiB"], ["memory.rss_MiB"], "half of LXD", "MiB"),
 ]
 
 
@@ -40,21 +48,29 @@ def series(vals, metrics):
     return [sum(xs) for xs in zip(*columns)] if all(columns) else []
 
 
+def figure(x):
+    return f"{x:,.0f}" if x >= 100 else f"{x:.3g}"
+
+
 def cell(xs):
-    return f"{min(xs):.3g} / **{statistics.median(xs):.3g}** / {max(xs):.3g} ({len(xs)})" if xs else "not measured"
+    return f"{figure(min(xs))} / **{figure(statistics.median(xs))}** / {figure(max(xs))} ({len(xs)})" if xs else "not measured"
 
 
 def main():
-    lxd, ours = (next(r["vals"] for r in json.load(open(sys.argv[1])) if r["impl"]["name"].startswith(n)) for n in ("lxd", "seedbed"))
-    etcd = json.load(open(sys.argv[2])) if len(sys.argv) > 2 else {}
-    puts = etcd.get("grpc_put_leader_64c.rate_per_s", [])
+    cluster, containers, etcd = (json.load(open(path)) for path in sys.argv[1:4])
+    of = lambda run, name: next(r["vals"] for r in run if r["impl"]["name"].startswith(name))
+    lxd, ours = (of(containers, name) | of(cluster, name) for name in ("lxd", "seedbed"))
+    share = lambda vals, metric, part: part * statistics.median(vals[metric]) if vals.get(metric) else None
+    measured = {"etcd in this run": share(etcd, "grpc_put_leader_64c.rate_per_s", 1),
+                "first tenth less 15 % noise": share(ours, "rate.first_per_s", 0.85),
+                "half of LXD": share(lxd, "memory.rss_MiB", 0.5)}
     print(f"Measured on {datetime.date.today()}: {os.cpu_count()} cores, Linux {platform.release()}, "
           "LXD 5.0.2 and etcd from Debian 12. Cells: min / **median** / max (rounds).\n")
     print("| 3 members, dir pools | LXD | Seedbed | ratio | target | |\n|---|---|---|---|---|---|")
     for what, theirs, mine, target, unit in ROWS:
         a, b = series(lxd, theirs), series(ours, mine)
-        goal = (statistics.median(puts) if puts else None) if target == "etcd" else target
-        shown = "" if goal is None else f"etcd in this run: {goal:.0f}" if target == "etcd" else f"{goal:g} {unit}"
+        goal = measured.get(target, target)
+        shown = "" if goal is None else f"{target}: {figure(goal)}" if target in measured else f"{goal:g} {unit}"
         verdict = ""
         if goal is not None and b:
             m = statistics.median(b)
