@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
+use futures_util::FutureExt as _;
 use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::body::{Frame, Incoming};
@@ -145,7 +146,7 @@ impl Connections {
 
     /// Sends a request and reads the complete response.
     pub(super) async fn exchange(&self, request: Request<Body>) -> Result<ApiResponse, ClientError> {
-        let (sender, response) = self.send(request).await?;
+        let (sender, response) = self.send(request).boxed().await?;
         let answer = self.whole(response).await?;
         self.put_idle(sender);
         Ok(answer)
@@ -160,7 +161,7 @@ impl Connections {
 
     /// Sends a request and returns the response before its body, which may also switch to another protocol.
     pub(super) async fn open(self: &Arc<Self>, request: Request<Body>) -> Result<Response<Incoming>, ClientError> {
-        let (mut sender, response) = self.send(request).await?;
+        let (mut sender, response) = self.send(request).boxed().await?;
         let connections = Arc::clone(self);
         tokio::spawn(async move {
             // The connection is free for the next request when the response is complete.

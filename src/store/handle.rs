@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use openraft::async_runtime::WatchReceiver;
 use openraft::error::{InitializeError, RaftError};
 use parking_lot::Mutex;
@@ -150,7 +151,7 @@ impl Store {
     /// After [`StoreError::Unknown`] the command may have been applied; after any other error it was not. A failed
     /// precondition is not an error but [`Reply::Refused`].
     pub async fn submit(&self, command: Command) -> Result<Reply, StoreError> {
-        submit::submit(&self.inner, command).await
+        submit::submit(&self.inner, command).boxed().await
     }
 
     /// The objects that `ask` selects, at one revision, as applied on this member. `ask` is called again with what was
@@ -223,7 +224,7 @@ impl Store {
 
     /// Makes local reads linearizable: whatever was acknowledged anywhere before this call is applied here after it.
     pub async fn barrier(&self) -> Result<Revision, StoreError> {
-        read_index::barrier(&self.inner).await
+        read_index::barrier(&self.inner).boxed().await
     }
 
     /// A watch on the revision of the state on this member.
@@ -262,7 +263,7 @@ impl Store {
     /// # Errors
     /// When it does not answer, and when it does not speak the level of the group.
     pub async fn add_learner(&self, peer: Peer, level: Level) -> Result<(), StoreError> {
-        members::add_learner(&self.inner, peer, level).await
+        members::add_learner(&self.inner, peer, level).boxed().await
     }
 
     /// Stores the level that a member speaks after an upgrade. When all members speak a new level, the group switches
@@ -271,7 +272,7 @@ impl Store {
     /// # Errors
     /// When the group has already switched to a later level.
     pub async fn set_level(&self, id: MemberId, level: Level) -> Result<(), StoreError> {
-        members::set_level(&self.inner, id, level).await
+        members::set_level(&self.inner, id, level).boxed().await
     }
 
     /// The level that all members speak, at which commands are written.
@@ -281,27 +282,27 @@ impl Store {
 
     /// Makes exactly these members voters; other voters become learners. On the leader only.
     pub async fn set_voters(&self, voters: BTreeSet<MemberId>) -> Result<(), StoreError> {
-        members::set_voters(&self.inner, voters).await
+        members::set_voters(&self.inner, voters).boxed().await
     }
 
     /// Removes a member for good. On the leader only, which cannot remove itself.
     pub async fn remove(&self, id: MemberId) -> Result<(), StoreError> {
-        members::remove(&self.inner, id).await
+        members::remove(&self.inner, id).boxed().await
     }
 
     /// Changes the address of a member. On the leader only.
     pub async fn set_address(&self, peer: Peer) -> Result<(), StoreError> {
-        members::set_address(&self.inner, peer).await
+        members::set_address(&self.inner, peer).boxed().await
     }
 
     /// Transfers the leadership to another voter, and returns when that one leads. On the leader only.
     pub async fn transfer_leadership(&self, to: MemberId) -> Result<(), StoreError> {
-        members::transfer(&self.inner, to).await
+        members::transfer(&self.inner, to).boxed().await
     }
 
     /// Answers an RPC of a peer. The caller has verified that the peer is a member.
     pub async fn answer(&self, rpc: Rpc, body: Bytes) -> Result<Bytes, StoreError> {
-        rpc_server::answer(&self.inner, rpc, &body).await
+        rpc_server::answer(&self.inner, rpc, &body).boxed().await
     }
 
     /// A new file in the store's directory for an incoming snapshot.

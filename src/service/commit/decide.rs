@@ -2,10 +2,13 @@
 
 use std::future::Future;
 
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
+
 use super::entry::{Changes, Submitted, entry, submit};
 use super::host_check;
 use crate::api::ApiError;
-use crate::model::{Revision, Write};
+use crate::model::{Key, Revision, Write};
 use crate::service::error::store_failed;
 use crate::service::server::Server;
 
@@ -80,8 +83,8 @@ pub async fn commit<D: Decide>(
     for _ in 0..ATTEMPTS_MAX {
         match decision.decide().await? {
             Decision::Write(write, result) => {
-                host_check::check(server, &write.changes).await?;
-                match submit(server, write).await? {
+                host_check::check(server, &write.changes).boxed().await?;
+                match submit(server, write).boxed().await? {
                     Submitted::Applied(revision) => return Ok((Some(revision), result)),
                     // This member has applied the entry that got in between: it decides on the newer state next.
                     Submitted::Refused(_) => {}
@@ -108,4 +111,33 @@ pub async fn commit_changes(
 ) -> Result<Option<Revision>, ApiError> {
     let mut decision = || Decision::of(decide().map(|changes| (entry(&server.replica, by, changes), ())));
     commit(server, Consistency::Linearizable, &mut decision).await.map(|(revision, ())| revision)
+}
+
+/// Commits a decision about one object, and returns its key.
+///
+/// Nearly every request ends here. The future is boxed, as those of the store and the client are, so that the compiler does not
+/// build it and prove it `Send` again for each of them.
+///
+/// # Errors
+/// Those of [`commit`], and that this member has lost touch with its cluster.
+pub fn commit_object<'a>(
+    server: &'a Server,
+    decision: &'a mut (dyn FnMut() -> Decision<Key> + Send),
+) -> BoxFuture<'a, Result<Key, ApiError>> {
+    Box::pin(async move {
+        // On an outdated replica decisions would be wrong, and so would the hints of refusals.
+        server.replica.require_current().await?;
+        commit(server, Consistency::Linearizable, &mut Erased(decision)).await.map(|(_, key)| key)
+    })
+}
+
+/// A decision whose type is the same for all callers.
+struct Erased<'a>(&'a mut (dyn FnMut() -> Decision<Key> + Send));
+
+impl Decide for Erased<'_> {
+    type Output = Key;
+
+    async fn decide(&mut self) -> Result<Decision<Key>, ApiError> {
+        Ok((self.0)())
+    }
 }

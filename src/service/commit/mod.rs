@@ -13,7 +13,7 @@ mod progress;
 pub mod removal_check;
 mod settle;
 
-pub use decide::{Consistency, Decide, Decision, commit, commit_changes};
+pub use decide::{Consistency, Decide, Decision, commit, commit_changes, commit_object};
 pub use entry::{Changes, Submitted, commit_once, entry, stamp, submit};
 pub use progress::{Progress, progress, progress_on};
 pub use settle::{settle, wait};

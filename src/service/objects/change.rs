@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use hyper::{HeaderMap, Method};
 use serde_json::{Map, Value};
 
@@ -19,7 +20,7 @@ use crate::plan::lxd::{self, ApiRequest, Refusal};
 use crate::plan::read_set;
 use crate::service::access::caller::Caller;
 use crate::service::commit::removal_check::{self, undelete_hint};
-use crate::service::commit::{self, Consistency, Decision, Progress, progress, progress_on, stamp};
+use crate::service::commit::{self, Decision, Progress, progress, progress_on, stamp};
 use crate::service::error::store_failed;
 use crate::service::rng::SystemRng;
 use crate::service::server::Server;
@@ -252,7 +253,7 @@ pub type Removed = (Key, Option<Revision>);
 /// Begins to remove an object, without waiting for the members.
 pub async fn begin_delete(server: &Server, caller: &Caller, path: &ObjectPath) -> Result<Removed, ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_removal(key, known);
-    removal_check::check(server, &removal_candidates(server, path).await?).await?;
+    removal_check::check(server, &removal_candidates(server, path).await?).boxed().await?;
     let mut uid = None;
     let decide = |ask: &ApiRequest<'_>| {
         uid = ask.state.get(ask.key).map(|object| object.uid);
@@ -333,10 +334,8 @@ async fn commit(
     extent: &(dyn Fn(&Key, &PartialState) -> ReadSet + Sync),
     mut decide: impl FnMut(&ApiRequest<'_>) -> Result<Command, ApiError> + Send,
 ) -> Result<Key, ApiError> {
-    // On an outdated replica decisions would be wrong, and so would the hints of refusals.
-    server.replica.require_current().await?;
     let mut decision = || Decision::of(decided(server, caller, path, extent, &mut decide));
-    commit::commit(server, Consistency::Linearizable, &mut decision).await.map(|(_, key)| key)
+    commit::commit_object(server, &mut decision).await
 }
 
 fn decided(
