@@ -195,3 +195,19 @@ pub struct CertificateAdd {
     /// Requests a token instead.
     pub token: bool,
 }
+
+/// The token with which a client becomes trusted. People pass it on as JSON in base64.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CertificateToken {
+    /// The name that its certificate gets.
+    pub client_name: String,
+    /// The SHA-256 of the server's certificate, in hex.
+    pub fingerprint: String,
+    /// The addresses of the server.
+    pub addresses: Vec<String>,
+    /// The secret.
+    pub secret: Secret,
+    /// RFC 3339.
+    #[serde(default)]
+    pub expires_at: String,
+}

@@ -14,16 +14,18 @@ mod objects;
 mod operation;
 pub mod paths;
 mod peer;
+mod project;
 mod seedbed;
 mod server;
 mod snapshot;
 mod volume;
+mod warning;
 mod websocket;
 
 pub use audit::{AuditOfMember, AuditRecord, AuditVerdict};
 pub use cluster::{
-    Certificate, CertificateAdd, Cluster, ClusterCertificatePut, ClusterGroup, ClusterGroupPut, ClusterMember,
-    ClusterMemberPut, ClusterPut, JoinToken, MemberConfigKey,
+    Certificate, CertificateAdd, CertificateToken, Cluster, ClusterCertificatePut, ClusterGroup, ClusterGroupPut,
+    ClusterMember, ClusterMemberPut, ClusterPut, JoinToken, MemberConfigKey,
 };
 pub use drift::{DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember};
 pub use envelope::{ApiError, Envelope, Kind};
@@ -41,6 +43,7 @@ pub use peer::{
     JoinChallenge, JoinCommit, JoinEnd, JoinHello, JoinOffer, JoinProof, JoinRequest, JoinUndo, JoinWelcome,
     MEMBER_NAME, MemberStanding, PeerInfo, Reset, SharedPair,
 };
+pub use project::{ProjectResource, ProjectState};
 pub use seedbed::{
     ApplyReply, ApplyRequest, ClusterSection, ClusterTime, ConfirmState, DeclaredMember, InitOutcome, InitReply,
     InitRequest, LeftApply, LeftObject, ManageRequest, ObjectsReply, PendingApply, PlanRequest, RunningStep,
@@ -49,4 +52,5 @@ pub use seedbed::{
 pub use server::{Environment, ServerInfo, ServerPut, VERSION, extensions_digest};
 pub use snapshot::{InstanceSnapshotPost, InstanceSnapshotPut, InstanceSnapshotsPost};
 pub use volume::{StorageVolume, StorageVolumePost, StorageVolumeSnapshot, StorageVolumeSource, StorageVolumesPost};
+pub use warning::{Warning, WarningPut, WarningStatus};
 pub use websocket::{Socket, SocketMessage, client_socket, server_socket, websocket_accept, websocket_key};

@@ -28,6 +28,8 @@ pub const CONTAINERS: &str = "/1.0/containers";
 pub const IMAGES: &str = "/1.0/images";
 /// Operations.
 pub const OPERATIONS: &str = "/1.0/operations";
+/// Warnings.
+pub const WARNINGS: &str = "/1.0/warnings";
 /// The event stream.
 pub const EVENTS: &str = "/1.0/events";
 /// The hardware of a member.

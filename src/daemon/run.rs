@@ -130,6 +130,7 @@ impl Daemon {
             operations: Operations::new(Arc::clone(&events), clock),
             recordings: Recordings::default(),
             ports: Mutex::default(),
+            admission: Default::default(),
             events,
             strangers: Strangers::default(),
             connections: ConnectionLimits::new(limits::files_max()),

@@ -8,6 +8,7 @@ use super::diff::implied::{expand, explicit};
 use super::diff::object::{Outcome, change};
 use super::diff::projected::Projected;
 use super::impact::liveness::offline;
+use super::projects;
 use super::report::{FORMAT_VERSION, Plan, PlannedWrite, Summary};
 use super::rollout::arrange::{arrange, resumed};
 use super::rules::lost;
@@ -60,6 +61,10 @@ fn compute(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: 
             }
             Err(finding) => findings.push(*finding),
         }
+    }
+    if !findings.iter().any(Finding::is_error) {
+        let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
+        findings.extend(projects::violations(&all, state).into_iter().map(|text| Finding::error("SB073", text)));
     }
     findings.extend(overlap::check(&input, changes.iter().map(|(_, change)| change)));
     let waves = arrange(&input, &mut changes).unwrap_or_else(|finding| {

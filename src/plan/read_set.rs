@@ -8,6 +8,7 @@ use super::context::Mode;
 use super::diff::implied::{expand, features};
 use super::diff::merge::{merge, merge_stored};
 use super::drift::last_desired;
+use super::projects;
 use super::rules::constraints::changed_features;
 use super::rules::ownership;
 use super::rules::prune;
@@ -49,6 +50,7 @@ pub fn of_plan(desired: &Desired, mode: Mode, claim: &Claim, known: &PartialStat
             reconfigured(stored, &features(&name, &desired.objects, &known.state, mode)?)
         }));
         reads.projects.extend(restricted(&key, &declared.spec));
+        projects::read(&mut reads, &key, &declared.spec, known);
         if let Some(kind) = kinds::of(&key) {
             scheduler::read(&mut reads, &key.kind, kind.placement_policy(), stored);
         }
@@ -98,6 +100,7 @@ pub fn of_request(key: &Key, spec: &Spec, is_targeted: bool, known: &PartialStat
     let is_record = kinds::of(key).is_none_or(|kind| kind.placement_policy() == PlacementPolicy::Record);
     // A record is the same on all members, so the members do not matter.
     if is_targeted || !is_record {
+        reads.keys.insert(Project::key(key.project.as_str()));
         reads.kinds.insert(Key::MEMBER.into());
         reads.keys.insert(Key::membership());
     }

@@ -152,6 +152,9 @@ fn refusal(candidate: &Candidate, requirements: &Requirements) -> Option<String>
     if let Some(misfit) = misfit(candidate, requirements) {
         return Some(misfit);
     }
+    if requirements.allowed_groups.as_ref().is_some_and(|allowed| allowed.is_disjoint(groups)) {
+        return Some("is in no group that the project may use".to_owned());
+    }
     match (&requirements.group, scheduling) {
         (_, Scheduling::Manual) => Some("takes only what names it (scheduler.instance is manual)".to_owned()),
         (None, Scheduling::Group) => Some("takes only what names its group (scheduler.instance is group)".to_owned()),

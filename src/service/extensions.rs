@@ -24,6 +24,16 @@ const UNSERVED: [&str; 8] = [
 const SHOWN: &[(&str, &str, &str)] = &[
     ("api_filtering", "src/daemon/tests/instances.rs", "lists_are_filtered_and_have_as_much_as_is_asked_for"),
     (
+        "certificate_project",
+        "tests/cluster/api/tenants.rs",
+        "a_restricted_client_works_in_its_project_and_reaches_nothing_else",
+    ),
+    (
+        "certificate_token",
+        "tests/cluster/api/tenants.rs",
+        "a_token_admits_one_client_as_it_was_invited_and_a_password_any",
+    ),
+    (
         "certificate_update",
         "src/daemon/tests/lxd_objects.rs",
         "a_certificate_is_called_as_it_says_until_somebody_renames_it",
@@ -145,7 +155,25 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ("network_state", "src/daemon/tests/extensions.rs", "pools_and_networks_of_every_member_are_looked_at_through_any"),
     ("operation_description", "src/daemon/tests/events.rs", "operations_of_every_member_are_heard_once_on_any"),
     ("patch", "src/daemon/tests/commits.rs", "patches_of_different_keys_all_stay"),
+    ("project_usage", "tests/cluster/api/limits.rs", "limits_hold_for_instances_volumes_profiles_and_manifests"),
     ("projects", "src/daemon/tests/lxd_objects.rs", "profiles_projects_and_networks_get_other_names"),
+    ("projects_limits", "tests/cluster/api/limits.rs", "limits_hold_for_instances_volumes_profiles_and_manifests"),
+    ("projects_limits_disk", "tests/cluster/api/limits.rs", "limits_hold_for_instances_volumes_profiles_and_manifests"),
+    (
+        "projects_limits_instances",
+        "tests/cluster/api/limits.rs",
+        "limits_hold_for_instances_volumes_profiles_and_manifests",
+    ),
+    (
+        "projects_restricted_backups_and_snapshots",
+        "tests/cluster/api/limits.rs",
+        "restrictions_hold_for_what_is_inherited_for_members_and_for_backups",
+    ),
+    (
+        "projects_restricted_cluster_target",
+        "tests/cluster/api/limits.rs",
+        "restrictions_hold_for_what_is_inherited_for_members_and_for_backups",
+    ),
     ("projects_restrictions", "src/daemon/tests/lxd_objects.rs", "a_restricted_project_is_one"),
     ("resources", "src/daemon/tests/extensions.rs", "the_hardware_and_the_load_of_every_member_are_shown_through_any"),
     ("resources_cpu_core_die", "src/host/linux/hardware/tests.rs", "processors_are_told_by_socket_core_and_thread"),
@@ -218,6 +246,11 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "storage_volumes_all_projects",
         "src/daemon/tests/volumes.rs",
         "volumes_of_all_projects_are_filtered_and_their_member_counts_what_is_in_them",
+    ),
+    (
+        "warnings",
+        "tests/cluster/api/commands.rs",
+        "a_warning_lasts_as_long_as_its_cause_and_is_acknowledged_for_all_members",
     ),
 ];
 

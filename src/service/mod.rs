@@ -24,12 +24,14 @@ pub(crate) mod operations;
 pub(crate) mod ownership;
 pub(crate) mod peers;
 pub(crate) mod plans;
+pub(crate) mod projects;
 pub(crate) mod replica;
 pub(crate) mod rng;
 pub(crate) mod server;
 pub(crate) mod sources;
 pub(crate) mod steps;
 pub(crate) mod volumes;
+pub(crate) mod warnings;
 pub(crate) mod webhooks;
 pub(crate) mod wire;
 

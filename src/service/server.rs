@@ -18,6 +18,7 @@ use super::instances::recordings::Recordings;
 use super::operations::handle::Cancel;
 use super::operations::{Operations, Subject};
 use super::peers::connections::Peers;
+use super::projects::admission::ProjectAdmission;
 use super::replica::{LocalMember, Replica};
 use crate::api::Environment;
 use crate::host::{Host, StepsUnderWay};
@@ -47,6 +48,8 @@ pub struct Server {
     pub recordings: Recordings,
     /// Locked while the ports of this member change, from opening them until their addresses are stored.
     pub ports: Mutex<()>,
+    /// Holds entries to the limits and restrictions of projects.
+    pub admission: ProjectAdmission,
     /// Events for clients and other members.
     pub events: Arc<Events>,
     /// Rate limits for callers that are not trusted.

@@ -117,7 +117,8 @@ async fn a_certificate_is_called_as_it_says_until_somebody_renames_it() {
         (Method::PUT, json!({"name": "bob", "type": "client"}), 200, "bob"),
         (Method::PATCH, json!({}), 200, "bob"),
         (Method::PUT, json!({"name": "al", "type": "server"}), 403, "bob"),
-        (Method::PUT, json!({"name": "al", "restricted": true}), 501, "bob"),
+        (Method::PUT, json!({"name": "al", "restricted": true, "projects": ["none"]}), 404, "bob"),
+        (Method::PUT, json!({"name": "al", "restricted": true}), 200, "al"),
         (Method::PUT, json!({"type": "client"}), 200, ""),
     ] {
         let (found, text) = status(client, method.clone(), &path, body.clone()).await;

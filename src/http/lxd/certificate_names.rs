@@ -1,4 +1,4 @@
-//! `PUT` and `PATCH /1.0/certificates/X`: the name of a trusted certificate.
+//! `PUT` and `PATCH /1.0/certificates/X`: the name and the projects of a trusted certificate.
 
 use std::sync::Arc;
 
@@ -6,19 +6,19 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method};
-use serde_json::{Map, Value};
 
-use crate::api::ApiError;
+use crate::api::{ApiError, CertificateAdd};
+use crate::client::der_of;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::certificate::CertificateSpec;
 use crate::service::access::caller::Caller;
-use crate::service::access::certificates::{find, to_api};
+use crate::service::access::certificates::{check_scope, find, to_api};
 use crate::service::commit::{Changes, commit_changes};
 use crate::service::objects::records;
 use crate::service::server::Server;
-use crate::service::wire::{check_match, parse};
+use crate::service::wire::{check_match, parse, patched};
 
-/// `PUT` and `PATCH /1.0/certificates/FINGERPRINT`: changes the name. Permissions cannot be changed.
+/// `PUT` and `PATCH /1.0/certificates/FINGERPRINT`: only administrators get here.
 pub async fn replace(
     State(server): State<Arc<Server>>,
     Extension(caller): Extension<Caller>,
@@ -29,27 +29,28 @@ pub async fn replace(
 ) -> ApiResult {
     caller.trusted()?;
     commit_changes(&server, &caller.audit(), || {
-        let object = find(&server.replica.store(), &fingerprint)?;
+        let object = find(&server.replica.store(), &caller, &fingerprint)?;
         let now = to_api(&object)?;
         check_match(&headers, &now)?;
-        let fields: Map<String, Value> = parse(&body)?;
-        let spec: CertificateSpec = records::typed(&object)?;
-        let given = fields.get("name").and_then(Value::as_str);
-        let name = given.unwrap_or(if method == Method::PATCH { &now.name } else { "" }).to_owned();
-        let kind = fields.get("type").and_then(Value::as_str).filter(|kind| !kind.is_empty());
-        if kind.is_some_and(|kind| kind != now.kind) {
+        let new: CertificateAdd = if method == Method::PATCH { patched(&now, &body)? } else { parse(&body)? };
+        if !new.kind.is_empty() && new.kind != now.kind {
             return Err(ApiError::new(403, "The certificate type cannot be changed"));
         }
-        if fields.get("restricted").and_then(Value::as_bool).is_some_and(|restricted| restricted != spec.restricted) {
-            let text = "certificates that are restricted to projects are not supported yet: nothing was changed";
-            return Err(ApiError::new(501, text));
+        if !new.certificate.is_empty() && der_of(&new.certificate) != der_of(&now.certificate) {
+            return Err(ApiError::bad_request("a certificate is not replaced: add the new one, and remove this one"));
         }
-        if spec.name == name {
+        let old: CertificateSpec = records::typed(&object)?;
+        let spec =
+            CertificateSpec { name: new.name, restricted: new.restricted, projects: new.projects, ..old.clone() };
+        if spec == old {
             return Ok(Changes::default());
         }
-        let spec = records::revalidated(&object, records::spec_of(&CertificateSpec { name, ..spec })?)?;
-        Ok((vec![records::unchanged(&object)], vec![records::revised(&object, spec, Default::default())]))
+        let mut expect = check_scope(&server.replica.store(), &spec)?;
+        expect.push(records::unchanged(&object));
+        let spec = records::revalidated(&object, records::spec_of(&spec)?)?;
+        Ok((expect, vec![records::revised(&object, spec, Default::default())]))
     })
     .await?;
+    server.trust.refresh(&server.replica.store());
     ApiResponse::done()
 }

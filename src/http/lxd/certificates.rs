@@ -10,15 +10,14 @@ use crate::api::{ApiError, CertificateAdd};
 use crate::client::pem_of;
 use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, url};
-use crate::kinds::Resource as _;
 use crate::kinds::certificate::{CertificateSpec, CertificateUsage};
-use crate::kinds::project::Project;
 use crate::model::{Change, Key};
 use crate::service::access::caller::Caller;
 use crate::service::access::certificate_names::common_name;
 use crate::service::access::certificates::{
-    COLLECTION, KIND, PREFIX_MIN, check_password, find, requested_certificate, to_api,
+    COLLECTION, KIND, PREFIX_MIN, check_password, check_scope, find, requested_certificate, to_api, visible,
 };
+use crate::service::access::client_tokens;
 use crate::service::commit::commit_changes;
 use crate::service::error::store_failed;
 use crate::service::objects::records;
@@ -28,11 +27,8 @@ use crate::service::wire::parse;
 /// `GET /1.0/certificates`.
 pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
-    let all = server.replica.store().list(KIND).map_err(store_failed)?;
-    if query.wants_objects() {
-        return ApiResponse::of(&all.iter().map(to_api).collect::<Result<Vec<_>, _>>()?);
-    }
-    ApiResponse::of(&all.iter().map(|object| url(COLLECTION, &object.key.name)).collect::<Vec<_>>())
+    let all = visible(&server.replica.store(), &caller)?.iter().map(to_api).collect::<Result<Vec<_>, _>>()?;
+    ApiResponse::list(&query, all.into_iter().map(|shown| (url(COLLECTION, &shown.fingerprint), shown)))
 }
 
 /// `GET /1.0/certificates/FINGERPRINT`; the first digits are enough.
@@ -42,28 +38,30 @@ pub async fn show(
     Path(fingerprint): Path<String>,
 ) -> ApiResult {
     caller.trusted()?;
-    let certificate = to_api(&find(&server.replica.store(), &fingerprint)?)?;
+    let certificate = to_api(&find(&server.replica.store(), &caller, &fingerprint)?)?;
     Ok(ApiResponse::of(&certificate)?.tagged(&certificate))
 }
 
-/// `POST /1.0/certificates`: a trusted caller adds any certificate, a stranger with the trust password its own.
+/// `POST /1.0/certificates`: an administrator adds any certificate or makes a token. A stranger needs the trust password
+/// or a token.
 pub async fn add(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
-    let request: CertificateAdd = parse(&body)?;
-    if !caller.is_trusted() {
-        check_password(&server, &request).await?;
-    }
+    let mut request: CertificateAdd = parse(&body)?;
     if request.token {
-        return Err(ApiError::new(501, "tokens for clients are not made here: add the client's certificate itself"));
+        caller.trusted()?;
+        return ApiResponse::operation(&client_tokens::issue(&server, &caller, request).await?);
     }
-    if request.restricted {
-        return Err(ApiError::new(
-            501,
-            "certificates that are restricted to projects are not supported yet: nothing was added",
-        ));
+    let mut token = None;
+    if !caller.is_trusted() {
+        token = client_tokens::redeem(&server, &mut request).await?;
+        if token.is_none() {
+            check_password(&server, &request).await?;
+        }
     }
-    if !matches!(request.kind.as_str(), "" | "client") {
-        return Err(ApiError::bad_request(format!("Unknown request type {}", request.kind)));
-    }
+    let usage = match request.kind.as_str() {
+        "" | "client" => CertificateUsage::Client,
+        "metrics" => CertificateUsage::Metrics,
+        other => return Err(ApiError::bad_request(format!("Unknown request type {other}"))),
+    };
     let certificate = requested_certificate(&request, &caller)?;
     if certificate.fingerprint == server.credentials.fingerprint()? {
         let text = "the certificate that all members share authenticates servers, not clients: make one for the client";
@@ -72,7 +70,7 @@ pub async fn add(State(server): State<Arc<Server>>, Extension(caller): Extension
     let key = Key::new(KIND, &certificate.fingerprint);
     let spec = CertificateSpec {
         name: if request.name.is_empty() { common_name(&certificate.der) } else { request.name },
-        usage: CertificateUsage::Client,
+        usage,
         restricted: request.restricted,
         projects: request.projects,
         certificate: pem_of(&certificate.der),
@@ -85,13 +83,17 @@ pub async fn add(State(server): State<Arc<Server>>, Extension(caller): Extension
         if server.replica.store().get(&key).map_err(store_failed)?.is_some() {
             return Err(ApiError::conflict("Certificate already in trust store"));
         }
-        let change = records::record(key.clone(), records::validated(&key, records::spec_of(&spec)?)?);
-        let mut expect = vec![records::absent(&key)];
-        for project in &spec.projects {
-            let project = server.replica.store().get(&Project::key(project)).map_err(store_failed)?;
-            expect.extend(project.map(|project| records::unchanged(&project).referring()));
+        let store = server.replica.store();
+        let mut changes = vec![records::record(key.clone(), records::validated(&key, records::spec_of(&spec)?)?)];
+        let mut expect = check_scope(&store, &spec)?;
+        expect.push(records::absent(&key));
+        if let Some(token) = &token {
+            // One entry trusts the client and takes its token, so that a token admits only one.
+            let unused = store.get(token).map_err(store_failed)?.ok_or_else(ApiError::forbidden)?;
+            expect.push(records::unchanged(&unused));
+            changes.push(Change::Forget { key: unused.key });
         }
-        Ok((expect, vec![change]))
+        Ok((expect, changes))
     })
     .await?;
     server.trust.refresh(&server.replica.store());
@@ -110,7 +112,7 @@ pub async fn remove(
         return Err(ApiError::bad_request(text));
     }
     commit_changes(&server, &caller.audit(), || {
-        let object = find(&server.replica.store(), &fingerprint)?;
+        let object = find(&server.replica.store(), &caller, &fingerprint)?;
         records::not_protected(&object)?;
         Ok((vec![records::unchanged(&object)], vec![Change::Forget { key: object.key }]))
     })

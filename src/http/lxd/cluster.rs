@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
+use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value};
 
@@ -15,23 +16,30 @@ use crate::service::cluster::lifecycle::LeaveReason;
 use crate::service::cluster::membership::{check, member_config};
 use crate::service::operations::Subject;
 use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::service::wire::{check_match, parse};
 
 /// `GET /1.0/cluster`.
 pub async fn show(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
     caller.trusted()?;
+    let cluster = shown(&server)?;
+    Ok(ApiResponse::of(&cluster)?.tagged(&cluster))
+}
+
+fn shown(server: &Server) -> Result<Cluster, ApiError> {
     let enabled = server.replica.is_clustered()?;
     let server_name = if enabled { server.replica.node().name.0.clone() } else { String::new() };
-    ApiResponse::of(&Cluster { server_name, enabled, member_config: member_config(&server.replica)? })
+    Ok(Cluster { server_name, enabled, member_config: member_config(&server.replica)? })
 }
 
 /// `PUT /1.0/cluster`: bootstraps or joins as an operation; leaves synchronously.
 pub async fn put(
     State(server): State<Arc<Server>>,
     Extension(caller): Extension<Caller>,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
+    check_match(&headers, &shown(&server)?)?;
     let request: ClusterPut = parse(&body)?;
     check(&server.replica, &request)?;
     if !request.enabled {

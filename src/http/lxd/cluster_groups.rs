@@ -32,10 +32,8 @@ async fn list((State(server), Extension(caller), query): CollectionRequest) -> A
     caller.trusted()?;
     let groups = Groups::read(&server.replica)?;
     let names = groups.names()?;
-    if !query.wants_objects() {
-        return ApiResponse::of(&names.iter().map(|name| url(COLLECTION, name)).collect::<Vec<_>>());
-    }
-    ApiResponse::of(&names.iter().map(|name| groups.show(name)).collect::<Result<Vec<_>, _>>()?)
+    let shown = names.iter().map(|name| groups.show(name)).collect::<Result<Vec<_>, _>>()?;
+    ApiResponse::list(&query, names.iter().map(|name| url(COLLECTION, name)).zip(shown))
 }
 
 async fn show(

@@ -16,12 +16,8 @@ use crate::service::objects::path::ObjectPath;
 use crate::service::server::Server;
 
 /// The collections, each with the name of its objects.
-const COLLECTIONS: [(&str, &str); 4] = [
-    ("virtual-machines", "Instance"),
-    ("warnings", "Warning"),
-    ("network-acls", "Network ACL"),
-    ("network-zones", "Network zone"),
-];
+const COLLECTIONS: [(&str, &str); 3] =
+    [("virtual-machines", "Instance"), ("network-acls", "Network ACL"), ("network-zones", "Network zone")];
 
 /// The routes of these collections. Objects cannot be added.
 pub fn routes() -> Router<Arc<Server>> {

@@ -2,6 +2,7 @@
 
 use axum::Extension;
 use axum::extract::{Request, State};
+use axum::http::Method;
 use axum::response::Response;
 use futures_util::{SinkExt as _, StreamExt as _};
 use tokio::sync::broadcast;
@@ -11,16 +12,19 @@ use crate::http::server::query::RequestQuery;
 use crate::http::server::requests::CollectionRequest;
 use crate::http::server::websocket::accept;
 use crate::model::ProjectName;
+use crate::service::access::permission::Permission;
+use crate::service::access::scope::AccessScope;
 
 /// The filter of a subscription.
 struct Wanted {
     types: Vec<String>,
     /// `None` for all projects.
     project: Option<ProjectName>,
+    is_restricted: bool,
 }
 
 impl Wanted {
-    fn read(query: &RequestQuery) -> Result<Self, ApiError> {
+    fn read(query: &RequestQuery, scope: &AccessScope) -> Result<Self, ApiError> {
         let is_all = query.is_set("all-projects");
         if is_all && query.named_project().is_some() {
             return Err(ApiError::bad_request("Cannot specify a project when requesting all projects"));
@@ -32,14 +36,23 @@ impl Wanted {
         if let Some(unknown) = types.iter().find(|name| !Event::TYPES.contains(&name.as_str())) {
             return Err(ApiError::bad_request(format!("{unknown:?} isn't a supported event type")));
         }
-        Ok(Self { types, project: (!is_all).then(|| query.project()) })
+        Ok(Self { types, project: (!is_all).then(|| query.project()), is_restricted: scope.is_restricted() })
     }
 
     fn has(&self, event: &Event) -> bool {
         let is_here =
             self.project.as_ref().is_none_or(|project| event.project.is_empty() || event.project == project.0);
-        is_here && self.types.contains(&event.kind)
+        is_here && self.types.contains(&event.kind) && (!self.is_restricted || is_within_project(event))
     }
+}
+
+/// Events about pools, members and certificates carry the project `default`, and do not belong to it.
+fn is_within_project(event: &Event) -> bool {
+    if event.kind != Event::LIFECYCLE {
+        return !event.project.is_empty();
+    }
+    let path = event.metadata["source"].as_str().and_then(|source| source.split('?').next());
+    matches!(Permission::of(&Method::GET, path.unwrap_or_default()), Permission::Objects(_))
 }
 
 /// `GET /1.0/events`: a websocket.
@@ -48,7 +61,7 @@ pub async fn stream(
     request: Request,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
-    let wanted = Wanted::read(&query)?;
+    let wanted = Wanted::read(&query, caller.scope())?;
     let events = server.events.subscribe();
     accept(request, async move |socket| {
         tokio::select! {

@@ -28,11 +28,9 @@ use crate::service::wire::{check_match, parse, patched};
 pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let members = server.replica.members()?;
-    if !query.wants_objects() {
-        return ApiResponse::of(&members.iter().map(|member| url(COLLECTION, &member.key.name)).collect::<Vec<_>>());
-    }
     let view = View::new(&server.replica)?;
-    ApiResponse::of(&members.iter().map(|member| view.show(member)).collect::<Result<Vec<_>, _>>()?)
+    let shown = members.iter().map(|member| view.show(member)).collect::<Result<Vec<_>, _>>()?;
+    ApiResponse::list(&query, members.iter().map(|member| url(COLLECTION, &member.key.name)).zip(shown))
 }
 
 /// `GET /1.0/cluster/members/X`.

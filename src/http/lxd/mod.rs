@@ -17,3 +17,4 @@ pub mod resources;
 pub mod root;
 pub mod tokens;
 pub mod volumes;
+pub mod warnings;

@@ -13,10 +13,11 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use crate::api::ApiError;
+use crate::http::server::filter::Filter;
 use crate::http::server::query::RequestQuery;
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, url};
-use crate::kinds::{self, Kind, Rename, Routes};
+use crate::kinds::{self, Kind, Rename, Routes, Scope};
 use crate::model::Key;
 use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
@@ -24,6 +25,7 @@ use crate::service::machine::unmanaged;
 use crate::service::objects::change::{self, CreateMode, ObjectUpdate};
 use crate::service::objects::path::ObjectPath;
 use crate::service::objects::view;
+use crate::service::projects;
 use crate::service::server::Server;
 use crate::service::wire::{check_match, parse};
 
@@ -60,29 +62,46 @@ async fn list(
     let project = ObjectPath::new(kind, query.project(), "").key(&server.replica.store())?.project;
     let is_default = project.is_default();
     let project = Some(project).filter(|_| !query.is_set("all-projects"));
-    let keys = server.replica.store().keys(words.kind, project.as_ref()).map_err(store_failed)?;
-    let unmanaged = match is_default {
+    let (filter, scope) = (Filter::read(query.value("filter"))?, caller.scope());
+    let is_visible = |key: &Key| kinds::project_of(key).is_none_or(|project| scope.includes(project.as_str()));
+    let mut keys = server.replica.store().keys(words.kind, project.as_ref()).map_err(store_failed)?;
+    keys.retain(is_visible);
+    let unmanaged = match is_default && !scope.is_restricted() {
         true => unmanaged(&server.host, kind, &keys).await?,
         false => BTreeMap::new(),
     };
-    if !query.wants_objects() {
+    if !query.wants_objects() && filter.is_empty() {
         let mut urls: Vec<Value> = keys.iter().map(|key| address(words.collection, key)).collect();
         urls.extend(unmanaged.keys().map(|name| url(words.collection, name)));
         return ApiResponse::of(&urls);
     }
     let mut objects = server.replica.store().list(words.kind).map_err(store_failed)?;
-    objects.retain(|object| project.as_ref().is_none_or(|project| object.key.project == *project));
-    let usage = view::Usage::of(&server.replica, &objects)?;
-    let mut all: Vec<Value> = objects.iter().map(|object| view::show(kind, object, None, &usage)).collect();
-    all.extend(unmanaged.into_values());
-    ApiResponse::of(&all)
+    objects.retain(|object| {
+        is_visible(&object.key) && project.as_ref().is_none_or(|project| object.key.project == *project)
+    });
+    let usage = view::Usage::of(&server.replica, &objects)?.within(scope);
+    let managed = objects.iter().map(|object| {
+        let mut shown = view::show(kind, object, None, &usage);
+        if project.is_none() && kind.scope() != Scope::Cluster {
+            shown["project"] = object.key.project.as_str().into();
+        }
+        (address(words.collection, &object.key), shown)
+    });
+    let unmanaged = unmanaged.into_iter().map(|(name, shown)| (url(words.collection, &name), shown));
+    ApiResponse::list(&query, managed.chain(unmanaged))
+}
+
+/// `GET /1.0/projects/NAME/state`: its limits, and how much of each is taken.
+pub async fn project_state((State(server), Extension(caller), Path(name), _): ObjectRequest) -> ApiResult {
+    caller.trusted()?;
+    ApiResponse::of(&projects::state(&server.replica.store(), &name.as_str().into())?)
 }
 
 async fn show(kind: &'static dyn Kind, one: ObjectRequest) -> ApiResult {
-    let (server, _, query, path) = resolve(kind, one)?;
+    let (server, caller, query, path) = resolve(kind, one)?;
     let target = query.target();
     let object = match path.object(&server.replica.store()) {
-        Err(missing) if missing.status == 404 && target.is_none() => {
+        Err(missing) if missing.status == 404 && target.is_none() && !caller.scope().is_restricted() => {
             let shown = unmanaged(&server.host, kind, &[]).await?.remove(&path.name).ok_or(missing)?;
             return Ok(ApiResponse::of(&shown)?.tagged(&view::editable(&shown)));
         }
@@ -91,7 +110,7 @@ async fn show(kind: &'static dyn Kind, one: ObjectRequest) -> ApiResult {
     if let Some(target) = &target {
         server.replica.member(target)?;
     }
-    let usage = view::Usage::of(&server.replica, [&object])?;
+    let usage = view::Usage::of(&server.replica, [&object])?.within(caller.scope());
     let shown = view::show(kind, &object, target.as_ref(), &usage);
     Ok(ApiResponse::of(&shown)?.tagged(&view::editable(&shown)))
 }

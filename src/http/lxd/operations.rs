@@ -25,6 +25,9 @@ use crate::service::server::Server;
 /// The time limit for the list of another member. A slower one is left out.
 const LIST_LIMIT: Duration = Duration::from_secs(2);
 
+/// The flag with which a member asks others for the list of a restricted caller.
+const PROJECT_ONLY: &str = "project-only";
+
 /// The parts of a request for one operation.
 type OperationRequest = (State<Arc<Server>>, Extension<Caller>, Path<String>);
 
@@ -33,14 +36,16 @@ type OperationRequest = (State<Arc<Server>>, Extension<Caller>, Path<String>);
 pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let project = (!query.is_set("all-projects")).then(|| query.project());
-    let own = server.operations.list(project.as_ref());
+    // Operations of the whole server are listed in every project, but only for administrators.
+    let is_project_only = caller.scope().is_restricted() || query.is_set(PROJECT_ONLY);
+    let own = server.operations.list(|of| of.map_or(!is_project_only, |of| project.as_ref().is_none_or(|it| it == of)));
     if caller.member().is_ok() {
         return ApiResponse::of(&own);
     }
     let scope =
         project.map_or_else(|| "all-projects=1".to_owned(), |name| format!("project={}", paths::escape(&name.0)));
-    let path = format!("{}?{scope}", paths::OPERATIONS);
-    let mut all = tokens::operations(&server)?;
+    let path = format!("{}?{scope}&{PROJECT_ONLY}={is_project_only}", paths::OPERATIONS);
+    let mut all = if is_project_only { Vec::new() } else { tokens::operations(&server)? };
     for (member, operations) in fanout::get::<Vec<Operation>>(&server, &path, LIST_LIMIT, async { Ok(own) }).await? {
         match operations {
             Ok(operations) => all.extend(operations),
@@ -61,7 +66,7 @@ pub async fn show(
     request: Request,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
-    if let Some(token) = tokens::find_operation(&server, &id)? {
+    if let Some(token) = token(&server, &caller, &id)? {
         return Ok(ApiResponse::of(&token)?.into_response());
     }
     if let Some(member) = elsewhere(&server, &caller, &id)? {
@@ -79,7 +84,7 @@ pub async fn wait(
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
     let seconds = query.number::<i64>("timeout").and_then(|seconds| u64::try_from(seconds).ok());
-    if let Some(token) = tokens::find_operation(&server, &id)? {
+    if let Some(token) = token(&server, &caller, &id)? {
         return Ok(ApiResponse::of(&tokens::wait(&server, token, seconds).await?)?.into_response());
     }
     if let Some(member) = elsewhere(&server, &caller, &id)? {
@@ -102,7 +107,7 @@ pub async fn cancel(
     request: Request,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
-    if tokens::revoke(&server, &id, &caller.audit()).await? {
+    if !caller.scope().is_restricted() && tokens::revoke(&server, &id, &caller.audit()).await? {
         return Ok(ApiResponse::done()?.into_response());
     }
     if let Some(member) = elsewhere(&server, &caller, &id)? {
@@ -134,10 +139,17 @@ pub async fn websocket(
     })
 }
 
-/// The other member that runs an operation; `None` for this one. Forwarded requests are never forwarded again.
+/// The token that an operation stands for. Only administrators see tokens.
+fn token(server: &Server, caller: &Caller, id: &str) -> Result<Option<Operation>, ApiError> {
+    if caller.scope().is_restricted() { Ok(None) } else { tokens::find_operation(server, id) }
+}
+
+/// The other member that runs an operation; `None` when it runs here and the caller has access to it.
+/// Forwarded requests are never forwarded again.
 fn elsewhere(server: &Server, caller: &Caller, id: &str) -> Result<Option<MemberName>, ApiError> {
     let is_here = server.operations.find(id).is_ok() || matches!(caller, Caller::Forwarded { .. });
     let Some(member) = member_of(id).filter(|member| !is_here && *member != server.replica.node().id) else {
+        server.operations.require_within(id, caller.scope())?;
         return Ok(None);
     };
     Ok(Some(named(server, member)?))

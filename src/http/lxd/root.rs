@@ -28,13 +28,17 @@ pub async fn versions() -> Result<ApiResponse, ApiError> {
     ApiResponse::of(&[paths::SERVER])
 }
 
-/// `GET /1.0`. Callers that are not trusted only see the public part.
+/// `GET /1.0`. Callers that are not trusted only see the public part, and restricted ones no configuration.
 pub async fn show(
     (State(server), Extension(caller), query): CollectionRequest,
     request: Request,
 ) -> Result<Response, ApiError> {
     if !caller.is_trusted() {
         return Ok(ApiResponse::of(&info("untrusted"))?.into_response());
+    }
+    if caller.scope().is_restricted() {
+        let (config, environment) = (Some(Map::new()), Some(environment(&server, &query)?));
+        return Ok(ApiResponse::of(&ServerInfo { config, environment, ..info("trusted") })?.into_response());
     }
     let me = server.replica.node().name.clone();
     let target = query.target().unwrap_or_else(|| me.clone());

@@ -31,6 +31,7 @@ pub async fn add(State(server): State<Arc<Server>>, Extension(caller): Extension
     let spec = TokenSpec {
         operation: uuid::Uuid::new_v4().to_string(),
         member: server_name.clone(),
+        client: None,
         secret_hash: hash(&secret),
         created_at: server.replica.now(),
         expires_at: Timestamp(server.replica.now().0 + expiry_ms(&server.replica)?),

@@ -1,6 +1,7 @@
 //! The server itself: connections, authentication, access control, forwarding and the envelope of responses.
 
 pub mod access;
+pub mod authorization;
 pub mod current_reads;
 pub mod filter;
 pub mod forwarding;

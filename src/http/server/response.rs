@@ -7,6 +7,8 @@ use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::filter::Filter;
+use super::query::RequestQuery;
 use crate::api::{ApiError, Envelope, Operation, paths};
 use crate::service::peers::connections::PeerResponse;
 use crate::service::peers::headers;
@@ -27,6 +29,14 @@ impl ApiResponse {
     /// 200 with metadata.
     pub fn of(metadata: &impl Serialize) -> ApiResult {
         Self::encoded(StatusCode::OK, &Envelope::sync(metadata))
+    }
+
+    /// 200 with the entries that pass the filter of the query: their paths, or with recursion the objects.
+    pub fn list<T: Serialize>(query: &RequestQuery, entries: impl IntoIterator<Item = (Value, T)>) -> ApiResult {
+        let filter = Filter::read(query.value("filter"))?;
+        let passing = entries.into_iter().filter(|(_, object)| filter.is_empty() || filter.passes(&json!(object)));
+        let (paths, objects): (Vec<Value>, Vec<T>) = passing.unzip();
+        if query.wants_objects() { Self::of(&objects) } else { Self::of(&paths) }
     }
 
     /// 200 without metadata.

@@ -8,12 +8,12 @@ use axum::http::Uri;
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::routing::{get, post, put};
 
-use super::{access, current_reads, outdated_header, uncancelled};
+use super::{access, authorization, current_reads, outdated_header, uncancelled};
 use crate::api::{self, ApiError, paths};
 use crate::http::internal::{self, events as events_of_member, host_check, join, liveness, raft, resign};
 use crate::http::lxd::{
     certificate_names, certificates, cluster, cluster_certificate, cluster_groups, empty_collections, events, images,
-    instances, machine, members, objects, operations, resources, root, tokens, volumes,
+    instances, machine, members, objects, operations, resources, root, tokens, volumes, warnings,
 };
 use crate::http::seedbed::{
     apply, audit, confirm, drift, history, metrics, ownership, plans, sources, steps, undelete, webhooks,
@@ -30,6 +30,8 @@ pub fn router(server: &Arc<Server>) -> Router {
         .route("/1.0/storage-pools/{name}/resources", get(machine::resources))
         .route("/1.0/networks/{name}/state", get(machine::state))
         .route("/1.0/networks/{name}/leases", get(machine::leases))
+        .route("/1.0/projects/{name}/state", get(objects::project_state))
+        .merge(warnings::routes())
         .merge(resources::routes())
         .merge(images::routes())
         .merge(instances::routes())
@@ -46,6 +48,7 @@ pub fn router(server: &Arc<Server>) -> Router {
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(Arc::clone(server), current_reads::catch_up))
         .layer(from_fn(uncancelled::run_to_end))
+        .layer(from_fn_with_state(Arc::clone(server), authorization::authorize))
         .layer(from_fn_with_state(Arc::clone(server), access::control))
         .layer(from_fn_with_state(Arc::clone(server), outdated_header::add))
         .with_state(Arc::clone(server))
@@ -57,6 +60,7 @@ pub fn metrics_router(server: &Arc<Server>) -> Router {
         .route("/", get(root::versions))
         .route(paths::METRICS, get(metrics::show))
         .fallback(unknown)
+        .layer(from_fn_with_state(Arc::clone(server), authorization::authorize))
         .layer(from_fn_with_state(Arc::clone(server), access::control))
         .layer(from_fn_with_state(Arc::clone(server), outdated_header::add))
         .with_state(Arc::clone(server))

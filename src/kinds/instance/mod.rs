@@ -52,7 +52,7 @@ use super::snapshots::RestoreRequest;
 use super::tables::restricted;
 use crate::model::{ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec};
 
-pub use expand::{Expanded, expand};
+pub use expand::{Expanded, expand, expand_with};
 pub use names::machine_name;
 pub use origin::{Origin, OtherInstance};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
@@ -212,6 +212,9 @@ impl Resource for Instance {
 
     fn requirements(&self, key: &Key, spec: &InstanceSpec, state: &ClusterState) -> Requirements {
         Requirements {
+            allowed_groups: state
+                .get(&Key::new("project", key.project.as_str()))
+                .and_then(|project| restricted::allowed_names(&project.spec.config(), restricted::GROUPS)),
             architecture: Some(spec.architecture.clone()).filter(|architecture| !architecture.is_empty()),
             group: spec.config.value(CLUSTER_GROUP).map(str::to_owned),
             with_volumes: volumes::members(&volumes::used(key, &check::expanded(key, spec, state), state)),

@@ -3,12 +3,14 @@
 pub mod confirmation;
 pub mod history;
 pub mod saved_plan;
+pub mod warning_marks;
 
 use super::source::SourceStatus;
 use super::webhook::WebhookStatus;
 use confirmation::{AppliedObjects, PendingConfirmation};
 use history::{ApplyRecord, PriorObjects};
 use saved_plan::SavedPlan;
+use warning_marks::WarningMarks;
 
 /// A kind of system record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,11 +25,12 @@ pub struct SystemRecord {
 }
 
 /// All kinds of system records.
-pub static SYSTEM_RECORDS: [SystemRecord; 8] = [
+pub static SYSTEM_RECORDS: [SystemRecord; 9] = [
     // The member list, see `Key::membership`.
     SystemRecord { kind: "cluster", is_sealed: false, is_aside: false },
     SystemRecord { kind: SourceStatus::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: WebhookStatus::KIND, is_sealed: false, is_aside: false },
+    SystemRecord { kind: WarningMarks::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: SavedPlan::KIND, is_sealed: true, is_aside: false },
     SystemRecord { kind: PendingConfirmation::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: AppliedObjects::KIND, is_sealed: true, is_aside: true },

@@ -11,6 +11,8 @@ pub struct Requirements {
     pub architecture: Option<String>,
     /// The group of members that it is to be in.
     pub group: Option<String>,
+    /// The groups of members that its project may use.
+    pub allowed_groups: Option<BTreeSet<String>>,
     /// The members that have the volumes which it uses.
     pub with_volumes: Option<BTreeSet<MemberName>>,
 }

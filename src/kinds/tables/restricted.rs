@@ -1,7 +1,7 @@
 //! The restrictions of a project with `restricted: true`. The rules and messages are those of LXD 5.0.2, verified
 //! against a running server.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::kinds::registry::Problem;
 use crate::kinds::tables::value;
@@ -41,9 +41,26 @@ const DEVICES: [(&str, &str); 8] = [
     ("usb", "USB"),
 ];
 
+/// The key with the groups of members that a project may use.
+pub const GROUPS: &str = "restricted.cluster.groups";
+
+/// The key with the storage pools that a project may use.
+pub const POOLS: &str = "restricted.storage-pools.access";
+
+/// Whether the `restricted.*` keys of a project apply.
+pub fn is_restricted(project: &Config) -> bool {
+    project.value("restricted").and_then(value::read_bool) == Some(true)
+}
+
+/// The names that a key of a restricted project lists; `None` when all are allowed.
+pub fn allowed_names(project: &Config, key: &str) -> Option<BTreeSet<String>> {
+    let names = project.value(key).filter(|_| is_restricted(project))?;
+    Some(names.split(',').map(|name| name.trim().to_owned()).collect())
+}
+
 /// All violations in the configuration and the devices of an instance or a profile. Paths are relative to that object.
 pub fn forbidden(project: &Config, config: &Config, devices: &BTreeMap<String, Config>) -> Vec<Problem> {
-    if project.value("restricted").and_then(value::read_bool) != Some(true) {
+    if !is_restricted(project) {
         return Vec::new();
     }
     let project = Restrictions(project);
@@ -111,6 +128,10 @@ impl Restrictions<'_> {
         // The daemon itself provides these for an instance.
         if is_root || source == "cloud-init:config" {
             return None;
+        }
+        // It would lead out of the allowed paths, or to a volume of another project.
+        if source.split('/').any(|part| part == "..") {
+            return Some(format!("Disk source path {source:?} not allowed"));
         }
         match self.0.value("restricted.devices.disk").unwrap_or("managed") {
             "block" => Some("Disk devices are forbidden".to_owned()),

@@ -1,4 +1,4 @@
-//! Join tokens: each allows one member to join once before it expires. Only a hash of the secret is stored.
+//! Tokens: each admits one member or one client, once, before it expires. Only a hash of the secret is stored.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,8 +16,11 @@ pub struct Token;
 pub struct TokenSpec {
     /// The id of the operation that represents the token in LXD's API.
     pub operation: String,
-    /// The member that may join with the token.
+    /// The member that may join with the token; empty in the token of a client.
     pub member: MemberName,
+    /// The client that becomes trusted with the token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client: Option<InvitedClient>,
     /// SHA-256 of the secret, in hexadecimal. The secret is long and random, so no slower hash is needed.
     pub secret_hash: String,
     /// When it was created.
@@ -31,6 +34,17 @@ pub struct TokenSpec {
     #[serde(flatten)]
     #[schemars(skip)]
     pub unknown: UnknownFields,
+}
+
+/// What the certificate of a client will be. The client itself has no say in it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct InvitedClient {
+    /// Its display name.
+    pub name: String,
+    /// Whether it is restricted to `projects`.
+    pub restricted: bool,
+    /// Its projects.
+    pub projects: Vec<String>,
 }
 
 impl Resource for Token {

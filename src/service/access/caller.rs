@@ -1,9 +1,11 @@
 //! The callers of the API.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
 
+use super::scope::AccessScope;
 use crate::api::ApiError;
 use crate::model::{MemberName, Timestamp};
 
@@ -23,6 +25,8 @@ pub enum Caller {
     Client {
         /// The SHA-256 of the certificate, in hex.
         fingerprint: String,
+        /// What the certificate gives access to.
+        scope: AccessScope,
     },
     /// A caller of another member, which has authenticated the caller and forwards the request.
     Forwarded {
@@ -30,6 +34,8 @@ pub enum Caller {
         by: String,
         /// The forwarding member.
         via: MemberName,
+        /// What the original caller has access to.
+        scope: AccessScope,
     },
     /// A caller that the store does not trust.
     Stranger {
@@ -85,7 +91,17 @@ impl PeerCertificate {
 }
 
 impl Caller {
-    /// Whether the caller may use the whole API.
+    /// What the caller has access to.
+    pub fn scope(&self) -> &AccessScope {
+        static NOTHING: AccessScope = AccessScope::Projects(BTreeSet::new());
+        match self {
+            Self::Local { .. } | Self::Member(_) => &AccessScope::Everything,
+            Self::Client { scope, .. } | Self::Forwarded { scope, .. } => scope,
+            Self::Joining(_) | Self::Stranger { .. } => &NOTHING,
+        }
+    }
+
+    /// Whether the caller is authenticated. Requests beyond its [scope](Self::scope) never reach a handler.
     pub fn is_trusted(&self) -> bool {
         match self {
             Self::Local { .. } | Self::Member(_) | Self::Client { .. } | Self::Forwarded { .. } => true,
@@ -115,7 +131,7 @@ impl Caller {
         match self {
             Self::Local { uid } => format!("unix:{uid}"),
             Self::Member(name) | Self::Joining(name) => format!("member:{name}"),
-            Self::Client { fingerprint } => fingerprint.clone(),
+            Self::Client { fingerprint, .. } => fingerprint.clone(),
             Self::Forwarded { by, .. } => by.clone(),
             Self::Stranger { certificate } => {
                 certificate.as_ref().map_or_else(|| "nobody".to_owned(), |it| it.fingerprint.clone())

@@ -7,8 +7,9 @@ use super::caller::{Caller, PeerCertificate};
 use super::key_derivation::Requester;
 use crate::api::{ApiError, Certificate, CertificateAdd};
 use crate::kinds::certificate::{CertificateSpec, CertificateUsage};
+use crate::kinds::project::Project;
 use crate::kinds::{self, Resource as _};
-use crate::model::Object;
+use crate::model::{Expect, Object};
 use crate::service::cluster::configuration::configuration;
 use crate::service::error::store_failed;
 use crate::service::objects::records;
@@ -68,8 +69,31 @@ pub fn requested_certificate(request: &CertificateAdd, caller: &Caller) -> Resul
     Ok(PeerCertificate::of(&der))
 }
 
-pub fn find(store: &Store, fingerprint: &str) -> Result<Object, ApiError> {
-    let all = store.list(KIND).map_err(store_failed)?;
+/// Checks what a certificate is restricted to. Returns the preconditions that its projects stay.
+///
+/// # Errors
+/// 404 for a missing project: whoever made one of that name later would share it without knowing.
+pub fn check_scope(store: &Store, spec: &CertificateSpec) -> Result<Vec<Expect>, ApiError> {
+    if spec.restricted && spec.usage == CertificateUsage::Metrics {
+        return Err(ApiError::bad_request("metrics are not kept apart by project: leave --restricted out"));
+    }
+    let referring = |name: &String| {
+        let project = store.get(&Project::key(name)).map_err(store_failed)?;
+        let project = project.ok_or_else(|| ApiError::not_found(format!("Project {name:?} not found")))?;
+        Ok(records::unchanged(&project).referring())
+    };
+    spec.projects.iter().map(referring).collect()
+}
+
+/// The certificates that a caller may see: a restricted one sees only its own.
+pub fn visible(store: &Store, caller: &Caller) -> Result<Vec<Object>, ApiError> {
+    let mut all = store.list(KIND).map_err(store_failed)?;
+    all.retain(|object| !caller.scope().is_restricted() || object.key.name == caller.audit());
+    Ok(all)
+}
+
+pub fn find(store: &Store, caller: &Caller, fingerprint: &str) -> Result<Object, ApiError> {
+    let all = visible(store, caller)?;
     let mut fitting = all.into_iter().filter(|object| object.key.name.starts_with(fingerprint));
     match (fitting.next(), fitting.next()) {
         (Some(object), None) => Ok(object),

@@ -1,5 +1,5 @@
-//! Join tokens. The cluster stores their hashes, every member shows them as operations, and a committed join consumes
-//! its token.
+//! Tokens of members and clients. The cluster stores their hashes, every member shows them as operations, and a committed
+//! join consumes its token.
 
 use std::time::Duration;
 
@@ -33,8 +33,8 @@ const EXPIRY_LOOK: Duration = Duration::from_secs(1);
 
 /// The changes that store a new token, and remove the one that it replaces and those that have expired.
 pub fn changes_for(replica: &Replica, spec: &TokenSpec) -> Result<Changes, ApiError> {
-    // There is one token for each name: of two concurrent requests one is refused and decided again.
-    let key = Key::new(KIND, spec.member.as_str());
+    // There is one token for each member: of two concurrent requests one is refused and decided again.
+    let key = Key::new(KIND, if spec.client.is_some() { spec.operation.as_str() } else { spec.member.as_str() });
     let all = replica.store().list(KIND).map_err(store_failed)?;
     let mut good = 0;
     let (mut expect, mut changes) = (vec![records::absent(&key)], Vec::new());
@@ -52,10 +52,7 @@ pub fn changes_for(replica: &Replica, spec: &TokenSpec) -> Result<Changes, ApiEr
         let text = format!("{TOKENS_MAX} join tokens are unused: take some back (seedbed cluster revoke-token)");
         return Err(ApiError::conflict(text));
     }
-    changes.push(records::record(
-        key,
-        records::validated(&Key::new(KIND, spec.member.as_str()), records::spec_of(spec)?)?,
-    ));
+    changes.push(records::record(key.clone(), records::validated(&key, records::spec_of(spec)?)?));
     Ok((expect, changes))
 }
 
@@ -122,7 +119,7 @@ pub fn find(replica: &Replica, member: &MemberName, secret: &str) -> Result<Obje
     let wanted = hash(secret);
     for token in replica.store().list(KIND).map_err(store_failed)? {
         let spec: TokenSpec = records::typed(&token)?;
-        if !is_same(spec.secret_hash.as_bytes(), wanted.as_bytes()) {
+        if spec.client.is_some() || !is_same(spec.secret_hash.as_bytes(), wanted.as_bytes()) {
             continue;
         }
         if spec.member != *member {
@@ -157,13 +154,16 @@ pub fn check_name(replica: &Replica, name: &MemberName) -> Result<(), ApiError> 
 
 fn metadata(server: &Server, spec: &TokenSpec, secret: &str) -> Result<Map<String, Value>, ApiError> {
     let fingerprint = server.credentials.fingerprint()?;
-    let text = json!({
-        "serverName": spec.member,
+    let mut text = json!({
         "secret": secret,
         "fingerprint": fingerprint,
         "addresses": spec.addresses,
         "expiresAt": rfc3339(spec.expires_at),
     });
+    match &spec.client {
+        Some(client) => text["request"] = json!(client),
+        None => text["serverName"] = json!(spec.member),
+    }
     match text {
         Value::Object(map) => Ok(map),
         _ => Ok(Map::new()),

@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::caller::{Caller, PeerCertificate, Validity};
+use super::scope::AccessScope;
 use crate::api::PeerInfo;
 use crate::client::{ClientError, der_of, fingerprint};
 use crate::kinds::Resource as _;
@@ -56,6 +57,7 @@ enum Holder {
     Client {
         /// The validity period of the stored certificate; `None` when only its fingerprint is stored.
         validity: Option<Validity>,
+        scope: AccessScope,
     },
 }
 
@@ -77,8 +79,8 @@ impl Trust {
     /// The caller of a forwarded request. The forwarding member vouches for its own unix users and for itself. Clients
     /// must be trusted here, too, and a joiner must prove itself to this member as well.
     pub fn forwarded(&self, via: MemberName, by: &str, store: &Store, now: Timestamp) -> Caller {
-        if self.may_act_for(&via, by, store, now) {
-            return Caller::Forwarded { by: by.to_owned(), via };
+        if let Some(scope) = self.scope_of(&via, by, store, now) {
+            return Caller::Forwarded { by: by.to_owned(), via, scope };
         }
         let certificate = is_sha256_hex(by).then(|| {
             let validity = Validity::of(&[]);
@@ -87,32 +89,34 @@ impl Trust {
         Caller::Stranger { certificate }
     }
 
-    fn may_act_for(&self, via: &MemberName, by: &str, store: &Store, now: Timestamp) -> bool {
-        match by.split_once(':') {
+    /// The scope of the caller that a member acts for; `None` when it may not act for that one.
+    fn scope_of(&self, via: &MemberName, by: &str, store: &Store, now: Timestamp) -> Option<AccessScope> {
+        let is_vouched_for = match by.split_once(':') {
             Some(("unix", uid)) => uid.parse::<u32>().is_ok(),
             Some(("member", name)) => via.as_str() == name,
             Some(("source", name)) => matches!(store.get(&Source::key(name)), Ok(Some(_))),
             Some(_) => false,
             None => {
-                let is_client = || matches!(self.known().caller(by, now), Some(Caller::Client { .. }));
-                is_client() || {
-                    self.refresh_if_old(store);
-                    is_client()
-                }
+                self.refresh_if_old(store);
+                let Caller::Client { scope, .. } = self.known().caller(by, now)? else { return None };
+                return Some(scope);
             }
-        }
+        };
+        is_vouched_for.then_some(AccessScope::Everything)
     }
 
-    /// Whether a caller that was trusted still is.
+    /// Whether a caller that was trusted still is, with the same scope.
     pub fn is_still_trusted(&self, caller: &Caller, replica: &Replica) -> bool {
         let (store, now) = (replica.store(), replica.now());
         self.refresh_if_old(&store);
         let known = self.known();
         match caller {
             Caller::Local { .. } => true,
-            Caller::Client { fingerprint } => known.caller(fingerprint, now).as_ref() == Some(caller),
+            Caller::Client { fingerprint, .. } => known.caller(fingerprint, now).as_ref() == Some(caller),
             Caller::Member(name) => known.is_member(name),
-            Caller::Forwarded { by, via } => known.is_member(via) && self.may_act_for(via, by, &store, now),
+            Caller::Forwarded { by, via, scope } => {
+                known.is_member(via) && self.scope_of(via, by, &store, now).as_ref() == Some(scope)
+            }
             Caller::Joining(_) | Caller::Stranger { .. } => false,
         }
     }
@@ -205,9 +209,9 @@ impl TrustedCertificates {
         match holder {
             Holder::Member(name) => Some(Caller::Member(name.clone())),
             Holder::Joining(name) => Some(Caller::Joining(name.clone())),
-            Holder::Client { validity } => validity
+            Holder::Client { validity, scope } => validity
                 .is_none_or(|validity| validity.holds(now))
-                .then(|| Caller::Client { fingerprint: fingerprint.to_owned() }),
+                .then(|| Caller::Client { fingerprint: fingerprint.to_owned(), scope: scope.clone() }),
         }
     }
 }
@@ -220,12 +224,9 @@ pub fn changes(store: &Store) -> Changes {
 fn read(store: &Store) -> Result<Certificates, StoreError> {
     let mut trusted = Certificates::default();
     for client in store.list(Certificate::KIND)? {
-        // A trusted client may use the whole API. One that is restricted to projects or metrics is not trusted at all,
-        // because restrictions are not enforced yet.
-        let is_restricted = client.spec.0.get("restricted").and_then(serde_json::Value::as_bool).unwrap_or(false);
-        if !is_restricted && matches!(client.spec.text("type"), "" | "client") {
+        if let Some(scope) = client.spec.read().ok().and_then(|spec| AccessScope::of(&spec)) {
             let validity = der_of(client.spec.text("certificate")).map(|der| Validity::of(&der));
-            trusted.holders.insert(client.key.name.clone(), Holder::Client { validity });
+            trusted.holders.insert(client.key.name.clone(), Holder::Client { validity, scope });
         }
     }
     for member in store.list(Key::MEMBER)? {

@@ -58,7 +58,7 @@ pub fn joiner_fingerprint(caller: &Caller, request: &JoinRequest) -> Result<Stri
         // The first request of the join has compared the certificates.
         Caller::Member(name) | Caller::Joining(name) => *name == request.server_name,
         Caller::Forwarded { .. } => false,
-        Caller::Client { fingerprint } => *fingerprint == given,
+        Caller::Client { fingerprint, .. } => *fingerprint == given,
         Caller::Local { .. } => false,
     };
     if is_own { Ok(given) } else { Err(ApiError::forbidden()) }

@@ -33,8 +33,9 @@ pub fn entry(replica: &Replica, by: &str, (expect, changes): Changes) -> Write {
 /// Submits an entry once.
 ///
 /// # Errors
-/// When the cluster takes no writes.
-pub async fn submit(server: &Server, write: Write) -> Result<Submitted, ApiError> {
+/// When the cluster takes no writes, and when a project forbids the entry.
+pub async fn submit(server: &Server, mut write: Write) -> Result<Submitted, ApiError> {
+    let _turn = server.admission.admit(&server.replica.store(), &mut write).await?;
     let command = request_origin::with_origin(Command::Write(write));
     match server.replica.store().submit(command).await.map_err(store_failed)? {
         Reply::Applied { revision } => Ok(Submitted::Applied(revision)),

@@ -9,6 +9,7 @@ use crate::api::ApiError;
 use crate::kinds::{self, Kind, Scope};
 use crate::model::{Key, MemberName, Object, PlacementPolicy, ProjectName};
 use crate::plan::{self, read_set};
+use crate::service::access::scope::AccessScope;
 use crate::service::error::store_failed;
 use crate::service::replica::Replica;
 
@@ -17,6 +18,7 @@ use crate::service::replica::Replica;
 pub struct Usage {
     by: BTreeMap<Key, Vec<Key>>,
     is_clustered: bool,
+    is_restricted: bool,
 }
 
 impl Usage {
@@ -30,7 +32,17 @@ impl Usage {
             let inhabitants = inhabitants(replica, &ProjectName::from(project.name.as_str()))?;
             by.insert(project, inhabitants);
         }
-        Ok(Self { by, is_clustered: replica.is_clustered()? })
+        Ok(Self { by, is_clustered: replica.is_clustered()?, is_restricted: false })
+    }
+
+    /// Leaves out the users that are beyond a scope.
+    #[must_use]
+    pub fn within(mut self, scope: &AccessScope) -> Self {
+        for users in self.by.values_mut() {
+            users.retain(|user| scope.includes(user.project.as_str()));
+        }
+        self.is_restricted = scope.is_restricted();
+        self
     }
 
     /// The paths of the users of one of these objects.
@@ -57,6 +69,10 @@ pub fn show(kind: &dyn Kind, object: &Object, target: Option<&MemberName>, usage
         config = config.overlaid(&placement.config);
     }
     config.retain(|key, _| !kinds::is_secret(kind.words().kind, key));
+    if usage.is_restricted && kind.placement_policy() == PlacementPolicy::Everywhere {
+        // The keys of pools and networks describe the machines.
+        config.clear();
+    }
     fields.insert("config".to_owned(), json!(config));
     fields.insert("name".to_owned(), json!(object.key.name));
     fields.entry("description").or_insert_with(|| json!(""));

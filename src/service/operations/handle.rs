@@ -62,9 +62,9 @@ impl OperationHandle {
         let _cancelled = operation.wait_for(|operation| operation.status_code == OperationStatus::Cancelling).await;
     }
 
-    /// Whether the operation belongs to this project, or to none.
-    pub(super) fn is_of(&self, project: &ProjectName) -> bool {
-        self.project.as_ref().is_none_or(|own| own == project)
+    /// The project that the operation belongs to; `None` for the whole server.
+    pub(super) fn project(&self) -> Option<&ProjectName> {
+        self.project.as_ref()
     }
 
     pub(super) fn now(&self) -> Operation {

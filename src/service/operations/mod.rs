@@ -31,6 +31,7 @@ use tokio::sync::{oneshot, watch};
 
 use self::connections::{Connections, Descriptors};
 use self::handle::{Cancel, OperationHandle, Outcome};
+use super::access::scope::AccessScope;
 use super::events::{Events, rfc3339};
 use crate::api::{ApiError, Operation, OperationClass, OperationStatus, Socket};
 use crate::host::{Clock, ClusterClock};
@@ -118,10 +119,19 @@ impl Operations {
         self.entry(id)?.handle.cancel()
     }
 
-    /// The operations of a project, or all of them.
-    pub fn list(&self, project: Option<&ProjectName>) -> Vec<Operation> {
-        let is_of = |entry: &&Arc<Entry>| project.is_none_or(|project| entry.handle.is_of(project));
-        self.lock().values().filter(is_of).map(|entry| entry.handle.now()).collect()
+    /// The operations whose project is wanted. Those of the whole server have none.
+    pub fn list(&self, is_wanted: impl Fn(Option<&ProjectName>) -> bool) -> Vec<Operation> {
+        self.lock().values().filter(|entry| is_wanted(entry.handle.project())).map(|entry| entry.handle.now()).collect()
+    }
+
+    /// Refuses an operation that is beyond a scope.
+    ///
+    /// # Errors
+    /// 404, as if there were no such operation.
+    pub fn require_within(&self, id: &str, scope: &AccessScope) -> Result<(), ApiError> {
+        let is_within =
+            self.entry(id)?.handle.project().map_or(!scope.is_restricted(), |project| scope.includes(project.as_str()));
+        if is_within { Ok(()) } else { Err(ApiError::not_found("Operation not found")) }
     }
 
     /// Watches an operation.

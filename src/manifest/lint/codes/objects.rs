@@ -272,7 +272,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         "SB073",
         "a violated restriction of a project",
-        "The project has restricted: true, so its profiles may contain only what its restricted.* keys allow: seedbed explain project.restricted lists them.",
+        "The project has restricted: true, so its profiles may contain only what its restricted.* keys allow: seedbed explain project.restricted lists them. Or its instances and volumes would together take more than its limits.* keys allow.",
     ),
     rule(
         "SB074",

@@ -1,0 +1,60 @@
+//! `/1.0/warnings`: what lasts and needs an administrator.
+
+use std::sync::Arc;
+
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::HeaderMap;
+use axum::routing::get;
+use axum::{Extension, Router};
+
+use crate::api::{WarningPut, WarningStatus, paths};
+use crate::http::server::requests::{CollectionRequest, ObjectRequest};
+use crate::http::server::response::{ApiResponse, ApiResult, url};
+use crate::kinds::records::warning_marks::WarningMark;
+use crate::service::commit::commit_changes;
+use crate::service::server::Server;
+use crate::service::warnings::Warnings;
+use crate::service::wire::{check_match, parse};
+
+/// The routes.
+pub fn routes() -> Router<Arc<Server>> {
+    let one = get(show).put(replace).patch(replace).delete(remove);
+    Router::new().route(paths::WARNINGS, get(list)).route(&format!("{}/{{uuid}}", paths::WARNINGS), one)
+}
+
+async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
+    caller.trusted()?;
+    let (warnings, project) = (Warnings::read(&server.replica)?, query.named_project());
+    let wanted = warnings.list().filter(|warning| project.as_ref().is_none_or(|it| it.0 == warning.project));
+    ApiResponse::list(&query, wanted.map(|warning| (url("warnings", &warning.uuid), warning)))
+}
+
+async fn show((State(server), Extension(caller), Path(uuid), _): ObjectRequest) -> ApiResult {
+    caller.trusted()?;
+    let warning = Warnings::read(&server.replica)?.find(&uuid)?;
+    Ok(ApiResponse::of(&warning)?.tagged(&warning.status))
+}
+
+async fn replace(
+    (State(server), Extension(caller), Path(uuid), _): ObjectRequest,
+    headers: HeaderMap,
+    body: Bytes,
+) -> ApiResult {
+    caller.trusted()?;
+    commit_changes(&server, &caller.audit(), || {
+        let warnings = Warnings::read(&server.replica)?;
+        check_match(&headers, &warnings.find(&uuid)?.status)?;
+        let WarningPut { status } = parse(&body)?;
+        warnings.mark(&uuid, (status == WarningStatus::Acknowledged).then_some(WarningMark::Acknowledged))
+    })
+    .await?;
+    ApiResponse::done()
+}
+
+async fn remove((State(server), Extension(caller), Path(uuid), _): ObjectRequest) -> ApiResult {
+    caller.trusted()?;
+    let hide = || Warnings::read(&server.replica)?.mark(&uuid, Some(WarningMark::Deleted));
+    commit_changes(&server, &caller.audit(), hide).await?;
+    ApiResponse::done()
+}

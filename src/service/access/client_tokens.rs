@@ -1,0 +1,110 @@
+//! Tokens of clients: an administrator says what a client may do, and the client brings its certificate later.
+
+use std::net::SocketAddr;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+use super::caller::Caller;
+use super::certificates::check_scope;
+use super::{secrets, tokens};
+use crate::api::{ApiError, CertificateAdd, CertificateToken, Operation};
+use crate::host::Reach;
+use crate::kinds::Resource as _;
+use crate::kinds::certificate::CertificateSpec;
+use crate::kinds::tables::value::read_expiry_ms;
+use crate::kinds::token::{InvitedClient, Token, TokenSpec};
+use crate::model::{Config, Key, Timestamp, is_wildcard, split_address};
+use crate::service::cluster::configuration::configuration;
+use crate::service::cluster::listen::HTTPS_ADDRESS;
+use crate::service::commit::commit_changes;
+use crate::service::error::store_failed;
+use crate::service::machine::failed;
+use crate::service::objects::records;
+use crate::service::server::Server;
+
+/// The default of `core.remote_token_expiry`.
+const EXPIRY: &str = "15d";
+
+/// The port of an address without one.
+const PORT: u16 = 8443;
+
+/// Makes a token. Only the returned operation has its secret.
+///
+/// # Errors
+/// What is wrong with the request, and that the server does not listen on the network.
+pub async fn issue(server: &Server, caller: &Caller, request: CertificateAdd) -> Result<Operation, ApiError> {
+    let CertificateAdd { kind, name, certificate, restricted, projects, .. } = request;
+    if name.is_empty() || !certificate.is_empty() || !matches!(kind.as_str(), "" | "client") {
+        return Err(ApiError::bad_request("a token needs a name and the type client, and takes no certificate"));
+    }
+    let config = configuration(&server.replica, &server.replica.node().name)?;
+    let expiry_ms = read_expiry_ms(config.value("core.remote_token_expiry").unwrap_or(EXPIRY)).unwrap_or_default();
+    let (secret, now) = (secrets::random()?, server.replica.now());
+    let certificate = CertificateSpec { restricted, projects: projects.clone(), ..CertificateSpec::default() };
+    let spec = TokenSpec {
+        operation: uuid::Uuid::new_v4().to_string(),
+        member: "".into(),
+        client: Some(InvitedClient { name, restricted, projects }),
+        secret_hash: tokens::hash(&secret),
+        created_at: now,
+        expires_at: Timestamp(now.0.saturating_add(expiry_ms)),
+        addresses: addresses(server, &config).await?,
+        unknown: Default::default(),
+    };
+    commit_changes(server, &caller.audit(), || {
+        check_scope(&server.replica.store(), &certificate)?;
+        tokens::changes_for(&server.replica, &spec)
+    })
+    .await?;
+    server.events.operation(&tokens::operation(server, &spec, "")?, None);
+    tokens::operation(server, &spec, &secret)
+}
+
+/// Where a client reaches the cluster, or this server. A wildcard stands for the addresses of the machine.
+async fn addresses(server: &Server, config: &Config) -> Result<Vec<String>, ApiError> {
+    if server.replica.is_clustered()? {
+        return tokens::addresses(&server.replica);
+    }
+    let closed = || ApiError::bad_request(format!("no client can reach this server: set {HTTPS_ADDRESS} first"));
+    let address = config.value(HTTPS_ADDRESS).ok_or_else(closed)?;
+    let (host, port) = split_address(address).ok_or_else(closed)?;
+    if !is_wildcard(host) {
+        return Ok(vec![address.to_owned()]);
+    }
+    let held = server.host.network.links().await.map_err(failed)?.into_iter().flat_map(|link| link.addresses);
+    let served = held.filter(|it| it.scope == Reach::Global && (host != "0.0.0.0" || it.cidr.address.is_ipv4()));
+    Ok(served.map(|it| SocketAddr::new(it.cidr.address, port.unwrap_or(PORT)).to_string()).collect())
+}
+
+/// If the password of a request is a token, replaces what the request asks for by what the token grants, and returns the key
+/// of the token. The caller removes it.
+///
+/// # Errors
+/// 403 for a token that is not valid, and 429 after too many of them.
+pub async fn redeem(server: &Server, request: &mut CertificateAdd) -> Result<Option<Key>, ApiError> {
+    let decoded = STANDARD.decode(request.password.reveal()).unwrap_or_default();
+    let Ok(given) = serde_json::from_slice::<CertificateToken>(&decoded) else { return Ok(None) };
+    server.strangers.count_attempt()?;
+    // Another member may have just made it. Why that cannot be found out is not for strangers.
+    server.replica.store().barrier().await.map_err(|_| ApiError::unavailable("try again later"))?;
+    let Some((key, InvitedClient { name, restricted, projects })) = find(server, given.secret.reveal())? else {
+        server.strangers.attempt_failed();
+        return Err(ApiError::forbidden_because("the token was used or revoked, or has expired: ask for a new one"));
+    };
+    server.strangers.attempt_succeeded();
+    let certificate = std::mem::take(&mut request.certificate);
+    *request = CertificateAdd { name, restricted, projects, certificate, ..CertificateAdd::default() };
+    Ok(Some(key))
+}
+
+fn find(server: &Server, secret: &str) -> Result<Option<(Key, InvitedClient)>, ApiError> {
+    let wanted = tokens::hash(secret);
+    for token in server.replica.store().list(Token::KIND).map_err(store_failed)? {
+        let spec: TokenSpec = records::typed(&token)?;
+        if secrets::is_same(spec.secret_hash.as_bytes(), wanted.as_bytes()) && spec.expires_at >= server.replica.now() {
+            return Ok(spec.client.map(|client| (token.key, client)));
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,55 @@
+//! How much of the API a trusted caller may use.
+
+use std::collections::BTreeSet;
+
+use crate::api::ApiError;
+use crate::kinds::certificate::{CertificateSpec, CertificateUsage};
+
+/// What a trusted caller has access to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AccessScope {
+    /// The whole API.
+    Everything,
+    /// What is in these projects, and not the projects themselves.
+    Projects(BTreeSet<String>),
+    /// The metrics.
+    Metrics,
+}
+
+impl AccessScope {
+    /// The scope of a certificate; `None` when it admits no client. Metrics are not kept apart by project, so a
+    /// restricted certificate does not get them.
+    pub fn of(spec: &CertificateSpec) -> Option<Self> {
+        match (spec.usage, spec.restricted) {
+            (CertificateUsage::Client, false) => Some(Self::Everything),
+            (CertificateUsage::Client, true) => Some(Self::Projects(spec.projects.iter().cloned().collect())),
+            (CertificateUsage::Metrics, false) => Some(Self::Metrics),
+            (CertificateUsage::Metrics, true) | (CertificateUsage::Server, _) => None,
+        }
+    }
+
+    /// Whether it is less than the whole API.
+    pub fn is_restricted(&self) -> bool {
+        *self != Self::Everything
+    }
+
+    /// Whether it includes a project.
+    pub fn includes(&self, project: &str) -> bool {
+        match self {
+            Self::Everything => true,
+            Self::Projects(projects) => projects.contains(project),
+            Self::Metrics => false,
+        }
+    }
+
+    /// Refuses a project that it does not include.
+    ///
+    /// # Errors
+    /// 403, whether the project exists or not.
+    pub fn require(&self, project: &str) -> Result<(), ApiError> {
+        if self.includes(project) {
+            return Ok(());
+        }
+        Err(ApiError::forbidden_because(format!("this certificate has no access to the project {project:?}")))
+    }
+}
