@@ -7,8 +7,8 @@ use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Su
 
 use super::command::{
     adopt, apply, audit, cluster, completions, config, confirm, console, copy, daemon, drift, exec, explain, export,
-    file, get, history, hold, image, info, init, launch, list, man, noun, plan, power, protect, schema, snapshot,
-    source, status, undelete, validate, volume, waitready, watch, webhook,
+    file, get, history, hold, image, info, init, launch, list, man, monitor, noun, operation, plan, power, protect,
+    schema, snapshot, source, status, undelete, validate, volume, waitready, warning, watch, webhook,
 };
 use super::exit::Exit;
 use super::sandbox;
@@ -79,6 +79,12 @@ pub enum Verb {
     Hold(hold::HoldArgs),
     /// Show who changed what, and verify the audit log
     Audit(audit::AuditArgs),
+    /// Print the events of the whole cluster as they happen
+    Monitor(monitor::MonitorArgs),
+    /// Show, wait for and cancel operations
+    Operation(operation::OperationArgs),
+    /// List and acknowledge warnings
+    Warning(warning::WarningArgs),
     /// Send events of the cluster to addresses outside of it
     Webhook(webhook::WebhookArgs),
     /// Print the stored state as a manifest
@@ -98,6 +104,9 @@ pub enum Verb {
     Console(console::ConsoleArgs),
     /// Copy files into instances and out of them
     File(file::FileArgs),
+    /// The same as `file pull`
+    #[command(subcommand, hide = true)]
+    Pull(file::PullVerb),
     /// Start instances
     Start(power::InstancesArgs),
     /// Stop instances
@@ -119,7 +128,7 @@ pub enum Verb {
     Rename(copy::RenameArgs),
     /// Manage the members
     Cluster(cluster::ClusterArgs),
-    /// Manage the server configuration
+    /// Manage the configuration of the server and of instances
     Config(config::ConfigArgs),
     /// Manage the images that instances are made from
     Image(image::ImageArgs),

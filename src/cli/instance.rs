@@ -36,6 +36,24 @@ impl InProject {
     }
 }
 
+/// One project, or all of them.
+#[derive(Args, Clone, Debug, Default)]
+pub struct InProjects {
+    /// Those of all projects
+    #[arg(long, conflicts_with = "project")]
+    all_projects: bool,
+    #[command(flatten)]
+    one: InProject,
+}
+
+impl InProjects {
+    /// The path of a collection, with one more parameter.
+    pub fn path(&self, collection: &str, parameter: &str) -> String {
+        self.one
+            .with_query(collection.to_owned(), &[parameter.to_owned(), format!("all-projects={}", self.all_projects)])
+    }
+}
+
 /// Sends a request that begins an operation, and waits for its end. On a terminal its progress is shown after `doing`.
 ///
 /// # Errors

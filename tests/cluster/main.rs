@@ -1,5 +1,6 @@
 //! Real daemons in network namespaces, driven as an operator drives them.
 
+mod api;
 mod bad_input;
 mod chaos;
 mod commits;

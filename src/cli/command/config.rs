@@ -1,14 +1,16 @@
-//! `seedbed config`: the server configuration, as in LXD's client.
+//! `seedbed config`: the configuration of the server and of instances, as in LXD's client.
 
 use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Map, Value, json};
 
+use super::instance_config::{self, DeviceVerb, InstanceConfig};
 use super::noun::pairs;
 use super::trust::{self, TrustArgs};
 use crate::api::paths;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
+use crate::cli::instance::InProject;
 use crate::cli::session::Session;
 use crate::kinds::tables::key_table;
 
@@ -24,32 +26,55 @@ pub struct ConfigArgs {
 enum ConfigVerb {
     /// Show all keys
     Show {
+        /// An instance; the server without one
+        #[arg(conflicts_with = "target")]
+        name: Option<String>,
+        /// With what the instance inherits from its profiles
+        #[arg(short, long, requires = "name")]
+        expanded: bool,
         #[command(flatten)]
         target: Target,
+        #[command(flatten)]
+        place: InProject,
     },
     /// Print the value of one key
     Get {
-        /// The key, as in core.https_address
-        key: String,
+        /// The key, as in core.https_address; before it an instance, for one of its keys
+        #[arg(required = true, num_args = 1..=2, value_name = "[INSTANCE] KEY")]
+        words: Vec<String>,
         #[command(flatten)]
         target: Target,
+        #[command(flatten)]
+        place: InProject,
     },
     /// Set keys
     Set {
         /// KEY=VALUE, or one KEY and its VALUE; `-` reads the value from standard input, which keeps a password out of
         /// the list of processes
-        #[arg(required = true, value_name = "KEY=VALUE")]
+        #[arg(required = true, value_name = "[INSTANCE] KEY=VALUE")]
         pairs: Vec<String>,
         #[command(flatten)]
         target: Target,
+        #[command(flatten)]
+        place: InProject,
     },
     /// Remove keys
     Unset {
         /// The keys
-        #[arg(required = true, value_name = "KEY")]
+        #[arg(required = true, value_name = "[INSTANCE] KEY")]
         keys: Vec<String>,
         #[command(flatten)]
         target: Target,
+        #[command(flatten)]
+        place: InProject,
+    },
+    /// Manage the devices of an instance
+    Device {
+        #[command(subcommand)]
+        verb: DeviceVerb,
+        /// The project of the instance
+        #[arg(long, global = true, value_name = "PROJECT")]
+        project: Option<String>,
     },
     /// Manage the certificates of trusted clients
     Trust(TrustArgs),
@@ -78,22 +103,60 @@ impl Target {
 /// An error of the daemon.
 pub async fn run(args: &ConfigArgs, session: &Session) -> Result<Exit, Failure> {
     match &args.verb {
-        ConfigVerb::Show { target } => show(session, target).await?,
-        ConfigVerb::Get { key, target } => {
-            let (config, _) = fetch(session, target).await?;
-            session.screen.write_one(&format!("{}\n", text(config.get(key))))?;
+        ConfigVerb::Show { name: None, target, .. } => show(session, target).await?,
+        ConfigVerb::Show { name: Some(name), expanded, place, .. } => {
+            let read = InstanceConfig::fetch(name, place, session).await?;
+            session.screen.write_value(&json!(if *expanded { read.expanded() } else { read.instance.put }))?;
         }
-        ConfigVerb::Set { pairs: words, target } => {
-            let changes = from_input(pairs(words)?)?.into_iter().map(|(key, value)| (key, Value::String(value)));
-            change(session, target, |config| config.extend(changes)).await?;
+        ConfigVerb::Get { words, target, place } => {
+            let value = match named_instance(words, target, place, session).await? {
+                (Some(read), [key]) => read.instance.put.config.value(key).unwrap_or_default().to_owned(),
+                (None, [key]) => text(fetch(session, target).await?.0.get(key)),
+                _ => return Err(Failure::usage("`get` prints one key").hint("to see all: seedbed config show")),
+            };
+            session.screen.write_one(&format!("{value}\n"))?;
         }
-        ConfigVerb::Unset { keys, target } => {
-            must_be_known(keys)?;
-            change(session, target, |config| config.retain(|key, _| !keys.contains(key))).await?;
+        ConfigVerb::Set { pairs: words, target, place } => match named_instance(words, target, place, session).await? {
+            (Some(mut read), words) => {
+                read.instance.put.config.extend(from_input(pairs(words)?)?);
+                read.save(session).await?;
+            }
+            (None, words) => {
+                let changes = from_input(pairs(words)?)?.into_iter().map(|(key, value)| (key, Value::String(value)));
+                change(session, target, |config| config.extend(changes)).await?;
+            }
+        },
+        ConfigVerb::Unset { keys, target, place } => match named_instance(keys, target, place, session).await? {
+            (Some(mut read), keys) => {
+                instance_config::unset(&mut read.instance.put.config, keys)?;
+                read.save(session).await?;
+            }
+            (None, keys) => {
+                must_be_known(keys)?;
+                change(session, target, |config| config.retain(|key, _| !keys.contains(key))).await?;
+            }
+        },
+        ConfigVerb::Device { verb, project } => {
+            instance_config::device(verb, &InProject { project: project.clone() }, session).await?
         }
         ConfigVerb::Trust(args) => return trust::run(args, session).await,
     }
     Ok(Exit::Done)
+}
+
+/// The instance that the first word names, if it does, and the other words. Every key has a dot, and no instance has one.
+async fn named_instance<'a>(
+    words: &'a [String],
+    target: &Target,
+    place: &InProject,
+    session: &Session,
+) -> Result<(Option<InstanceConfig>, &'a [String]), Failure> {
+    match words.split_first().filter(|(first, rest)| !rest.is_empty() && !first.contains(['.', '='])) {
+        Some(_) if target.target.is_some() => Err(Failure::usage("--target is for keys of the server: leave it out")),
+        Some((name, rest)) => Ok((Some(InstanceConfig::fetch(name, place, session).await?), rest)),
+        None if place.project.is_some() => Err(Failure::usage("--project is for keys of an instance: name one")),
+        None => Ok((None, words)),
+    }
 }
 
 /// Refuses keys that a server configuration cannot have: they are misspelt. A known key need not be set.

@@ -8,11 +8,13 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::api::{Certificate, CertificateAdd, paths};
+use super::operation;
+use crate::api::{Certificate, CertificateAdd, CertificateToken, Operation, paths};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
+use crate::cli::instance::InProjects;
 use crate::cli::screen::Table;
-use crate::cli::session::Session;
+use crate::cli::session::{Session, failure};
 use crate::client::der_of;
 
 /// Fingerprints in tables are cut to this many digits, which are enough everywhere.
@@ -36,13 +38,14 @@ enum TrustVerb {
         /// The first digits of its fingerprint
         fingerprint: String,
     },
-    /// Trust a client with this certificate: the whole API is open to it
-    Add {
-        /// The client's certificate as PEM
-        certificate: PathBuf,
-        /// A name for it; the file's own without one
-        #[arg(long)]
-        name: Option<String>,
+    /// Trust a client by its certificate, or print a token with which it brings its own
+    Add(AddArgs),
+    /// List the unused tokens of clients
+    ListTokens,
+    /// Take back the unused tokens of a client
+    RevokeToken {
+        /// The name of the client
+        name: String,
     },
     /// Stop trusting a certificate
     #[command(visible_alias = "rm")]
@@ -50,6 +53,20 @@ enum TrustVerb {
         /// Its fingerprint, or the first 12 digits of it
         fingerprint: String,
     },
+}
+
+/// The arguments of `seedbed config trust add`.
+#[derive(Args, Debug)]
+struct AddArgs {
+    /// The client's certificate as PEM; without one a token is made
+    #[arg(required_unless_present = "name")]
+    certificate: Option<PathBuf>,
+    /// A name for it; the file's own without one
+    #[arg(long)]
+    name: Option<String>,
+    /// Restrict it to these projects; without any the whole API is open to it
+    #[arg(long, value_delimiter = ',', value_name = "PROJECT")]
+    projects: Vec<String>,
 }
 
 /// Runs it.
@@ -60,7 +77,9 @@ pub async fn run(args: &TrustArgs, session: &Session) -> Result<Exit, Failure> {
     match &args.verb {
         TrustVerb::List => list(session).await?,
         TrustVerb::Show { fingerprint } => show(fingerprint, session).await?,
-        TrustVerb::Add { certificate, name } => add(certificate, name.as_deref(), session).await?,
+        TrustVerb::Add(args) => add(args, session).await?,
+        TrustVerb::ListTokens => list_tokens(session).await?,
+        TrustVerb::RevokeToken { name } => revoke(name, session).await?,
         TrustVerb::Remove { fingerprint } => {
             session.change(Method::DELETE, &path(fingerprint), &Value::Null, None).await?;
         }
@@ -92,7 +111,64 @@ pub async fn show(fingerprint: &str, session: &Session) -> Result<(), Failure> {
     session.screen.write_value(&certificate)
 }
 
-async fn add(file: &Path, name: Option<&str>, session: &Session) -> Result<(), Failure> {
+async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
+    let request = CertificateAdd {
+        kind: "client".to_owned(),
+        name: args.name.clone().unwrap_or_default(),
+        restricted: !args.projects.is_empty(),
+        projects: args.projects.clone(),
+        ..CertificateAdd::default()
+    };
+    match &args.certificate {
+        Some(file) => add_file(file, request, session).await,
+        None => issue(CertificateAdd { token: true, ..request }, session).await,
+    }
+}
+
+async fn issue(request: CertificateAdd, session: &Session) -> Result<(), Failure> {
+    let operation: Operation = session.client.post(paths::CERTIFICATES, &request).await.map_err(failure)?;
+    let token = token_of(&operation).ok_or_else(|| Failure::new(Exit::Failed, "the daemon gave no token"))?;
+    session.screen.say(&format!("It admits one client until {}: lxc remote add NAME TOKEN", token.expires_at));
+    let text = STANDARD.encode(json!(token).to_string());
+    match session.screen.format.is_for_programs() {
+        true => session.screen.write_value(&json!({ "token": text, "expires_at": token.expires_at })),
+        false => session.screen.write_one(&format!("{text}\n")),
+    }
+}
+
+/// The token of a client that an operation stands for. It has a secret only when it was just made.
+fn token_of(operation: &Operation) -> Option<CertificateToken> {
+    let mut fields = json!(operation.metadata);
+    fields["client_name"] = fields.pointer("/request/name")?.clone();
+    fields["expires_at"] = fields["expiresAt"].take();
+    serde_json::from_value(fields).ok()
+}
+
+async fn list_tokens(session: &Session) -> Result<(), Failure> {
+    let mut all = operation::all(&InProjects::default(), session).await?;
+    all.retain(|operation| token_of(operation).is_some());
+    let mut table = Table::new(["NAME", "EXPIRES AT"]);
+    for token in all.iter().filter_map(token_of) {
+        table.push([token.client_name, token.expires_at]);
+    }
+    session.screen.write_table(&table, &json!(all))
+}
+
+async fn revoke(name: &str, session: &Session) -> Result<(), Failure> {
+    let mut all = operation::all(&InProjects::default(), session).await?;
+    all.retain(|operation| token_of(operation).is_some_and(|token| token.client_name == name));
+    if all.is_empty() {
+        return Err(Failure::new(Exit::Failed, format!("there is no unused token for `{name}`"))
+            .hint("list them: seedbed config trust list-tokens"));
+    }
+    for operation in all {
+        session.change(Method::DELETE, &paths::operation(&operation.id), &Value::Null, None).await?;
+    }
+    session.screen.say(&format!("Token of {name} revoked"));
+    Ok(())
+}
+
+async fn add_file(file: &Path, request: CertificateAdd, session: &Session) -> Result<(), Failure> {
     let doing = format!("read {}", file.display());
     let text = std::fs::read_to_string(file).map_err(|cause| Failure::because(&doing, &cause))?;
     let Some(der) = der_of(&text) else {
@@ -100,12 +176,8 @@ async fn add(file: &Path, name: Option<&str>, session: &Session) -> Result<(), F
         return Err(Failure::new(Exit::Failed, text));
     };
     let own = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let request = CertificateAdd {
-        kind: "client".to_owned(),
-        name: name.map_or(own, str::to_owned),
-        certificate: STANDARD.encode(der),
-        ..CertificateAdd::default()
-    };
+    let name = if request.name.is_empty() { own } else { request.name };
+    let request = CertificateAdd { name, certificate: STANDARD.encode(der), ..request };
     session.change(Method::POST, paths::CERTIFICATES, &json!(request), None).await
 }
 

@@ -1,0 +1,201 @@
+//! `seedbed config` for an instance: its keys and its devices.
+
+use clap::{Args, Subcommand};
+use hyper::Method;
+use serde_json::json;
+
+use super::noun::pairs;
+use crate::api::{Instance, InstancePut};
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::instance::InProject;
+use crate::cli::screen::Table;
+use crate::cli::session::Session;
+use crate::model::Config;
+
+/// The commands of `seedbed config device`.
+#[derive(Subcommand, Debug)]
+pub enum DeviceVerb {
+    /// List the devices of an instance, those of its profiles included
+    #[command(visible_alias = "ls")]
+    List {
+        /// The instance
+        name: String,
+    },
+    /// Show the instance's own devices
+    Show {
+        /// The instance
+        name: String,
+    },
+    /// Print the value of one key
+    Get {
+        #[command(flatten)]
+        of: DeviceName,
+        /// The key
+        key: String,
+    },
+    /// Add a device
+    Add {
+        #[command(flatten)]
+        of: DeviceName,
+        /// Its type, such as disk or nic
+        #[arg(value_name = "TYPE")]
+        kind: String,
+        /// Its keys
+        #[arg(value_name = "KEY=VALUE")]
+        words: Vec<String>,
+    },
+    /// Copy a device of a profile into the instance, with other values
+    Override {
+        #[command(flatten)]
+        of: DeviceName,
+        /// The keys that are to differ
+        #[arg(value_name = "KEY=VALUE")]
+        words: Vec<String>,
+    },
+    /// Set keys of a device
+    Set {
+        #[command(flatten)]
+        of: DeviceName,
+        /// The keys
+        #[arg(required = true, value_name = "KEY=VALUE")]
+        words: Vec<String>,
+    },
+    /// Remove keys of a device
+    Unset {
+        #[command(flatten)]
+        of: DeviceName,
+        /// The keys
+        #[arg(required = true, value_name = "KEY")]
+        keys: Vec<String>,
+    },
+    /// Remove a device
+    #[command(visible_alias = "rm")]
+    Remove {
+        #[command(flatten)]
+        of: DeviceName,
+    },
+}
+
+/// One device of an instance.
+#[derive(Args, Debug)]
+pub struct DeviceName {
+    /// The instance
+    name: String,
+    /// The device
+    device: String,
+}
+
+/// An instance as it was read, to be shown or changed.
+pub struct InstanceConfig {
+    /// The instance. [`InstanceConfig::save`] stores its editable part.
+    pub instance: Instance,
+    path: String,
+    etag: Option<String>,
+}
+
+impl InstanceConfig {
+    /// Reads an instance.
+    ///
+    /// # Errors
+    /// An error of the daemon.
+    pub async fn fetch(name: &str, place: &InProject, session: &Session) -> Result<Self, Failure> {
+        let path = place.one(name, "", &[]);
+        let (shown, etag) = session.fetch(&path).await?;
+        let instance = serde_json::from_value(shown).map_err(|cause| Failure::because("read the instance", &cause))?;
+        Ok(Self { instance, path, etag })
+    }
+
+    /// Its keys and devices together with those of its profiles.
+    pub fn expanded(self) -> InstancePut {
+        let Instance { put, expanded_config: config, expanded_devices: devices, .. } = self.instance;
+        InstancePut { config, devices, ..put }
+    }
+
+    /// Stores it, and waits for its member.
+    ///
+    /// # Errors
+    /// An error of the daemon, also when somebody else has changed it meanwhile.
+    pub async fn save(self, session: &Session) -> Result<(), Failure> {
+        session.change(Method::PUT, &self.path, &json!(self.instance.put), self.etag.as_deref()).await
+    }
+
+    fn own_device(&mut self, DeviceName { name, device }: &DeviceName) -> Result<&mut Config, Failure> {
+        let hint = match self.instance.expanded_devices.contains_key(device) {
+            true => format!("a profile has it: seedbed config device override {name} {device}"),
+            false => format!("see its devices: seedbed config device list {name}"),
+        };
+        let missing = || refusal(format!("{name} has no device `{device}` of its own")).hint(hint);
+        self.instance.put.devices.get_mut(device).ok_or_else(missing)
+    }
+
+    fn any_device(&self, DeviceName { name, device }: &DeviceName) -> Result<Config, Failure> {
+        self.instance
+            .expanded_devices
+            .get(device)
+            .cloned()
+            .ok_or_else(|| refusal(format!("{name} has no device `{device}`")))
+    }
+
+    fn add_device(&mut self, of: &DeviceName, mut keys: Config, words: &[String]) -> Result<(), Failure> {
+        let DeviceName { name, device } = of;
+        keys.extend(pairs(words)?);
+        match self.instance.put.devices.insert(device.clone(), keys) {
+            None => Ok(()),
+            Some(_) => Err(refusal(format!("{name} has a device `{device}` already"))
+                .hint(format!("to change it: seedbed config device set {name} {device} KEY=VALUE"))),
+        }
+    }
+}
+
+/// Runs `seedbed config device`.
+///
+/// # Errors
+/// An error of the daemon, and a device that is missing or in the way.
+pub async fn device(verb: &DeviceVerb, place: &InProject, session: &Session) -> Result<(), Failure> {
+    use DeviceVerb::{Add, Get, List, Override, Remove, Set, Show, Unset};
+    let name = match verb {
+        List { name } | Show { name } => name,
+        Get { of, .. } | Add { of, .. } | Override { of, .. } | Set { of, .. } | Unset { of, .. } | Remove { of } => {
+            &of.name
+        }
+    };
+    let mut read = InstanceConfig::fetch(name, place, session).await?;
+    match verb {
+        List { .. } => return list(&read.instance, session),
+        Show { .. } => return session.screen.write_value(&json!(read.instance.put.devices)),
+        Get { of, key } => {
+            return session.screen.write_one(&format!("{}\n", read.any_device(of)?.value(key).unwrap_or_default()));
+        }
+        Add { of, kind, words } => read.add_device(of, Config::from([("type", kind.as_str())]), words)?,
+        Override { of, words } => read.add_device(of, read.any_device(of)?, words)?,
+        Set { of, words } => read.own_device(of)?.extend(pairs(words)?),
+        Unset { of, keys } => unset(read.own_device(of)?, keys)?,
+        Remove { of } => {
+            read.own_device(of)?;
+            read.instance.put.devices.remove(&of.device);
+        }
+    }
+    read.save(session).await
+}
+
+/// Removes keys.
+///
+/// # Errors
+/// When one of them is not set: it may be misspelt.
+pub fn unset(config: &mut Config, keys: &[String]) -> Result<(), Failure> {
+    keys.iter().try_for_each(|key| config.remove(key).map(drop).ok_or_else(|| refusal(format!("`{key}` is not set"))))
+}
+
+fn list(instance: &Instance, session: &Session) -> Result<(), Failure> {
+    let mut table = Table::new(["NAME", "TYPE", "INHERITED"]);
+    for (name, device) in &instance.expanded_devices {
+        let inherited = if instance.put.devices.contains_key(name) { "NO" } else { "YES" };
+        table.push([name.as_str(), device.value("type").unwrap_or_default(), inherited]);
+    }
+    session.screen.write_table(&table, &json!(instance.expanded_devices))
+}
+
+fn refusal(text: String) -> Failure {
+    Failure::new(Exit::Failed, text).untouched("Nothing was changed.")
+}

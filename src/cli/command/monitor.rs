@@ -1,0 +1,58 @@
+//! `seedbed monitor`: the events of the whole cluster, as they happen.
+
+use clap::Args;
+use futures_util::StreamExt as _;
+use serde_json::json;
+
+use crate::api::{Event, SocketMessage, paths};
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::instance::InProjects;
+use crate::cli::screen::Format;
+use crate::cli::session::{Session, failure};
+use crate::model::printable_json;
+
+/// The arguments of `seedbed monitor`.
+#[derive(Args, Debug)]
+pub struct MonitorArgs {
+    /// Only events of this type
+    #[arg(long = "type", value_name = "TYPE", value_parser = [Event::LIFECYCLE, Event::OPERATION])]
+    kind: Option<String>,
+    /// End after this many events
+    #[arg(long, value_name = "N")]
+    count: Option<usize>,
+    #[command(flatten)]
+    place: InProjects,
+}
+
+/// Prints one line for each event, also as JSON, or one document of YAML.
+///
+/// # Errors
+/// When the daemon ends the stream.
+pub async fn run(args: &MonitorArgs, session: &Session) -> Result<Exit, Failure> {
+    let path = args.place.path(paths::EVENTS, &format!("type={}", args.kind.as_deref().unwrap_or_default()));
+    let mut socket = session.client.websocket(&path).await.map_err(failure)?;
+    session.screen.say("Waiting for events; Ctrl-C ends it");
+    let mut shown = 0;
+    while args.count.is_none_or(|count| shown < count) {
+        let Some(Ok(message)) = socket.next().await else {
+            return Err(Failure::new(Exit::Failed, "the daemon has ended the stream of events")
+                .hint("to see what has changed since: seedbed audit"));
+        };
+        let SocketMessage::Text(text) = message else { continue };
+        let event: Event = serde_json::from_str(&text).map_err(|cause| Failure::because("read an event", &cause))?;
+        match session.screen.format {
+            Format::Json => session.screen.write_exactly(&format!("{}\n", printable_json(&text)))?,
+            Format::Yaml => session.screen.write("---\n").and_then(|()| session.screen.write_value(&json!(event)))?,
+            Format::Table | Format::Csv | Format::Compact => session.screen.write(&line(&event))?,
+        }
+        shown += 1;
+    }
+    Ok(Exit::Done)
+}
+
+fn line(event: &Event) -> String {
+    let fields = ["/action", "/source", "/description", "/resources/instances/0", "/status", "/err"];
+    let told = fields.iter().filter_map(|field| event.metadata.pointer(field)?.as_str()).filter(|it| !it.is_empty());
+    format!("{}  {}  {}\n", event.timestamp, event.location, told.collect::<Vec<_>>().join("  "))
+}

@@ -1,0 +1,62 @@
+//! `seedbed warning`: what lasts and needs an administrator.
+
+use clap::{Args, Subcommand};
+use hyper::Method;
+use serde_json::json;
+
+use crate::api::{Warning, WarningPut, WarningStatus, paths};
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::screen::Table;
+use crate::cli::session::{Session, failure};
+
+/// The arguments of `seedbed warning`.
+#[derive(Args, Debug)]
+pub struct WarningArgs {
+    #[command(subcommand)]
+    verb: WarningVerb,
+}
+
+/// The commands of `seedbed warning`.
+#[derive(Subcommand, Debug)]
+enum WarningVerb {
+    /// List the warnings that nobody has acknowledged
+    #[command(visible_alias = "ls")]
+    List {
+        /// The acknowledged ones, too
+        #[arg(long)]
+        all: bool,
+    },
+    /// Take note of a warning; it is new again when its cause comes back
+    #[command(visible_alias = "ack")]
+    Acknowledge {
+        /// Its UUID
+        uuid: String,
+    },
+}
+
+/// Runs it.
+///
+/// # Errors
+/// An error of the daemon.
+pub async fn run(args: &WarningArgs, session: &Session) -> Result<Exit, Failure> {
+    match &args.verb {
+        WarningVerb::List { all } => {
+            let mut warnings: Vec<Warning> =
+                session.client.get(&format!("{}?recursion=1", paths::WARNINGS)).await.map_err(failure)?;
+            warnings.retain(|warning| *all || warning.status == WarningStatus::New);
+            let mut table = Table::new(["UUID", "SEVERITY", "OBJECT", "LOCATION", "MESSAGE"]);
+            for Warning { uuid, severity, entity_url, location, last_message, .. } in &warnings {
+                table.push([uuid, severity, entity_url, location, last_message]);
+            }
+            session.screen.write_table(&table, &json!(warnings))?;
+        }
+        WarningVerb::Acknowledge { uuid } => {
+            let path = format!("{}/{}", paths::WARNINGS, paths::escape(uuid));
+            session
+                .change(Method::PUT, &path, &json!(WarningPut { status: WarningStatus::Acknowledged }), None)
+                .await?;
+        }
+    }
+    Ok(Exit::Done)
+}
