@@ -4,6 +4,7 @@ mod arguments;
 mod kernel;
 mod leases;
 mod links;
+mod release;
 mod reservations;
 mod rules;
 mod ruleset;
@@ -247,7 +248,7 @@ fn foreign(link: &Link) -> String {
 }
 
 /// The SHA-256 digest of a list of texts, in hexadecimal digits.
-fn digest(parts: &[&str]) -> String {
+pub fn digest(parts: &[&str]) -> String {
     let mut hash = Sha256::new();
     for part in parts {
         hash.update(part.len().to_le_bytes());

@@ -8,6 +8,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use super::arguments::file;
+use super::release::release;
 use super::service;
 use crate::host::linux::Doing;
 use crate::host::linux::files::{Files, gone};
@@ -35,14 +36,22 @@ pub fn state(networks: &Path, container: &str, wanted: &[Reservation]) -> Result
 pub fn reserve(networks: &Path, container: &str, wanted: &[Reservation]) -> Result<(), HostError> {
     for (bridge, files) in served(networks)? {
         let text = text(&bridge, wanted);
-        if held(&files, container) == text {
+        let before = held(&files, container);
+        if before == text {
             continue;
         }
+        let here = || wanted.iter().filter(|reservation| reservation.bridge == bridge);
+        must_be_free(&files, container, here())?;
+        // A lease would outlive its interface, and the server gives nobody an address that another one has leased.
+        release(&files, |hwaddr, address| {
+            let was_its_own = before.as_ref().is_some_and(|before| before.contains(&format!("{hwaddr},")));
+            let is_gone = was_its_own && here().all(|it| it.hwaddr != hwaddr);
+            is_gone || here().any(|it| it.ipv4 == Some(address) && it.hwaddr != hwaddr)
+        });
         let path = files.path(file::HOSTS).join(container);
         match text {
             None => gone(fs::remove_file(&path)).doing("remove", &path)?,
             Some(text) => {
-                must_be_free(&files, container, wanted.iter().filter(|reservation| reservation.bridge == bridge))?;
                 // The server reads a file as soon as it is in its directory, and is not root.
                 let new = files.path(&format!("{container}.host"));
                 fs::write(&new, text).doing("write", &new)?;

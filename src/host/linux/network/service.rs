@@ -1,6 +1,7 @@
 //! The DHCP and DNS server of a bridge: started, found again after a restart of the daemon, replaced, stopped.
 
 use std::fs;
+use std::net::Ipv4Addr;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
@@ -51,6 +52,12 @@ pub fn watch(watch: &Arc<Watch>, files: &Files) {
     let files = files.clone();
     // Stopping it removes the record.
     watch.watch_server(process, move || recorded(&files) == Some(process));
+}
+
+/// The IPv4 address on which the server of a bridge listens.
+pub fn ipv4_address(files: &Files) -> Option<Ipv4Addr> {
+    let arguments = files.read::<Record>(RECORD)?.launch.arguments;
+    arguments.iter().find_map(|argument| argument.strip_prefix("--listen-address=")?.parse().ok())
 }
 
 fn recorded(files: &Files) -> Option<Process> {
