@@ -35,7 +35,8 @@ pub fn main() -> ExitCode {
         eprintln!("{}", bug_report(&panic.to_string()));
         std::process::exit(i32::from(Exit::Bug.code()));
     }));
-    match command::read_source::run_if_requested(std::env::args_os()) {
+    let child = command::read_source::run_if_requested(std::env::args_os());
+    match child.or_else(|| command::proxy_device::run_if_requested(std::env::args_os())) {
         Some(exit) => exit.into(),
         None => run(std::env::args_os()).into(),
     }

@@ -34,10 +34,10 @@ pub use cidr::{Cidr, CidrError, Family, number};
 pub use clock::Clock;
 pub use cluster_clock::ClusterClock;
 pub use containers::{
-    ContainerAsk, ContainerEntry, ContainerLog, ContainerMedium, ContainerSeen, ContainerState, ContainerStep,
-    Containers, Cpus, Device, Disk, DiskSource, Ending, Engine, ExecAsk, Execution, ExecutionControl, FileAttributes,
-    FoundContent, FoundFile, IdRange, LimitError, Limits, Memory, MemoryUse, NewContent, NewFile, Nic, Power,
-    TerminalSize,
+    Account, Bandwidth, ContainerAsk, ContainerEntry, ContainerLog, ContainerMedium, ContainerSeen, ContainerState,
+    ContainerStep, Containers, Cpus, Device, DeviceChanges, Disk, DiskSource, Ending, Endpoint, Engine, ExecAsk,
+    Execution, ExecutionControl, FileAttributes, FoundContent, FoundFile, IdRange, LimitError, Limits, Memory,
+    MemoryUse, NewContent, NewFile, Nic, NoProxyAddress, Power, Protocol, Proxy, ProxyAddress, ProxyMode, TerminalSize,
 };
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;

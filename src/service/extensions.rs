@@ -175,6 +175,36 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "restrictions_hold_for_what_is_inherited_for_members_and_for_backups",
     ),
     ("projects_restrictions", "src/daemon/tests/lxd_objects.rs", "a_restricted_project_is_one"),
+    (
+        "proxy",
+        "tests/cluster/containers/proxies.rs",
+        "proxies_lead_tcp_udp_and_unix_sockets_into_a_container_and_out_of_it",
+    ),
+    (
+        "proxy_haproxy_protocol",
+        "tests/cluster/containers/proxies.rs",
+        "proxies_lead_tcp_udp_and_unix_sockets_into_a_container_and_out_of_it",
+    ),
+    (
+        "proxy_nat",
+        "tests/cluster/containers/proxies.rs",
+        "a_proxy_with_nat_needs_a_static_address_and_shows_who_the_client_is",
+    ),
+    (
+        "proxy_udp",
+        "tests/cluster/containers/proxies.rs",
+        "proxies_lead_tcp_udp_and_unix_sockets_into_a_container_and_out_of_it",
+    ),
+    (
+        "proxy_unix",
+        "tests/cluster/containers/proxies.rs",
+        "proxies_lead_tcp_udp_and_unix_sockets_into_a_container_and_out_of_it",
+    ),
+    (
+        "proxy_unix_dac_properties",
+        "tests/cluster/containers/proxies.rs",
+        "proxies_lead_tcp_udp_and_unix_sockets_into_a_container_and_out_of_it",
+    ),
     ("resources", "src/daemon/tests/extensions.rs", "the_hardware_and_the_load_of_every_member_are_shown_through_any"),
     ("resources_cpu_core_die", "src/host/linux/hardware/tests.rs", "processors_are_told_by_socket_core_and_thread"),
     ("resources_cpu_socket", "src/host/linux/hardware/tests.rs", "processors_are_told_by_socket_core_and_thread"),

@@ -48,6 +48,11 @@ pub fn furnish(lab: &Lab) -> String {
         node.run_ok(&["init", "--preseed", &members]);
     }
     lab.nodes[0].wait_members(3, "Online");
+    equip(lab)
+}
+
+/// The same for a cluster that is formed, or for a single server.
+pub fn equip(lab: &Lab) -> String {
     lab.nodes[0].run_ok(&["apply", &lab.write("furniture.yaml", FURNITURE)]);
     let (dir, script) = (lab.dir.path(), lab.write("image.sh", IMAGE));
     let said = lab.nodes[0].shell(&format!("cd {} && sh {script}", dir.display()));

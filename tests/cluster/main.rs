@@ -5,6 +5,7 @@ mod bad_input;
 mod chaos;
 mod commits;
 mod confirm;
+mod containers;
 mod demo;
 mod exports;
 mod forming;

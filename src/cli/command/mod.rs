@@ -35,6 +35,7 @@ pub mod operation;
 pub mod plan;
 pub mod power;
 pub mod protect;
+pub mod proxy_device;
 pub mod read_source;
 pub mod schema;
 pub mod snapshot;

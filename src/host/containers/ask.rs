@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::id_range::IdRange;
 use super::limits::Limits;
+use super::proxy::Proxy;
 use crate::host::{Mac, VolumeId};
 use crate::model::Revision;
 
@@ -45,6 +46,40 @@ pub enum Device {
     Disk(Disk),
     /// An interface on a bridge.
     Nic(Nic),
+    /// The limits of an interface. They are a device of their own, so that they change while the interface stays.
+    Bandwidth(Bandwidth),
+    /// A way for connections into or out of the container.
+    Proxy(Proxy),
+}
+
+impl Device {
+    /// Whether the engine makes it at a start, and it is gone when the container has ended.
+    pub fn is_of_engine(&self) -> bool {
+        matches!(self, Self::Disk(_) | Self::Nic(_))
+    }
+
+    /// Where a disk is in the container.
+    pub fn mount_point(&self) -> Option<&Path> {
+        if let Self::Disk(disk) = self { Some(Path::new(&disk.path)) } else { None }
+    }
+
+    /// Devices in the order in which they are attached: each after those that it may need.
+    pub fn in_order(devices: &BTreeMap<String, Self>) -> Vec<(&String, &Self)> {
+        let mut devices: Vec<(&String, &Self)> = devices.iter().collect();
+        devices.sort_by_key(|&(_, device)| (!device.is_of_engine(), device.mount_point()));
+        devices
+    }
+}
+
+/// How fast an interface may be. What is `None` has no limit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Bandwidth {
+    /// The interface.
+    pub nic: Nic,
+    /// What the container may receive, in bits a second.
+    pub ingress_bps: Option<u64>,
+    /// What it may send, in bits a second.
+    pub egress_bps: Option<u64>,
 }
 
 /// Files of the machine that the container sees.
@@ -102,6 +137,8 @@ pub enum ContainerStep {
     Configure,
     /// Lets a running container have what [`ContainerAsk::limits`] say.
     Limit,
+    /// Lets a running container have [`ContainerAsk::devices`]; removes what those of one that has ended have left.
+    Plug,
     /// Starts it, with its devices. It must have been configured.
     Start,
     /// Asks it to end. One that still runs after this time fails, and goes on running.
@@ -128,7 +165,6 @@ impl ContainerAsk {
             ("root", self.root != started.root),
             ("idmap", self.ids != started.ids),
             ("environment", self.environment != started.environment),
-            ("devices", self.devices != started.devices),
             ("security.nesting", self.nesting != started.nesting),
         ];
         parts.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name).collect()
@@ -145,7 +181,7 @@ impl ContainerAsk {
     pub fn nics(&self) -> impl Iterator<Item = &Nic> {
         self.devices.values().filter_map(|device| match device {
             Device::Nic(nic) => Some(nic),
-            Device::Disk(_) => None,
+            Device::Disk(_) | Device::Bandwidth(_) | Device::Proxy(_) => None,
         })
     }
 }
@@ -155,6 +191,7 @@ impl fmt::Display for ContainerStep {
         match self {
             Self::Configure => f.write_str("write its configuration"),
             Self::Limit => f.write_str("change its limits"),
+            Self::Plug => f.write_str("bring its devices up to date"),
             Self::Start => f.write_str("start it"),
             Self::Stop { within } => write!(f, "stop it within {} s", within.as_secs()),
             Self::Kill => f.write_str("end it at once"),

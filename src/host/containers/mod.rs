@@ -1,19 +1,25 @@
 //! What one machine can do with containers. The kind of instances decides what is done; clients ask for the rest.
 
 mod ask;
+mod device_changes;
 mod execution;
 mod files;
 mod id_range;
 mod limits;
+mod proxy;
+mod proxy_address;
 mod seen;
 
 use super::{Disturbance, HostFuture};
 
-pub use ask::{ContainerAsk, ContainerStep, Device, Disk, DiskSource, Nic};
+pub use ask::{Bandwidth, ContainerAsk, ContainerStep, Device, Disk, DiskSource, Nic};
+pub use device_changes::DeviceChanges;
 pub use execution::{ExecAsk, Execution, ExecutionControl, TerminalSize};
 pub use files::{FileAttributes, FoundContent, FoundFile, NewContent, NewFile};
 pub use id_range::IdRange;
 pub use limits::{Cpus, LimitError, Limits, Memory};
+pub use proxy::{Account, Proxy, ProxyMode};
+pub use proxy_address::{Endpoint, NoProxyAddress, Protocol, ProxyAddress};
 pub use seen::{
     ContainerEntry, ContainerLog, ContainerMedium, ContainerSeen, ContainerState, Ending, Engine, MemoryUse, Power,
 };

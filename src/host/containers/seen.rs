@@ -41,6 +41,8 @@ pub struct ContainerSeen {
     pub is_configured: bool,
     /// Whether it has the limits that are asked for. One that does not run has them.
     pub is_limited: bool,
+    /// Whether it has the devices that are asked for. Of one that does not run: whether nothing is left of them.
+    pub has_devices: bool,
     /// What of it is otherwise until it is started again, as [`ContainerAsk::needs_restart`](super::ContainerAsk::needs_restart)
     /// names it.
     pub needs_restart: Vec<String>,

@@ -74,6 +74,7 @@ impl FakeContainers {
                 power: container.power,
                 is_configured: container.asked == *ask,
                 is_limited: container.started.as_ref().is_none_or(|started| started.limits == ask.limits),
+                has_devices: container.started.as_ref().is_none_or(|started| started.devices == ask.devices),
                 needs_restart: needs.into_iter().map(str::to_owned).collect(),
                 ended: container.ended,
             }
@@ -183,6 +184,11 @@ impl FakeContainer {
             }
             (ContainerStep::Freeze, _) => self.power = Power::Frozen,
             (ContainerStep::Unfreeze, Power::Frozen) => self.power = Power::Running,
+            (ContainerStep::Plug, _) => {
+                if let Some(started) = &mut self.started {
+                    started.devices.clone_from(&ask.devices);
+                }
+            }
             (ContainerStep::Limit, _) => {
                 if let Some(started) = &mut self.started {
                     started.limits.clone_from(&ask.limits);
@@ -219,6 +225,7 @@ fn operation(step: &ContainerStep) -> &'static str {
     match step {
         ContainerStep::Configure => "configure",
         ContainerStep::Limit => "limit",
+        ContainerStep::Plug => "plug",
         ContainerStep::Start => "start",
         ContainerStep::Stop { .. } => "stop",
         ContainerStep::Kill => "kill",

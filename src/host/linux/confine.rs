@@ -64,7 +64,7 @@ fn limits(Bounds { memory_bytes, processor_s }: Bounds) -> [(Resource, u64, u64)
 }
 
 /// Closes files that the daemon has inherited by mistake from a shell or a service manager.
-fn close_inherited() -> io::Result<()> {
+pub(super) fn close_inherited() -> io::Result<()> {
     let mut numbers: Vec<RawFd> = Vec::new();
     for entry in fs::read_dir("/proc/self/fd")? {
         numbers.extend(entry?.file_name().to_str().and_then(|name| name.parse::<RawFd>().ok()));

@@ -1,5 +1,6 @@
 //! Small JSON and text files in a directory: what is recorded about one object on this machine.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::{ErrorKind, Write as _};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt as _};
@@ -83,6 +84,13 @@ impl Files {
         let mut list: Vec<T> = self.read(name).unwrap_or_default();
         list.retain(|listed| listed != item);
         self.write(name, &list)
+    }
+
+    /// Sets a key of a map in a file.
+    pub fn put_into<T: Serialize + DeserializeOwned>(&self, name: &str, key: &str, value: T) -> Result<(), HostError> {
+        let mut map: BTreeMap<String, T> = self.read(name).unwrap_or_default();
+        map.insert(key.to_owned(), value);
+        self.write(name, &map)
     }
 
     /// Makes a directory that the DHCP server reads without being root.

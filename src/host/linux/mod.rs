@@ -1,6 +1,7 @@
 //! The real machine. This is the only code that runs programs, speaks netlink, mounts and writes `/etc`.
 
 mod background;
+mod bind_mount;
 mod clock;
 mod confine;
 mod containers;
@@ -12,8 +13,10 @@ mod images;
 mod lab;
 pub mod limits;
 mod mounts;
+mod namespaces;
 mod network;
 mod process;
+pub mod proxy;
 mod run;
 mod storage;
 mod user;

@@ -78,21 +78,23 @@ impl Process {
         Ok(())
     }
 
+    /// A handle that never stands for another process; `None` when it has ended.
+    pub fn handle(self) -> std::io::Result<Option<OwnedFd>> {
+        let Some(pid) = Pid::from_raw(self.pid) else { return Ok(None) };
+        // The handle is opened before the check. From then on, the ID cannot be that of another process.
+        match pidfd_open(pid, PidfdFlags::empty()) {
+            Ok(handle) => Ok(self.runs().then_some(handle)),
+            Err(rustix::io::Errno::SRCH) => Ok(None),
+            Err(cause) => Err(cause.into()),
+        }
+    }
+
     /// Sends it a signal; that it has ended is no error.
     ///
     /// # Errors
     /// When the kernel does not permit it.
     pub fn signal(self, signal: Signal) -> std::io::Result<()> {
-        let Some(pid) = Pid::from_raw(self.pid) else { return Ok(()) };
-        // The handle is opened before the check. From then on, the ID cannot be that of another process.
-        let handle = match pidfd_open(pid, PidfdFlags::empty()) {
-            Ok(handle) => handle,
-            Err(rustix::io::Errno::SRCH) => return Ok(()),
-            Err(cause) => return Err(cause.into()),
-        };
-        if !self.runs() {
-            return Ok(());
-        }
+        let Some(handle) = self.handle()? else { return Ok(()) };
         match pidfd_send_signal(handle, signal) {
             Ok(()) | Err(rustix::io::Errno::SRCH) => Ok(()),
             Err(cause) => Err(cause.into()),

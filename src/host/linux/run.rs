@@ -208,7 +208,7 @@ pub fn debian_package(program: &str) -> Option<&'static str> {
         "blkid" | "wipefs" | "lsblk" => "util-linux",
         "dnsmasq" => "dnsmasq-base",
         "nft" => "nftables",
-        "ip" | "bridge" => "iproute2",
+        "ip" | "bridge" | "tc" => "iproute2",
         "rsync" => "rsync",
         "unsquashfs" | "mksquashfs" => "squashfs-tools",
         "lxc-start" | "lxc-attach" | "lxc-freeze" | "lxc-unfreeze" | "lxc-console" => "lxc",

@@ -3,8 +3,8 @@
 
 use std::net::IpAddr;
 
+use crate::host::{Protocol, ProxyAddress};
 use crate::kinds::registry::Problem;
-use crate::kinds::tables::form::{Protocol, ProxyAddress};
 use crate::kinds::tables::value::read_bool;
 use crate::model::Config;
 
@@ -38,7 +38,7 @@ impl Sides<'_> {
 
     // Each port is forwarded to the one at the same position, or all ports to a single one.
     fn ports(&self) -> Vec<Problem> {
-        let (from, to) = (self.listen.ports.max(1), self.connect.ports.max(1));
+        let (from, to) = (self.listen.port_count().max(1), self.connect.port_count().max(1));
         if to == 1 || to == from {
             return Vec::new();
         }
@@ -58,7 +58,7 @@ impl Sides<'_> {
 
     // These keys set the owner of the socket's file.
     fn owner(&self) -> Vec<Problem> {
-        if self.listen.protocol == Protocol::Unix && !self.listen.is_abstract {
+        if self.listen.file().is_some() {
             return Vec::new();
         }
         let given = ["uid", "gid", "mode"].into_iter().filter(|key| self.config.value(key).is_some());
@@ -90,7 +90,7 @@ impl Sides<'_> {
     }
 }
 
-fn counted(ports: u32) -> String {
+fn counted(ports: usize) -> String {
     if ports == 1 { "one port".to_owned() } else { format!("{ports} ports") }
 }
 

@@ -10,10 +10,11 @@ use super::check::{is_on, unsupported};
 use super::expand::{Expanded, expand};
 use super::names::{dns_name, host_name, hwaddr, machine_name};
 use super::origin::OtherInstance;
+use super::traffic::{self, Fault};
 use super::volumes::is_required;
 use crate::host::{
-    ContainerAsk, Device, Disk, DiskSource, HostError, IdRange, Limits, Mac, Nic, Reservation, VolumeAsk, VolumeId,
-    VolumeKind,
+    Bandwidth, ContainerAsk, Device, Disk, DiskSource, HostError, IdRange, Limits, Mac, Nic, Reservation, VolumeAsk,
+    VolumeId, VolumeKind,
 };
 use crate::kinds::custom_volume::VolumeName;
 use crate::kinds::registry::Local;
@@ -142,18 +143,27 @@ fn devices(local: &Local<InstanceSpec>, all: &Expanded) -> Result<BTreeMap<Strin
     // Interfaces without a name get the first free one, in the order of their devices.
     let is_free = |name: &String| nics.iter().all(|nic| nic.value("name") != Some(name.as_str()));
     let mut free = (0_u32..).map(|number| format!("eth{number}")).filter(is_free);
-    let mut devices = BTreeMap::new();
+    let (mut devices, mut limits) = (BTreeMap::new(), Vec::new());
     for (name, device) in &all.devices {
+        let refused = |(key, why): Fault| invalid(local, &format!("{name}.{key}"), why);
         let made = match device.value("type") {
             Some("nic") => {
                 let own = device.value("name").map(str::to_owned).or_else(|| free.next()).unwrap_or_default();
-                Device::Nic(nic(local, &all.config, own, (name, device))?)
+                let nic = nic(local, &all.config, own, (name, device))?;
+                let (ingress_bps, egress_bps) = traffic::rates_bps(device).map_err(refused)?;
+                if ingress_bps.or(egress_bps).is_some() {
+                    limits.push((format!("{name} (limits)"), Bandwidth { nic: nic.clone(), ingress_bps, egress_bps }));
+                }
+                Device::Nic(nic)
             }
+            Some("proxy") => Device::Proxy(traffic::proxy(device, all).map_err(refused)?),
             Some("disk") if device.value("path") != Some("/") => Device::Disk(disk(local, device)?),
             Some(_) | None => continue,
         };
         devices.insert(name.clone(), made);
     }
+    // Last, so that no device of the same name takes their place.
+    devices.extend(limits.into_iter().map(|(name, limits)| (name, Device::Bandwidth(limits))));
     Ok(devices)
 }
 

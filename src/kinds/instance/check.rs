@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use super::InstanceSpec;
 use super::complete::{effective, image_of, is_fingerprint};
 use super::expand::{Expanded, expand_with};
-use super::volumes;
+use super::{traffic, volumes};
 use crate::host::Cidr;
 use crate::kinds::device;
 use crate::kinds::registry::Problem;
@@ -81,6 +81,7 @@ pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -
         1 => {}
         _ => problems.push(without_root("It would have several root devices: give them one name")),
     }
+    problems.extend(traffic::check(&all));
     problems.extend(impossible_addresses(key, &spec.devices, state));
     if !spec.image.is_empty()
         && !is_fingerprint(&spec.image)
@@ -163,7 +164,7 @@ fn unsupported_device(name: &str, device: &Config) -> Option<Problem> {
     let has =
         |key: &&str| device.value(key).is_some_and(|value| value != "none" && value::read_bool(value) != Some(false));
     match device.value("type")? {
-        "none" => None,
+        "none" | "proxy" => None,
         "nic" => {
             let kind = device.value("nictype").filter(|kind| *kind != "bridged");
             if let Some(kind) = kind {

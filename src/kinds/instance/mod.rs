@@ -34,6 +34,7 @@ pub mod snapshots;
 mod steps;
 #[cfg(test)]
 mod tests;
+mod traffic;
 mod volumes;
 
 use std::collections::BTreeMap;

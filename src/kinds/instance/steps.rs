@@ -66,6 +66,12 @@ impl fmt::Display for Step {
     }
 }
 
+impl Step {
+    fn starts_or_ends(&self) -> bool {
+        matches!(self, Self::Container(ContainerStep::Start | ContainerStep::Stop { .. } | ContainerStep::Kill))
+    }
+}
+
 impl Observed {
     /// Whether the container runs.
     pub fn power(&self) -> Power {
@@ -129,6 +135,10 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<V
         steps.push(Step::Container(ContainerStep::Limit));
     }
     steps.extend(wish(local).steps(power, ended).into_iter().map(Step::Container));
+    // Last, so that a device that cannot be had does not keep it from being stopped. A start and an end see to devices themselves.
+    if container.is_some_and(|container| !container.has_devices) && !steps.iter().any(Step::starts_or_ends) {
+        steps.push(Step::Container(ContainerStep::Plug));
+    }
     Ok(steps)
 }
 

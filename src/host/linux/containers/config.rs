@@ -127,7 +127,11 @@ fn mounts(lines: &mut Lines, ask: &ContainerAsk, around: &Surroundings) -> Resul
     Ok(())
 }
 
-fn disk_entry(name: &str, disk: &Disk, source: &Source) -> Result<String, HostError> {
+/// Where a disk is, from the container's root.
+///
+/// # Errors
+/// When that is not below the root.
+pub fn inner_path<'a>(name: &str, disk: &'a Disk) -> Result<&'a Path, HostError> {
     let at = Path::new(&disk.path);
     let inner = at.strip_prefix("/").ok().filter(|inner| {
         let is_plain = inner.components().all(|part| matches!(part, std::path::Component::Normal(_)));
@@ -137,6 +141,11 @@ fn disk_entry(name: &str, disk: &Disk, source: &Source) -> Result<String, HostEr
         let why = format!("`{}` is no absolute path of a file or directory in the container", disk.path.escape_debug());
         return Err(refused(&format!("{name}.path"), &why));
     };
+    Ok(inner)
+}
+
+fn disk_entry(name: &str, disk: &Disk, source: &Source) -> Result<String, HostError> {
+    let inner = inner_path(name, disk)?;
     let mut options = vec!["bind", if source.is_file { "create=file" } else { "create=dir" }];
     options.extend(disk.read_only.then_some("ro"));
     options.extend((!disk.required).then_some("optional"));

@@ -7,7 +7,9 @@ pre-start)
     # What the container is to see may be where its users cannot pass. From here on only the engine sees these mounts.
     PATH=/usr/sbin:/usr/bin:/sbin:/bin
     for source in "$folder"/sources/*; do
-        mount --bind "$source" "$folder/disks/${source##*/}" || exit 1
+        # The container can undo what is made read-only inside of it, and not what it finds so.
+        case $source in *.ro) options=bind,ro ;; *) options=bind ;; esac
+        mount -o "$options" "$source" "$folder/disks/${source##*/}" || exit 1
     done
     mount --rbind "$folder/disks" "$folder/stage"
     ;;

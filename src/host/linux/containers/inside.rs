@@ -8,13 +8,14 @@ use std::path::{Component, Path};
 
 use rustix::fs::{
     AtFlags, CWD, FileType, Gid, Mode, OFlags, ResolveFlags, Stat, Uid, chownat, fchmod, fchown, fstat, fstatfs,
-    mkdirat, openat, openat2, readlinkat, statat, symlinkat, unlinkat,
+    mkdirat, mknodat, openat, openat2, readlinkat, statat, symlinkat, unlinkat,
 };
 use rustix::io::Errno;
-use rustix::thread::{CapabilitySets, capabilities, set_capabilities};
+use rustix::mount::{UnmountFlags, unmount};
 
 use crate::host::linux::io_failure;
-use crate::host::{FileAttributes, HostError, IdRange};
+use crate::host::linux::namespaces::make_files_as;
+use crate::host::{Account, FileAttributes, HostError, IdRange};
 
 /// The root of a container, and whose its files are.
 pub struct Inside {
@@ -132,6 +133,38 @@ impl Inside {
         unlinkat(&parent, name, if is_directory { AtFlags::REMOVEDIR } else { AtFlags::empty() })
     }
 
+    /// The file or directory on which a disk is to be mounted. It is made if it is not there, with the directories on the way.
+    pub fn mount_point(&self, path: &Path, is_file: bool) -> rustix::io::Result<OwnedFd> {
+        let is_missing = |path: &&Path| matches!(self.open(path, OFlags::PATH, Mode::empty()), Err(Errno::NOENT));
+        for missing in path.ancestors().take_while(is_missing).collect::<Vec<_>>().into_iter().rev() {
+            // Nothing is changed once it is made: by then the container may have put something else there.
+            let (parent, name) = self.parent(missing)?;
+            match is_file && missing == path {
+                true => mknodat(parent, name, FileType::RegularFile, Mode::from_raw_mode(0o644), 0)?,
+                false => mkdirat(parent, name, Mode::from_raw_mode(0o755))?,
+            }
+        }
+        let wanted = if is_file { OFlags::empty() } else { OFlags::DIRECTORY };
+        self.open(path, OFlags::PATH | OFlags::NOFOLLOW | wanted, Mode::empty())
+    }
+
+    /// Unmounts the file with this device and inode from a path; what the container has mounted there itself stays. This thread
+    /// must have entered the container's mounts.
+    pub fn unmount(&self, path: &Path, source: (u64, u64)) -> rustix::io::Result<()> {
+        let unmounted = self.parent(path).and_then(|(parent, name)| {
+            let found = statat(&parent, name, AtFlags::SYMLINK_NOFOLLOW)?;
+            if (found.st_dev, found.st_ino) != source {
+                return Ok(());
+            }
+            rustix::process::fchdir(parent)?;
+            unmount(name, UnmountFlags::DETACH | UnmountFlags::NOFOLLOW)
+        });
+        match unmounted {
+            Err(Errno::NOENT | Errno::NOTDIR | Errno::LOOP) => Ok(()),
+            other => other,
+        }
+    }
+
     fn open(&self, path: &Path, flags: OFlags, mode: Mode) -> rustix::io::Result<OwnedFd> {
         let path = if path.as_os_str().is_empty() { Path::new("/") } else { path };
         let within = ResolveFlags::IN_ROOT | ResolveFlags::NO_MAGICLINKS;
@@ -197,19 +230,7 @@ fn names(directory: &File) -> rustix::io::Result<Vec<String>> {
 /// Lets this thread make files as root of the container: where the kernel translates owners, those of the machine's root have
 /// none. It keeps the rights that the machine's root has over other's files.
 fn act_as(ids: Option<IdRange>) -> rustix::io::Result<()> {
-    let Some(ids) = ids else { return Ok(()) };
-    set_file_owner(ids.first);
-    let rights = capabilities(None)?;
-    set_capabilities(None, CapabilitySets { effective: rights.permitted, ..rights })
-}
-
-#[expect(unsafe_code, reason = "no crate in use here knows these system calls")]
-fn set_file_owner(id: u32) {
-    // SAFETY: they change what this thread makes files as, and touch no memory.
-    unsafe {
-        libc::setfsgid(id);
-        libc::setfsuid(id);
-    }
+    ids.map_or(Ok(()), |ids| make_files_as(Account { uid: ids.first, gid: ids.first }))
 }
 
 fn failure(doing: String, cause: Errno) -> HostError {

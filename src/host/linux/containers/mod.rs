@@ -6,11 +6,13 @@
 
 mod cgroups;
 mod config;
+mod devices;
 mod endings;
 mod engine;
 mod exec;
 mod inside;
 mod interfaces;
+mod logs;
 mod power;
 mod prepare;
 mod record;
@@ -35,6 +37,7 @@ use crate::host::{
 use cgroups::Cgroups;
 use endings::Endings;
 use inside::{Belongings, Found, Inside};
+use logs::{clear_log, read_log};
 use record::{Folder, Running};
 
 pub use record::user_of;
@@ -91,7 +94,7 @@ impl LinuxContainers {
         }
     }
 
-    fn look_now(&self, ask: &ContainerAsk) -> Result<Option<ContainerSeen>, HostError> {
+    async fn look_now(&self, ask: &ContainerAsk) -> Result<Option<ContainerSeen>, HostError> {
         let folder = Folder::of(&self.state, &ask.name)?;
         if !folder.exists() {
             return Ok(None);
@@ -109,6 +112,7 @@ impl LinuxContainers {
             power: self.power(running),
             is_configured: asked.as_ref() == Some(ask),
             is_limited: started.is_none_or(|started| started.limits == ask.limits),
+            has_devices: self.has_devices(&folder, ask, running.is_some()).await,
             needs_restart: needs_restart.into_iter().map(str::to_owned).collect(),
             ended: if running.is_none() { folder.ended() } else { None },
         }))
@@ -123,25 +127,27 @@ impl LinuxContainers {
         let ask = &ask.with_ids_of(asked.as_ref());
         match (step, running) {
             (ContainerStep::Configure, _) => self.configure(&folder, ask, &doing),
-            (ContainerStep::Start, Some(_)) => Ok(()),
+            (ContainerStep::Start | ContainerStep::Plug, Some(running)) => self.plug(&folder, ask, running).await,
             (ContainerStep::Start, None) => self.start(&folder, ask, &doing).await,
-            (ContainerStep::Remove, None) => self.remove(&folder),
+            (ContainerStep::Remove, None) => self.unplug(&folder).await.and_then(|()| self.remove(&folder)),
             (ContainerStep::Remove, Some(_)) => {
                 Err(HostError::lasting(doing, "StillRunning", "it runs").hinting("stop it first"))
             }
             (ContainerStep::Limit, Some(running)) => self.limit(&folder, ask, running, &doing),
             (ContainerStep::Stop { within }, Some(running)) => {
                 self.unfreeze(&folder, running, &doing).await?;
-                self.expecting_the_end(running, power::stop(running, *within, &doing)).await
+                self.expecting_the_end(running, power::stop(running, *within, &doing)).await?;
+                self.unplug(&folder).await
             }
             (ContainerStep::Kill, Some(running)) => {
                 self.unfreeze(&folder, running, &doing).await?;
-                self.expecting_the_end(running, power::kill(running, &doing)).await
+                self.expecting_the_end(running, power::kill(running, &doing)).await?;
+                self.unplug(&folder).await
             }
             (ContainerStep::Freeze, Some(_)) => power::freeze(self.runner.as_ref(), &folder, true, &doing).await,
             (ContainerStep::Unfreeze, Some(running)) => self.unfreeze(&folder, running, &doing).await,
             (ContainerStep::Freeze, None) => Err(not_running(doing)),
-            (_, None) => Ok(()),
+            (_, None) => self.unplug(&folder).await,
         }
     }
 
@@ -194,12 +200,13 @@ impl LinuxContainers {
         let running = match power::settle(folder).await? {
             Some(running) => running,
             None => {
+                self.unplug(folder).await?;
                 self.prepare(folder, ask, doing).await?;
                 power::start(self.runner.as_ref(), folder, doing).await?
             }
         };
         self.endings.look_after(running.monitor);
-        Ok(())
+        self.plug(folder, ask, running).await
     }
 
     async fn unfreeze(&self, folder: &Folder, running: Running, doing: &str) -> Result<(), HostError> {
@@ -292,21 +299,6 @@ fn not_running(doing: String) -> HostError {
     HostError::lasting(doing, "NotRunning", "it does not run").hinting("start it first")
 }
 
-/// The latest part of a log, with the part that was put aside when it became too long.
-fn read_log(path: &Path) -> Vec<u8> {
-    let read = |path: &Path| std::fs::read(path).unwrap_or_default();
-    let earlier = PathBuf::from(format!("{}.1", path.display()));
-    [read(&earlier), read(path)].concat()
-}
-
-fn clear_log(path: &Path) -> Result<(), HostError> {
-    let _there_may_be_none = std::fs::remove_file(format!("{}.1", path.display()));
-    match std::fs::OpenOptions::new().write(true).truncate(true).open(path) {
-        Err(cause) if cause.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        other => other.map(drop).doing("empty", path),
-    }
-}
-
 impl Containers for LinuxContainers {
     fn engine(&self) -> HostFuture<'_, Engine> {
         Box::pin(async { Ok(self.engine_now().await) })
@@ -323,7 +315,7 @@ impl Containers for LinuxContainers {
     }
 
     fn look<'a>(&'a self, container: &'a ContainerAsk) -> HostFuture<'a, Option<ContainerSeen>> {
-        Box::pin(async { self.look_now(container) })
+        Box::pin(self.look_now(container))
     }
 
     fn act<'a>(&'a self, container: &'a ContainerAsk, step: &'a ContainerStep) -> HostFuture<'a, ()> {

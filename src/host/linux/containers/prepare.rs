@@ -35,9 +35,12 @@ impl LinuxContainers {
         }
         let is_translated = self.give(&ask.root, ask, doing).await?;
         let mut disks = Vec::new();
-        for (name, device) in &ask.devices {
-            if let Device::Disk(disk) = device {
-                disks.extend(self.source(disk, ask, doing).await?.map(|source| (name.clone(), source)));
+        for (name, device) in Device::in_order(&ask.devices) {
+            if let Device::Disk(disk) = device
+                && let Some(source) = self.source(disk, ask, doing).await?
+            {
+                folder.remember_source(name, &source.path)?;
+                disks.push((name.clone(), disk, source));
             }
         }
         let disks = stage(folder, disks, doing)?;
@@ -55,7 +58,9 @@ impl LinuxContainers {
         folder.write(HOOK, HOOK_TEXT)?;
         folder.write(SECCOMP_FILE, SECCOMP)?;
         folder.write("config", &config::text(ask, &around)?)?;
-        folder.start(ask)
+        let mut started = ask.clone();
+        started.devices.retain(|_, device| device.is_of_engine());
+        folder.start(&started)
     }
 
     /// Lets a running container have the limits that are asked for.
@@ -102,7 +107,12 @@ impl LinuxContainers {
     }
 
     /// What a disk device shows; `None` for what is missing and not required.
-    async fn source(&self, disk: &Disk, ask: &ContainerAsk, doing: &str) -> Result<Option<Source>, HostError> {
+    pub(super) async fn source(
+        &self,
+        disk: &Disk,
+        ask: &ContainerAsk,
+        doing: &str,
+    ) -> Result<Option<Source>, HostError> {
         let (path, is_translated): (PathBuf, bool) = match &disk.source {
             DiskSource::Volume(id) => match self.give(id, ask, doing).await {
                 Err(error) if error.reason == "VolumeMissing" && !disk.required => return Ok(None),
@@ -122,7 +132,7 @@ impl LinuxContainers {
     }
 
     /// incus#3521, lxd#12546: the other end of an interface was left behind, or had the name of somebody else's.
-    async fn must_be_free(&self, nic: &Nic, doing: &str) -> Result<(), HostError> {
+    pub(super) async fn must_be_free(&self, nic: &Nic, doing: &str) -> Result<(), HostError> {
         if self.kernel.find(&nic.bridge).await?.is_none_or(|bridge| bridge.kind != "bridge") {
             let cause = format!("there is no bridge `{}` (yet)", nic.bridge);
             return Err(HostError::passing(doing, "BridgeMissing", cause));
@@ -142,7 +152,11 @@ impl LinuxContainers {
 const STAGES: [&str; 4] = ["/mnt", "/srv", "/media", "/opt"];
 
 /// Writes down for the engine's hook what disk devices show, and returns where the container finds it.
-fn stage(folder: &Folder, disks: Vec<(String, Source)>, doing: &str) -> Result<Vec<(String, Source)>, HostError> {
+fn stage(
+    folder: &Folder,
+    disks: Vec<(String, &Disk, Source)>,
+    doing: &str,
+) -> Result<Vec<(String, Source)>, HostError> {
     let (sources, places, link) = (folder.path("sources"), folder.path("disks"), folder.path("stage"));
     must_hold_none(&places)?;
     for left in [&sources, &places] {
@@ -150,7 +164,7 @@ fn stage(folder: &Folder, disks: Vec<(String, Source)>, doing: &str) -> Result<V
     }
     gone(std::fs::remove_file(&link)).doing("remove", &link)?;
     if disks.is_empty() {
-        return Ok(disks);
+        return Ok(Vec::new());
     }
     let can_pass = |at: &&&str| std::fs::metadata(at).is_ok_and(|found| found.is_dir() && found.mode() & 1 != 0);
     let is_free = |at: &&&str| !folder.home.starts_with(at);
@@ -162,8 +176,8 @@ fn stage(folder: &Folder, disks: Vec<(String, Source)>, doing: &str) -> Result<V
     make_directory(&places)?;
     symlink(stage, &link).doing("make", &link)?;
     let mut staged = Vec::new();
-    for (number, (name, source)) in disks.into_iter().enumerate() {
-        let number = number.to_string();
+    for (number, (name, disk, source)) in disks.into_iter().enumerate() {
+        let number = format!("{number}{}", if disk.read_only { ".ro" } else { "" });
         symlink(&source.path, sources.join(&number)).doing("make", &sources)?;
         match source.is_file {
             true => std::fs::File::create(places.join(&number)).map(drop).doing("make", &places)?,

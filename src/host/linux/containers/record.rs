@@ -1,8 +1,10 @@
 //! What is kept of containers, below `containers` of the state directory: how each is to stand, how it was started, and what the
 //! engine's hooks have written of who runs.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use crate::host::linux::Doing;
@@ -12,6 +14,10 @@ use crate::host::{ContainerAsk, Device, Disk, DiskSource, Ending, HostError, Vol
 
 const ASKED: &str = "asked.json";
 const STARTED: &str = "started.json";
+const UNFINISHED: &str = "unfinished.json";
+const SOURCES: &str = "sources.json";
+const LINKS: &str = "links.json";
+const PROXIES: &str = "proxies.json";
 
 /// Names are no longer than this: the engine makes control groups of them.
 const NAME_MAX: usize = 200;
@@ -104,7 +110,7 @@ impl Folder {
         self.files.write(ASKED, ask)
     }
 
-    /// How it was started; its limits are those that it has now.
+    /// How it was started; its limits and devices are those that it has now.
     pub fn started(&self) -> Option<ContainerAsk> {
         self.files.read(STARTED)
     }
@@ -114,6 +120,59 @@ impl Folder {
         self.files.write(STARTED, ask)
     }
 
+    /// The devices that somebody has begun to attach or detach.
+    pub fn unfinished(&self) -> Vec<String> {
+        self.files.read(UNFINISHED).unwrap_or_default()
+    }
+
+    /// Writes down that the container may have any part of a device.
+    pub fn begin_device(&self, name: &str, device: &Device) -> Result<(), HostError> {
+        self.files.add_to(UNFINISHED, &name.to_owned())?;
+        let Some(mut started) = self.started() else { return Ok(()) };
+        started.devices.insert(name.to_owned(), device.clone());
+        self.start(&started)
+    }
+
+    /// Writes down that it has all of the device, or nothing.
+    pub fn end_device(&self, name: &str, is_attached: bool) -> Result<(), HostError> {
+        if !is_attached && let Some(mut started) = self.started() {
+            started.devices.remove(name);
+            self.start(&started)?;
+        }
+        self.files.take_from(UNFINISHED, &name.to_owned())
+    }
+
+    /// The device and inode that a disk shows: its source may have been replaced since.
+    pub fn source(&self, disk: &str) -> Option<(u64, u64)> {
+        self.files.read::<BTreeMap<String, _>>(SOURCES)?.remove(disk)
+    }
+
+    /// Writes down what a disk is about to show.
+    pub fn remember_source(&self, disk: &str, source: &Path) -> Result<(), HostError> {
+        let found = fs::metadata(source).doing("look at", source)?;
+        self.files.put_into(SOURCES, disk, (found.dev(), found.ino()))
+    }
+
+    /// The machine's ends of the interfaces that were added since the start: their names and indexes.
+    pub fn links(&self) -> BTreeMap<String, u32> {
+        self.files.read(LINKS).unwrap_or_default()
+    }
+
+    /// Writes down one of them.
+    pub fn remember_link(&self, name: &str, index: u32) -> Result<(), HostError> {
+        self.files.put_into(LINKS, name, index)
+    }
+
+    /// The process that was started last for a proxy device.
+    pub fn proxy(&self, name: &str) -> Option<Process> {
+        self.files.read::<BTreeMap<String, _>>(PROXIES)?.remove(name)
+    }
+
+    /// Writes down the process of a proxy device.
+    pub fn remember_proxy(&self, name: &str, process: Process) -> Result<(), HostError> {
+        self.files.put_into(PROXIES, name, process)
+    }
+
     /// Writes a file for the engine.
     pub fn write(&self, file: &str, text: &str) -> Result<(), HostError> {
         self.files.write_text(file, text)
@@ -121,7 +180,7 @@ impl Folder {
 
     /// Forgets what was said of an earlier start. Who runs stays: a start that was cut short goes on by itself.
     pub fn begin(&self) -> Result<(), HostError> {
-        ["lxc.log", "hook.log"].iter().try_for_each(|file| self.files.remove(file))
+        ["lxc.log", "hook.log", UNFINISHED, LINKS, PROXIES].iter().try_for_each(|file| self.files.remove(file))
     }
 
     /// Forgets everything.

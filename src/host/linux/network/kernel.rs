@@ -1,17 +1,23 @@
 //! Interfaces, addresses and routes through netlink: no programs, and no `/sys`, which shows another
 //! network namespace in some set-ups.
 
+use std::fs::File;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::os::fd::AsRawFd;
 
 use futures_util::TryStreamExt;
 use rtnetlink::packet_route::address::{AddressAttribute, AddressHeaderFlags, AddressMessage, AddressScope};
-use rtnetlink::packet_route::link::{InfoKind, LinkAttribute, LinkFlags, LinkInfo, LinkLayerType, LinkMessage};
+use rtnetlink::packet_route::link::{
+    InfoData, InfoKind, InfoVeth, LinkAttribute, LinkFlags, LinkInfo, LinkLayerType, LinkMessage,
+};
 use rtnetlink::packet_route::route::{RouteAddress, RouteAttribute, RouteMessage, RouteProtocol, RouteScope};
-use rtnetlink::{AddressMessageBuilder, Handle, LinkBridge, LinkMessageBuilder, LinkUnspec, RouteMessageBuilder};
+use rtnetlink::{
+    AddressMessageBuilder, Handle, LinkBridge, LinkMessageBuilder, LinkUnspec, LinkVeth, RouteMessageBuilder,
+};
 use rustix::io::Errno;
 use tokio::sync::OnceCell;
 
-use crate::host::{Cidr, Counters, Family, HostError, Link, LinkAddress, Mac, Reach};
+use crate::host::{Cidr, Counters, Family, HostError, Link, LinkAddress, Mac, Nic, Reach};
 
 /// The kernel's networks. The socket for questions and changes is opened at its first use and kept; see [`open`] for lists.
 #[derive(Default)]
@@ -63,6 +69,33 @@ impl Kernel {
         let made = made
             .ok_or_else(|| HostError::passing(&doing, "NetlinkFailed", "the new interface does not exist any more"))?;
         self.set(&doing, LinkUnspec::new_with_index(made.index).name(name).alias(mark)).await
+    }
+
+    /// Makes both ends of a container's interface in one step: one on its bridge, the other in the namespace `network`.
+    pub async fn make_veth(&self, nic: &Nic, network: &File, doing: &str) -> Result<(), HostError> {
+        let missing = || HostError::passing(doing, "BridgeMissing", format!("there is no bridge `{}`", nic.bridge));
+        let bridge = self.find(&nic.bridge).await?.ok_or_else(missing)?;
+        let mtu = nic.mtu.unwrap_or(bridge.mtu);
+        let far = LinkUnspec::new_with_name(&nic.name).address(nic.hwaddr.0.to_vec()).mtu(mtu);
+        let far = InfoData::Veth(InfoVeth::Peer(far.setns_by_fd(network.as_raw_fd()).build()));
+        // A bridge without an address of its own takes the lowest of its ports, and would change it.
+        let high = [&[0xfe, !nic.hwaddr.0[1]], &nic.hwaddr.0[2..]].concat();
+        let near = LinkVeth::new(&nic.host_name, &nic.name).set_info_data(far).address(high).mtu(mtu);
+        let request = self.handle().await?.link().add(near.controller(bridge.index).up().build());
+        request.execute().await.map_err(|error| failed(doing, &error))
+    }
+
+    /// Makes an interface that only queues packets. It may exist already.
+    pub async fn make_ifb(&self, name: &str) -> Result<(), HostError> {
+        let message = LinkMessageBuilder::<LinkUnspec>::new_with_info_kind(InfoKind::Ifb).name(name).up().build();
+        let done = self.handle().await?.link().add(message).execute().await;
+        ignoring(&format!("make the interface `{name}`"), done, &[Errno::EXIST])
+    }
+
+    /// Removes the interface of this name. It need not exist.
+    pub async fn delete_named(&self, name: &str) -> Result<(), HostError> {
+        let Some(link) = self.find(name).await? else { return Ok(()) };
+        self.delete(&link).await
     }
 
     /// Changes an interface.

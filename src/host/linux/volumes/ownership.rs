@@ -1,21 +1,16 @@
 //! Whose the files of a volume are. On disk they have the numbers that users have in the container, and the kernel translates
 //! them where the volume is mounted. Where a file system cannot do that, they are given the numbers of the machine.
 
-use std::ffi::CStr;
-use std::fs::File;
-use std::io::Write;
-use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::Path;
-use std::process::{Command, Stdio};
 
-use rustix::fs::{CWD, Gid, Mode, Uid, XattrFlags, lgetxattr, lsetxattr};
-use rustix::mount::{OpenTreeFlags, open_tree};
+use rustix::fs::{Gid, Mode, Uid, XattrFlags, lgetxattr, lsetxattr};
 
 use super::mark::{Mark, Owners};
 use super::place::{Place, files};
 use crate::host::linux::background::{Task, in_background};
-use crate::host::linux::{Doing, SEARCH_PATH};
+use crate::host::linux::bind_mount::BindMount;
+use crate::host::linux::{Doing, namespaces};
 use crate::host::{HostError, IdRange, StepContext, VolumeId};
 
 const CAPABILITY: &str = "security.capability";
@@ -109,66 +104,10 @@ fn rights_for(rights: &[u8], owners: Owners) -> Option<Vec<u8>> {
 
 /// Whether the kernel can translate the owners of files here: tried out, on a mount that nobody sees.
 fn can_translate(files: &Path) -> bool {
-    let tried = || -> std::io::Result<()> {
-        let users = users()?;
-        let flags = OpenTreeFlags::OPEN_TREE_CLONE | OpenTreeFlags::OPEN_TREE_CLOEXEC;
-        let tree = open_tree(CWD, files, flags)?;
-        translate(&tree, &users)
-    };
+    let tried = || BindMount::of(files)?.translate(&namespaces::scratch("user")?);
     tried()
         .inspect_err(|error| tracing::debug!(%error, path = %files.display(), "owners are not translated here"))
         .is_ok()
-}
-
-/// A user namespace to try it out with: that of a program that waits until it is not needed any more.
-fn users() -> std::io::Result<File> {
-    let mut waiting = Command::new("unshare");
-    waiting.args(["--user", "cat"]).env_clear().env("PATH", SEARCH_PATH);
-    let mut waiting = waiting.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
-    let (mut input, mut output) = (waiting.stdin.take(), waiting.stdout.take());
-    let opened = (|| {
-        // It answers once it is in its namespace.
-        if let (Some(input), Some(output)) = (&mut input, &mut output) {
-            input.write_all(b".")?;
-            std::io::Read::read_exact(output, &mut [0])?;
-        }
-        let process = format!("/proc/{}", waiting.id());
-        std::fs::write(format!("{process}/uid_map"), "0 1000000 1")?;
-        std::fs::write(format!("{process}/gid_map"), "0 1000000 1")?;
-        File::open(format!("{process}/ns/user"))
-    })();
-    drop(input);
-    waiting.wait()?;
-    opened
-}
-
-/// What mount_setattr(2) is given.
-#[repr(C)]
-struct MountAttributes {
-    set: u64,
-    clear: u64,
-    propagation: u64,
-    users: u64,
-}
-
-#[expect(unsafe_code, reason = "no crate in use here knows this system call")]
-fn translate(tree: &OwnedFd, users: &impl AsFd) -> std::io::Result<()> {
-    const NOTHING: &CStr = c"";
-    const IDMAP: u64 = 0x0010_0000;
-    let users = users.as_fd().as_raw_fd();
-    let attributes = MountAttributes { set: IDMAP, clear: 0, propagation: 0, users: u64::try_from(users).unwrap_or(0) };
-    // SAFETY: the path and the attributes outlive the call, which only reads them; their size is given; both files are open.
-    let result = unsafe {
-        libc::syscall(
-            libc::SYS_mount_setattr,
-            tree.as_raw_fd(),
-            NOTHING.as_ptr(),
-            libc::AT_EMPTY_PATH,
-            std::ptr::from_ref(&attributes),
-            size_of::<MountAttributes>(),
-        )
-    };
-    if result == 0 { Ok(()) } else { Err(std::io::Error::last_os_error()) }
 }
 
 /// Opens a volume for its container where the kernel does not translate: the container's root must pass it.

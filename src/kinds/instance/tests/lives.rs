@@ -232,7 +232,7 @@ fn keys_and_devices_come_from_the_profiles_and_its_own_ones_win() {
         .values()
         .filter_map(|device| match device {
             Device::Nic(nic) => Some(format!("{} {} {:?}", nic.name, nic.bridge, nic.mtu)),
-            Device::Disk(_) => None,
+            _ => None,
         })
         .collect();
     assert_eq!(nics, ["eth0 lxdbr0 None", "eth1 br0 Some(1400)"]);

@@ -34,7 +34,7 @@ fn devices(work: &Work) -> Result<Vec<String>, &'static str> {
             DiskSource::Volume(id) => Some(format!("{id} at {}", disk.path)),
             DiskSource::Path { .. } => None,
         },
-        Device::Nic(_) => None,
+        _ => None,
     };
     Ok(asked.devices.values().filter_map(volume).collect())
 }

@@ -1,7 +1,8 @@
 //! The base forms: each has a name in the key table, a description with an example, and a regular expression for
 //! schemas.
 
-use super::{fits, net, proxy};
+use super::{fits, net};
+use crate::host::ProxyAddress;
 use crate::kinds::tables::value;
 use crate::model::split_address;
 
@@ -342,7 +343,7 @@ impl Base {
             Self::Range6 => net::is_range(value, net::is_ipv6),
             Self::UplinkSubnet => net::is_uplink_subnet(value),
             Self::VlanRange => net::is_vlan_range(value),
-            Self::Proxy => value.parse::<proxy::ProxyAddress>().is_ok(),
+            Self::Proxy => value.parse::<ProxyAddress>().is_ok(),
             Self::Listen => split_address(value).is_some(),
             Self::IdRange => fits::is_id_range(value),
             Self::Path => value.starts_with('/'),

@@ -7,10 +7,8 @@
 mod base;
 mod fits;
 mod net;
-mod proxy;
 
 pub use base::Base;
-pub use proxy::{Protocol, ProxyAddress};
 
 /// The form of a configuration value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
