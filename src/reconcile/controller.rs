@@ -19,7 +19,7 @@ use super::backoff::wait_ms;
 use super::input_watch::InputWatch;
 use super::lister::Lister;
 use super::status_update::StatusUpdate;
-use super::task::{Decider, Registry, Task, Version};
+use super::task::{Decider, Registry, Task, Version, put_in_start_order};
 use super::work_queue::{Trigger, WorkQueue};
 use crate::host::{Host, StepContext, StepsUnderWay};
 use crate::kinds::{self, ActOutcome, Rng};
@@ -40,6 +40,8 @@ pub struct Controller {
     /// The objects on hold, which only users may change now.
     held: BTreeSet<Key>,
     is_unconfirmed: bool,
+    /// Whether it has yet to look at all objects of a confirmed state.
+    is_starting: bool,
     reports: Vec<PlacementReport>,
     tally: AttemptMetrics,
     under_way: watch::Sender<StepsUnderWay>,
@@ -78,6 +80,7 @@ impl Controller {
             inputs: InputWatch::default(),
             held: BTreeSet::new(),
             is_unconfirmed: false,
+            is_starting: true,
             reports: Vec::new(),
             tally: AttemptMetrics::default(),
             under_way,
@@ -105,7 +108,11 @@ impl Controller {
         self.cancel_removed(&objects, state)?;
         let now = self.host.clock.now();
         self.attempts.keep(&self.me, &objects, trigger);
-        let tasks = self.tasks(&objects, state, trigger, now)?;
+        let mut tasks = self.tasks(&objects, state, trigger, now)?;
+        if self.is_starting && trigger == Trigger::Resync && !self.is_unconfirmed {
+            self.is_starting = false;
+            put_in_start_order(&mut tasks);
+        }
         let reports = objects.iter().filter_map(|object| self.attempts.unreported(&self.me, object, now));
         self.reports.extend(reports);
         self.enqueue(tasks, trigger);

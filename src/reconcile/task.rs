@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::lister::Lister;
 use super::work_queue::{Gates, Trigger};
-use crate::kinds::{self, AnyActuator, Inputs, Intent, Kind, Local, Need, Work};
+use crate::kinds::{self, AnyActuator, Inputs, Intent, Kind, Local, Need, StartOrder, Work};
 use crate::model::{
     Assignment, Generation, Heal, KeptContent, Key, MemberName, Object, Phase, Placement, PlacementPolicy, Revision,
     Spec,
@@ -165,6 +165,21 @@ impl Decider<'_> {
             Actor::Nothing | Actor::Unknown => (Vec::new(), usize::MAX),
         };
         Ok(Gates { intent: work.intent, needs, occupies: occupies.into_iter().collect(), parallel_max })
+    }
+}
+
+/// Lets the objects that a member had before it started wait for each other in their [`StartOrder`]. New ones may take long, and
+/// nobody waits for them.
+pub(super) fn put_in_start_order(tasks: &mut [Task]) {
+    let order = |task: &Task| match (task.actor, &task.work) {
+        (Actor::Node(node), Work { local, intent: Intent::Present }) if local.known => {
+            Some((local.key.clone(), node.start_order(local)?))
+        }
+        _ => None,
+    };
+    let mut predecessors = StartOrder::predecessors(tasks.iter().filter_map(order).collect());
+    for task in tasks {
+        task.gates.needs.extend(predecessors.remove(&task.object.key).unwrap_or_default());
     }
 }
 

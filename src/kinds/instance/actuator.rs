@@ -2,6 +2,7 @@
 
 use super::InstanceSpec;
 use super::ask::{ask, bare, bare_other, reservations, root};
+use super::autostart::Autostart;
 use super::names::machine_name;
 use super::origin::Origin;
 use super::power::LAST_POWER;
@@ -11,7 +12,7 @@ use crate::host::{
     ContainerAsk, ContainerMedium, ContainerSeen, ContainerStep, ExpectedImage, Host, HostError, ServiceState,
     StepContext, VolumeAsk, VolumeStep, fetch_image,
 };
-use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice};
+use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
 use crate::kinds::snapshots::lost_notice;
 use crate::model::{Condition, Config, Key};
 
@@ -94,6 +95,10 @@ impl Actuator for InstanceActuator {
             }
             Step::Reserve(addresses) => host.network.reserve(&machine_name(&local.key), addresses).await,
             Step::Container(step) => host.containers.act(&findable(local), step).await,
+            Step::Delay(delay) => {
+                let _a_change_ends_it_early = tokio::time::timeout(*delay, context.cancelled()).await;
+                Ok(())
+            }
             Step::RemoveEarlier => match &local.spec.origin {
                 Some(origin) => {
                     let earlier = bare_other(local, origin.other());
@@ -112,6 +117,10 @@ impl Actuator for InstanceActuator {
             step,
             Step::Fetch(_) | Step::Root(_, VolumeStep::Make(_)) | Step::Container(ContainerStep::Stop { .. })
         )
+    }
+
+    fn start_order(&self, local: &Local<InstanceSpec>) -> Option<StartOrder> {
+        Some(Autostart::of(local).order())
     }
 
     fn learned(&self, local: &Local<InstanceSpec>, have: &Observed) -> Config {

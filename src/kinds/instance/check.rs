@@ -17,8 +17,7 @@ use crate::model::{ClusterState, Config, Key};
 const PROBLEMS_MAX: usize = 100;
 
 /// Keys that are stored and do nothing to a container yet. A final dot stands for all that begin so.
-const WITHOUT_EFFECT: [&str; 17] = [
-    "boot.autostart.",
+const WITHOUT_EFFECT: [&str; 16] = [
     "cloud-init.",
     "limits.cpu.",
     "limits.disk.priority",

@@ -24,6 +24,7 @@
 
 mod actuator;
 mod ask;
+mod autostart;
 mod check;
 mod complete;
 mod expand;

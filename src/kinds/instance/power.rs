@@ -123,8 +123,8 @@ pub struct Wish<'a> {
     pub stop: StopRequest,
     /// Whether a manifest declares that it is up: then it is started again whenever it has ended.
     pub is_declared: bool,
-    /// Whether it is started again with the machine: `boot.autostart`.
-    pub autostart: bool,
+    /// Whether it is started again with the machine: `boot.autostart`. Without it, it is if it ran.
+    pub autostart: Option<bool>,
     /// The value of [`LAST_POWER`].
     pub last: Option<&'a str>,
 }
@@ -155,9 +155,13 @@ impl Wish<'_> {
             Some(Ending::Reboot) => true,
             _ if is_up && (is_open || self.is_declared) => true,
             Some(Ending::Halt) => false,
-            // It ran until the machine was restarted.
-            None => self.last == Some(UP) && self.autostart,
+            None => self.was_up_before_boot(ended) && self.autostart.unwrap_or(self.last == Some(UP)),
         }
+    }
+
+    /// Whether a container that does not run was started in an earlier life of the machine, and nobody has stopped it since.
+    pub fn was_up_before_boot(&self, ended: Option<Ending>) -> bool {
+        ended.is_none() && matches!(self.last, Some(UP | ENDED))
     }
 
     /// The new value of [`LAST_POWER`], once there is nothing to do.
@@ -178,7 +182,7 @@ mod tests {
         state: None,
         stop: StopRequest { force: false, timeout_s: None, restart: false },
         is_declared: false,
-        autostart: true,
+        autostart: None,
         last: None,
     };
 
@@ -221,6 +225,9 @@ mod tests {
         let ended = Wish { last: Some(ENDED), ..up };
         assert_eq!(words(ended, Power::Stopped, Some(Ending::Halt)), "");
         assert_eq!(words(ended, Power::Stopped, None), "", "not when the machine is restarted either");
+        let always = Wish { autostart: Some(true), ..ended };
+        assert_eq!(words(always, Power::Stopped, Some(Ending::Halt)), "");
+        assert_eq!(words(always, Power::Stopped, None), "start it");
         assert_eq!(words(Wish { is_declared: true, ..ended }, Power::Stopped, None), "start it");
         assert_eq!(words(Wish { state: None, ..up }, Power::Stopped, Some(Ending::Reboot)), "start it");
     }
@@ -230,7 +237,7 @@ mod tests {
         for state in [None, Some(PowerState::Running)] {
             let ran = Wish { state, last: Some(UP), ..WISH };
             assert_eq!(words(ran, Power::Stopped, None), "start it");
-            assert_eq!(words(Wish { autostart: false, ..ran }, Power::Stopped, None), "");
+            assert_eq!(words(Wish { autostart: Some(false), ..ran }, Power::Stopped, None), "");
         }
     }
 

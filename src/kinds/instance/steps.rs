@@ -4,10 +4,12 @@
 //! again, with the pool that it is in, even when a profile has changed since.
 
 use std::fmt;
+use std::time::Duration;
 
 use super::InstanceSpec;
 use super::ask::{ask, doing, reservations, root};
-use super::check::{is_off, is_on};
+use super::autostart::Autostart;
+use super::check::is_on;
 use super::expand::expand;
 use super::origin::Origin;
 use super::power::{LAST_POWER, PowerState, Wish};
@@ -48,6 +50,8 @@ pub enum Step {
     Reserve(Vec<Reservation>),
     /// Changes the container.
     Container(ContainerStep),
+    /// Lets the instances wait that start after it.
+    Delay(Duration),
     /// Removes the container that it had under its earlier name.
     RemoveEarlier,
 }
@@ -61,6 +65,7 @@ impl fmt::Display for Step {
             Self::Reserve(all) if all.is_empty() => f.write_str("release its addresses"),
             Self::Reserve(_) => f.write_str("reserve its addresses"),
             Self::Container(step) => step.fmt(f),
+            Self::Delay(delay) => write!(f, "let the next one wait {} s", delay.as_secs()),
             Self::RemoveEarlier => f.write_str("remove what is left under its earlier name"),
         }
     }
@@ -96,7 +101,7 @@ pub fn wish(local: &Local<InstanceSpec>) -> Wish<'_> {
         state: local.spec.state,
         stop: local.spec.stop.unwrap_or_default(),
         is_declared: PowerState::ALL.into_iter().any(is_up),
-        autostart: !is_off(&expand(&local.spec, &local.inputs).config, "boot.autostart"),
+        autostart: Autostart::of(local).is_on,
         last: local.config.value(LAST_POWER),
     }
 }
@@ -134,7 +139,11 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<V
     if power != Power::Stopped && container.is_some_and(|container| !container.is_limited) {
         steps.push(Step::Container(ContainerStep::Limit));
     }
-    steps.extend(wish(local).steps(power, ended).into_iter().map(Step::Container));
+    let wish = wish(local);
+    steps.extend(wish.steps(power, ended).into_iter().map(Step::Container));
+    if wish.was_up_before_boot(ended) && steps.contains(&Step::Container(ContainerStep::Start)) {
+        steps.extend(Autostart::of(local).delay.map(Step::Delay));
+    }
     // Last, so that a device that cannot be had does not keep it from being stopped. A start and an end see to devices themselves.
     if container.is_some_and(|container| !container.has_devices) && !steps.iter().any(Step::starts_or_ends) {
         steps.push(Step::Container(ContainerStep::Plug));

@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::inputs::Inputs;
+use super::start_order::StartOrder;
 use crate::host::{Host, HostError, Lasting, StepContext, Unfit};
 use crate::model::{Config, Generation, Key, MemberName, Object, Revision, Spec};
 
@@ -99,6 +100,11 @@ pub trait Actuator: Send + Sync + 'static {
     fn occupies(&self, local: &Local<Self::Spec>) -> Vec<String> {
         let _ = local;
         Vec::new()
+    }
+
+    /// When the object is brought back after the member has started; `None` when that does not matter.
+    fn start_order(&self, _local: &Local<Self::Spec>) -> Option<StartOrder> {
+        None
     }
 
     /// How many objects of the kind are reconciled in parallel.
@@ -247,6 +253,9 @@ pub trait AnyActuator: Send + Sync {
     /// See [`Actuator::occupies`]; nothing for a spec that does not parse.
     fn occupies(&self, local: &Local<Spec>) -> Vec<String>;
 
+    /// See [`Actuator::start_order`].
+    fn start_order(&self, local: &Local<Spec>) -> Option<StartOrder>;
+
     /// See [`Actuator::parallel_max`].
     fn parallel_max(&self) -> usize;
 }
@@ -306,6 +315,10 @@ impl<A: Actuator> AnyActuator for A {
 
     fn occupies(&self, local: &Local<Spec>) -> Vec<String> {
         typed::<A>(local).map(|local| Actuator::occupies(self, &local)).unwrap_or_default()
+    }
+
+    fn start_order(&self, local: &Local<Spec>) -> Option<StartOrder> {
+        Actuator::start_order(self, &typed::<A>(local).ok()?)
     }
 
     fn parallel_max(&self) -> usize {

@@ -21,7 +21,8 @@ pub mod requirements;
 pub mod resolve;
 pub mod resource;
 pub mod seeded_rng;
-pub mod unknown_fields;
+pub mod start_order;
+mod unknown_fields;
 
 pub use actuator::{ActOutcome, Actuator, AnyActuator, Intent, Local, Notice, Work};
 pub use column::{Column, Form};
@@ -36,4 +37,5 @@ pub use need::{Need, Strength};
 pub use problem::{Problem, Spot};
 pub use requirements::Requirements;
 pub use resource::Resource;
+pub use start_order::StartOrder;
 pub use unknown_fields::{UnknownFields, unless_held};
