@@ -45,6 +45,8 @@ impl Condition {
     pub const RESTORED: &str = "Restored";
     /// The reason of a placement of which a part takes effect only after a restart.
     pub const RESTART_NEEDED: &str = "RestartNeeded";
+    /// The reason of an instance with keys that do nothing.
+    pub const KEYS_IGNORED: &str = "KeysIgnored";
     /// The reason of an instance that has lost a snapshot.
     pub const SNAPSHOT_LOST: &str = "SnapshotLost";
 

@@ -86,8 +86,9 @@ impl StatusUpdate {
         let Condition { state, reason, message, since } = &placement.condition;
         let is_same_text = (*state, reason, message) == (self.state, &self.reason, &self.message)
             && self.restored.is_none_or(|at| at == *since);
-        // What needed a restart has had it, and what was lost is back.
-        let is_over = [Condition::RESTART_NEEDED, Condition::SNAPSHOT_LOST].contains(&reason.as_str());
+        // What needed a restart has had it, what was lost is back, and what was ignored is unset.
+        let is_over =
+            [Condition::RESTART_NEEDED, Condition::SNAPSHOT_LOST, Condition::KEYS_IGNORED].contains(&reason.as_str());
         let still_ready = self.reason == "Ready" && *state == ConditionState::Ready && !is_over;
         let has_learned = self.learned.iter().all(|(key, value)| placement.config.get(key) == Some(value));
         // The store keeps the inputs of successful attempts only.

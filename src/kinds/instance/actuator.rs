@@ -3,11 +3,12 @@
 use super::InstanceSpec;
 use super::ask::{ask, bare, bare_other, reservations, root};
 use super::autostart::Autostart;
+use super::expand::expand;
 use super::names::machine_name;
 use super::origin::Origin;
 use super::power::LAST_POWER;
 use super::steps::{Observed, Step, absent, present, wish};
-use super::volumes;
+use super::{volumes, without_effect};
 use crate::host::{
     ContainerAsk, ContainerMedium, ContainerSeen, ContainerStep, ExpectedImage, Host, HostError, ServiceState,
     StepContext, VolumeAsk, VolumeStep, fetch_image,
@@ -133,10 +134,19 @@ impl Actuator for InstanceActuator {
             return Some(notice);
         }
         let parts = have.container.as_ref().map(|container| container.needs_restart.join(", "));
-        let parts = parts.filter(|parts| !parts.is_empty())?;
+        let Some(parts) = parts.filter(|parts| !parts.is_empty()) else { return ignored_keys(local) };
         let message = format!("it runs as it was started: a restart is needed for {parts}");
         Some(Notice { reason: Condition::RESTART_NEEDED, message })
     }
+}
+
+/// Tells of keys that do nothing, also those of profiles: LXD's clients are shown no warnings when they set one.
+fn ignored_keys(local: &Local<InstanceSpec>) -> Option<Notice> {
+    let all = expand(&local.spec, &local.inputs);
+    let warnings = without_effect::warnings(&all.config, &all.devices);
+    let keys: Vec<String> = warnings.iter().map(|warning| warning.path[1..].join(".")).collect();
+    let message = format!("these keys have no effect on containers: {}", keys.join(", "));
+    (!keys.is_empty()).then_some(Notice { reason: Condition::KEYS_IGNORED, message })
 }
 
 /// The container of the instance that the root comes from. That of a copy does not matter once the copy is made.

@@ -6,38 +6,30 @@ use std::net::IpAddr;
 use super::InstanceSpec;
 use super::complete::{effective, image_of, is_fingerprint};
 use super::expand::{Expanded, expand_with};
-use super::{traffic, volumes};
+use super::{traffic, volumes, without_effect};
 use crate::host::Cidr;
 use crate::kinds::device;
 use crate::kinds::registry::Problem;
 use crate::kinds::tables::value;
 use crate::model::{ClusterState, Config, Key};
 
-/// The number of reported keys without an effect.
-const PROBLEMS_MAX: usize = 100;
-
-/// Keys that are stored and do nothing to a container yet. A final dot stands for all that begin so.
-const WITHOUT_EFFECT: [&str; 16] = [
-    "cloud-init.",
-    "limits.cpu.",
-    "limits.disk.priority",
-    "limits.hugepages.",
-    "limits.kernel.",
-    "limits.memory.",
-    "linux.",
-    "nvidia.",
-    "security.idmap.",
-    "security.protection.shift",
+/// Keys without which a container would not be what its owner relies on.
+const RELIED_UPON: [&str; 11] = [
+    "raw.apparmor",
+    "raw.idmap",
+    "raw.lxc",
+    "raw.seccomp",
     "security.protection.start",
-    "security.syscalls.",
-    "snapshots.",
-    "user.network-config",
-    "user.user-data",
-    "user.vendor-data",
+    "security.syscalls.allow",
+    "security.syscalls.blacklist",
+    "security.syscalls.blacklist_compat",
+    "security.syscalls.deny",
+    "security.syscalls.deny_compat",
+    "security.syscalls.whitelist",
 ];
 
-/// Keys without which a container would not be what its owner relies on.
-const RELIED_UPON: [&str; 4] = ["raw.apparmor", "raw.idmap", "raw.lxc", "raw.seccomp"];
+/// The same for disks.
+const OF_DISKS: [&str; 3] = ["raw.mount.options", "recursive", "source.snapshot"];
 
 /// The same for interfaces.
 const OF_INTERFACES: [&str; 7] = [
@@ -58,7 +50,9 @@ pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
     let mut problems: Vec<Problem> = fault.map(name).into_iter().collect();
     problems.extend(device::check(&spec.devices));
     problems.extend(unsupported(&spec.config, &spec.devices));
-    problems.extend(without_effect(&spec.config));
+    let mut warnings = without_effect::warnings(&spec.config, &spec.devices);
+    warnings.retain(|warning| problems.iter().all(|refused| refused.path != warning.path));
+    problems.extend(warnings);
     problems
 }
 
@@ -150,7 +144,7 @@ pub fn unsupported(config: &Config, devices: &BTreeMap<String, Config>) -> Vec<P
         let text = "privileged containers are not supported: their root would be that of the machine";
         problems.push(at("security.privileged", text.to_owned()));
     }
-    let relied_upon = RELIED_UPON.into_iter().filter(|name| config.value(name).is_some());
+    let relied_upon = RELIED_UPON.into_iter().filter(|name| config.value(name).is_some() && !is_off(config, name));
     problems.extend(relied_upon.map(|name| at(name, format!("`{name}` is not supported"))));
     problems.extend(devices.iter().filter_map(|(name, device)| unsupported_device(name, device)));
     problems
@@ -162,6 +156,12 @@ fn unsupported_device(name: &str, device: &Config) -> Option<Problem> {
     };
     let has =
         |key: &&str| device.value(key).is_some_and(|value| value != "none" && value::read_bool(value) != Some(false));
+    if let Some(key) = ["attached", "connected"].into_iter().find(|key| is_off(device, key)) {
+        return at(key, format!("`{key}: false` is not supported: remove the device"));
+    }
+    if let Some(key) = OF_DISKS.into_iter().find(has) {
+        return at(key, format!("`{key}` is not supported for disks"));
+    }
     match device.value("type")? {
         "none" | "proxy" => None,
         "nic" => {
@@ -183,20 +183,6 @@ fn unsupported_device(name: &str, device: &Config) -> Option<Problem> {
         }
         kind => at("type", format!("devices of the type {kind} are not supported")),
     }
-}
-
-fn without_effect(config: &Config) -> Vec<Problem> {
-    let is_listed = |name: &str| {
-        WITHOUT_EFFECT
-            .iter()
-            .any(|listed| if listed.ends_with('.') { name.starts_with(listed) } else { name == *listed })
-    };
-    let idle = config.keys().filter(|name| is_listed(name) && config.value(name).is_some());
-    let warn = |name: &String| {
-        Problem::at_key("SB032", &["config", name], format!("`{name}` is kept and has no effect on containers"))
-            .as_warning()
-    };
-    idle.take(PROBLEMS_MAX).map(warn).collect()
 }
 
 /// Whether a boolean key is set and true.

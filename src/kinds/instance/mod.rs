@@ -37,6 +37,7 @@ mod steps;
 mod tests;
 mod traffic;
 mod volumes;
+mod without_effect;
 
 use std::collections::BTreeMap;
 

@@ -45,6 +45,16 @@ fn what_this_version_does_not_have_is_refused_or_told() {
         (json!({"config": {"security.privileged": "true"}}), "error SB032 config/security.privileged"),
         (json!({"config": {"raw.lxc": "x"}}), "error SB032 config/raw.lxc"),
         (json!({"config": {"limits.cpu.allowance": "10%"}}), "warning SB032 config/limits.cpu.allowance"),
+        (json!({"config": {"boot.stop.priority": "3"}}), "warning SB032 config/boot.stop.priority"),
+        (json!({"config": {"security.syscalls.deny": "ptrace"}}), "error SB032 config/security.syscalls.deny"),
+        (
+            device(json!({"type": "nic", "network": "lan", "queue.tx.length": "9"})),
+            "warning SB032 devices/d/queue.tx.length",
+        ),
+        (
+            device(json!({"type": "disk", "source": "/v", "path": "/v", "recursive": "true"})),
+            "error SB032 devices/d/recursive",
+        ),
         (device(json!({"type": "gpu"})), "error SB032 devices/d/type"),
         (device(json!({"type": "nic", "nictype": "macvlan", "parent": "eth0"})), "error SB032 devices/d/nictype"),
         (device(json!({"type": "nic", "network": "lan", "ipv4.address": "10.0.0.9"})), ""),
