@@ -1,13 +1,20 @@
 //! Leaves a cluster: the member becomes standalone again.
 
 use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
 
 use super::failed;
 use crate::api::ApiError;
 use crate::daemon::context::DaemonContext;
+use crate::host::{ContainerAsk, ContainerStep, Containers, Power};
 use crate::kinds;
 use crate::model::{Config, Key, LivenessReport, Object, PlacementPolicy, ReadSet};
 use crate::service::{HeardReport, LeaveReason, Server, cluster_disabled, store_failed};
+
+/// So long the containers of a removed member may take to stop.
+const STOP_MAX: Duration = Duration::from_secs(5);
 
 /// Leaves the cluster, and starts with an empty store.
 pub async fn leave(daemon: &DaemonContext, server: &Arc<Server>, why: LeaveReason, by: &str) -> Result<(), ApiError> {
@@ -31,6 +38,10 @@ pub async fn leave(daemon: &DaemonContext, server: &Arc<Server>, why: LeaveReaso
 async fn stand_alone(daemon: &DaemonContext, server: &Arc<Server>, why: LeaveReason) -> Result<(), ApiError> {
     let node = server.replica.node();
     daemon.end_loops().await;
+    // Before the database goes: after a crash the member finds out again that it was removed.
+    if why != LeaveReason::Requested {
+        stop_all(server.host.containers.as_ref()).await;
+    }
     server.lifecycle.listen(&Config::default()).await?;
     node.store.shutdown().await;
     match why {
@@ -49,6 +60,22 @@ async fn stand_alone(daemon: &DaemonContext, server: &Arc<Server>, why: LeaveRea
     server.trust.refresh(&server.replica.store());
     daemon.restart_loops(server).await;
     Ok(())
+}
+
+/// Stops the containers of a removed member: the cluster may run them elsewhere by now. Their files stay.
+async fn stop_all(containers: &dyn Containers) {
+    let stop = |container: ContainerAsk| async move {
+        tracing::warn!(container = container.name, "it is stopped, because its member was removed; its files stay");
+        if containers.act(&container, &ContainerStep::Stop { within: STOP_MAX }).await.is_err()
+            && let Err(error) = containers.act(&container, &ContainerStep::Kill).await
+        {
+            tracing::error!(%error, "a container may run twice: switch this machine off");
+        }
+    };
+    let all = containers.list().await;
+    let all = all.inspect_err(|error| tracing::error!(%error, "containers may run twice: switch this machine off"));
+    let running = all.into_iter().flatten().filter(|entry| entry.power != Power::Stopped);
+    join_all(running.map(|entry| stop(ContainerAsk::bare(entry.name, entry.uid.unwrap_or_default())))).await;
 }
 
 /// Refuses to leave when other members have to remove this one, or when the last member has objects that would be lost.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::id_range::IdRange;
 use super::limits::Limits;
 use super::proxy::Proxy;
-use crate::host::{Mac, VolumeId};
+use crate::host::{Mac, VolumeId, VolumeKind};
 use crate::model::Revision;
 
 /// A container as one member is to have it, with every choice made.
@@ -157,6 +157,22 @@ pub enum ContainerStep {
 }
 
 impl ContainerAsk {
+    /// The minimum that is needed to find, end and remove a container.
+    pub fn bare(name: String, uid: Revision) -> Self {
+        Self {
+            root: VolumeId { pool: String::new(), kind: VolumeKind::Container, name: name.clone() },
+            name,
+            uid,
+            hostname: String::new(),
+            architecture: std::env::consts::ARCH.to_owned(),
+            ids: IdRange::ANY,
+            limits: Limits::default(),
+            environment: BTreeMap::new(),
+            devices: BTreeMap::new(),
+            nesting: false,
+        }
+    }
+
     /// What a container that was started as `started` has only once it is started again, in LXD's words where it has some.
     pub fn needs_restart(&self, started: &Self) -> Vec<&'static str> {
         let parts = [

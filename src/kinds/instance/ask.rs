@@ -13,8 +13,8 @@ use super::origin::OtherInstance;
 use super::traffic::{self, Fault};
 use super::volumes::is_required;
 use crate::host::{
-    Bandwidth, ContainerAsk, Device, Disk, DiskSource, HostError, IdRange, Limits, Mac, Nic, Reservation, VolumeAsk,
-    VolumeId, VolumeKind,
+    Bandwidth, ContainerAsk, Device, Disk, DiskSource, HostError, Limits, Mac, Nic, Reservation, VolumeAsk, VolumeId,
+    VolumeKind,
 };
 use crate::kinds::custom_volume::VolumeName;
 use crate::kinds::registry::Local;
@@ -54,19 +54,7 @@ pub fn ask(local: &Local<InstanceSpec>) -> Result<ContainerAsk, HostError> {
 
 /// The minimum that is needed to find and remove a container, whatever its settings are.
 pub fn bare(local: &Local<InstanceSpec>) -> ContainerAsk {
-    let name = machine_name(&local.key);
-    ContainerAsk {
-        root: VolumeId { pool: String::new(), kind: VolumeKind::Container, name: name.clone() },
-        name,
-        uid: local.uid,
-        hostname: local.key.name.clone(),
-        architecture: std::env::consts::ARCH.to_owned(),
-        ids: IdRange::ANY,
-        limits: Limits::default(),
-        environment: BTreeMap::new(),
-        devices: BTreeMap::new(),
-        nesting: false,
-    }
+    ContainerAsk { hostname: local.key.name.clone(), ..ContainerAsk::bare(machine_name(&local.key), local.uid) }
 }
 
 /// The minimum that is needed to find and remove the container of another instance.

@@ -8,9 +8,10 @@
 //! ([`Controller::confirm`](crate::reconcile::Controller::confirm)): what was placed elsewhere while it was away is not
 //! started again.
 //!
-//! One thing breaks this promise: a member that is removed by force while it still runs. It does not hear of the removal,
-//! and what is placed anew on another member then runs on both. So such a member has to be switched off first. Members
-//! do not end their containers when they lose the cluster, because every broken switch would end all of them.
+//! One thing breaks this promise: a member that is removed by force while it still runs. It stops its containers once it
+//! hears of that; until then, what is placed anew on another member runs on both. So such a member has to be switched
+//! off first. Members do not end their containers when they lose the cluster, because every broken switch would end
+//! all of them.
 //!
 //! # On and off
 //!
