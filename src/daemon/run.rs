@@ -138,7 +138,11 @@ impl Daemon {
             passwords: Passwords::default(),
             tally: watch::Sender::new(AttemptMetrics::default()),
             steps: watch::Sender::default(),
-            host: Host { image_source: Arc::new(OtherMembers::new(server.clone())), ..host },
+            host: Host {
+                image_source: Arc::new(OtherMembers::new(server.clone())),
+                after_step: options.crash.after_step(&options.state_dir),
+                ..host
+            },
             environment: machine::environment(),
             crash: options.crash,
             lifecycle: Arc::new(Lifecycle::new(lifecycle, server.clone())),

@@ -71,6 +71,9 @@ pub type ByteStream = Pin<Box<dyn AsyncRead + Send>>;
 /// A future that ends when something that the daemon made on the machine was changed or lost.
 pub type Disturbance<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
+/// What is told of a step, in words.
+pub type AfterStep = Arc<dyn Fn(&str) + Send + Sync>;
+
 /// One machine. Cheap to clone.
 #[derive(Clone)]
 pub struct Host {
@@ -94,6 +97,8 @@ pub struct Host {
     pub clock: Arc<dyn Clock>,
     /// Its directories.
     pub dirs: Dirs,
+    /// Told of each step that is done. Tests let the daemon die there.
+    pub after_step: Option<AfterStep>,
 }
 
 /// The directories of one daemon.

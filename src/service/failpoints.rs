@@ -1,7 +1,12 @@
-//! Failpoints for tests: the daemon aborts at a chosen point of a join, as with `kill -9`. The next start then finds
+//! Failpoints for tests: the daemon aborts at a chosen point, as with `kill -9`. The next start then finds
 //! what a power cut would leave.
 
-/// A point of a join.
+use std::path::Path;
+use std::sync::Arc;
+
+use crate::host::AfterStep;
+
+/// A point of a join, or of the work on an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failpoint {
     /// The joiner has its offer and has stored nothing yet.
@@ -22,10 +27,13 @@ pub enum Failpoint {
     Seated,
     /// The leader has committed the join and has not responded yet.
     Admitted,
+    /// A step is done that the file `crashed-steps` of the state directory does not list yet. It is added, so that daemons that
+    /// follow each other die once after every step.
+    NewStep,
 }
 
 impl Failpoint {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::Offered,
         Self::Prepared,
         Self::Following,
@@ -35,6 +43,7 @@ impl Failpoint {
         Self::Recorded,
         Self::Seated,
         Self::Admitted,
+        Self::NewStep,
     ];
 
     fn word(self) -> &'static str {
@@ -48,6 +57,7 @@ impl Failpoint {
             Self::Recorded => "join-recorded",
             Self::Seated => "join-seated",
             Self::Admitted => "join-admitted",
+            Self::NewStep => "new-step",
         }
     }
 }
@@ -66,6 +76,18 @@ impl std::str::FromStr for Failpoint {
 pub struct Failpoints(pub Option<Failpoint>);
 
 impl Failpoints {
+    /// What is to follow each step, with [`Failpoint::NewStep`].
+    pub fn after_step(self, state_dir: &Path) -> Option<AfterStep> {
+        let file = state_dir.join("crashed-steps");
+        let crash = move |step: &str| {
+            let earlier = std::fs::read_to_string(&file).unwrap_or_default();
+            if earlier.lines().all(|line| line != step) && std::fs::write(&file, format!("{earlier}{step}\n")).is_ok() {
+                std::process::abort();
+            }
+        };
+        (self.0 == Some(Failpoint::NewStep)).then(|| Arc::new(crash) as AfterStep)
+    }
+
     /// Aborts the process when this failpoint is set.
     pub fn at(self, point: Failpoint) {
         if self.0 == Some(point) {

@@ -36,7 +36,7 @@ pub struct DaemonArgs {
     /// For tests: the limit for the memory of parsing a set, in MiB
     #[arg(long, hide = true, value_name = "MIB", default_value_t = 768)]
     source_memory_mib: u64,
-    /// For tests: ends the process at this instant of a join, as kill -9 does
+    /// For tests: ends the process at this instant, as kill -9 does
     #[arg(long, hide = true, value_name = "INSTANT")]
     crash_at: Option<Failpoint>,
     /// Only show which features this machine supports, and what is missing

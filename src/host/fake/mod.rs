@@ -94,6 +94,7 @@ impl FakeHost {
     /// The machine as an argument for the kinds, with the daemon's own clock.
     pub fn host_with(&self, clock: Arc<dyn Clock>) -> Host {
         Host {
+            after_step: None,
             storage: Arc::clone(&self.storage) as _,
             volumes: Arc::clone(&self.volumes) as _,
             images: Arc::clone(&self.images) as _,

@@ -54,5 +54,6 @@ pub fn host_with(state_dir: &Path, runner: Arc<dyn Runner>) -> Host {
         network: Arc::new(network::LinuxNetwork::new(state_dir, runner, kernel)),
         clock: Arc::new(SystemClock),
         dirs: Dirs::below(state_dir),
+        after_step: None,
     }
 }

@@ -347,6 +347,7 @@ async fn drive<A: Actuator>(
             done = acting => done?,
             () = context.cancelled(), if actuator.is_cancellable(step) => return Ok(ActOutcome::Cancelled),
         }
+        host.after_step.iter().for_each(|tell| tell(&format!("{}: {step}", local.key)));
     }
     if !steps.is_empty() {
         have = actuator.observe(host, &local).await?;

@@ -3,6 +3,7 @@
 mod hotplug;
 mod networks;
 mod proxies;
+mod survival;
 
 use std::fs::File;
 use std::io::{self, Write};
