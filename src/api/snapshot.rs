@@ -13,7 +13,7 @@ pub struct InstanceSnapshotsPost {
     pub name: String,
     /// Whether the memory of the programs is stored, too.
     pub stateful: bool,
-    /// See [`InstanceSnapshot::expires_at`](super::InstanceSnapshot::expires_at); `None` for never.
+    /// See [`InstanceSnapshot::expires_at`](super::InstanceSnapshot::expires_at); `None` for what `snapshots.expiry` says.
     pub expires_at: Option<String>,
 }
 

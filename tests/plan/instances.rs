@@ -218,7 +218,7 @@ fn snapshots_have_names_of_their_own_that_can_stand_in_paths() {
     let next = |world: &World| {
         let (key, World { liveness, here, .. }) = (WEB.parse().expect("a key"), world);
         let stamp = Stamp { request: String::new(), at: liveness.at, by: String::new() };
-        next_snapshot_name(&ApiRequest { state: world.state(), liveness, here, key: &key, stamp })
+        next_snapshot_name(&ApiRequest { state: world.state(), liveness, here, key: &key, stamp }, None)
     };
     assert_eq!(next(&world), "snap0");
     for name in ["snap7", "s1", "by hand?"] {

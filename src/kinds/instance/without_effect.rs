@@ -24,9 +24,15 @@ const OF_INSTANCES: &[&str] = &[
     "security.idmap.isolated",
     "security.nesting",
     "security.protection.delete",
+    "snapshots.expiry",
+    "snapshots.pattern",
+    "snapshots.schedule",
+    "snapshots.schedule.stopped",
     "user.",
     "volatile.",
 ];
+/// Those of them that do not work with this in their value.
+const EXCEPTIONS: [(&str, &str); 2] = [("snapshots.pattern", "{"), ("snapshots.schedule", "@startup")];
 const OF_DEVICES: &[&str] = &["attached", "connected", "type", "user."];
 const OF_ROOTS: &[&str] = &["path", "pool", "size"];
 const OF_DISKS: &[&str] = &["optional", "path", "pool", "readonly", "required", "shift", "source"];
@@ -47,7 +53,8 @@ const OF_INTERFACES: &[&str] = &[
 
 /// A warning for each such key.
 pub fn warnings(config: &Config, devices: &BTreeMap<String, Config>) -> Vec<Problem> {
-    let own = idle(config, "instance", OF_INSTANCES).map(|key| vec!["config", key]);
+    let excepted = EXCEPTIONS.into_iter().filter(|(key, part)| config.value(key).is_some_and(|it| it.contains(part)));
+    let own = idle(config, "instance", OF_INSTANCES).chain(excepted.map(|(key, _)| key)).map(|key| vec!["config", key]);
     let of_devices = devices.iter().flat_map(|(name, device)| {
         let working = match device.value("type") {
             Some("disk") if device.value("path") == Some("/") => Some(("device-disk", OF_ROOTS)),

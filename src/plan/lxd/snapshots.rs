@@ -104,12 +104,15 @@ pub fn change_snapshots(request: &ApiRequest<'_>, change: &SnapshotChange) -> Re
     Ok(request.command(vec![request.put(kind, Stage::Live, spec, stored.member_configs())], Vec::new()))
 }
 
-/// The name of a snapshot that nobody has named: `snap0`, and later ones count on.
-pub fn next_snapshot_name(request: &ApiRequest<'_>) -> String {
+/// The name of a snapshot that nobody has named: `snap0`, and later ones count on. A `pattern` has `%d` where the number stands,
+/// or gets it at its end; one that is a template is not used.
+pub fn next_snapshot_name(request: &ApiRequest<'_>, pattern: Option<&str>) -> String {
+    let pattern = pattern.filter(|pattern| !pattern.contains('{')).unwrap_or("snap");
+    let (before, after) = pattern.split_once("%d").unwrap_or((pattern, ""));
     let spec = request.state.get(request.key).and_then(|stored| read::<WithSnapshots>(stored).ok());
     let names = spec.iter().flat_map(|spec| spec.snapshots.keys());
-    let last = names.filter_map(|name| name.strip_prefix("snap")?.parse::<u32>().ok()).max();
-    format!("snap{}", last.map_or(0, |last| last.saturating_add(1)))
+    let last = names.filter_map(|name| name.strip_prefix(before)?.strip_suffix(after)?.parse::<u32>().ok()).max();
+    format!("{before}{}{after}", last.map_or(0, |last| last.saturating_add(1)))
 }
 
 /// Brings back a snapshot with its configuration. The entry is never empty: the same one can come back again and again. An

@@ -14,6 +14,7 @@ pub mod place;
 pub mod power;
 pub mod progress;
 pub mod recordings;
+pub mod schedule;
 pub mod snapshots;
 mod sockets;
 pub mod update;

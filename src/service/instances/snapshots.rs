@@ -1,7 +1,12 @@
 //! Snapshots, as clients use them: what is asked for is committed, and the member of the instance does it.
 
 use super::progress::follow;
+use super::view::View;
 use crate::api::{ApiError, InstanceSnapshotsPost};
+use crate::host::{VolumeAsk, VolumeId, VolumeKind};
+use crate::kinds::Resource as _;
+use crate::kinds::instance::{Instance, InstanceSpec, machine_name};
+use crate::kinds::tables::value::read_expiry_ms;
 use crate::model::{Key, Timestamp};
 use crate::plan::lxd::{self, SnapshotChange};
 use crate::plan::read_set;
@@ -32,10 +37,17 @@ pub async fn begin(
     if post.stateful {
         return Err(ApiError::bad_request("the memory of containers is not stored: leave --stateful out"));
     }
-    let expires_at = post.expires_at.as_deref().map(moment).transpose()?.flatten();
+    let object = path.object(&server.replica.store())?;
+    let has_profiles = object.key.kind.as_str() == Instance::KIND;
+    let config =
+        if has_profiles { View::new(&server.replica)?.expanded(&object)?.config } else { object.spec.config() };
+    let life_ms = config.value("snapshots.expiry").and_then(read_expiry_ms).filter(|life_ms| *life_ms > 0);
+    let usual = life_ms.and_then(|life_ms| server.replica.now().0.checked_add(life_ms)).map(Timestamp);
+    let expires_at = post.expires_at.as_deref().map_or(Ok(usual), moment)?;
+    let pattern = config.value("snapshots.pattern");
     let mut name = String::new();
     let decide = |ask: &lxd::ApiRequest<'_>| {
-        name = if post.name.is_empty() { lxd::next_snapshot_name(ask) } else { post.name.clone() };
+        name = if post.name.is_empty() { lxd::next_snapshot_name(ask, pattern) } else { post.name.clone() };
         lxd::change_snapshots(ask, &SnapshotChange::Add { name: name.clone(), expires_at })
     };
     let instance = change::begin(server, caller, path, &read_set::of_snapshots, decide).await?;
@@ -50,6 +62,31 @@ impl NewSnapshot {
     /// Why it cannot be made.
     pub async fn finish(&self, server: &Server, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
         let Err(error) = follow(server, &self.instance, handle).await else { return Ok(()) };
+        self.take_back(server, caller, error).await
+    }
+
+    /// Whether it is one of an instance, and this member has its files.
+    async fn is_made(&self, server: &Server) -> bool {
+        let wanted = || {
+            let object = self.path.object(&server.replica.store()).ok()?;
+            let request = object.spec.read::<InstanceSpec>().ok()?.snapshots.get(&self.name)?.request;
+            let all = View::new(&server.replica).ok()?.expanded(&object).ok()?;
+            let pool = all.roots().find_map(|root| root.value("pool"))?.to_owned();
+            let id = VolumeId { pool, kind: VolumeKind::Container, name: machine_name(&object.key) };
+            Some((VolumeAsk { id, uid: object.uid, size: None }, request))
+        };
+        let Some((root, request)) = wanted() else { return false };
+        server.host.volumes.look(&root).await.ok().flatten().is_some_and(|root| root.fulfilled >= request)
+    }
+
+    /// Takes it back after an error, unless it is made: then something else has failed, such as a device.
+    ///
+    /// # Errors
+    /// `error`, with what is left.
+    pub async fn take_back(&self, server: &Server, caller: &Caller, error: ApiError) -> Result<(), ApiError> {
+        if self.is_made(server).await {
+            return Ok(());
+        }
         let back = SnapshotChange::Remove { name: self.name.clone() };
         let left = match revise(server, caller, &self.path, &back).await {
             Ok(_) => "no snapshot was made".to_owned(),

@@ -3,6 +3,7 @@
 mod hotplug;
 mod networks;
 mod proxies;
+mod schedule;
 mod survival;
 
 use std::fs::File;

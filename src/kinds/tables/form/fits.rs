@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::kinds::tables::cron::Cron;
 use crate::kinds::tables::value;
 
 /// Parses digits only, because the standard parser also accepts a sign.
@@ -47,39 +48,7 @@ pub fn is_allowance(text: &str) -> bool {
 
 /// Cron's five fields or one of its keywords; several schedules are separated by a comma and a space.
 pub fn is_cron(text: &str) -> bool {
-    const WORDS: [&str; 7] = ["@hourly", "@daily", "@midnight", "@weekly", "@monthly", "@annually", "@yearly"];
-    let text = text.to_lowercase();
-    text.split(", ").all(|times| WORDS.contains(&times) || is_times(times))
-}
-
-const MONTHS: [&str; 12] = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
-const DAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
-
-fn is_times(text: &str) -> bool {
-    let fields: Vec<&str> = text.split(' ').collect();
-    let [minute, hour, day, month, weekday] = fields[..] else { return false };
-    is_field(minute, 0, 59, &[])
-        && is_field(hour, 0, 23, &[])
-        && is_field(day, 1, 31, &[])
-        && is_field(month, 1, 12, &MONTHS)
-        && is_field(weekday, 0, 6, &DAYS)
-}
-
-// Names are numbered from the lowest value.
-fn is_field(field: &str, least: u64, greatest: u64, names: &[&str]) -> bool {
-    let number = |text: &str| {
-        let named = names.iter().position(|name| *name == text).map(|at| least + at as u64);
-        named.or_else(|| digits(text)).filter(|number| (least..=greatest).contains(number))
-    };
-    field.split(',').all(|part| {
-        let (span, step) = part.split_once('/').map_or((part, None), |(span, step)| (span, Some(step)));
-        let is_step = step.is_none_or(|step| digits(step).is_some_and(|step| step > 0));
-        let is_span = match span.split_once('-') {
-            Some((first, last)) => number(first).zip(number(last)).is_some_and(|(first, last)| first <= last),
-            None => matches!(span, "*" | "?") || number(span).is_some(),
-        };
-        is_step && is_span
-    })
+    text.split(", ").all(|times| Cron::read(times, 0).is_some())
 }
 
 /// Numbers with a unit each, from seconds to years, each unit at most once.

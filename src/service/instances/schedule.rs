@@ -1,0 +1,93 @@
+//! Makes the snapshots that `snapshots.schedule` asks for. The member of an instance or volume does it; what was due while that was off is not
+//! made up for.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::place::member_of;
+use super::view::View;
+use super::{power, snapshots};
+use crate::api::{ApiError, InstanceSnapshotsPost};
+use crate::host::Power;
+use crate::kinds::Resource as _;
+use crate::kinds::instance::Instance;
+use crate::kinds::snapshots::WithSnapshots;
+use crate::kinds::storage_volume::StorageVolume;
+use crate::kinds::tables::cron::Cron;
+use crate::model::{Config, Key, Object, Phase, Timestamp, read_bool};
+use crate::service::access::caller::Caller;
+use crate::service::commit::settle;
+use crate::service::error::store_failed;
+use crate::service::objects::path::ObjectPath;
+use crate::service::server::Server;
+
+const MINUTE_MS: i64 = 60_000;
+/// So far it looks back after slow snapshots, or when the clock has jumped.
+const LATE_MAX_MINUTES: i64 = 24 * 60;
+/// A snapshot that takes longer is given up.
+const SNAPSHOT_MAX: Duration = Duration::from_secs(3600);
+
+/// Makes them until `stop` turns true.
+pub async fn run(server: Arc<Server>, mut stop: watch::Receiver<bool>) {
+    tokio::select! {
+        () = every_minute(&server) => {}
+        _ = stop.changed() => {}
+    }
+}
+
+async fn every_minute(server: &Server) {
+    let mut next = server.replica.now().0 / MINUTE_MS;
+    loop {
+        let now = server.replica.now().0 / MINUTE_MS;
+        let due = due(server, &(next.max(now - LATE_MAX_MINUTES)..=now));
+        let due = due.inspect_err(|error| tracing::warn!(error = error.message, "the schedules cannot be read"));
+        for (object, config) in due.unwrap_or_default() {
+            if let Err(error) = take(server, &object, &config).await {
+                tracing::warn!(object = %object.key, error = error.message, "a scheduled snapshot has failed");
+            }
+        }
+        next = now + 1;
+        sleep(Duration::from_millis((MINUTE_MS - server.replica.now().0 % MINUTE_MS).unsigned_abs())).await;
+    }
+}
+
+/// The instances and volumes of this member whose schedules name one of these minutes since 1970, each with its keys.
+fn due(server: &Server, minutes: &RangeInclusive<i64>) -> Result<Vec<(Object, Config)>, ApiError> {
+    let (node, view) = (server.replica.node(), View::new(&server.replica)?);
+    let if_due = |object: Object| {
+        let config = if is_instance(&object.key) { view.expanded(&object).ok()?.config } else { object.spec.config() };
+        let schedules = config.value("snapshots.schedule")?.split(", ");
+        let schedules: Vec<Cron> = schedules.filter_map(|text| Cron::read(text, object.uid.0)).collect();
+        let mut moments = minutes.clone().map(|minute| Timestamp(minute * MINUTE_MS));
+        let due_at = moments.rfind(|moment| schedules.iter().any(|schedule| schedule.names(*moment)))?;
+        // An earlier daemon may have made it within the same minute.
+        let spec: WithSnapshots = object.spec.read().ok()?;
+        spec.snapshots.values().all(|snapshot| snapshot.created_at < due_at).then_some((object, config))
+    };
+    let mut objects = node.store.list(Instance::KIND).map_err(store_failed)?;
+    objects.extend(node.store.list(StorageVolume::KIND).map_err(store_failed)?);
+    objects.retain(|it| it.phase != Phase::Deleting && member_of(it) == Some(&node.name));
+    Ok(objects.into_iter().filter_map(if_due).collect())
+}
+
+fn is_instance(key: &Key) -> bool {
+    key.kind.as_str() == Instance::KIND
+}
+
+async fn take(server: &Server, Object { key, .. }: &Object, config: &Config) -> Result<(), ApiError> {
+    let also_stopped = config.value("snapshots.schedule.stopped").and_then(read_bool) == Some(true);
+    if is_instance(key) && !also_stopped && power::now(server, key).await? == Power::Stopped {
+        return Ok(());
+    }
+    let Some(path) = ObjectPath::of(key) else { return Ok(()) };
+    let caller = Caller::Member(server.replica.node().name.clone());
+    let snapshot = snapshots::begin(server, &caller, &path, &InstanceSnapshotsPost::default()).await?;
+    let Err(error) = settle(&server.replica.store(), std::slice::from_ref(key), SNAPSHOT_MAX).await else {
+        return Ok(());
+    };
+    snapshot.take_back(server, &caller, error).await
+}
