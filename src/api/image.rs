@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::envelope::null_as_default;
+use super::instance::InstanceSource;
 
 /// One image.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +38,39 @@ pub struct Image {
     pub uploaded_at: String,
     /// The project that has it.
     pub project: String,
+    /// The server that it came from.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub update_source: Option<ImageUpdateSource>,
+}
+
+/// Where newer versions of an image are.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ImageUpdateSource {
+    /// Its alias there.
+    pub alias: String,
+    /// The certificate of the server in PEM; empty when authorities vouch for it.
+    pub certificate: String,
+    /// `simplestreams`.
+    pub protocol: String,
+    /// The address of the server.
+    pub server: String,
+    /// `container`.
+    pub image_type: String,
+}
+
+/// The body of `POST /1.0/images` for an image of another server.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ImagesPost {
+    /// What the image is to have.
+    #[serde(flatten)]
+    pub put: ImagePut,
+    /// Its other names.
+    #[serde(deserialize_with = "null_as_default")]
+    pub aliases: Vec<ImageAlias>,
+    /// Where it is, as for a new instance.
+    pub source: InstanceSource,
 }
 
 /// The fields of an image that clients can change.

@@ -175,6 +175,15 @@ pub struct InstanceSource {
     /// The server that has the image; empty for this one.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub server: String,
+    /// What that server speaks: `simplestreams`.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub protocol: String,
+    /// Its certificate in PEM; empty when authorities vouch for it.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub certificate: String,
+    /// What is made from the image: `container`.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub image_type: String,
     /// The instance to copy, or its snapshot: `c1`, `c1/s1`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub source: String,

@@ -31,7 +31,7 @@ pub use drift::{DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, HostFinding,
 pub use envelope::{ApiError, Envelope, Kind};
 pub use event::{Event, EventPosition, Lifecycle, MemberEvent, Requestor};
 pub use exec::{ControlMessage, InstanceConsolePost, InstanceExecPost, WindowSize};
-pub use image::{Image, ImageAlias, ImageAliasEntry, ImagePut};
+pub use image::{Image, ImageAlias, ImageAliasEntry, ImagePut, ImageUpdateSource, ImagesPost};
 pub use instance::{
     CpuUsage, DiskUsage, Instance, InstanceInterface, InstancePost, InstancePut, InstanceSnapshot, InstanceSource,
     InstanceState, InstanceStatePut, InstanceStatus, InstancesPost, InterfaceAddress, InterfaceCounters, MemoryUsage,

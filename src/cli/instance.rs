@@ -7,7 +7,8 @@ use serde_json::Value;
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{Session, failure};
-use crate::api::{Operation, OperationStatus, paths};
+use crate::api::{InstanceSource, Operation, OperationStatus, SourceType, paths};
+use crate::host::RemoteImage;
 
 /// The project of an instance.
 #[derive(Args, Clone, Debug, Default)]
@@ -52,6 +53,27 @@ impl InProjects {
         self.one
             .with_query(collection.to_owned(), &[parameter.to_owned(), format!("all-projects={}", self.all_projects)])
     }
+}
+
+/// The image that a user names: one of the cluster, or one of another server.
+///
+/// # Errors
+/// See [`remote_source`].
+pub fn image_source(name: &str) -> Result<InstanceSource, Failure> {
+    if RemoteImage::is_meant_by(name) {
+        return remote_source(name);
+    }
+    Ok(InstanceSource { kind: SourceType::Image, alias: name.to_owned(), ..InstanceSource::default() })
+}
+
+/// An image of another server: `images:debian/12`.
+///
+/// # Errors
+/// When the text names none.
+pub fn remote_source(name: &str) -> Result<InstanceSource, Failure> {
+    let remote = name.parse::<RemoteImage>().map_err(|cause| Failure::usage(cause.to_string()))?;
+    let (kind, protocol) = (SourceType::Image, "simplestreams".to_owned());
+    Ok(InstanceSource { kind, protocol, server: remote.server, alias: remote.alias, ..InstanceSource::default() })
 }
 
 /// Sends a request that begins an operation, and waits for its end. On a terminal its progress is shown after `doing`.

@@ -157,7 +157,7 @@ where
     }
 }
 
-fn trusting(authorities: &str) -> Result<Arc<ClientConfig>, ExternalServerError> {
+pub(super) fn trusting(authorities: &str) -> Result<Arc<ClientConfig>, ExternalServerError> {
     let text = match authorities {
         "" => AUTHORITIES.iter().find_map(|path| fs::read(path).ok()).ok_or(ExternalServerError::Unusable(
             "this machine has no list of authorities (Debian package ca-certificates): give the webhook its own",

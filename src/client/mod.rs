@@ -3,6 +3,7 @@
 mod body_reader;
 mod calls;
 mod connection;
+mod download;
 mod error;
 mod external;
 mod tls;
@@ -21,6 +22,7 @@ use serde::de::DeserializeOwned;
 pub use body_reader::BodyReader;
 pub use calls::{Force, Waited};
 pub use connection::{ApiResponse, Body, body, detect_dead_peer, reader_body};
+pub use download::{DownloadError, Downloader};
 pub use error::ClientError;
 pub use external::{ExternalServer, ExternalServerError};
 pub use tls::{Identity, der_of, fetch_certificate, fingerprint, pem_of};

@@ -53,6 +53,7 @@ impl Loops {
         tasks.spawn(ephemeral::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(schedule::run(Arc::clone(server), stopped.clone()));
         tasks.spawn(expiry::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
+        tasks.spawn(images::keep_up(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(images::remove_unused(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(follow(Arc::clone(server), Arc::clone(node), stopped));
         Self { stop, name, tasks }

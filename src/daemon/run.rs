@@ -14,7 +14,7 @@ use super::context::DaemonContext;
 use super::error::DaemonError;
 use super::form::join_journal::Prepared;
 use super::form::{self, Lifecycle};
-use super::images::OtherMembers;
+use super::images::{ClusterImages, OtherMembers};
 use super::options::{DaemonOptions, HostChoice};
 use super::peer_runtime::PeerRuntime;
 use super::ports::Ports;
@@ -141,6 +141,7 @@ impl Daemon {
             host: Host {
                 image_source: Arc::new(OtherMembers::new(server.clone())),
                 after_step: options.crash.after_step(&options.state_dir),
+                image_catalog: Arc::new(ClusterImages::new(server.clone())),
                 ..host
             },
             environment: machine::environment(),

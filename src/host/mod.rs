@@ -10,6 +10,7 @@ mod error;
 pub mod fake;
 mod fetch_image;
 pub mod hardware;
+mod image_catalog;
 mod images;
 mod link;
 #[cfg(target_os = "linux")]
@@ -42,6 +43,7 @@ pub use containers::{
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;
 pub use hardware::Hardware;
+pub use image_catalog::{ImageCatalog, ImageDeclaration, RemoteImage, RemoteImageError, kernel_architecture};
 pub use images::{
     ExpectedImage, Fingerprint, FingerprintError, ImageFile, ImageFiles, ImageMetadata, ImagePart, ImageSource,
     ImageTemplate, ImageUpload, Images, NoSource,
@@ -85,6 +87,8 @@ pub struct Host {
     pub images: Arc<dyn Images>,
     /// Where it gets those that it does not have.
     pub image_source: Arc<dyn ImageSource>,
+    /// Where it has images of other servers pulled.
+    pub image_catalog: Arc<dyn ImageCatalog>,
     /// Held by the fingerprint while somebody fetches, takes in or removes the files of an image.
     pub image_locks: Arc<Locks>,
     /// Its containers.

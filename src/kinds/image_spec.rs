@@ -8,8 +8,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::registry::{UnknownFields, lenient};
-use crate::host::{ExpectedImage, FingerprintError, HostError, ImageFile};
-use crate::model::{Object, Phase, ProjectName, Timestamp};
+use crate::host::{
+    ExpectedImage, Fingerprint, FingerprintError, HostError, ImageDeclaration, ImageFile, RemoteImage, RemoteImageError,
+};
+use crate::model::{Key, Object, Phase, ProjectName, Timestamp};
 
 /// So many digits of a fingerprint may stand for an image where its alias may stand, too. Fewer may be a misspelt alias.
 pub const PREFIX_MIN: usize = 12;
@@ -53,6 +55,18 @@ pub struct ImageSpec {
     /// Its other names, each with a description. No two images of a project have the same one.
     #[serde(default, deserialize_with = "lenient")]
     pub aliases: BTreeMap<String, String>,
+    /// Those of its aliases that manifests declare. Each follows its own server.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub declared: BTreeMap<String, ImageDeclaration>,
+    /// Where it was pulled from, for a client or an instance.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<RemoteImage>,
+    /// Whether it goes by itself once it has no alias and nobody uses it.
+    #[serde(default)]
+    pub cached: bool,
+    /// When it was last asked for by its name on its server, to the hour; 0 for a cached one that is obsolete.
+    #[serde(default)]
+    pub last_used_at: Timestamp,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -63,6 +77,85 @@ impl ImageSpec {
     /// How large all its files are together, in bytes.
     pub fn size(&self) -> u64 {
         self.metadata.size + self.root.as_ref().map_or(0, |root| root.size)
+    }
+
+    /// The server that it came from, for whatever reason.
+    pub fn remote(&self) -> Option<&RemoteImage> {
+        self.source.as_ref().or_else(|| self.declared.values().next().map(|declared| &declared.remote))
+    }
+
+    /// Whether its server is asked for a newer one now and then.
+    pub fn follows_its_server(&self) -> bool {
+        (self.auto_update && self.source.is_some()) || self.declared.values().any(|declared| declared.auto_update)
+    }
+
+    /// Makes it the cached copy of an image, unless it is there for something else.
+    pub fn cache(&mut self, remote: &RemoteImage, auto_update: bool) {
+        if self.cached && self.source.is_none() {
+            (self.source, self.auto_update) = (Some(remote.clone()), auto_update);
+        }
+    }
+
+    /// Makes it a copy of an image that does not expire.
+    pub fn keep(&mut self, remote: &RemoteImage, auto_update: bool) {
+        (self.cached, self.source, self.auto_update) = (false, Some(remote.clone()), auto_update);
+    }
+
+    /// Lets it go as soon as it has no alias and no instance waits for it.
+    pub fn make_obsolete(&mut self) {
+        (self.cached, self.source, self.auto_update, self.last_used_at) = (true, None, false, Timestamp(0));
+    }
+
+    /// See [`Self::make_obsolete`].
+    pub fn is_obsolete(&self) -> bool {
+        self.cached && self.last_used_at == Timestamp(0)
+    }
+}
+
+/// An image of another server. Its name is its alias in the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields, rename = "remote-image")]
+pub struct DeclaredImageSpec {
+    /// Free text.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    pub description: String,
+    /// Where it is: `images:debian/12`, `ubuntu:24.04`, `ubuntu-daily:24.04`, or `https://SERVER/PATH#ALIAS` for any
+    /// simplestreams server. A fingerprint may stand for the alias.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    pub source: String,
+    /// The certificate of a server that no authority vouches for, in PEM.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    pub certificate: String,
+    /// Whether the alias moves on to newer images of the server, every `images.auto_update_interval` hours.
+    #[serde(default, deserialize_with = "lenient")]
+    pub auto_update: bool,
+    /// Fields that a newer version has stored.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub unknown: UnknownFields,
+}
+
+impl DeclaredImageSpec {
+    /// What the image remembers of it.
+    ///
+    /// # Errors
+    /// When its source names no image of a server.
+    pub fn declaration(&self) -> Result<ImageDeclaration, RemoteImageError> {
+        let remote = RemoteImage { certificate: self.certificate.clone(), ..self.source.parse()? };
+        Ok(ImageDeclaration { remote, description: self.description.clone(), auto_update: self.auto_update })
+    }
+}
+
+/// Why an image cannot have this name. Slashes are usual: `debian/12`.
+pub fn alias_fault(alias: &str) -> Option<&'static str> {
+    let is_step = |step: &str| !step.is_empty() && step != "." && step != "..";
+    match alias {
+        "" => Some("the name is empty"),
+        _ if alias.chars().any(|c| c.is_control() || c.is_whitespace()) => Some("it contains blanks"),
+        _ if alias.contains(Key::SEPARATORS) => Some("it contains `:` or `@`"),
+        _ if !alias.split('/').all(is_step) => Some("it is a path with an empty step or dots"),
+        _ if alias.parse::<Fingerprint>().is_ok() => Some("it looks like the fingerprint of another image"),
+        _ => None,
     }
 }
 

@@ -15,6 +15,7 @@ pub mod profile;
 pub mod project;
 pub mod records;
 pub mod registry;
+pub mod remote_image;
 pub mod server;
 pub mod snapshots;
 pub mod source;
@@ -53,6 +54,7 @@ static BUILT_IN: &[&dyn Kind] = &[
     &network::Network,
     &profile::Profile,
     &image::Image,
+    &remote_image::DeclaredImage,
     &instance::Instance,
     &source::Source,
     &certificate::Certificate,

@@ -28,13 +28,24 @@ pub fn copies(
         condition: Condition::waiting(Timestamp::default()),
     };
     let draft = Object { placements: [(first.clone(), placement)].into(), ..Object::blank(key.clone()) };
+    further_copies(&draft, policy, first, state, liveness)
+}
+
+/// The members that have an object, and as many others as the policy still asks for. `here` is the member that decides.
+pub fn further_copies(
+    object: &Object,
+    policy: PlacementPolicy,
+    here: &MemberName,
+    state: &ClusterState,
+    liveness: &Liveness,
+) -> BTreeSet<MemberName> {
     let joined = state.members();
-    let members = if joined.is_empty() { vec![first.clone()] } else { joined };
-    let cluster = Cluster { state, members: &members, liveness, here: first };
+    let members = if joined.is_empty() { vec![here.clone()] } else { joined };
+    let cluster = Cluster { state, members: &members, liveness, here };
     let placing =
-        Request { policy, named: BTreeSet::new(), stored: Some(&draft), requirements: Requirements::default() };
+        Request { policy, named: BTreeSet::new(), stored: Some(object), requirements: Requirements::default() };
     // It has one member in any case.
-    choose(&placing, &candidates(&key.kind, cluster, &Load::default())).unwrap_or_else(|_| [first.clone()].into())
+    choose(&placing, &candidates(&object.key.kind, cluster, &Load::default())).unwrap_or_else(|_| [here.clone()].into())
 }
 
 #[cfg(test)]

@@ -33,6 +33,7 @@ pub fn export(state: &ClusterState) -> Export {
             continue;
         }
         let mut declared = declare(object);
+        declared.spec.0.extend(unresolved(object));
         let secrets = remove_secrets(object, &mut declared);
         if !is_clustered {
             let own = std::mem::take(&mut declared.members);
@@ -45,6 +46,12 @@ pub fn export(state: &ClusterState) -> Export {
         export.desired.objects.insert(key, declared);
     }
     export
+}
+
+/// The fields whose declaration means something in another cluster, too: an alias rather than a fingerprint.
+fn unresolved(object: &Object) -> impl Iterator<Item = (String, serde_json::Value)> {
+    let fields = kinds::of(&object.key).map(|kind| kind.handling().resolved_fields).unwrap_or_default();
+    fields.iter().filter_map(|field| Some(((*field).to_owned(), object.applied.as_ref()?.0.get(*field)?.clone())))
 }
 
 fn is_declared(kind: &dyn Kind, is_clustered: bool) -> bool {

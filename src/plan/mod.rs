@@ -52,7 +52,7 @@ mod select;
 pub use change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
 pub use compute::{plan, preview};
 pub use context::{Context, Mode};
-pub use copies::copies;
+pub use copies::{copies, further_copies};
 pub use digest::seed_of;
 pub use drift::drift;
 pub use export::{Export, export};

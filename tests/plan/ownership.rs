@@ -457,6 +457,7 @@ fn variants() -> Vec<(&'static str, serde_json::Value)> {
         match kind.variants() {
             Some(variants) => all.extend(variants.values.iter().map(|value| (word, json!({(variants.field): value})))),
             None if word == "source" => all.push((word, json!({"path": "/srv/site"}))),
+            None if word == "remote-image" => all.push((word, json!({"source": "images:debian/12"}))),
             None => all.push((word, json!({}))),
         }
     }

@@ -6,17 +6,17 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::api::{Instance, InstanceSource, Operation, SourceType, paths};
+use crate::api::{Instance, InstanceSource, Operation, paths};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
-use crate::cli::instance::{InProject, operate};
+use crate::cli::instance::{InProject, image_source, operate};
 use crate::cli::layers::variable;
 use crate::cli::session::Session;
 
 /// The arguments of `seedbed launch`.
 #[derive(Args, Debug)]
 pub struct LaunchArgs {
-    /// The alias of an image, its fingerprint, or the first 12 digits of that
+    /// The alias of an image, 12 digits of its fingerprint, or one of another server: images:debian/12
     image: String,
     /// Its name; the cluster chooses one when it is left out
     name: Option<String>,
@@ -56,7 +56,7 @@ pub async fn run(args: &LaunchArgs, session: &Session) -> Result<Exit, Failure> 
     let query: Vec<String> = args.target.iter().map(|member| format!("target={}", paths::escape(member))).collect();
     let path = args.place.all(&query);
     let doing = format!("Creating {}", args.name.as_deref().unwrap_or("an instance"));
-    let operation = operate(session, (Method::POST, &path), &body(args), &doing).await?;
+    let operation = operate(session, (Method::POST, &path), &body(args, &image_source(&args.image)?), &doing).await?;
     let name = name_of(&operation).or(args.name.clone()).unwrap_or_default();
     if !args.stopped {
         let start = json!({"action": "start"});
@@ -75,7 +75,7 @@ pub async fn run(args: &LaunchArgs, session: &Session) -> Result<Exit, Failure> 
     Ok(Exit::Done)
 }
 
-fn body(args: &LaunchArgs) -> Value {
+fn body(args: &LaunchArgs, source: &InstanceSource) -> Value {
     let config: BTreeMap<&String, &String> = args.config.iter().map(|(key, value)| (key, value)).collect();
     let mut devices = BTreeMap::new();
     if let Some(pool) = &args.storage {
@@ -84,7 +84,6 @@ fn body(args: &LaunchArgs) -> Value {
     if let Some(network) = &args.network {
         devices.insert("eth0", json!({"type": "nic", "name": "eth0", "network": network}));
     }
-    let source = InstanceSource { kind: SourceType::Image, alias: args.image.clone(), ..InstanceSource::default() };
     let mut body = json!({
         "name": args.name.as_deref().unwrap_or_default(),
         "source": source,

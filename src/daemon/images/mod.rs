@@ -1,7 +1,14 @@
 //! Images on this member: where they come from, and when their files go.
 
+mod catalog;
 mod source;
 mod unused;
+mod upkeep;
 
+pub use catalog::ClusterImages;
 pub use source::OtherMembers;
 pub use unused::run as remove_unused;
+pub use upkeep::run as keep_up;
+
+/// In whose name the cluster changes its images by itself.
+const BY: &str = "reconciler";

@@ -99,6 +99,7 @@ impl FakeHost {
             volumes: Arc::clone(&self.volumes) as _,
             images: Arc::clone(&self.images) as _,
             image_source: Arc::new(NoSource),
+            image_catalog: Arc::new(NoSource),
             image_locks: Arc::clone(&self.image_locks),
             containers: Arc::clone(&self.containers) as _,
             network: Arc::clone(&self.network) as _,

@@ -48,6 +48,7 @@ pub fn host_with(state_dir: &Path, runner: Arc<dyn Runner>) -> Host {
         volumes: Arc::new(volumes::LinuxVolumes::new(state_dir, Arc::clone(&runner))),
         images: Arc::new(images::LinuxImages::new(state_dir)),
         image_source: Arc::new(NoSource),
+        image_catalog: Arc::new(NoSource),
         image_locks: Arc::default(),
         containers: Arc::new(containers::LinuxContainers::new(state_dir, Arc::clone(&runner), Arc::clone(&kernel))),
         hardware: Arc::new(hardware::LinuxHardware::new("/", Arc::clone(&runner))),

@@ -9,6 +9,7 @@ mod actuator;
 
 use std::collections::BTreeMap;
 
+use super::image_spec::alias_fault;
 use super::registry::{AnyActuator, Export, Handling, Problem, Prune, Resource, Routes, Scope, Words};
 use crate::host::Fingerprint;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
@@ -26,7 +27,7 @@ impl Resource for Image {
 
     const WORDS: Words = Words {
         kind: "image",
-        // A manifest has no bytes.
+        // A manifest has no bytes: its `images` are another kind.
         section: "",
         collection: "images",
         noun: "image",
@@ -55,19 +56,6 @@ impl Resource for Image {
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
         Some(&actuator::ImageActuator)
-    }
-}
-
-/// Why an image cannot have this name. Slashes are usual: `debian/12`.
-fn alias_fault(alias: &str) -> Option<&'static str> {
-    let is_step = |step: &str| !step.is_empty() && step != "." && step != "..";
-    match alias {
-        "" => Some("the name is empty"),
-        _ if alias.chars().any(|c| c.is_control() || c.is_whitespace()) => Some("it contains blanks"),
-        _ if alias.contains(Key::SEPARATORS) => Some("it contains `:` or `@`"),
-        _ if !alias.split('/').all(is_step) => Some("it is a path with an empty step or dots"),
-        _ if alias.parse::<Fingerprint>().is_ok() => Some("it looks like the fingerprint of another image"),
-        _ => None,
     }
 }
 

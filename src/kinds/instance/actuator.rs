@@ -1,5 +1,7 @@
 //! The actuator of instances: it finds what stands of one, and does the steps.
 
+use std::time::Duration;
+
 use super::InstanceSpec;
 use super::ask::{ask, bare, bare_other, reservations, root};
 use super::autostart::Autostart;
@@ -16,6 +18,9 @@ use crate::host::{
 use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
 use crate::kinds::snapshots::lost_notice;
 use crate::model::{Condition, Config, Key};
+
+/// The loop has heard of a new generation within this time.
+const CANCELLED_WITHIN: Duration = Duration::from_secs(5);
 
 /// Creates, changes and removes instances on one member.
 pub struct InstanceActuator;
@@ -82,6 +87,12 @@ impl Actuator for InstanceActuator {
         context: &StepContext,
     ) -> Result<(), HostError> {
         match step {
+            Step::Resolve => {
+                host.image_catalog.resolve(&local.key, &local.spec.image, context).await?;
+                // The instance has changed, which cancels this attempt. To end it before would count as a failure.
+                tokio::time::sleep(CANCELLED_WITHIN).await;
+                Ok(())
+            }
             Step::Fetch(image) => {
                 let expected = ExpectedImage { fingerprint: Some(image.clone()), ..ExpectedImage::default() };
                 fetch_image(host, &expected, context).await.map(drop)
@@ -116,7 +127,10 @@ impl Actuator for InstanceActuator {
     fn is_cancellable(&self, step: &Step) -> bool {
         matches!(
             step,
-            Step::Fetch(_) | Step::Root(_, VolumeStep::Make(_)) | Step::Container(ContainerStep::Stop { .. })
+            Step::Resolve
+                | Step::Fetch(_)
+                | Step::Root(_, VolumeStep::Make(_))
+                | Step::Container(ContainerStep::Stop { .. })
         )
     }
 

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::InstanceSpec;
-use super::complete::{effective, image_of, is_fingerprint};
+use super::complete::{effective, image_of, is_fingerprint, is_to_be_pulled};
 use super::expand::{Expanded, expand_with};
 use super::{traffic, volumes, without_effect};
-use crate::host::Cidr;
+use crate::host::{Cidr, RemoteImage};
 use crate::kinds::device;
 use crate::kinds::registry::Problem;
 use crate::kinds::tables::value;
@@ -48,6 +48,11 @@ pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
     let name =
         |fault| Problem::at_value("SB018", &["name"], format!("`{}` cannot name an instance: {fault}", key.name));
     let mut problems: Vec<Problem> = fault.map(name).into_iter().collect();
+    if RemoteImage::is_meant_by(&spec.image)
+        && let Err(cause) = spec.image.parse::<RemoteImage>()
+    {
+        problems.push(Problem::at_value("SB018", &["image"], cause.to_string()));
+    }
     problems.extend(device::check(&spec.devices));
     problems.extend(unsupported(&spec.config, &spec.devices));
     let mut warnings = without_effect::warnings(&spec.config, &spec.devices);
@@ -78,6 +83,7 @@ pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -
     problems.extend(impossible_addresses(key, &spec.devices, state));
     if !spec.image.is_empty()
         && !is_fingerprint(&spec.image)
+        && !is_to_be_pulled(key, &spec.image, state)
         && let Err(missing) = image_of(key, &spec.image, state)
     {
         let problem = Problem::at_value("SB062", &["image"], missing.to_string()).as_warning();

@@ -1,8 +1,8 @@
 //! What a declaration leaves open: which image an alias stands for, and the architecture of that.
 
 use super::{InstanceSpec, PowerState};
-use crate::host::Fingerprint;
-use crate::kinds::image_spec::{self, NoImage};
+use crate::host::{Fingerprint, RemoteImage};
+use crate::kinds::image_spec::{self, DeclaredImageSpec, ImageSpec, NoImage};
 use crate::kinds::registry::Completion;
 use crate::kinds::registry::effective_project::effective_key;
 use crate::model::{ClusterState, Key, Object};
@@ -24,7 +24,7 @@ pub fn complete(spec: &mut InstanceSpec, with: &mut Completion<'_>) {
         image.clone_into(&mut spec.image);
     }
     let is_complete = is_fingerprint(&spec.image) && !spec.architecture.is_empty();
-    if spec.image.is_empty() || is_complete {
+    if spec.image.is_empty() || is_complete || is_to_be_pulled(with.key, &spec.image, with.around.state()) {
         return;
     }
     if let Ok(image) = image_of(with.key, &spec.image, with.around.state()) {
@@ -38,6 +38,16 @@ pub fn complete(spec: &mut InstanceSpec, with: &mut Completion<'_>) {
 /// Whether the name of an image is the one that is stored.
 pub fn is_fingerprint(image: &str) -> bool {
     image.parse::<Fingerprint>().is_ok()
+}
+
+/// Whether only a server can tell what a name stands for. The member of the instance then stores the fingerprint.
+pub fn is_to_be_pulled(instance: &Key, name: &str, state: &ClusterState) -> bool {
+    let Some(declared) = state.get(&effective(&Key::in_project("remote-image", &instance.project, name), state)) else {
+        return RemoteImage::is_meant_by(name);
+    };
+    let wanted = declared.spec.read::<DeclaredImageSpec>().ok().and_then(|spec| spec.declaration().ok());
+    let image = image_of(instance, name, state).ok().and_then(|image| image.spec.read::<ImageSpec>().ok());
+    image.is_none_or(|image| image.declared.get(name) != wanted.as_ref())
 }
 
 /// The image that an instance names.

@@ -78,7 +78,8 @@ pub struct InstanceSpec {
     /// The processor that its programs are made for: `x86_64`. That of the image when it is left out.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub architecture: String,
-    /// The image that its root begins with: an alias, or a fingerprint. Without one the root is empty.
+    /// The image that its root begins with: an alias, a fingerprint, or one of another server, as in `images:debian/12`.
+    /// Without one the root is empty.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub image: String,
     /// The profiles whose keys and devices it inherits. Later ones win, and its own ones win over all.
@@ -155,11 +156,12 @@ impl Resource for Instance {
     const SCOPE: Scope = Scope::OWN_PROJECT;
     // No image: as in LXD it can be deleted once the root is made.
     const NAMES: &'static [&'static str] = &["profile", "storage-pool", "storage-volume", "network"];
-    const LOOKS_AT: &'static [&'static str] = &["image", "storage-volume"];
+    const LOOKS_AT: &'static [&'static str] = &["image", "remote-image", "storage-volume"];
     const HANDLING: Handling = Handling {
         // What is in it may be nowhere else.
         prune: Prune::UntilMade,
         declared_fields: &["description", "image", "profiles", "config", "devices", "ephemeral", "state"],
+        resolved_fields: &["image"],
         moves: false,
         of_data: &["snapshots", "restore", "origin"],
         routes: Routes::Own,

@@ -40,6 +40,8 @@ pub struct Observed {
 /// One step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
+    /// Finds out which image its name stands for, and stores that. The other steps follow with the next generation.
+    Resolve,
     /// Gets the image, unless its files are on the machine.
     Fetch(Fingerprint),
     /// Changes the root.
@@ -59,6 +61,7 @@ pub enum Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Resolve => f.write_str("find its image"),
             Self::Fetch(image) => write!(f, "get the image {image:.12}"),
             Self::Root(_, step) => write!(f, "root: {step}"),
             Self::StillRoot(_, step) => write!(f, "root: {step} while it stands still"),
@@ -127,6 +130,9 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<V
         steps.push(Step::Container(ContainerStep::Configure));
     }
     steps.extend(root_steps(local, wanted.clone(), have)?);
+    if steps.contains(&Step::Resolve) {
+        return Ok(vec![Step::Resolve]);
+    }
     steps.extend(have.and_then(|have| have.earlier(&local.spec)).map(|_| Step::RemoveEarlier));
     let (power, ended) = match have {
         Some(have) => snapshot_steps(local, &wanted, have, &mut steps)?,
@@ -202,12 +208,7 @@ fn root_steps(local: &Local<InstanceSpec>, wanted: VolumeAsk, have: Option<&Obse
     if local.spec.image.is_empty() {
         return Ok(vec![Step::Root(wanted, VolumeStep::Make(VolumeSource::Empty))]);
     }
-    let missing = |_| {
-        let cause = format!("there is no image `{}` (yet)", local.spec.image);
-        HostError::lasting(doing(local), "ImageMissing", cause)
-            .hinting("import it with this alias, and apply the manifest again")
-    };
-    let image: Fingerprint = local.spec.image.parse().map_err(missing)?;
+    let Ok(image) = local.spec.image.parse::<Fingerprint>() else { return Ok(vec![Step::Resolve]) };
     Ok(vec![Step::Fetch(image.clone()), Step::Root(wanted, VolumeStep::Make(VolumeSource::Image(image)))])
 }
 

@@ -11,6 +11,8 @@ pub struct Handling {
     pub declared_fields: &'static [&'static str],
     /// The object within which names are unique; `None` when they are so within a project.
     pub parent: Option<Parent>,
+    /// The fields that are stored as what their declaration stood for. An export has them as they were declared.
+    pub resolved_fields: &'static [&'static str],
     /// Whether objects can be renamed.
     pub rename: Rename,
     /// Whether an object moves when another member is named for it. One whose data cannot travel yet stays where it is.
@@ -37,6 +39,7 @@ impl Handling {
         export: Export::Always,
         declared_fields: &[],
         parent: None,
+        resolved_fields: &[],
         rename: Rename::Never,
         moves: true,
         in_lxd: true,

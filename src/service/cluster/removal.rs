@@ -6,7 +6,9 @@ use std::time::Duration;
 use super::{membership, shared_certificate};
 use crate::api::{ApiError, Reset, internal};
 use crate::client::Client;
+use crate::kinds::Resource as _;
 use crate::kinds::member::id_of;
+use crate::kinds::remote_image::DeclaredImage;
 use crate::model::{Change, MemberId, MemberName, Object, PlacementPolicy, ReadSet, Spec};
 use crate::service::access::caller::Caller;
 use crate::service::commit::commit_once;
@@ -220,6 +222,8 @@ fn refuse_if_in_use(store: &Store, name: &MemberName) -> Result<(), ApiError> {
         let is_only_here = match object.placement_policy {
             PlacementPolicy::Record | PlacementPolicy::Everywhere => false,
             PlacementPolicy::One | PlacementPolicy::Fixed => true,
+            // It holds no data: the leader takes it over.
+            PlacementPolicy::Replicas(_) if object.key.kind.as_str() == DeclaredImage::KIND => false,
             // Another copy is enough.
             PlacementPolicy::Replicas(_) => !elsewhere(object),
         };

@@ -9,7 +9,7 @@ use super::catalog::{self, Catalog};
 use super::files;
 use super::update::usual_profiles;
 use crate::api::ApiError;
-use crate::host::{ExpectedImage, Fingerprint, ImageFiles, ImageMetadata, ImageUpload};
+use crate::host::{ExpectedImage, Fingerprint, ImageFiles, ImageMetadata, ImageUpload, kernel_architecture};
 use crate::kinds::image::{Image, ImageSpec};
 use crate::kinds::{self, Resource as _, UnknownFields};
 use crate::model::{
@@ -80,7 +80,7 @@ pub async fn add(
 }
 
 /// Removes the files of an image that was not added, unless another project has it.
-async fn remove_refused(server: &Server, image: &Fingerprint) {
+pub(super) async fn remove_refused(server: &Server, image: &Fingerprint) {
     let node = server.replica.node();
     if let Err(error) = files::remove_unused(&server.host, &node.store, &node.name, image).await {
         tracing::warn!(error = %error.message, %image, "the files of an image that was not added are left");
@@ -96,14 +96,18 @@ async fn commit_new(
     request: &ImageRequest,
 ) -> Result<(), ApiError> {
     let says = server.host.images.metadata(image).await.map_err(failed)?;
-    let spec = spec_of(kept, says, request, server.replica.now());
+    commit_spec(server, by, key, &spec_of(kept, says, request, server.replica.now())).await
+}
+
+/// Adds an image whose files this member has.
+pub(super) async fn commit_spec(server: &Server, by: &str, key: &Key, spec: &ImageSpec) -> Result<(), ApiError> {
     commit_changes(server, by, || {
         let state = catalog::state(&server.replica.store(), &key.project)?;
         let policy = copies(server)?;
         let (me, liveness) = (server.replica.node().name.clone(), server.replica.liveness());
         let members = plan::copies(key, policy, &me, &state, &liveness);
         let placements = members.into_iter().map(|member| (member, Config::default())).collect();
-        let (mut expect, spec) = decide(&state, key, &spec)?;
+        let (mut expect, spec) = decide(&state, key, spec)?;
         expect.push(Expect::at(Key::membership(), state.get(&Key::membership()).map(Object::version)));
         let put = Put {
             key: key.clone(),
@@ -139,12 +143,12 @@ fn decide(state: &ClusterState, key: &Key, spec: &ImageSpec) -> Result<(Vec<Expe
     Ok((vec![catalog.turn(), records::absent(key)], spec))
 }
 
-fn spec_of(kept: ImageFiles, says: ImageMetadata, request: &ImageRequest, now: Timestamp) -> ImageSpec {
+pub(super) fn spec_of(kept: ImageFiles, says: ImageMetadata, request: &ImageRequest, now: Timestamp) -> ImageSpec {
     let seconds = |count: i64| Timestamp(count.max(0).saturating_mul(1000));
     let mut properties = says.properties;
     properties.extend(request.properties.clone());
     ImageSpec {
-        architecture: says.architecture,
+        architecture: kernel_architecture(&says.architecture).to_owned(),
         public: request.public,
         auto_update: false,
         filename: request.filename.clone(),
@@ -156,12 +160,16 @@ fn spec_of(kept: ImageFiles, says: ImageMetadata, request: &ImageRequest, now: T
         properties,
         profiles: if request.profiles.is_empty() { usual_profiles() } else { request.profiles.clone() },
         aliases: request.aliases.iter().map(|alias| (alias.clone(), String::new())).collect(),
+        declared: BTreeMap::new(),
+        source: None,
+        cached: false,
+        last_used_at: Timestamp(0),
         unknown: UnknownFields::default(),
     }
 }
 
 /// How many members are to keep an image.
-fn copies(server: &Server) -> Result<PlacementPolicy, ApiError> {
+pub(super) fn copies(server: &Server) -> Result<PlacementPolicy, ApiError> {
     let config = configuration(&server.replica, &server.replica.node().name)?;
     Ok(config.value(COPIES).and_then(policy_of).unwrap_or(Image::PLACEMENT_POLICY))
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::no_image;
 use crate::api::ApiError;
+use crate::host::{ImageDeclaration, RemoteImage};
 use crate::kinds::Resource as _;
 use crate::kinds::image::{Image, ImageSpec, by_fingerprint};
 use crate::kinds::project::Project;
@@ -107,7 +108,80 @@ impl Catalog {
 
     /// Takes an alias from its image.
     pub fn remove_alias(&mut self, name: &str) {
-        self.images.iter_mut().for_each(|entry| drop(entry.now.aliases.remove(name)));
+        for Entry { now, .. } in &mut self.images {
+            now.aliases.remove(name);
+            now.declared.remove(name);
+        }
+    }
+
+    /// The image that was last pulled under this name, with its fingerprint.
+    pub fn pulled_from(&self, remote: &RemoteImage) -> Option<(String, ImageSpec)> {
+        let pulled = self.usable().filter(|entry| entry.now.source.as_ref() == Some(remote));
+        pulled.max_by_key(|entry| entry.now.uploaded_at).map(|entry| (entry.object.key.name.clone(), entry.now.clone()))
+    }
+
+    /// The fingerprint of the image with this declared alias, and what it was pulled for.
+    pub fn declared(&self, alias: &str) -> Option<(String, ImageDeclaration)> {
+        self.usable().find_map(|entry| Some((entry.object.key.name.clone(), entry.now.declared.get(alias)?.clone())))
+    }
+
+    fn usable(&self) -> impl Iterator<Item = &Entry> {
+        self.images.iter().filter(|entry| !entry.object.is_lost())
+    }
+
+    /// Gives a declared alias to an image, whichever had it before.
+    ///
+    /// # Errors
+    /// 404 without the image.
+    pub fn declare(&mut self, alias: &str, wanted: &ImageDeclaration, image: &str) -> Result<(), ApiError> {
+        if !self.image(image)?.declared.contains_key(alias) {
+            self.release(alias);
+            self.remove_alias(alias);
+        }
+        let spec = self.image(image)?;
+        spec.aliases.insert(alias.to_owned(), wanted.description.clone());
+        spec.declared.insert(alias.to_owned(), wanted.clone());
+        Ok(())
+    }
+
+    /// Takes a declared alias back. An image that was pulled for nothing else becomes obsolete.
+    pub fn release(&mut self, alias: &str) {
+        for Entry { now, .. } in self.images.iter_mut().filter(|entry| entry.now.declared.contains_key(alias)) {
+            now.declared.remove(alias);
+            now.aliases.remove(alias);
+            if now.cached && now.source.is_none() {
+                now.make_obsolete();
+            }
+        }
+    }
+
+    /// Lets a newer image of the same server take the place of one, which becomes obsolete. Declared aliases stay.
+    ///
+    /// # Errors
+    /// 404 without one of them.
+    pub fn replace(&mut self, old: &str, new: &str) -> Result<(), ApiError> {
+        let before = self.image(old)?.clone();
+        let Some(remote) = before.source.as_ref().filter(|_| old != new) else { return Ok(()) };
+        let (staying, moving) = before.aliases.into_iter().partition(|(alias, _)| before.declared.contains_key(alias));
+        let old = self.image(old)?;
+        old.aliases = staying;
+        old.make_obsolete();
+        let new = self.image(new)?;
+        new.aliases.extend(moving);
+        // What somebody has imported or copied keeps its own settings.
+        if !new.cached {
+            return Ok(());
+        }
+        if new.source.is_none() {
+            // An update is no use: it must not keep an image from expiring.
+            new.last_used_at = before.last_used_at;
+        }
+        (new.public, new.profiles) = (before.public, before.profiles);
+        match before.cached {
+            true => new.cache(remote, before.auto_update),
+            false => new.keep(remote, before.auto_update),
+        }
+        Ok(())
     }
 
     /// Expects that nobody else changes aliases of this project in between.

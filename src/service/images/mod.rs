@@ -7,7 +7,13 @@
 pub mod add;
 pub mod aliases;
 pub mod catalog;
+pub mod expiry;
 pub mod files;
+pub mod pull;
+pub mod remote;
+pub mod replicas;
+pub mod settings;
+mod simplestreams;
 pub mod update;
 pub mod view;
 

@@ -92,7 +92,7 @@ pub fn check_profiles<'a>(
 }
 
 /// The time that a text in RFC 3339 means; `None` when it means that there is none.
-fn time_of(text: &str) -> Result<Option<Timestamp>, ApiError> {
+pub(super) fn time_of(text: &str) -> Result<Option<Timestamp>, ApiError> {
     if text.is_empty() || text.starts_with(NO_TIME) {
         return Ok(None);
     }

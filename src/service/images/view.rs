@@ -1,6 +1,6 @@
 //! Images in the form of LXD's API.
 
-use crate::api::{self, ApiError, ImageAlias, ImageAliasEntry, ImagePut};
+use crate::api::{self, ApiError, ImageAlias, ImageAliasEntry, ImagePut, ImageUpdateSource};
 use crate::kinds::image::ImageSpec;
 use crate::model::Object;
 use crate::service::events::rfc3339;
@@ -19,18 +19,26 @@ pub fn show(object: &Object) -> Result<api::Image, ApiError> {
     let spec: ImageSpec = typed(object)?;
     let put = editable(&spec);
     let size = spec.size();
+    let update_source = spec.remote().map(|remote| ImageUpdateSource {
+        alias: remote.alias.clone(),
+        certificate: remote.certificate.clone(),
+        protocol: "simplestreams".to_owned(),
+        server: remote.server.clone(),
+        image_type: TYPE.to_owned(),
+    });
     let alias = |(name, description)| ImageAlias { name, description };
     Ok(api::Image {
         put,
         aliases: spec.aliases.into_iter().map(alias).collect(),
         architecture: spec.architecture,
-        cached: false,
+        cached: spec.cached && spec.declared.is_empty(),
+        update_source,
         filename: spec.filename,
         fingerprint: object.key.name.clone(),
         size,
         kind: TYPE.to_owned(),
         created_at: rfc3339(spec.created_at),
-        last_used_at: NO_TIME.to_owned(),
+        last_used_at: if spec.last_used_at.0 == 0 { NO_TIME.to_owned() } else { rfc3339(spec.last_used_at) },
         uploaded_at: rfc3339(spec.uploaded_at),
         project: object.key.project.0.clone(),
     })

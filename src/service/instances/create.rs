@@ -53,20 +53,16 @@ pub async fn create(
     change::begin_create(server, caller, &place::path(project, &name), &spec, &mode).await
 }
 
-fn free_name(server: &Server, project: &ProjectName) -> Result<String, ApiError> {
+pub(super) fn free_name(server: &Server, project: &ProjectName) -> Result<String, ApiError> {
     let keys = server.replica.store().keys(Instance::KIND, Some(project)).map_err(store_failed)?;
     Ok(names::choose(&keys.into_iter().map(|key| key.name).collect(), &mut SystemRng))
 }
 
 /// The image by alias or fingerprint; `None` for an empty root. Copies have no need of it.
-fn image_name(source: &InstanceSource) -> Result<Option<&str>, ApiError> {
-    let InstanceSource { kind, alias, fingerprint, server, .. } = source;
+pub(super) fn image_name(source: &InstanceSource) -> Result<Option<&str>, ApiError> {
+    let InstanceSource { kind, alias, fingerprint, .. } = source;
     match kind {
         SourceType::None => Ok(None),
-        SourceType::Image if !server.is_empty() => {
-            let text = format!("images are not fetched from {server} yet: import it first: seedbed image import FILE");
-            Err(ApiError::new(501, text))
-        }
         SourceType::Image if fingerprint.is_empty() && alias.is_empty() => {
             Err(ApiError::bad_request("Must specify one of alias, fingerprint or properties for init from image"))
         }
@@ -80,14 +76,14 @@ fn image_name(source: &InstanceSource) -> Result<Option<&str>, ApiError> {
     }
 }
 
-fn image(server: &Server, project: &ProjectName, name: &str) -> Result<Object, ApiError> {
+pub(super) fn image(server: &Server, project: &ProjectName, name: &str) -> Result<Object, ApiError> {
     let store = server.replica.store();
     let project = images::project_of(&store, project.clone())?;
     let all = store.list(Image::KIND).map_err(store_failed)?;
     find(&all, &project, name).cloned().map_err(images::no_image)
 }
 
-fn spec_of(post: &InstancesPost, image: Option<&Object>) -> Result<Spec, ApiError> {
+pub(super) fn spec_of(post: &InstancesPost, image: Option<&Object>) -> Result<Spec, ApiError> {
     if !matches!(post.kind.as_str(), "" | "container") {
         return Err(ApiError::new(501, format!("this version runs containers only, and no {}", post.kind)));
     }
@@ -132,9 +128,8 @@ mod tests {
         assert_eq!(image_name(&image("busybox", "")), Ok(Some("busybox")));
         assert_eq!(image_name(&image("busybox", "abc")), Ok(Some("abc")), "the client has looked the alias up");
         assert_eq!(image_name(&InstanceSource { kind: SourceType::None, ..image("", "") }), Ok(None));
-        let remote = InstanceSource { server: "https://images.example".to_owned(), ..image("busybox", "") };
         for (source, status) in
-            [(image("", ""), 400), (remote, 501), (InstanceSource { kind: SourceType::Copy, ..image("", "") }, 501)]
+            [(image("", ""), 400), (InstanceSource { kind: SourceType::Copy, ..image("", "") }, 501)]
         {
             assert_eq!(image_name(&source).expect_err("refused").status, status);
         }

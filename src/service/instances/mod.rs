@@ -3,6 +3,7 @@
 //! What is to be is committed like everything else, and the member of the instance brings it about. What is now, like
 //! addresses and files, is asked of that member, which also runs the programs: [`place`] finds it.
 
+pub mod base_image;
 mod copy;
 pub mod create;
 pub mod ephemeral;

@@ -3,6 +3,8 @@
 mod alias;
 mod export;
 mod import;
+mod pull;
+mod remote;
 
 use clap::{Args, Subcommand};
 use hyper::Method;
@@ -36,6 +38,10 @@ pub struct ImageArgs {
 enum ImageVerb {
     /// Import an image from its file, or from two when its root is in a file of its own
     Import(import::ImportArgs),
+    /// Copy an image of a simplestreams server into the cluster
+    Copy(pull::CopyArgs),
+    /// Replace one by the newest of its server
+    Refresh(Named),
     /// List all
     #[command(visible_alias = "ls")]
     List(InProject),
@@ -54,6 +60,9 @@ enum ImageVerb {
         #[command(flatten)]
         place: InProject,
     },
+    /// Manage the images of other servers that manifests declare
+    #[command(subcommand)]
+    Remote(remote::RemoteVerb),
     /// Manage the other names of images
     Alias(alias::AliasArgs),
 }
@@ -75,6 +84,10 @@ struct Named {
 pub async fn run(args: &ImageArgs, session: &Session) -> Result<Exit, Failure> {
     match &args.verb {
         ImageVerb::Import(args) => import::run(args, session).await?,
+        ImageVerb::Copy(args) => pull::copy(args, session).await?,
+        ImageVerb::Refresh(Named { name, place }) => {
+            pull::refresh(&path_of(&fingerprint(name, place, session).await?, "/refresh", place), session).await?;
+        }
         ImageVerb::List(place) => list(place, session).await?,
         ImageVerb::Show(Named { name, place }) => show(name, place, session).await?,
         ImageVerb::Info(named) => return info(named, session).await,
@@ -84,6 +97,7 @@ pub async fn run(args: &ImageArgs, session: &Session) -> Result<Exit, Failure> {
                 delete(name, place, session).await?;
             }
         }
+        ImageVerb::Remote(verb) => remote::run(verb, session).await?,
         ImageVerb::Alias(args) => alias::run(args, session).await?,
     }
     Ok(Exit::Done)

@@ -2,6 +2,7 @@
 
 mod aliases;
 mod export;
+mod pull;
 mod upload;
 
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use std::sync::Arc;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method};
-use axum::routing::get;
+use axum::routing::{get, post};
 use axum::{Extension, Router};
 use serde_json::{Map, Value, json};
 
@@ -38,6 +39,7 @@ pub fn routes() -> Router<Arc<Server>> {
         .route(paths::IMAGES, get(list).post(upload::upload))
         .route(&one, get(show).put(replace).patch(replace).delete(remove))
         .route(&format!("{one}/export"), get(export::export))
+        .route(&format!("{one}/refresh"), post(pull::refresh))
         .route(&all_aliases, get(aliases::list).post(aliases::add))
         // Aliases may contain slashes.
         .route(&format!("{all_aliases}/{{*name}}"), one_alias)

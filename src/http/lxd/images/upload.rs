@@ -8,13 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Extension;
-use axum::extract::{Request, State};
+use axum::body::Bytes;
+use axum::extract::{FromRequest as _, Request, State};
 use axum::http::HeaderMap;
 use axum::http::header::CONTENT_TYPE;
 use tokio::io::AsyncReadExt as _;
 use tokio::time::timeout;
 
-use super::resources;
+use super::{pull, resources};
 use crate::api::ApiError;
 use crate::api::multipart::{FORM, Multipart, PartHead};
 use crate::host::{ByteStream, Fingerprint, Host, ImagePart, ImageUpload};
@@ -36,12 +37,12 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// Takes an image in. The operation ends when members have their copies.
 pub async fn upload((State(server), Extension(caller), query): CollectionRequest, request: Request) -> ApiResult {
     caller.trusted()?;
-    let (head, body) = streamed(request).into_parts();
-    let content_type = text(&head.headers, CONTENT_TYPE.as_str());
+    let content_type = text(request.headers(), CONTENT_TYPE.as_str());
     if content_type.starts_with("application/json") {
-        let text = "this version takes images as files only: download the image, and then: lxc image import FILE";
-        return Err(ApiError::new(501, text));
+        let body = Bytes::from_request(request, &()).await.map_err(|cause| ApiError::bad_request(cause.body_text()))?;
+        return pull::copy((State(server), Extension(caller), query), &body);
     }
+    let (head, body) = streamed(request).into_parts();
     let store = server.replica.store();
     let project = project_of(&store, query.project())?;
     let mut asked = asked(&head.headers)?;

@@ -15,12 +15,15 @@ use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::Resource as _;
 use crate::kinds::instance::Instance;
 use crate::model::{Key, ProjectName};
+use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
+use crate::service::instances::base_image::RemoteLaunch;
 use crate::service::instances::now::{self, Detail};
 use crate::service::instances::place::{self, member_of};
 use crate::service::instances::view::View;
 use crate::service::instances::{create, progress, subject};
 use crate::service::objects::change;
+use crate::service::peers::request_origin;
 use crate::service::server::Server;
 use crate::service::wire::parse;
 
@@ -74,10 +77,21 @@ pub fn in_project(project: &ProjectName) -> String {
     if project.is_default() { String::new() } else { format!("?project={}", paths::escape(&project.0)) }
 }
 
+fn create_from_remote(server: &Arc<Server>, caller: Caller, launch: RemoteLaunch) -> ApiResult {
+    let (here, origin) = (Arc::clone(server), request_origin::now().unwrap_or_default());
+    let operation = server.operations.start(subject(server, "Creating instance", &launch.key), |handle| {
+        request_origin::within(origin, async move { launch.run(&here, &caller, &handle).await.map(|()| Map::new()) })
+    });
+    ApiResponse::operation(&operation)
+}
+
 /// `POST /1.0/instances`: the operation ends when the root of the instance is there. It does not run yet.
 pub async fn create((State(server), Extension(caller), query): CollectionRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let post: InstancesPost = parse(&body)?;
+    if post.source.kind == SourceType::Image && !post.source.server.is_empty() {
+        return create_from_remote(&server, caller, RemoteLaunch::new(&server, query.project(), query.target(), post)?);
+    }
     let key = create::create(&server, &caller, query.project(), query.target(), &post).await?;
     let (subject, here) = (subject(&server, "Creating instance", &key), Arc::clone(&server));
     let is_copy = post.source.kind == SourceType::Copy;

@@ -1,0 +1,45 @@
+//! `seedbed image remote`: the images of other servers that manifests have declared.
+
+use clap::Subcommand;
+use hyper::Method;
+use serde_json::Value;
+
+use crate::api::paths;
+use crate::cli::command::noun::{self, Place};
+use crate::cli::failure::Failure;
+use crate::cli::instance::InProject;
+use crate::cli::session::Session;
+use crate::kinds::Resource as _;
+use crate::kinds::remote_image::DeclaredImage;
+
+/// The commands of `seedbed image remote`.
+#[derive(Subcommand, Debug)]
+pub enum RemoteVerb {
+    /// List them, each with its source
+    List(InProject),
+    /// Take a declaration back; an image that was only there for it is deleted
+    Delete {
+        /// Its name
+        name: String,
+        #[command(flatten)]
+        place: InProject,
+    },
+}
+
+/// Runs it.
+///
+/// # Errors
+/// An error of the daemon.
+pub async fn run(verb: &RemoteVerb, session: &Session) -> Result<(), Failure> {
+    match verb {
+        RemoteVerb::List(place) => {
+            noun::list(&DeclaredImage, &Place { project: place.project.clone(), target: None }, session).await
+        }
+        RemoteVerb::Delete { name, place } => {
+            let path = format!("/1.0/{}/{}", DeclaredImage::WORDS.collection, paths::escape(name));
+            session.change(Method::DELETE, &place.with_query(path, &[]), &Value::Null, None).await?;
+            session.screen.say(&format!("Remote image {name} deleted"));
+            Ok(())
+        }
+    }
+}

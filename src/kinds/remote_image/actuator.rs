@@ -1,0 +1,68 @@
+//! The actuator of declared images: it has them pulled, and takes their aliases back.
+
+use std::fmt;
+
+use crate::host::{Host, HostError, ImageDeclaration, StepContext};
+use crate::kinds::image_spec::DeclaredImageSpec;
+use crate::kinds::registry::{Actuator, Intent, Local};
+
+/// Pulls declared images.
+pub struct DeclaredImageActuator;
+
+/// One step.
+pub enum Step {
+    /// Lets the alias stand for this image.
+    Pull(ImageDeclaration),
+    /// Takes the alias back.
+    Release,
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Pull(wanted) => write!(f, "pull {}", wanted.remote),
+            Self::Release => f.write_str("take its alias back"),
+        }
+    }
+}
+
+impl Actuator for DeclaredImageActuator {
+    type Spec = DeclaredImageSpec;
+    type Observed = ImageDeclaration;
+    type Step = Step;
+
+    async fn observe(&self, host: &Host, local: &Local<Self::Spec>) -> Result<Option<ImageDeclaration>, HostError> {
+        host.image_catalog.declared(&local.key).await
+    }
+
+    fn steps(
+        &self,
+        local: &Local<Self::Spec>,
+        intent: Intent,
+        have: Option<&ImageDeclaration>,
+    ) -> Result<Vec<Step>, HostError> {
+        if intent == Intent::Absent {
+            return Ok(have.map(|_| Step::Release).into_iter().collect());
+        }
+        let invalid = |cause| HostError::lasting(format!("pull {}", local.key), "InvalidConfig", cause);
+        let wanted = local.spec.declaration().map_err(invalid)?;
+        Ok(if have == Some(&wanted) { Vec::new() } else { vec![Step::Pull(wanted)] })
+    }
+
+    async fn act(
+        &self,
+        host: &Host,
+        local: &Local<Self::Spec>,
+        step: &Step,
+        context: &StepContext,
+    ) -> Result<(), HostError> {
+        match step {
+            Step::Pull(wanted) => host.image_catalog.pull(&local.key, wanted, context).await,
+            Step::Release => host.image_catalog.release(&local.key).await,
+        }
+    }
+
+    fn is_cancellable(&self, step: &Step) -> bool {
+        matches!(step, Step::Pull(_))
+    }
+}

@@ -1,0 +1,54 @@
+//! The section `images` of manifests: an alias, and the image of another server that it stands for.
+//!
+//! It is a kind of its own because an image is named by its fingerprint, which no plan knows. One member pulls the image and
+//! reports how that went; from then on it is an image like any other.
+
+mod actuator;
+
+use std::collections::BTreeMap;
+
+use super::image_spec::{DeclaredImageSpec, alias_fault};
+use super::registry::{AnyActuator, Column, Form, Handling, Problem, Resource, Scope, Words};
+use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
+
+/// The kind.
+pub struct DeclaredImage;
+
+impl Resource for DeclaredImage {
+    type Spec = DeclaredImageSpec;
+
+    const WORDS: Words = Words {
+        kind: "remote-image",
+        section: "images",
+        collection: "remote-images",
+        noun: "image remote",
+        spoken: "remote image",
+    };
+    const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Replicas(1);
+    const SCOPE: Scope = Scope::Project { feature: "features.images" };
+    // A member that gave it up would take the alias back.
+    const HANDLING: Handling = Handling { moves: false, in_lxd: false, ..Handling::USUAL };
+    const COLUMNS: &'static [Column] =
+        &[Column::NAME, Column::new("SOURCE", "/source", Form::Text), Column::DESCRIPTION, Column::STATE];
+
+    fn example(&self) -> Spec {
+        Spec([("source".to_owned(), "images:debian/12".into())].into_iter().collect())
+    }
+
+    fn check(&self, key: &Key, spec: &DeclaredImageSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
+        let name =
+            |fault| Problem::at_value("SB018", &["name"], format!("`{}` cannot name an image: {fault}", key.name));
+        let mut problems: Vec<Problem> = alias_fault(&key.name).map(name).into_iter().collect();
+        if let Err(cause) = spec.declaration() {
+            problems.push(Problem::at_value("SB018", &["source"], cause.to_string()));
+        }
+        if !spec.certificate.is_empty() && !pem::parse(&spec.certificate).is_ok_and(|it| it.tag() == "CERTIFICATE") {
+            problems.push(Problem::at_value("SB017", &["certificate"], "this is no certificate in PEM".to_owned()));
+        }
+        problems
+    }
+
+    fn actuator(&self) -> Option<&'static dyn AnyActuator> {
+        Some(&actuator::DeclaredImageActuator)
+    }
+}

@@ -1,0 +1,146 @@
+//! One simplestreams server: an image is looked up there, and its files are downloaded. Nothing that it says is believed
+//! beyond the digests, and nothing is read beyond the size that it has announced.
+
+use std::fmt::Display;
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+use tokio::io::AsyncReadExt as _;
+use tokio::time::timeout;
+
+use super::settings::Settings;
+use super::simplestreams::{INDEX, Index, ListedImage, Stream};
+use crate::api::ApiError;
+use crate::client::{DownloadError, Downloader};
+use crate::host::{ImagePart, ImageUpload, RemoteImage};
+use crate::model::ByteSize;
+use crate::service::blocking;
+use crate::service::machine::failed;
+
+const STREAMS_MAX: usize = 32;
+const DOCUMENT_BYTES_MAX: u64 = 64 << 20;
+const DOCUMENT_TIME_MAX: Duration = Duration::from_secs(300);
+const FILE_BYTES_MAX: u64 = 32 << 30;
+const CHUNK_BYTES: usize = 256 << 10;
+/// After this pause the rest of a file is asked for anew.
+const SILENCE_MAX: Duration = Duration::from_secs(30);
+const CONNECTIONS_MAX: usize = 5;
+
+/// Is told how many bytes have arrived, and of how many.
+pub type Progress<'a> = &'a (dyn Fn(u64, u64) + Sync);
+
+/// What is being done while bytes arrive.
+pub const PULLING: &str = "pulling the image";
+
+/// The server of one image.
+pub struct Remote {
+    image: RemoteImage,
+    downloader: Downloader,
+}
+
+impl Remote {
+    /// The server of this image, as a project with these settings reaches it.
+    pub fn new(image: &RemoteImage, settings: &Settings) -> Self {
+        Self { image: settings.completed(image), downloader: settings.downloader(image) }
+    }
+
+    /// What the server lists under the name of the image.
+    ///
+    /// # Errors
+    /// 404 when that is nothing, 502 when the server cannot be reached or understood.
+    pub async fn find(&self) -> Result<ListedImage, ApiError> {
+        let RemoteImage { alias, architecture, .. } = &self.image;
+        let index = self.document(INDEX, |index: Index| index).await?;
+        let streams = index.streams();
+        if streams.len() > STREAMS_MAX {
+            return Err(self.error(format!("the server has more than {STREAMS_MAX} streams of images")));
+        }
+        let mut found = Vec::new();
+        for path in streams {
+            found.extend(self.document(path, |stream: Stream| stream.find(alias, architecture)).await?);
+        }
+        found.into_iter().max_by(|one, other| one.serial.cmp(&other.serial)).ok_or_else(|| {
+            ApiError::not_found(format!(
+                "Image not found: there is no container image {} for {architecture}",
+                self.image
+            ))
+        })
+    }
+
+    /// Takes in the files of an image. Their digests are compared when the upload is finished.
+    ///
+    /// # Errors
+    /// 502 when they do not arrive as a whole; and when they cannot be stored.
+    pub async fn download(
+        &self,
+        image: &ListedImage,
+        upload: &mut dyn ImageUpload,
+        progress: Progress<'_>,
+    ) -> Result<(), ApiError> {
+        let (first, root) = (image.files.metadata.size, image.files.root.as_ref().map_or(0, |root| root.size));
+        if first.max(root) > FILE_BYTES_MAX {
+            return Err(self.error(format!("it is larger than {}", ByteSize(FILE_BYTES_MAX))));
+        }
+        let parts = [(ImagePart::Metadata, 0, first), (ImagePart::Root, first, root)];
+        for (path, (part, before, size)) in image.paths.iter().zip(parts) {
+            self.file(path, (part, size), upload, &|done, _| progress(before + done, first + root)).await?;
+        }
+        Ok(())
+    }
+
+    /// Takes in one file. One that breaks off is continued where it ended.
+    async fn file(
+        &self,
+        path: &str,
+        (part, size): (ImagePart, u64),
+        upload: &mut dyn ImageUpload,
+        progress: Progress<'_>,
+    ) -> Result<(), ApiError> {
+        let (mut done, mut chunk) = (0, vec![0; CHUNK_BYTES]);
+        for _ in 0..CONNECTIONS_MAX {
+            let mut rest = self.open(path, done).await?.take(size - done);
+            while let Ok(Ok(count @ 1..)) = timeout(SILENCE_MAX, rest.read(&mut chunk)).await {
+                upload.write(part, &chunk[..count]).await.map_err(failed)?;
+                done += count as u64;
+                progress(done, size);
+            }
+            if done == size {
+                return Ok(());
+            }
+        }
+        Err(self.error(format!("{path} breaks off after {done} of {size} bytes; try again")))
+    }
+
+    async fn document<D: DeserializeOwned, T>(&self, path: &str, read: impl FnOnce(D) -> T) -> Result<T, ApiError> {
+        let (mut body, mut text) = (self.open(path, 0).await?.take(DOCUMENT_BYTES_MAX), Vec::new());
+        if !matches!(timeout(DOCUMENT_TIME_MAX, body.read_to_end(&mut text)).await, Ok(Ok(_))) {
+            return Err(self.error(format!("{path} did not arrive as a whole; try again")));
+        }
+        if body.limit() == 0 {
+            return Err(self.error(format!("{path} is larger than {}", ByteSize(DOCUMENT_BYTES_MAX))));
+        }
+        // The cause would quote the document, which may be one that only this member can reach.
+        let parsed = blocking::plan(|| serde_json::from_slice(&text).map(read)).await;
+        parsed.map_err(|cause| self.error(format!("{path} is no document of simplestreams (line {})", cause.line())))
+    }
+
+    async fn open(&self, path: &str, from: u64) -> Result<crate::host::ByteStream, ApiError> {
+        match self.downloader.get(&format!("{}/{}", self.image.server, path.trim_start_matches('/')), from).await {
+            Ok(body) => Ok(Box::pin(body)),
+            Err(DownloadError::Refused(cause)) => Err(self.error(cause)),
+            Err(DownloadError::Unreachable(cause)) => Err(self.error(format!(
+                "{cause}; if this member has no internet access, set core.proxy_https, or bring the image as a file: \
+                 seedbed image import FILE"
+            ))),
+        }
+    }
+
+    fn error(&self, cause: impl Display) -> ApiError {
+        ApiError::new(502, format!("cannot pull {}: {cause}", self.image))
+    }
+}
+
+/// The progress of a pull, for people.
+pub fn progress_text(done: u64, total: u64) -> String {
+    format!("{PULLING}: {}%", done * 100 / total.max(1))
+}

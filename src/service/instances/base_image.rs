@@ -1,0 +1,128 @@
+//! The image that the root of an instance is made from, where it has to be pulled or waited for.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::{create, place, progress};
+use crate::api::{ApiError, InstanceSource, InstancesPost};
+use crate::host::{RemoteImage, RemoteImageError};
+use crate::kinds::remote_image::DeclaredImage;
+use crate::model::{Key, MemberName, Phase, ProjectName};
+use crate::service::access::caller::Caller;
+use crate::service::commit::{self, commit_changes};
+use crate::service::error::store_failed;
+use crate::service::images::pull::{Pull, remote_of};
+use crate::service::images::remote::{Progress, progress_text};
+use crate::service::objects::path::ObjectPath;
+use crate::service::objects::records;
+use crate::service::operations::handle::OperationHandle;
+use crate::service::server::Server;
+
+/// So long an instance waits for the member that pulls a declared image, before it reports that and waits again.
+const PULL_WAIT_MAX: Duration = Duration::from_secs(600);
+
+/// A new instance whose image is on another server. Nothing of it is stored before the image has arrived.
+pub struct RemoteLaunch {
+    /// The instance.
+    pub key: Key,
+    target: Option<MemberName>,
+    post: InstancesPost,
+    remote: RemoteImage,
+}
+
+impl RemoteLaunch {
+    /// Refuses what is plainly wrong before anything is downloaded.
+    ///
+    /// # Errors
+    /// When the name is taken, there is no such member, or the request names no image for containers.
+    pub fn new(
+        server: &Server,
+        project: ProjectName,
+        target: Option<MemberName>,
+        mut post: InstancesPost,
+    ) -> Result<Self, ApiError> {
+        let mut remote = RemoteImage { architecture: post.architecture.clone(), ..remote_of(&post.source)? };
+        create::spec_of(&post, None)?;
+        if post.name.is_empty() {
+            post.name = create::free_name(server, &project)?;
+        }
+        let store = server.replica.store();
+        let key = place::path(project, &post.name).key(&store)?;
+        if store.get(&key).map_err(store_failed)?.is_some() {
+            return Err(ApiError::conflict(format!("Instance {:?} already exists", key.name)));
+        }
+        if let Some(member) = target.as_ref().filter(|target| !target.as_str().starts_with('@')) {
+            server.replica.member(member)?.spec.text("architecture").clone_into(&mut remote.architecture);
+        }
+        Ok(Self { key, target, post, remote })
+    }
+
+    /// Pulls the image, commits the instance, and waits for its root.
+    ///
+    /// # Errors
+    /// Why one of these has failed.
+    pub async fn run(self, server: &Server, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
+        let Self { key, target, mut post, remote } = self;
+        let fingerprint = pull(server, caller, &key.project, &remote, handle).await?;
+        post.source = InstanceSource { kind: post.source.kind, fingerprint, ..InstanceSource::default() };
+        create::create(server, caller, key.project.clone(), target, &post).await?;
+        progress::follow(server, &key, handle).await.map_err(|error| {
+            let message = format!("{}; its member tries again; to give up: seedbed delete {}", error.message, key.name);
+            ApiError { message, ..error }
+        })
+    }
+}
+
+/// The fingerprint of an image of another server, which the project has afterwards. The operation shows the progress.
+///
+/// # Errors
+/// Why the image cannot be had.
+pub async fn pull(
+    server: &Server,
+    caller: &Caller,
+    project: &ProjectName,
+    remote: &RemoteImage,
+    handle: &OperationHandle,
+) -> Result<String, ApiError> {
+    // Under one name with that of unpacking: clients show only one.
+    let show = |done, total| handle.show(progress::SHOWN_AS, progress_text(done, total));
+    Pull::new(server, &caller.audit(), project, &show)?.cached(remote).await
+}
+
+/// Stores in an instance of this member the fingerprint of the image that its manifest calls `name`.
+///
+/// # Errors
+/// Why the image cannot be had.
+pub async fn resolve(
+    server: &Server,
+    by: &str,
+    (key, name): (&Key, &str),
+    progress: Progress<'_>,
+) -> Result<(), ApiError> {
+    let store = server.replica.store();
+    let local = if RemoteImage::is_meant_by(name) {
+        let remote = name.parse().map_err(|cause: RemoteImageError| ApiError::bad_request(cause.to_string()))?;
+        let remote = RemoteImage { architecture: std::env::consts::ARCH.to_owned(), ..remote };
+        Pull::new(server, by, &key.project, progress)?.cached(&remote).await?
+    } else {
+        let declared = ObjectPath::new(&DeclaredImage, key.project.clone(), name).key(&store)?;
+        commit::settle(&store, &[declared], PULL_WAIT_MAX).await?;
+        name.to_owned()
+    };
+    let decide = || {
+        let stored = store.get(key).map_err(store_failed)?;
+        let Some(instance) = stored.filter(|it| it.phase != Phase::Deleting && it.spec.text("image") == name) else {
+            return Ok(Default::default());
+        };
+        let image = create::image(server, &key.project, &local).map_err(|error| ApiError {
+            message: format!("{}; import it with this alias, or declare it under `images`", error.message),
+            ..error
+        })?;
+        let mut spec = instance.spec.clone();
+        spec.0.insert("image".to_owned(), json!(image.key.name));
+        spec.0.entry("architecture").or_insert_with(|| json!(image.spec.text("architecture")));
+        Ok((vec![records::unchanged(&instance)], vec![records::revised(&instance, spec, instance.member_configs())]))
+    };
+    commit_changes(server, by, decide).await.map(drop)
+}
