@@ -102,6 +102,9 @@ pub enum Verb {
     Exec(exec::ExecArgs),
     /// Attach to the console of an instance
     Console(console::ConsoleArgs),
+    /// Manage the templates that an instance has from its image
+    #[command(subcommand)]
+    Template(template::TemplateVerb),
     /// Copy files into instances and out of them
     File(file::FileArgs),
     /// The same as `file pull`

@@ -107,6 +107,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Restart(args) => command::power::restart(&args, session).await,
             Verb::Pause(args) => command::power::pause(&args, session).await,
             Verb::Delete(args) => command::power::delete(&args, session).await,
+            Verb::Template(verb) => command::template::run(&verb, session).await,
             Verb::Snapshot(args) => command::snapshot::run(&args, session).await,
             Verb::Restore(args) => command::snapshot::restore(&args, session).await,
             Verb::Copy(args) => command::copy::run(&args, session).await,

@@ -140,7 +140,7 @@ pub struct ImageMetadata {
     /// `os`, `release`, `description` and others.
     #[serde(default)]
     pub properties: BTreeMap<String, String>,
-    /// Files that LXD makes anew in each container, by their path in it. They are checked, and not made yet.
+    /// Files that are made anew in each container, by their path in it.
     #[serde(default)]
     pub templates: BTreeMap<String, ImageTemplate>,
 }
@@ -148,7 +148,7 @@ pub struct ImageMetadata {
 /// A file that is made from a template.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImageTemplate {
-    /// At what it is made: `create`, `copy`, `start`.
+    /// At what it is made: `create`, `copy`, `rename`, `start`.
     #[serde(default)]
     pub when: Vec<String>,
     /// Whether a file that is there stays as it is.
@@ -156,6 +156,15 @@ pub struct ImageTemplate {
     pub create_only: bool,
     /// The template's name in the image's directory `templates`: a name, never a path.
     pub template: String,
+    /// The number of the file's owner; empty to leave it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub uid: String,
+    /// The number of its group.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub gid: String,
+    /// Its mode, in octal.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub mode: String,
     /// Values for it.
     #[serde(default)]
     pub properties: BTreeMap<String, String>,

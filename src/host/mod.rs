@@ -16,6 +16,7 @@ mod link;
 #[cfg(target_os = "linux")]
 pub mod linux;
 mod locks;
+mod metadata;
 mod network;
 #[cfg(test)]
 mod skip;
@@ -50,6 +51,7 @@ pub use images::{
 };
 pub use link::{Counters, Lease, Link, LinkAddress, Mac, MacError, Reach, Reservation};
 pub use locks::{Held, Locks};
+pub use metadata::{MetadataFile, MetadataFiles, metadata_of};
 pub use network::{
     BridgeAsk, BridgeFacts, BridgeMedium, BridgeSeen, BridgeStep, Dhcp4, Dns, FamilyRules, Filter, Mode6, Nat, Network,
     Rules, Serve4, Serve6, Service, ServiceState,
@@ -83,6 +85,8 @@ pub struct Host {
     pub storage: Arc<dyn Storage>,
     /// What is kept in its pools.
     pub volumes: Arc<dyn Volumes>,
+    /// The files beside the roots of its containers.
+    pub metadata: Arc<dyn MetadataFiles>,
     /// Its image files.
     pub images: Arc<dyn Images>,
     /// Where it gets those that it does not have.

@@ -33,7 +33,11 @@ pub fn read_metadata(archive: &mut Entries<impl Read>) -> Result<ImageMetadata, 
     Err(ArchiveError::refused(format!("it has no `{FILE}`: it is no image")))
 }
 
-fn parse(text: &str) -> Result<ImageMetadata, ArchiveError> {
+/// Reads the text of `metadata.yaml`.
+///
+/// # Errors
+/// When it says what no image may say.
+pub fn parse(text: &str) -> Result<ImageMetadata, ArchiveError> {
     let metadata: ImageMetadata = serde_saphyr::from_str(text).map_err(|cause| {
         let first = cause.to_string().lines().next().unwrap_or_default().to_owned();
         ArchiveError::refused(format!("its `{FILE}` cannot be read: {first}"))

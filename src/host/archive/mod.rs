@@ -8,7 +8,7 @@ mod sparse;
 
 pub use compression::{Form, form};
 pub use entries::{Entries, Entry, EntryKind};
-pub use image::read_metadata;
+pub use image::{parse as parse_metadata, read_metadata};
 
 /// Why an archive is not taken.
 #[derive(Debug, thiserror::Error)]

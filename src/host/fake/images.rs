@@ -47,6 +47,11 @@ impl FakeImages {
         fingerprint
     }
 
+    /// The first or only file of an image; empty when there is none.
+    pub(super) fn first_file(&self, image: &Fingerprint) -> Vec<u8> {
+        self.images.get().get(image).map(|image| image.metadata.clone()).unwrap_or_default()
+    }
+
     fn find(&self, operation: &str, image: &Fingerprint) -> Result<FakeImage, HostError> {
         self.faults.check(&format!("images.{operation}"), image.as_str())?;
         let missing = || HostError::lasting(format!("{operation} the image {image}"), "Missing", "it does not exist");

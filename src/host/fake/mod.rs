@@ -8,6 +8,7 @@ mod files;
 mod hardware;
 mod images;
 mod kept;
+mod metadata;
 mod network;
 mod programs;
 mod storage;
@@ -97,6 +98,7 @@ impl FakeHost {
             after_step: None,
             storage: Arc::clone(&self.storage) as _,
             volumes: Arc::clone(&self.volumes) as _,
+            metadata: Arc::clone(&self.volumes.metadata) as _,
             images: Arc::clone(&self.images) as _,
             image_source: Arc::new(NoSource),
             image_catalog: Arc::new(NoSource),

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::kept::Kept;
+use super::metadata::FakeMetadata;
 use super::{FakeImages, FakeStorage, Faults};
 use crate::host::{
     HostError, HostFuture, Images, StepContext, VolumeAbilities, VolumeAsk, VolumeId, VolumeKind, VolumeMedium,
@@ -20,6 +21,7 @@ pub struct FakeVolumes {
     storage: Arc<FakeStorage>,
     images: Arc<FakeImages>,
     volumes: Kept<Table>,
+    pub(super) metadata: Arc<FakeMetadata>,
 }
 
 /// Volumes by their text form: names of JSON are text.
@@ -37,7 +39,8 @@ struct FakeVolume {
 impl FakeVolumes {
     /// No volumes, or those that are kept below `kept`, in the pools of `storage`.
     pub fn new(faults: Faults, storage: Arc<FakeStorage>, images: Arc<FakeImages>, kept: Option<&Path>) -> Self {
-        Self { faults, storage, images, volumes: Kept::new(kept, "fake-volumes.json") }
+        let metadata = Arc::new(FakeMetadata::new(kept));
+        Self { faults, storage, images, metadata, volumes: Kept::new(kept, "fake-volumes.json") }
     }
 
     fn abilities_now(&self, pool: &str) -> Result<VolumeAbilities, HostError> {
@@ -81,6 +84,7 @@ impl FakeVolumes {
             }
             change(volumes, ask, step, &doing)
         })?;
+        self.metadata.follow(&ask.id, step, &self.images)?;
         if ask.id.kind != VolumeKind::Image {
             let is_there = self.volumes.get().contains_key(&ask.id.to_string());
             self.storage.hold(&ask.id, is_there)?;

@@ -46,6 +46,7 @@ pub fn host_with(state_dir: &Path, runner: Arc<dyn Runner>) -> Host {
     Host {
         storage: Arc::new(storage::LinuxStorage::new(state_dir, Arc::clone(&runner))),
         volumes: Arc::new(volumes::LinuxVolumes::new(state_dir, Arc::clone(&runner))),
+        metadata: Arc::new(volumes::LinuxMetadata::new(state_dir)),
         images: Arc::new(images::LinuxImages::new(state_dir)),
         image_source: Arc::new(NoSource),
         image_catalog: Arc::new(NoSource),

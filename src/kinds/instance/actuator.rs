@@ -10,7 +10,7 @@ use super::names::machine_name;
 use super::origin::Origin;
 use super::power::LAST_POWER;
 use super::steps::{Observed, Step, absent, present, wish};
-use super::{volumes, without_effect};
+use super::{templates, volumes, without_effect};
 use crate::host::{
     ContainerAsk, ContainerMedium, ContainerSeen, ContainerStep, ExpectedImage, Host, HostError, ServiceState,
     StepContext, VolumeAsk, VolumeStep, fetch_image,
@@ -106,6 +106,11 @@ impl Actuator for InstanceActuator {
                 host.containers.act(&container, &ContainerStep::Unfreeze).await.and(done)
             }
             Step::Reserve(addresses) => host.network.reserve(&machine_name(&local.key), addresses).await,
+            Step::Container(step @ ContainerStep::Start) => {
+                let container = findable(local);
+                templates::apply(host, local, &container).await?;
+                host.containers.act(&container, step).await
+            }
             Step::Container(step) => host.containers.act(&findable(local), step).await,
             Step::Delay(delay) => {
                 let _a_change_ends_it_early = tokio::time::timeout(*delay, context.cancelled()).await;

@@ -34,6 +34,7 @@ mod origin;
 pub mod power;
 pub mod snapshots;
 mod steps;
+mod templates;
 #[cfg(test)]
 mod tests;
 mod traffic;

@@ -16,6 +16,9 @@ const TOLD_MAX: usize = 100;
 const OF_INSTANCES: &[&str] = &[
     "boot.autostart",
     "boot.autostart.",
+    "cloud-init.network-config",
+    "cloud-init.user-data",
+    "cloud-init.vendor-data",
     "environment.",
     "image.",
     "limits.cpu",

@@ -5,6 +5,7 @@ mod change;
 mod driver;
 mod make;
 mod mark;
+mod metadata;
 mod ownership;
 mod place;
 mod snapshots;
@@ -24,6 +25,7 @@ use mark::Mark;
 use place::Place;
 
 pub use mark::is_marked;
+pub use metadata::LinuxMetadata;
 pub use ownership::{give, shifted};
 pub use place::files_of;
 

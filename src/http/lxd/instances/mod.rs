@@ -5,6 +5,7 @@ mod collection;
 mod exec;
 mod files;
 mod logs;
+mod metadata;
 mod one;
 mod snapshots;
 mod state;
@@ -48,6 +49,11 @@ fn below(all: &'static str) -> Router<Arc<Server>> {
         .route(&inner("exec"), post(exec::exec))
         .route(&inner("console"), get(logs::console).post(exec::console).delete(logs::clear_console))
         .route(&inner("files"), get(files::read).post(files::write).delete(files::remove))
+        .route(&inner("metadata"), get(metadata::show).put(metadata::replace).patch(metadata::replace))
+        .route(
+            &inner("metadata/templates"),
+            get(metadata::read_template).post(metadata::write_template).delete(metadata::remove_template),
+        )
         .route(&inner("logs"), get(logs::list))
         .route(&inner("logs/{file}"), get(logs::read).delete(logs::remove))
         .route(&inner("snapshots"), get(snapshots::list).post(snapshots::create))

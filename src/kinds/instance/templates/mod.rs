@@ -1,0 +1,148 @@
+//! Templates of images: files such as `/etc/hostname` that are written into a container before it starts.
+//!
+//! As in LXD, those for `create`, `copy` and `rename` wait for the next start, so that keys which are set in between count. The
+//! root itself remembers which instance they were rendered for: after a crash they are rendered again, and otherwise never.
+//!
+//! The language is the part of pongo2 that images use. A general engine would let a stranger's image read files, or take the
+//! memory of the daemon: this one has no way to reach a file, and all that it does is counted.
+
+mod expression;
+mod render;
+mod scope;
+mod syntax;
+#[cfg(test)]
+mod tests;
+
+use std::io::Cursor;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::InstanceSpec;
+use super::expand::expand;
+use crate::host::archive::shown;
+use crate::host::{ContainerAsk, Host, HostError, ImageTemplate, MetadataFile, NewContent, NewFile, metadata_of};
+use crate::kinds::registry::Local;
+use crate::model::Revision;
+use scope::Budget;
+
+/// What each file costs of the budget, so that there are a few hundred at most.
+const FILE_COST: usize = 32 << 10;
+/// No file is in more directories than this.
+const DIRECTORIES_MAX: usize = 32;
+
+/// The instance that the templates of a root were last rendered for.
+#[derive(Serialize, Deserialize)]
+struct Rendered {
+    uid: Revision,
+    name: String,
+}
+
+impl Rendered {
+    /// What has happened to the root since, in LXD's words.
+    fn trigger(&self, before: Option<Self>) -> Option<&'static str> {
+        match before {
+            None => Some("create"),
+            Some(before) if before.uid != self.uid => Some("copy"),
+            Some(before) => (before.name != self.name).then_some("rename"),
+        }
+    }
+}
+
+/// Writes the files of the templates that are due into a container that is about to start.
+///
+/// # Errors
+/// A template that cannot be rendered or written, with its name.
+pub async fn apply(host: &Host, local: &Local<InstanceSpec>, container: &ContainerAsk) -> Result<(), HostError> {
+    let (files, root, record) = (host.metadata.as_ref(), &container.root, MetadataFile::rendered());
+    let Some(metadata) = metadata_of(files, root).await? else { return Ok(()) };
+    let now = Rendered { uid: local.spec.first_uid(local.uid), name: local.key.name.clone() };
+    let once = now.trigger(files.read(root, &record).await?.and_then(|bytes| serde_json::from_slice(&bytes).ok()));
+    let mut writer = Writer { host, container, values: values(local, container), budget: Budget::default() };
+    for trigger in once.into_iter().chain(["start"]) {
+        for (path, template) in &metadata.templates {
+            if template.when.iter().any(|when| when == trigger) {
+                writer.write(trigger, path, template).await?;
+            }
+        }
+    }
+    match once {
+        Some(_) => files.write(root, &record, Some(json!(now).to_string().as_bytes())).await,
+        None => Ok(()),
+    }
+}
+
+/// What all templates of an instance may use.
+fn values(local: &Local<InstanceSpec>, container: &ContainerAsk) -> Value {
+    let all = expand(&local.spec, &local.inputs);
+    let instance = json!({
+        "name": local.key.name,
+        "type": "container",
+        "architecture": container.architecture,
+        "ephemeral": local.spec.ephemeral.to_string(),
+        "privileged": "false",
+    });
+    json!({"instance": instance, "container": instance, "config": all.config, "devices": all.devices})
+}
+
+struct Writer<'a> {
+    host: &'a Host,
+    container: &'a ContainerAsk,
+    values: Value,
+    budget: Budget,
+}
+
+impl Writer<'_> {
+    async fn write(&mut self, trigger: &str, path: &str, template: &ImageTemplate) -> Result<(), HostError> {
+        let (containers, ContainerAsk { name, root, hostname, .. }) = (&self.host.containers, self.container);
+        let refused = |cause: String| {
+            let doing = format!("render the template `{}`", shown(template.template.as_bytes()));
+            HostError::lasting(doing, "BadTemplate", cause)
+                .hinting(format!("replace it: seedbed template set {hostname} TEMPLATE FILE"))
+        };
+        self.budget.spend(FILE_COST).map_err(refused)?;
+        let directories = directories(path).map_err(refused)?;
+        let is_new = containers.read_file(name, path).await.is_err_and(|error| error.reason == "FileMissing");
+        if template.create_only && !is_new {
+            return Ok(());
+        }
+        let text = self.host.metadata.read(root, &MetadataFile::template(&template.template)?).await?;
+        let text = text.and_then(|bytes| String::from_utf8(bytes).ok());
+        let text = text.ok_or_else(|| refused("it is missing, or no text".to_owned()))?;
+        self.values["trigger"] = json!(trigger);
+        self.values["path"] = json!(path);
+        self.values["properties"] = json!(template.properties);
+        let rendered = render::render(&text, &self.values, &mut self.budget);
+        let file = rendered.and_then(|text| file_of(text, template)).map_err(refused)?;
+        for directory in if is_new { directories } else { Vec::new() } {
+            let new = NewFile { uid: None, gid: None, mode: None, content: NewContent::Directory };
+            containers.write_file(name, directory, new).await?;
+        }
+        containers.write_file(name, path, file).await
+    }
+}
+
+/// The directories on the way to a file, the outermost first.
+fn directories(path: &str) -> Result<Vec<&str>, String> {
+    let all: Vec<&str> = path.match_indices('/').map(|(at, _)| &path[..at]).filter(|it| !it.is_empty()).collect();
+    if all.len() > DIRECTORIES_MAX || path.contains(char::is_control) || path.split('/').any(|step| step == "..") {
+        return Err(format!("`{}` is no plain path in the container", shown(path.as_bytes())));
+    }
+    Ok(all)
+}
+
+fn file_of(text: String, template: &ImageTemplate) -> Result<NewFile, String> {
+    let number = |text: &str, radix| {
+        let number = (!text.is_empty()).then(|| u32::from_str_radix(text, radix).ok().filter(|it| *it != u32::MAX));
+        number
+            .map(|number| number.ok_or_else(|| format!("`{}` is no owner or mode", shown(text.as_bytes()))))
+            .transpose()
+    };
+    let content = NewContent::File { bytes: Box::pin(Cursor::new(text.into_bytes())), append: false };
+    Ok(NewFile {
+        uid: number(&template.uid, 10)?,
+        gid: number(&template.gid, 10)?,
+        mode: number(&template.mode, 8)?,
+        content,
+    })
+}
