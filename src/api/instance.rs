@@ -196,6 +196,13 @@ pub struct InstanceSource {
     pub refresh: bool,
 }
 
+/// The body of `POST /1.0/instances/NAME/rebuild`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InstanceRebuildPost {
+    /// What the new root begins with: an image, or nothing.
+    pub source: InstanceSource,
+}
+
 /// The kinds of sources.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

@@ -33,9 +33,9 @@ pub use event::{Event, EventPosition, Lifecycle, MemberEvent, Requestor};
 pub use exec::{ControlMessage, InstanceConsolePost, InstanceExecPost, WindowSize};
 pub use image::{Image, ImageAlias, ImageAliasEntry, ImagePut, ImageUpdateSource, ImagesPost};
 pub use instance::{
-    CpuUsage, DiskUsage, Instance, InstanceInterface, InstancePost, InstancePut, InstanceSnapshot, InstanceSource,
-    InstanceState, InstanceStatePut, InstanceStatus, InstancesPost, InterfaceAddress, InterfaceCounters, MemoryUsage,
-    SourceType,
+    CpuUsage, DiskUsage, Instance, InstanceInterface, InstancePost, InstancePut, InstanceRebuildPost, InstanceSnapshot,
+    InstanceSource, InstanceState, InstanceStatePut, InstanceStatus, InstancesPost, InterfaceAddress,
+    InterfaceCounters, MemoryUsage, SourceType,
 };
 pub use objects::{Network, Profile, Project, StoragePool};
 pub use operation::{Operation, OperationClass, OperationStatus};

@@ -8,7 +8,7 @@ use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Su
 use super::command::{
     adopt, apply, audit, cluster, completions, config, confirm, console, copy, daemon, drift, exec, explain, export,
     file, get, history, hold, image, info, init, launch, list, man, monitor, noun, operation, plan, power, protect,
-    schema, snapshot, source, status, undelete, validate, volume, waitready, warning, watch, webhook,
+    rebuild, schema, snapshot, source, status, template, undelete, validate, volume, waitready, warning, watch, webhook,
 };
 use super::exit::Exit;
 use super::sandbox;
@@ -123,6 +123,8 @@ pub enum Verb {
     Delete(power::DeleteArgs),
     /// Make a snapshot of an instance, or delete one
     Snapshot(snapshot::SnapshotArgs),
+    /// Give a stopped instance a new root from an image
+    Rebuild(rebuild::RebuildArgs),
     /// Bring back a snapshot of an instance
     Restore(snapshot::RestoreArgs),
     /// Copy an instance or a snapshot to a new instance

@@ -108,6 +108,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Pause(args) => command::power::pause(&args, session).await,
             Verb::Delete(args) => command::power::delete(&args, session).await,
             Verb::Template(verb) => command::template::run(&verb, session).await,
+            Verb::Rebuild(args) => command::rebuild::run(&args, session).await,
             Verb::Snapshot(args) => command::snapshot::run(&args, session).await,
             Verb::Restore(args) => command::snapshot::restore(&args, session).await,
             Verb::Copy(args) => command::copy::run(&args, session).await,

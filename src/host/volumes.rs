@@ -119,6 +119,13 @@ pub enum VolumeStep {
         /// The request for it. The volume remembers it together with what comes back, in one step.
         request: Revision,
     },
+    /// Replaces all that is in it. Its snapshots stay.
+    Rebuild {
+        /// The image that it begins anew with, whose files are on this member; `None` for nothing.
+        image: Option<Fingerprint>,
+        /// The request for it. The volume remembers it together with its new content, in one step.
+        request: Revision,
+    },
     /// Gives a snapshot another name.
     RenameSnapshot {
         /// Its name so far.
@@ -220,6 +227,7 @@ impl fmt::Display for VolumeStep {
             Self::Rename { from } => write!(f, "rename it from {from}"),
             Self::Snapshot { name, .. } => write!(f, "make the snapshot {name}"),
             Self::Restore { snapshot, .. } => write!(f, "restore the snapshot {snapshot}"),
+            Self::Rebuild { .. } => f.write_str("rebuild it"),
             Self::RenameSnapshot { from, to } => write!(f, "rename the snapshot {from} to {to}"),
             Self::RemoveSnapshot { name } => write!(f, "remove the snapshot {name}"),
             Self::Remove => f.write_str("remove it"),

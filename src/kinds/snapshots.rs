@@ -45,10 +45,17 @@ pub struct SnapshotRecord {
 /// The wish to bring back a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreRequest {
-    /// The request for that snapshot.
+    /// The request for that snapshot, or [`Self::IMAGE`].
     pub snapshot: Revision,
     /// This request.
     pub request: Revision,
+}
+
+impl RestoreRequest {
+    /// Stands for the image of an instance, which comes before all snapshots: to bring it back is to rebuild the instance.
+    pub const IMAGE: Revision = Revision(0);
+    /// The reason of a condition when that has failed, and the root is as it was.
+    pub const REBUILD_FAILED: &'static str = "RebuildFailed";
 }
 
 /// What is to be done with the snapshots of a volume that is made. `wanted` has their requests; `doing` is for errors.

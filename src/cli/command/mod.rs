@@ -37,6 +37,7 @@ pub mod power;
 pub mod protect;
 pub mod proxy_device;
 pub mod read_source;
+pub mod rebuild;
 pub mod schema;
 pub mod snapshot;
 pub mod source;

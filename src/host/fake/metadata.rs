@@ -25,14 +25,16 @@ impl FakeMetadata {
     pub(super) fn follow(&self, volume: &VolumeId, step: &VolumeStep, images: &FakeImages) -> Result<(), HostError> {
         self.0.change(|all| {
             let files = match step {
-                VolumeStep::Make(VolumeSource::Image(image)) => of_image(images.first_file(image)).ok(),
+                VolumeStep::Make(VolumeSource::Image(image)) | VolumeStep::Rebuild { image: Some(image), .. } => {
+                    of_image(images.first_file(image)).ok()
+                }
                 VolumeStep::Make(VolumeSource::Volume { of, .. } | VolumeSource::Snapshot { of, .. }) => {
                     all.get(&of.to_string()).cloned()
                 }
                 VolumeStep::Rename { from } => {
                     all.remove(&VolumeId { name: from.clone(), ..volume.clone() }.to_string())
                 }
-                VolumeStep::Remove => None,
+                VolumeStep::Remove | VolumeStep::Rebuild { image: None, .. } => None,
                 _ => return Ok(()),
             };
             all.remove(&volume.to_string());

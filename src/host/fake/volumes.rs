@@ -138,7 +138,7 @@ fn change_one(volume: &mut FakeVolume, ask: &VolumeAsk, step: &VolumeStep) -> Re
         }
         VolumeStep::RemoveSnapshot { name } => drop(volume.snapshots.remove(name)),
         VolumeStep::Restore { snapshot, .. } if !volume.snapshots.contains(snapshot) => return Err(snapshot.clone()),
-        VolumeStep::Restore { request, .. } => volume.fulfilled = *request,
+        VolumeStep::Restore { request, .. } | VolumeStep::Rebuild { request, .. } => volume.fulfilled = *request,
         VolumeStep::RenameSnapshot { from, to } => {
             if !volume.snapshots.remove(from) && !volume.snapshots.contains(to) {
                 return Err(from.clone());
@@ -175,6 +175,7 @@ fn operation(step: &VolumeStep) -> &'static str {
         VolumeStep::Rename { .. } => "rename",
         VolumeStep::Snapshot { .. } => "snapshot",
         VolumeStep::Restore { .. } => "restore",
+        VolumeStep::Rebuild { .. } => "rebuild",
         VolumeStep::RenameSnapshot { .. } => "rename-snapshot",
         VolumeStep::RemoveSnapshot { .. } => "remove-snapshot",
         VolumeStep::Remove => "remove",

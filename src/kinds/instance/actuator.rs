@@ -12,11 +12,11 @@ use super::power::LAST_POWER;
 use super::steps::{Observed, Step, absent, present, wish};
 use super::{templates, volumes, without_effect};
 use crate::host::{
-    ContainerAsk, ContainerMedium, ContainerSeen, ContainerStep, ExpectedImage, Host, HostError, ServiceState,
-    StepContext, VolumeAsk, VolumeStep, fetch_image,
+    ContainerAsk, ContainerMedium, ContainerSeen, ContainerStep, ExpectedImage, Fingerprint, Host, HostError,
+    ServiceState, StepContext, VolumeAsk, VolumeStep, fetch_image,
 };
 use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
-use crate::kinds::snapshots::lost_notice;
+use crate::kinds::snapshots::{RestoreRequest, lost_notice};
 use crate::model::{Condition, Config, Key};
 
 /// The loop has heard of a new generation within this time.
@@ -93,9 +93,13 @@ impl Actuator for InstanceActuator {
                 tokio::time::sleep(CANCELLED_WITHIN).await;
                 Ok(())
             }
-            Step::Fetch(image) => {
-                let expected = ExpectedImage { fingerprint: Some(image.clone()), ..ExpectedImage::default() };
-                fetch_image(host, &expected, context).await.map(drop)
+            Step::Fetch(image) => fetch(host, image, context).await,
+            Step::Root(volume, step @ VolumeStep::Rebuild { image, .. }) => {
+                let failed = |error| HostError { reason: RestoreRequest::REBUILD_FAILED, ..error };
+                if let Some(image) = image {
+                    fetch(host, image, context).await.map_err(failed)?;
+                }
+                host.volumes.act(volume, step, context).await.map_err(failed)
             }
             Step::Root(volume, step) => host.volumes.act(volume, step, context).await,
             Step::StillRoot(volume, step) => {
@@ -134,7 +138,7 @@ impl Actuator for InstanceActuator {
             step,
             Step::Resolve
                 | Step::Fetch(_)
-                | Step::Root(_, VolumeStep::Make(_))
+                | Step::Root(_, VolumeStep::Make(_) | VolumeStep::Rebuild { .. })
                 | Step::Container(ContainerStep::Stop { .. })
         )
     }
@@ -166,6 +170,11 @@ fn ignored_keys(local: &Local<InstanceSpec>) -> Option<Notice> {
     let keys: Vec<String> = warnings.iter().map(|warning| warning.path[1..].join(".")).collect();
     let message = format!("these keys have no effect on containers: {}", keys.join(", "));
     (!keys.is_empty()).then_some(Notice { reason: Condition::KEYS_IGNORED, message })
+}
+
+async fn fetch(host: &Host, image: &Fingerprint, context: &StepContext) -> Result<(), HostError> {
+    let expected = ExpectedImage { fingerprint: Some(image.clone()), ..ExpectedImage::default() };
+    fetch_image(host, &expected, context).await.map(drop)
 }
 
 /// The container of the instance that the root comes from. That of a copy does not matter once the copy is made.

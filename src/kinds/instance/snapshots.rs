@@ -57,7 +57,15 @@ impl InstanceSpec {
 /// When the files are gone that are to come back.
 pub fn steps(spec: &InstanceSpec, root: &VolumeSeen, doing: &str) -> Result<Vec<VolumeStep>, HostError> {
     let wanted: BTreeSet<Revision> = spec.snapshots.values().map(|snapshot| snapshot.request).collect();
-    snapshots::steps(&wanted, spec.restore, root, doing)
+    let is_open_rebuild = |it: &RestoreRequest| it.snapshot == RestoreRequest::IMAGE && it.request > root.fulfilled;
+    let Some(RestoreRequest { request, .. }) = spec.restore.filter(is_open_rebuild) else {
+        return snapshots::steps(&wanted, spec.restore, root, doing);
+    };
+    let mut steps = snapshots::steps(&wanted, None, root, doing)?;
+    let is_later = |step: &VolumeStep| matches!(step, VolumeStep::Snapshot { request: later, .. } if *later > request);
+    let at = steps.iter().position(is_later).unwrap_or(steps.len());
+    steps.insert(at, VolumeStep::Rebuild { image: spec.image.parse().ok(), request });
+    Ok(steps)
 }
 
 #[cfg(test)]

@@ -173,7 +173,7 @@ fn snapshot_steps(
         power = Power::Running;
     }
     for step in snapshots::steps(&local.spec, root, &doing(local))? {
-        let is_back = matches!(step, VolumeStep::Restore { .. });
+        let is_back = matches!(step, VolumeStep::Restore { .. } | VolumeStep::Rebuild { .. });
         if is_back && power != Power::Stopped {
             steps.push(Step::Container(ContainerStep::Kill));
             (power, ended) = (Power::Stopped, Some(Ending::Halt));

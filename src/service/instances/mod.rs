@@ -14,6 +14,7 @@ pub mod now;
 pub mod place;
 pub mod power;
 pub mod progress;
+pub mod rebuild;
 pub mod recordings;
 pub mod schedule;
 pub mod snapshots;

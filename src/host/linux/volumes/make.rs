@@ -125,7 +125,7 @@ pub fn make_snapshots(place: &Place, uid: crate::model::Revision) -> Result<(), 
 }
 
 /// The volume of an unpacked image. It is made for the first that asks; all others copy it.
-async fn unpacked(
+pub async fn unpacked(
     site: Site<'_>,
     driver: &Driver<'_>,
     image: &Fingerprint,

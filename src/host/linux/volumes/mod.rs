@@ -8,6 +8,7 @@ mod mark;
 mod metadata;
 mod ownership;
 mod place;
+mod rebuild;
 mod snapshots;
 
 use std::path::{Path, PathBuf};
@@ -94,6 +95,9 @@ impl LinuxVolumes {
             VolumeStep::Restore { snapshot, request } => {
                 snapshots::restore(site, &driver, &place, (snapshot, *request), context, &held).await
             }
+            VolumeStep::Rebuild { image, request } => {
+                rebuild::rebuild(site, &driver, &place, (image.as_ref(), *request), context, &held).await
+            }
             VolumeStep::RenameSnapshot { from, to } => snapshots::rename(&place, from, to),
             VolumeStep::RemoveSnapshot { name } => {
                 let (at, beside) = (place.snapshot(name)?, place.snapshot_beside(name)?);
@@ -124,7 +128,7 @@ impl Site<'_> {
     /// Refuses to take a volume away from under a running container.
     fn must_be_unused(&self, step: &VolumeStep) -> Result<(), HostError> {
         let id = match step {
-            VolumeStep::Remove | VolumeStep::Restore { .. } => self.ask.id.clone(),
+            VolumeStep::Remove | VolumeStep::Restore { .. } | VolumeStep::Rebuild { .. } => self.ask.id.clone(),
             VolumeStep::Rename { from } => VolumeId { name: from.clone(), ..self.ask.id.clone() },
             _ => return Ok(()),
         };

@@ -7,6 +7,7 @@ mod files;
 mod logs;
 mod metadata;
 mod one;
+mod rebuild;
 mod snapshots;
 mod state;
 
@@ -46,6 +47,7 @@ fn below(all: &'static str) -> Router<Arc<Server>> {
         .route(all, get(list).post(collection::create))
         .route(&format!("{all}/{{name}}"), one)
         .route(&inner("state"), get(state::show).put(state::change))
+        .route(&inner("rebuild"), post(rebuild::rebuild))
         .route(&inner("exec"), post(exec::exec))
         .route(&inner("console"), get(logs::console).post(exec::console).delete(logs::clear_console))
         .route(&inner("files"), get(files::read).post(files::write).delete(files::remove))
