@@ -56,6 +56,13 @@ CHAOS_SECONDS ?= 1800
 chaos: packages toolchain
 	SEEDBED_CHAOS_SEED=$${SEEDBED_CHAOS_SEED:-$$(date +%s)} SEEDBED_CHAOS_SECONDS=$(CHAOS_SECONDS) cargo test --test cluster whatever_happens_nothing -- --nocapture
 
+# Debian 12 with systemd boots, pulled from a simplestreams server of the tests. Its root is built once, in about a minute.
+.PHONY: debian
+debian: PACKAGES += mmdebstrap
+debian: packages toolchain
+	test -f target/debian-12.squashfs || tests/cluster/images/debian-root target/debian-12.squashfs
+	cargo test --test cluster images::debian -- --ignored
+
 # Asks a real LXD 5.0.2 and Incus 6.0.4, where they are installed, about every key with good and bad values, writes what
 # they say into tests/oracle and holds the key table to it. About twenty minutes; SEEDBED_ORACLE=lxd-5.0.2 asks one of them.
 oracle: packages toolchain

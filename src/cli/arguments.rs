@@ -8,7 +8,8 @@ use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Su
 use super::command::{
     adopt, apply, audit, cluster, completions, config, confirm, console, copy, daemon, drift, exec, explain, export,
     file, get, history, hold, image, info, init, launch, list, man, monitor, noun, operation, plan, power, protect,
-    rebuild, schema, snapshot, source, status, template, undelete, validate, volume, waitready, warning, watch, webhook,
+    rebuild, schema, snapshot, source, status, template, undelete, validate, volume, waitready, warning, watch,
+    webhook,
 };
 use super::exit::Exit;
 use super::sandbox;

@@ -38,6 +38,11 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "src/daemon/tests/lxd_objects.rs",
         "a_certificate_is_called_as_it_says_until_somebody_renames_it",
     ),
+    (
+        "cloud_init",
+        "tests/cluster/images/templates.rs",
+        "templates_are_rendered_when_they_are_due_and_changed_through_any_member",
+    ),
     // Without this name LXD's client copies nothing in a cluster. Copies stay on the member of their instance.
     (
         "cluster_internal_copy",
@@ -56,6 +61,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "members_have_what_people_choose_and_what_they_are",
     ),
     ("clustering_groups", "src/daemon/tests/instances.rs", "an_instance_for_a_group_is_placed_on_one_of_its_members"),
+    ("clustering_image_replication", "tests/cluster/images/pulls.rs", "replicas_are_restored_when_a_member_leaves"),
     ("clustering_join", "src/daemon/tests/forming.rs", "lxds_own_requests_bootstrap_and_join"),
     ("clustering_join_token", "src/daemon/tests/lxd_api.rs", "a_token_is_a_password_and_is_used_up"),
     ("clustering_roles", "src/daemon/tests/lxd_api.rs", "a_vote_is_handed_over_before_a_voter_has_stopped"),
@@ -74,6 +80,11 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "container_cpu_time",
         "src/daemon/tests/instances.rs",
         "an_instance_is_made_changed_and_deleted_through_any_member",
+    ),
+    (
+        "container_edit_metadata",
+        "tests/cluster/images/templates.rs",
+        "templates_are_rendered_when_they_are_due_and_changed_through_any_member",
     ),
     (
         "container_exec_recording",
@@ -122,6 +133,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "src/daemon/tests/images.rs",
         "an_image_goes_to_one_member_and_is_there_for_all_until_it_is_deleted",
     ),
+    ("image_force_refresh", "tests/cluster/images/pulls.rs", "both_clients_launch_copy_and_refresh_images_of_servers"),
     (
         "image_profiles",
         "src/service/instances/create.rs",

@@ -11,7 +11,7 @@ use crate::lxc::{lxc, ok};
 use crate::skip::skip;
 
 /// What instances need.
-const FURNITURE: &str = "
+pub const FURNITURE: &str = "
 storage_pools:
 - {name: data, driver: dir}
 networks:
@@ -24,7 +24,7 @@ profiles:
 ";
 
 /// Builds an image of busybox, whose first program ends when it is asked to.
-const IMAGE: &str = r#"set -e
+pub const IMAGE: &str = r#"set -e
 mkdir -p image/rootfs && cd image
 for dir in bin sbin etc dev proc sys tmp run root var mnt srv; do mkdir rootfs/$dir; done
 cp /bin/busybox rootfs/bin/

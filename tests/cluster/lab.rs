@@ -29,7 +29,7 @@ pub struct Node {
     pub name: String,
     pub address: String,
     pub state_dir: PathBuf,
-    space: String,
+    pub space: String,
     log: PathBuf,
     daemon: Option<Child>,
 }
@@ -217,7 +217,8 @@ impl Node {
         self.start_as(&[], arguments);
     }
 
-    fn start_as(&mut self, around: &[&str], arguments: &[&str]) {
+    /// Starts the daemon through another program, with further arguments.
+    pub fn start_as(&mut self, around: &[&str], arguments: &[&str]) {
         let log = fs::File::options().create(true).append(true).open(&self.log).expect("open the log");
         let mut command = Command::new("ip");
         command.args(["netns", "exec", &self.space]).args(around);

@@ -13,6 +13,7 @@ mod founding;
 mod freshness;
 mod hundred_objects;
 mod idle;
+mod images;
 mod impossible;
 mod instances;
 mod joins;

@@ -42,6 +42,7 @@ pub mod schema;
 pub mod snapshot;
 pub mod source;
 pub mod status;
+pub mod template;
 mod total;
 mod trust;
 pub mod undelete;

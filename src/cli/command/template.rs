@@ -67,7 +67,8 @@ pub async fn run(verb: &TemplateVerb, session: &Session) -> Result<Exit, Failure
         TemplateVerb::List { instance, place } => list(instance, place, session).await?,
         TemplateVerb::Show(named) => show(named, session).await?,
         TemplateVerb::Set { named, file } => {
-            let text = std::fs::read(file).map_err(|cause| Failure::because(format!("read {}", file.display()), &cause))?;
+            let text =
+                std::fs::read(file).map_err(|cause| Failure::because(format!("read {}", file.display()), &cause))?;
             session.client.send(Method::POST, &named.path(), text.into()).await.map_err(failure)?;
             session.screen.say(&format!("Template {} stored", named.template));
         }

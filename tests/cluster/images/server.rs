@@ -1,0 +1,160 @@
+//! A simplestreams server in the network of a laboratory. It has the names of the public ones, and is as awkward as their
+//! mirrors: files are behind a redirect, and each download breaks off once.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::os::fd::AsFd as _;
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use data_encoding::HEXLOWER;
+use parking_lot::Mutex;
+use rustix::thread::move_into_link_name_space;
+use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
+
+use crate::lab::Lab;
+
+/// The names under which the machines find it.
+const NAMES: [&str; 3] = ["images.linuxcontainers.org", "cloud-images.ubuntu.com", "own.test"];
+
+/// The server, on the first machine. It is also a proxy to itself, on the same port.
+pub struct ImageServer {
+    /// What it serves, and what it was asked.
+    pub content: Arc<Mutex<Content>>,
+    /// The file with its certificate.
+    pub certificate: String,
+    /// A script that runs a program with these names, and with this certificate as the only authority.
+    pub trusting: String,
+}
+
+#[derive(Default)]
+pub struct Content {
+    pub products: Value,
+    pub files: BTreeMap<String, Vec<u8>>,
+    /// How often the download of a root has begun.
+    pub n_downloads: usize,
+    pub is_down: bool,
+}
+
+pub fn digest(bytes: &[u8]) -> String {
+    HEXLOWER.encode(&Sha256::digest(bytes))
+}
+
+impl ImageServer {
+    pub fn start(lab: &Lab) -> Self {
+        let names: Vec<String> = NAMES.into_iter().chain(["behind-proxy.test"]).map(str::to_owned).collect();
+        let own = rcgen::generate_simple_self_signed(names).expect("a certificate");
+        let config = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            .with_safe_default_protocol_versions()
+            .expect("TLS")
+            .with_no_client_auth()
+            .with_single_cert(vec![own.cert.der().clone()], own.signing_key.serialize_der().try_into().expect("a key"));
+        let (config, listener) = (Arc::new(config.expect("TLS")), listen(&lab.nodes[0].space));
+        let content = Arc::<Mutex<Content>>::default();
+        let served = Arc::downgrade(&content);
+        thread::spawn(move || {
+            while let Some(content) = served.upgrade() {
+                let config = Arc::clone(&config);
+                match listener.accept() {
+                    Ok((stream, _)) => drop(thread::spawn(move || serve(stream, config, &content))),
+                    Err(_) => thread::sleep(Duration::from_millis(10)),
+                }
+            }
+        });
+        let certificate = lab.write("images.crt", &own.cert.pem());
+        let hosts = lab.write("hosts", &format!("{} {}\n", lab.nodes[0].address, NAMES.join(" ")));
+        // `ip netns exec` gives each program mounts of its own.
+        let script = format!(
+            "set -e\nmount --bind {hosts} /etc/hosts\nmount --bind {certificate} /etc/ssl/certs/ca-certificates.crt\n\
+             unset SSL_CERT_FILE https_proxy HTTPS_PROXY\nexec \"$@\"\n"
+        );
+        Self { content, certificate, trusting: lab.write("trusting.sh", &script) }
+    }
+
+    /// Lists the files `lxd.tar` and `root.squashfs` of the laboratory as a version of an image. Returns its fingerprint.
+    pub fn list(&self, lab: &Lab, alias: &str, serial: &str) -> String {
+        let [first, root] = ["lxd.tar", "root.squashfs"].map(|name| fs::read(lab.dir.path().join(name)).expect(name));
+        let (fingerprint, mut content) = (digest(&[&*first, &*root].concat()), self.content.lock());
+        let mut items = json!({});
+        for (ftype, bytes) in [("lxd.tar.xz", first), ("squashfs", root)] {
+            let path = format!("{alias}/{serial}/{ftype}");
+            items[ftype] =
+                json!({"ftype": ftype, "path": format!("files/{path}"), "size": bytes.len(), "sha256": digest(&bytes)});
+            content.files.insert(path, bytes);
+        }
+        items["lxd.tar.xz"]["combined_squashfs_sha256"] = json!(fingerprint);
+        let product = &mut content.products[alias];
+        product["aliases"] = json!(alias);
+        product["arch"] = json!(std::env::consts::ARCH.replace("x86_64", "amd64"));
+        product["versions"][serial] = json!({ "items": items });
+        fingerprint
+    }
+}
+
+fn listen(space: &str) -> TcpListener {
+    let space = File::open(format!("/run/netns/{space}")).expect("the namespace");
+    let listener = thread::spawn(move || {
+        move_into_link_name_space(space.as_fd(), None).expect("entered");
+        TcpListener::bind("0.0.0.0:443").expect("the port")
+    });
+    let listener = listener.join().expect("a listener");
+    listener.set_nonblocking(true).expect("set");
+    listener
+}
+
+fn serve(mut stream: TcpStream, config: Arc<ServerConfig>, content: &Mutex<Content>) -> io::Result<()> {
+    let mut first = [0];
+    stream.set_nodelay(true)?;
+    stream.peek(&mut first)?;
+    if first == *b"C" {
+        // me:secret
+        let status = if head(&mut stream)?.contains("Basic bWU6c2VjcmV0") { 200 } else { 407 };
+        stream.write_all(format!("HTTP/1.1 {status} Proxy\r\n\r\n").as_bytes())?;
+    }
+    let mut stream = StreamOwned::new(ServerConnection::new(config).map_err(io::Error::other)?, stream);
+    let request = head(&mut stream)?;
+    let (status, size, body) = content.lock().answer(&request);
+    stream.write_all(format!("HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: {size}\r\n\r\n").as_bytes())?;
+    stream.write_all(&body).and_then(|()| stream.flush())
+}
+
+fn head(stream: &mut impl Read) -> io::Result<String> {
+    let (mut text, mut byte) = (String::new(), [0]);
+    while !text.ends_with("\r\n\r\n") {
+        stream.read_exact(&mut byte)?;
+        text.push(byte[0].into());
+    }
+    Ok(text)
+}
+
+impl Content {
+    /// The status with further headers, the size that is announced, and what is sent.
+    fn answer(&mut self, request: &str) -> (String, usize, Vec<u8>) {
+        let whole = |status: &str, body: &[u8]| (status.to_owned(), body.len(), body.to_vec());
+        let path = request.split(' ').nth(1).unwrap_or_default().trim_start_matches("/releases");
+        let from =
+            request.split_once("range: bytes=").and_then(|(_, rest)| rest.split('-').next()?.parse::<usize>().ok());
+        let stream = json!({"datatype": "image-downloads", "path": "streams/v1/images.json", "products": ["some"]});
+        match (path, path.strip_prefix("/mirror/").and_then(|path| self.files.get(path)), from) {
+            _ if self.is_down => whole("503 Down", b""),
+            ("/streams/v1/index.json", ..) => whole("200 OK", json!({"index": {"a": stream}}).to_string().as_bytes()),
+            ("/streams/v1/images.json", ..) => {
+                whole("200 OK", json!({"products": self.products}).to_string().as_bytes())
+            }
+            (_, Some(file), Some(from)) => whole("206 Rest", &file[from..]),
+            (_, Some(file), None) => {
+                self.n_downloads += usize::from(path.ends_with("squashfs"));
+                ("200 OK".to_owned(), file.len(), file[..file.len() / 2].to_vec())
+            }
+            _ => match path.strip_prefix("/files/") {
+                Some(file) => whole(&format!("302 Found\r\nlocation: /mirror/{file}"), b""),
+                None => whole("404 Missing", b""),
+            },
+        }
+    }
+}
