@@ -38,6 +38,8 @@ fn cve_2026_55621_and_55622_nothing_is_copied_from_or_moved_to_a_foreign_project
             let body = json!({"name": "loot", "source": source});
             shop.refused(&query("POST", &format!("/1.0/{collection}?project=shop"), &body), NO_ACCESS);
         }
+        let offered = json!({"name": "loot", "source": {"type": "migration", "secrets": {"source_project": "bank"}}});
+        shop.refused(&query("POST", "/1.0/storage-pools/data/volumes/custom?project=shop", &offered), NO_ACCESS);
         let moved = json!({"migration": true, "project": "bank"});
         shop.refused(&query("POST", "/1.0/instances/web?project=shop", &moved), NO_ACCESS);
         let nameless = json!({"name": "loot", "source": ["copy", "", "", "", "vault", "bank"]});
