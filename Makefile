@@ -4,7 +4,7 @@
 
 # Debian packages that the daemon, its tests and its build use at run time.
 PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-certificates libxml2-utils faketime \
-    e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools
+    attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools
 
 # A shell that has not been restarted since rustup ran does not know cargo; one that is not root's does not know `ip`.
 export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin

@@ -230,6 +230,14 @@ pub struct InstancePost {
     pub name: String,
     /// Whether it is to move.
     pub migration: bool,
+    /// Whether its snapshots are to stay behind.
+    pub instance_only: bool,
+    /// The storage pool that it is to move to.
+    #[serde(deserialize_with = "null_as_default")]
+    pub pool: String,
+    /// The project that it is to move to.
+    #[serde(deserialize_with = "null_as_default")]
+    pub project: String,
 }
 
 /// The body of `PUT /1.0/instances/NAME/state`.

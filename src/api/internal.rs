@@ -45,3 +45,5 @@ pub const AUDIT: &str = "/internal/audit";
 pub const INSTANCES: &str = "/internal/instances";
 /// The files of images on a member. A fingerprint follows, and one of its files.
 pub const IMAGES: &str = "/internal/images";
+/// A volume of a member, as a stream for another one.
+pub const VOLUMES: &str = "/internal/volumes";

@@ -130,6 +130,8 @@ pub enum Verb {
     Restore(snapshot::RestoreArgs),
     /// Copy an instance or a snapshot to a new instance
     Copy(copy::CopyArgs),
+    /// Move a stopped instance to another member
+    Move(copy::MoveArgs),
     /// Give an instance or a snapshot another name
     Rename(copy::RenameArgs),
     /// Manage the members

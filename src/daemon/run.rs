@@ -28,6 +28,7 @@ use crate::host::{ClusterClock, Host};
 use crate::http::{router, serve_unix};
 use crate::model::AttemptMetrics;
 use crate::service::access::password::Passwords;
+use crate::service::transfer::peers::MemberVolumes;
 use crate::service::{
     Bodies, ConnectionLimits, Credentials, Events, Operations, Peers, Recordings, Replica, Server, Strangers, Trust,
     configuration, listen_keys, step_down,
@@ -142,6 +143,7 @@ impl Daemon {
                 image_source: Arc::new(OtherMembers::new(server.clone())),
                 after_step: options.crash.after_step(&options.state_dir),
                 image_catalog: Arc::new(ClusterImages::new(server.clone())),
+                volume_peers: Arc::new(MemberVolumes(server.clone())),
                 ..host
             },
             environment: machine::environment(),

@@ -22,6 +22,7 @@ mod network;
 mod skip;
 mod step_context;
 mod storage;
+pub mod transfer;
 mod unfit;
 mod volumes;
 
@@ -87,6 +88,8 @@ pub struct Host {
     pub volumes: Arc<dyn Volumes>,
     /// The files beside the roots of its containers.
     pub metadata: Arc<dyn MetadataFiles>,
+    /// Where it gets the volumes of other members.
+    pub volume_peers: Arc<dyn transfer::VolumePeers>,
     /// Its image files.
     pub images: Arc<dyn Images>,
     /// Where it gets those that it does not have.

@@ -5,7 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Fingerprint, HostError, HostFuture, StepContext};
+use super::transfer::{VolumeExport, VolumeImport};
+use super::{ByteStream, Fingerprint, HostError, HostFuture, StepContext};
 use crate::model::{ByteSize, Revision};
 
 /// The volumes of one machine.
@@ -21,6 +22,18 @@ pub trait Volumes: Send + Sync {
 
     /// Does one step, and says how far it is. Doing it again after a crash finishes it; so does dropping it in the middle.
     fn act<'a>(&'a self, volume: &'a VolumeAsk, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()>;
+
+    /// The volume as a tar archive, which is written while it is read. A stream that is not whole ends with an error.
+    fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream>;
+
+    /// Makes the volume of a tar archive, unless it is there. It appears as a whole and on the disk, or not at all.
+    fn import<'a>(
+        &'a self,
+        volume: &'a VolumeAsk,
+        import: VolumeImport,
+        archive: ByteStream,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()>;
 
     /// How many bytes are in it; `None` where only counting every file would tell.
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>>;

@@ -28,6 +28,7 @@ pub mod webhook;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
+pub use crate::host::transfer::{RemoteVolume, Transfer, VolumePart};
 pub use declared_object::DeclaredObject;
 pub use registry::admit::admit;
 pub use registry::check::{Examined, check, edit_local, examine, is_member_specific, is_secret};

@@ -189,6 +189,9 @@ impl PlacementPolicy {
 }
 
 impl Placement {
+    /// Stands for the [`inputs`](Self::inputs) of a member that has made an object while another one still had it.
+    pub const MOVING: &str = "moving";
+
     /// Whether the member has made this generation.
     pub fn has_made(&self, generation: Generation) -> bool {
         self.observed == generation && self.phase == PlacementPhase::Created
@@ -219,6 +222,17 @@ impl Object {
         assigned.peek().is_some() && assigned.all(|(_, placement)| placement.has_made(self.generation))
     }
 
+    /// Whether it may be on one member only, and an earlier member has not removed its own yet.
+    pub fn is_moving(&self) -> bool {
+        let is_left = self.placements.values().any(|placement| placement.assignment == Assignment::Withdrawn);
+        is_left && self.placement_policy == PlacementPolicy::One && self.phase != Phase::Deleting
+    }
+
+    /// Whether its move is over, and its member has not acted on that yet.
+    pub fn awaits_takeover(&self) -> bool {
+        self.assigned().any(|(_, placement)| placement.inputs == Placement::MOVING) && !self.is_moving()
+    }
+
     /// The current version of the object, for preconditions.
     pub fn version(&self) -> Version {
         Version { uid: self.uid, generation: self.generation }
@@ -233,7 +247,7 @@ impl Object {
     pub fn is_converged(&self) -> bool {
         let is_settled =
             |placement: &Placement| placement.assignment == Assignment::Assigned && placement.has_made(self.generation);
-        self.phase == Phase::Created && self.placements.values().all(is_settled)
+        self.phase == Phase::Created && self.placements.values().all(is_settled) && !self.awaits_takeover()
     }
 }
 

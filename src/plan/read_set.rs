@@ -143,6 +143,13 @@ pub fn of_snapshots(key: &Key, known: &PartialState) -> ReadSet {
     reads
 }
 
+/// The read set of [`lxd::move_instance`](super::lxd::move_instance).
+pub fn of_move(key: &Key, known: &PartialState) -> ReadSet {
+    let mut reads = of_request(key, &Spec::default(), true, known);
+    scheduler::read(&mut reads, &key.kind, PlacementPolicy::One, None);
+    reads
+}
+
 /// The read set of [`lxd::delete`](super::lxd::delete).
 pub fn of_removal(key: &Key, known: &PartialState) -> ReadSet {
     let mut reads = of_users(std::slice::from_ref(key), known);

@@ -115,6 +115,7 @@ impl Decider<'_> {
             Actor::Node(node) => kinds::inputs_of(node, (&object.key, &object.spec), self.me, get)?,
             Actor::Nothing | Actor::Unknown => Inputs::default(),
         };
+        let inputs = inputs.moving(object.is_moving() && kind.is_some_and(|kind| !kind.handling().moves));
         let (uid, generation, digest) = (object.uid, object.generation, inputs.digest());
         let was_made = placement.realised == generation && placement.inputs == digest;
         let is_news = !was_made || intent == Intent::Absent;

@@ -43,7 +43,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "tests/cluster/images/templates.rs",
         "templates_are_rendered_when_they_are_due_and_changed_through_any_member",
     ),
-    // Without this name LXD's client copies nothing in a cluster. Copies stay on the member of their instance.
+    // Without this name LXD's client copies nothing in a cluster.
     (
         "cluster_internal_copy",
         "src/daemon/tests/instances.rs",

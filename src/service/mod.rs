@@ -30,6 +30,7 @@ pub(crate) mod rng;
 pub(crate) mod server;
 pub(crate) mod sources;
 pub(crate) mod steps;
+pub(crate) mod transfer;
 pub(crate) mod volumes;
 pub(crate) mod warnings;
 pub(crate) mod webhooks;

@@ -34,6 +34,7 @@ mod soak;
 mod source_reader;
 mod sources;
 mod strangers;
+mod transfer;
 mod volumes;
 mod waves;
 mod wire;

@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use seedbed::host::transfer::{VolumeExport, VolumeImport};
 use seedbed::host::{
-    BridgeAsk, BridgeMedium, BridgeSeen, BridgeStep, ContainerAsk, ContainerEntry, ContainerLog, ContainerSeen,
-    ContainerState, ContainerStep, Containers, DriverState, Engine, ExecAsk, Execution, FoundFile, Host, HostFuture,
-    Lease, Link, Network, NewFile, PoolAsk, PoolMedium, PoolSeen, PoolStep, PoolUsage, Reservation, ServiceState,
-    StepContext, Storage, TerminalSize, Unfit, VolumeAbilities, VolumeAsk, VolumeId, VolumeSeen, VolumeStep, Volumes,
+    BridgeAsk, BridgeMedium, BridgeSeen, BridgeStep, ByteStream, ContainerAsk, ContainerEntry, ContainerLog,
+    ContainerSeen, ContainerState, ContainerStep, Containers, DriverState, Engine, ExecAsk, Execution, FoundFile, Host,
+    HostFuture, Lease, Link, Network, NewFile, PoolAsk, PoolMedium, PoolSeen, PoolStep, PoolUsage, Reservation,
+    ServiceState, StepContext, Storage, TerminalSize, Unfit, VolumeAbilities, VolumeAsk, VolumeId, VolumeSeen,
+    VolumeStep, Volumes,
 };
 
 use crate::machine::{Acts, Weather, breathe};
@@ -162,6 +164,20 @@ impl Volumes for SlowVolumes {
             breathe().await;
             Ok(())
         })
+    }
+
+    fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream> {
+        self.inner.export(volume, export)
+    }
+
+    fn import<'a>(
+        &'a self,
+        volume: &'a VolumeAsk,
+        import: VolumeImport,
+        archive: ByteStream,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        self.inner.import(volume, import, archive, context)
     }
 
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {

@@ -1,8 +1,8 @@
-//! `seedbed copy` and `rename`: other instances, and other names.
+//! `seedbed copy`, `move` and `rename`: other instances, other members and other names.
 
 use clap::Args;
 use hyper::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::api::{InstanceSource, SourceType, paths};
 use crate::cli::exit::Exit;
@@ -20,6 +20,24 @@ pub struct CopyArgs {
     /// Leave its snapshots out
     #[arg(long)]
     instance_only: bool,
+    /// The member of the copy, unless it is that of the instance
+    #[arg(long, value_name = "MEMBER")]
+    target: Option<String>,
+    /// The storage pool of the copy, unless it is that of the instance
+    #[arg(long, short, value_name = "POOL")]
+    storage: Option<String>,
+    #[command(flatten)]
+    place: InProject,
+}
+
+/// The arguments of `seedbed move`.
+#[derive(Args, Debug)]
+pub struct MoveArgs {
+    /// The instance, which must not run
+    name: String,
+    /// Its new member, or @GROUP for any member of a group
+    #[arg(long, value_name = "MEMBER")]
+    target: String,
     #[command(flatten)]
     place: InProject,
 }
@@ -40,11 +58,15 @@ pub struct RenameArgs {
 /// # Errors
 /// Why it cannot be copied.
 pub async fn run(args: &CopyArgs, session: &Session) -> Result<Exit, Failure> {
-    let CopyArgs { from, to, instance_only, place } = args;
+    let CopyArgs { from, to, instance_only, target, storage, place } = args;
     let (kind, source) = (SourceType::Copy, from.clone());
     let source = InstanceSource { kind, source, instance_only: *instance_only, ..InstanceSource::default() };
-    let body = json!({ "name": to, "source": source });
-    operate(session, (Method::POST, &place.all(&[])), &body, &format!("Copying {from}")).await?;
+    let mut body = json!({ "name": to, "source": source });
+    if let Some(pool) = storage {
+        body["devices"] = root_in(pool, &path_of(from, place), session).await?;
+    }
+    let query = Vec::from_iter(target.iter().map(|target| format!("target={}", paths::escape(target))));
+    operate(session, (Method::POST, &place.all(&query)), &body, &format!("Copying {from}")).await?;
     session.screen.say(&format!("{to} is a copy of {from}; to start it: seedbed start {to}"));
     Ok(Exit::Done)
 }
@@ -55,11 +77,39 @@ pub async fn run(args: &CopyArgs, session: &Session) -> Result<Exit, Failure> {
 /// When the name is taken, and when the instance runs.
 pub async fn rename(args: &RenameArgs, session: &Session) -> Result<Exit, Failure> {
     let RenameArgs { from, to, place } = args;
-    let path = match from.split_once('/') {
-        Some((name, snapshot)) => place.one(name, &format!("/snapshots/{}", paths::escape(snapshot)), &[]),
-        None => place.one(from, "", &[]),
-    };
+    let path = path_of(from, place);
     operate(session, (Method::POST, &path), &json!({ "name": to }), &format!("Renaming {from}")).await?;
     session.screen.say(&format!("{from} is now called {to}"));
     Ok(Exit::Done)
+}
+
+/// Moves it to another member.
+///
+/// # Errors
+/// When it runs, and when the member cannot take it.
+pub async fn relocate(args: &MoveArgs, session: &Session) -> Result<Exit, Failure> {
+    let MoveArgs { name, target, place } = args;
+    let path = place.one(name, "", &[format!("target={}", paths::escape(target))]);
+    operate(session, (Method::POST, &path), &json!({ "migration": true }), &format!("Moving {name}")).await?;
+    let (shown, _) = session.fetch(&place.one(name, "", &[])).await?;
+    let member = shown["location"].as_str().unwrap_or(target);
+    session.screen.say(&format!("{name} is on {member}; to start it: seedbed start {name}"));
+    Ok(Exit::Done)
+}
+
+/// The path of an instance or of a snapshot.
+fn path_of(name: &str, place: &InProject) -> String {
+    match name.split_once('/') {
+        Some((name, snapshot)) => place.one(name, &format!("/snapshots/{}", paths::escape(snapshot)), &[]),
+        None => place.one(name, "", &[]),
+    }
+}
+
+/// The root disk of what is at `path`, in another pool.
+async fn root_in(pool: &str, path: &str, session: &Session) -> Result<Value, Failure> {
+    let (shown, _) = session.fetch(path).await?;
+    let mut devices = shown["expanded_devices"].as_object().cloned().unwrap_or_default();
+    devices.retain(|_, device| device["type"] == "disk" && device["path"] == "/");
+    devices.values_mut().for_each(|root| root["pool"] = json!(pool));
+    Ok(Value::Object(devices))
 }

@@ -59,6 +59,17 @@ pub fn form(file: &mut impl Read) -> std::io::Result<Option<Form>> {
     Ok(known.or(is_tar.then_some(Form::Tar(Compression::None))))
 }
 
+/// The entries of an archive that is read as it comes, however it is packed.
+///
+/// # Errors
+/// When it is no tar archive.
+pub fn open(mut archive: impl Read + 'static) -> Result<Entries<Box<dyn Read>>, ArchiveError> {
+    let mut head = Vec::with_capacity(HEAD);
+    archive.by_ref().take(HEAD as u64).read_to_end(&mut head)?;
+    let form = form(&mut head.as_slice())?.ok_or_else(|| ArchiveError::refused("it is no archive of a known form"))?;
+    form.entries(std::io::Cursor::new(head).chain(archive))
+}
+
 impl Compression {
     /// The entries of an archive that is packed in this way.
     fn entries(self, archive: impl Read + 'static) -> Entries<Box<dyn Read>> {

@@ -24,6 +24,7 @@ pub struct Entries<R> {
     /// What is left of the present entry's bytes, and of what fills its last block.
     left: u64,
     fill: u64,
+    is_whiteout: bool,
 }
 
 /// An entry of an archive.
@@ -70,12 +71,12 @@ pub enum EntryKind {
 impl<R: Read> Entries<R> {
     /// The entries of an archive that is not packed.
     pub fn new(archive: R) -> Self {
-        Self { archive, left: 0, fill: 0 }
+        Self { archive, left: 0, fill: 0, is_whiteout: false }
     }
 
     /// The same archive, of which no more than so many bytes are unpacked: what is skipped takes time, too.
     pub fn up_to(self, bytes: u64) -> Entries<std::io::Take<R>> {
-        Entries { archive: self.archive.take(bytes), left: self.left, fill: self.fill }
+        Entries { archive: self.archive.take(bytes), left: self.left, fill: self.fill, is_whiteout: self.is_whiteout }
     }
 
     /// The next entry; `None` at the end.
@@ -102,6 +103,22 @@ impl<R: Read> Entries<R> {
             }
         }
         Err(ArchiveError::refused(format!("more than {HEADERS_MAX} headers describe one file")))
+    }
+
+    /// Whether the present entry is the device 0:0, with which overlay file systems mark what was deleted.
+    pub fn is_whiteout(&self) -> bool {
+        self.is_whiteout
+    }
+
+    /// Reads what follows the last entry: the mark of the end, and the checksum of the compression.
+    ///
+    /// # Errors
+    /// When the archive was cut off between two entries, or is damaged.
+    pub fn finish(mut self) -> Result<(), ArchiveError> {
+        match std::io::copy(&mut self.archive, &mut std::io::sink())? {
+            BLOCK.. => Ok(()),
+            _ => Err(ArchiveError::refused("its end is missing")),
+        }
     }
 
     fn skip(&mut self) -> Result<(), ArchiveError> {
@@ -173,6 +190,8 @@ impl<R: Read> Entries<R> {
                 return Err(ArchiveError::refused(format!("`{}` is of the unknown kind `{what}`", shown(&path))));
             }
         };
+        self.is_whiteout = header.entry_type().is_character_special()
+            && matches!((header.device_major(), header.device_minor()), (Ok(Some(0)), Ok(Some(0))));
         // What is another name of a file has nothing of its own, whatever its header says.
         self.begin(if matches!(kind, EntryKind::Hardlink(_)) { 0 } else { size });
         let number =

@@ -1,14 +1,20 @@
-//! Archives of images, read as strangers wrote them: nothing in them is believed, and nothing is written here.
+//! Archives of images and volumes. They are read as strangers wrote them: nothing in them is believed. No file is touched here.
 
 mod compression;
 mod entries;
 mod image;
+mod layout;
 mod pax;
 mod sparse;
+mod writer;
 
-pub use compression::{Form, form};
+pub use compression::{Form, form, open};
 pub use entries::{Entries, Entry, EntryKind};
 pub use image::{parse as parse_metadata, read_metadata};
+pub use layout::{Layout, Section};
+pub use pax::is_taken_along;
+pub use sparse::PARTS_MAX;
+pub use writer::{Compressor, Writer};
 
 /// Why an archive is not taken.
 #[derive(Debug, thiserror::Error)]

@@ -64,7 +64,8 @@ impl About {
     }
 }
 
-fn is_taken_along(attribute: &str) -> bool {
+/// Whether an extended attribute travels in archives.
+pub fn is_taken_along(attribute: &str) -> bool {
     ATTRIBUTES.iter().any(|known| attribute == *known || (known.ends_with('.') && attribute.starts_with(known)))
 }
 

@@ -10,7 +10,7 @@ use super::ArchiveError;
 pub type Part = (u64, u64);
 
 /// Files have fewer parts; lists of parts would fill the memory.
-const PARTS_MAX: usize = 100_000;
+pub const PARTS_MAX: usize = 100_000;
 
 /// The parts of a sparse file and its size. More of them may stand in blocks after the header, which are read here.
 pub fn parts(header: &Header, archive: &mut impl Read) -> Result<(Vec<Part>, u64), ArchiveError> {

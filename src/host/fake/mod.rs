@@ -1,6 +1,7 @@
 //! A machine in memory whose operations can be made to fail. It is part of the release: `daemon --host fake` runs
 //! without root.
 
+mod archives;
 mod clock;
 mod containers;
 mod faults;
@@ -99,6 +100,7 @@ impl FakeHost {
             storage: Arc::clone(&self.storage) as _,
             volumes: Arc::clone(&self.volumes) as _,
             metadata: Arc::clone(&self.volumes.metadata) as _,
+            volume_peers: Arc::new(NoSource),
             images: Arc::clone(&self.images) as _,
             image_source: Arc::new(NoSource),
             image_catalog: Arc::new(NoSource),

@@ -8,10 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use super::kept::Kept;
 use super::metadata::FakeMetadata;
-use super::{FakeImages, FakeStorage, Faults};
+use super::{FakeImages, FakeStorage, Faults, archives};
+use crate::host::transfer::{VolumeExport, VolumeImport, bad_archive};
 use crate::host::{
-    HostError, HostFuture, Images, StepContext, VolumeAbilities, VolumeAsk, VolumeId, VolumeKind, VolumeMedium,
-    VolumeSeen, VolumeSource, VolumeStep, Volumes, no_quota,
+    ByteStream, HostError, HostFuture, Images, StepContext, VolumeAbilities, VolumeAsk, VolumeId, VolumeKind,
+    VolumeMedium, VolumeSeen, VolumeSource, VolumeStep, Volumes, no_quota,
 };
 use crate::model::Revision;
 
@@ -69,6 +70,23 @@ impl FakeVolumes {
                 fulfilled: volume.fulfilled,
             }
         }))
+    }
+
+    fn import_now(&self, ask: &VolumeAsk, import: VolumeImport) -> Result<(), HostError> {
+        let doing = format!("receive the volume `{}`", ask.id);
+        if let Some(there) = self.look_now(ask)? {
+            return there.medium.refuse(doing);
+        }
+        if let Some(size) = ask.size
+            && !self.abilities_now(&ask.id.pool)?.has_quotas
+        {
+            return Err(no_quota(doing, "dir", size));
+        }
+        let snapshots = import.sections.into_iter().filter_map(|section| section.snapshot).collect();
+        let volume =
+            FakeVolume { id: ask.id.clone(), uid: ask.uid, size: ask.size, snapshots, fulfilled: import.fulfilled };
+        self.volumes.change(|volumes| Ok(volumes.insert(ask.id.to_string(), volume)))?;
+        self.storage.hold(&ask.id, true)
     }
 
     fn act_now(&self, ask: &VolumeAsk, step: &VolumeStep) -> Result<(), HostError> {
@@ -207,6 +225,33 @@ impl Volumes for FakeVolumes {
                 self.images.metadata(image).await?;
             }
             self.act_now(volume, step)
+        })
+    }
+
+    fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream> {
+        Box::pin(async move {
+            self.faults.meet("volumes.export", &volume.id.name).await?;
+            let doing = format!("pack the volume `{}`", volume.id);
+            let mut snapshots = export.sections.iter().filter_map(|section| section.snapshot.as_ref());
+            let seen = self.look_now(volume)?.filter(|seen| snapshots.all(|name| seen.snapshots.contains(name)));
+            let seen = seen.ok_or_else(|| HostError::lasting(&doing, "VolumeMissing", "not all of it is there"))?;
+            seen.medium.refuse(&doing)?;
+            archives::write(&export, volume.id.kind).map_err(|cause| HostError::passing(doing, "IoFailed", cause))
+        })
+    }
+
+    fn import<'a>(
+        &'a self,
+        volume: &'a VolumeAsk,
+        import: VolumeImport,
+        archive: ByteStream,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            context.tell("imagining", 0, None);
+            self.faults.meet("volumes.import", &volume.id.name).await?;
+            archives::read(&import, archive).await.map_err(bad_archive)?;
+            self.import_now(volume, import)
         })
     }
 

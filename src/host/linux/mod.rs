@@ -47,6 +47,7 @@ pub fn host_with(state_dir: &Path, runner: Arc<dyn Runner>) -> Host {
         storage: Arc::new(storage::LinuxStorage::new(state_dir, Arc::clone(&runner))),
         volumes: Arc::new(volumes::LinuxVolumes::new(state_dir, Arc::clone(&runner))),
         metadata: Arc::new(volumes::LinuxMetadata::new(state_dir)),
+        volume_peers: Arc::new(NoSource),
         images: Arc::new(images::LinuxImages::new(state_dir)),
         image_source: Arc::new(NoSource),
         image_catalog: Arc::new(NoSource),

@@ -8,3 +8,4 @@ pub mod join;
 pub mod liveness;
 pub mod raft;
 pub mod resign;
+pub mod volumes;

@@ -101,6 +101,7 @@ fn own_routes() -> Router<Arc<Server>> {
         .merge(host_check::routes())
         .merge(internal::images::routes())
         .merge(internal::instances::routes())
+        .merge(internal::volumes::routes())
         .route(paths::HISTORY, get(history::list))
         .route(&format!("{}/{{revision}}", paths::HISTORY), get(history::show))
         .route(paths::INIT, post(apply::init))

@@ -11,13 +11,15 @@ use super::origin::Origin;
 use super::power::LAST_POWER;
 use super::steps::{Observed, Step, absent, present, wish};
 use super::{templates, volumes, without_effect};
+use crate::host::transfer::receive_volume;
 use crate::host::{
     ContainerAsk, ContainerMedium, ContainerSeen, ContainerStep, ExpectedImage, Fingerprint, Host, HostError,
-    ServiceState, StepContext, VolumeAsk, VolumeStep, fetch_image,
+    ServiceState, StepContext, VolumeAsk, VolumeId, VolumeStep, fetch_image,
 };
+use crate::kinds::registry::actuator::typed;
 use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
 use crate::kinds::snapshots::{RestoreRequest, lost_notice};
-use crate::model::{Condition, Config, Key};
+use crate::model::{Condition, Config, Key, MemberName, Object};
 
 /// The loop has heard of a new generation within this time.
 const CANCELLED_WITHIN: Duration = Duration::from_secs(5);
@@ -101,6 +103,7 @@ impl Actuator for InstanceActuator {
                 }
                 host.volumes.act(volume, step, context).await.map_err(failed)
             }
+            Step::Receive(volume, transfer) => receive_volume(host, (&local.key, volume), transfer, context).await,
             Step::Root(volume, step) => host.volumes.act(volume, step, context).await,
             Step::StillRoot(volume, step) => {
                 let container = findable(local);
@@ -138,6 +141,7 @@ impl Actuator for InstanceActuator {
             step,
             Step::Resolve
                 | Step::Fetch(_)
+                | Step::Receive(..)
                 | Step::Root(_, VolumeStep::Make(_) | VolumeStep::Rebuild { .. })
                 | Step::Container(ContainerStep::Stop { .. })
         )
@@ -175,6 +179,16 @@ fn ignored_keys(local: &Local<InstanceSpec>) -> Option<Notice> {
 async fn fetch(host: &Host, image: &Fingerprint, context: &StepContext) -> Result<(), HostError> {
     let expected = ExpectedImage { fingerprint: Some(image.clone()), ..ExpectedImage::default() };
     fetch_image(host, &expected, context).await.map(drop)
+}
+
+/// The volume that a member has made for the root of an instance, whatever its profiles say by now.
+///
+/// # Errors
+/// When the machine cannot be asked.
+pub async fn written_root(host: &Host, instance: &Object, member: &MemberName) -> Result<Option<VolumeId>, HostError> {
+    let Some(local) = Local::of(instance, member) else { return Ok(None) };
+    let found = host.containers.look(&bare(&typed::<InstanceActuator>(&local)?)).await?;
+    Ok(found.filter(|found| found.medium == ContainerMedium::Ours).and_then(|found| found.root))
 }
 
 /// The container of the instance that the root comes from. That of a copy does not matter once the copy is made.

@@ -2,8 +2,8 @@
 //!
 //! # An instance never runs twice
 //!
-//! Only the member that the placement names makes, starts and removes an instance, and it stays there: nothing moves an
-//! instance yet, because its root cannot travel. A member that does not answer is believed to run what it has. After a
+//! Only the member that the placement names makes and starts an instance, and after a move not before the earlier member has
+//! reported that it has removed its own (`moving.rs`). A member that does not answer is believed to run what it has. After a
 //! start, a member leaves its instances as they are until the cluster has confirmed its state
 //! ([`Controller::confirm`](crate::reconcile::Controller::confirm)): what was placed elsewhere while it was away is not
 //! started again.
@@ -29,6 +29,7 @@ mod autostart;
 mod check;
 mod complete;
 mod expand;
+mod moving;
 mod names;
 mod origin;
 pub mod power;
@@ -55,8 +56,10 @@ use super::registry::{
 };
 use super::snapshots::RestoreRequest;
 use super::tables::restricted;
+use crate::host::transfer::Transfer;
 use crate::model::{ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec};
 
+pub use actuator::written_root;
 pub use expand::{Expanded, expand, expand_with};
 pub use names::machine_name;
 pub use origin::{Origin, OtherInstance};
@@ -116,6 +119,10 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub origin: Option<Origin>,
+    /// Where its root comes from when that is not on its member. It goes before the origin and the image.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub transfer: Option<Transfer>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -164,7 +171,7 @@ impl Resource for Instance {
         declared_fields: &["description", "image", "profiles", "config", "devices", "ephemeral", "state"],
         resolved_fields: &["image"],
         moves: false,
-        of_data: &["snapshots", "restore", "origin"],
+        of_data: &["snapshots", "restore", "origin", "transfer"],
         routes: Routes::Own,
         ..Handling::USUAL
     };
@@ -215,6 +222,10 @@ impl Resource for Instance {
 
     fn edit(&self, old: &InstanceSpec, new: &InstanceSpec) -> Vec<Problem> {
         check::edit(old, new)
+    }
+
+    fn relocate(&self, stored: &Object, spec: &mut InstanceSpec) -> Result<(), &'static str> {
+        moving::relocate(stored, spec)
     }
 
     fn requirements(&self, key: &Key, spec: &InstanceSpec, state: &ClusterState) -> Requirements {

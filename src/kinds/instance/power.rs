@@ -81,6 +81,11 @@ pub fn has_ended(spec: &Spec, own: &Config) -> bool {
     }
 }
 
+/// Whether the member has found an instance off when it last looked. `own` has what it remembers.
+pub fn is_switched_off(own: &Config) -> bool {
+    matches!(own.value(LAST_POWER), Some(OFF | ENDED))
+}
+
 impl StopRequest {
     fn step(self) -> ContainerStep {
         match self.force {

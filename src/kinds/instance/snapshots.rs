@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::InstanceSpec;
 use crate::host::{HostError, VolumeSeen, VolumeStep};
 use crate::kinds::snapshots::{self, RestoreRequest, is_lost};
-use crate::model::{Revision, Timestamp};
+use crate::model::{Config, Revision, Timestamp};
 
 /// A snapshot of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +27,15 @@ impl InstanceSpec {
     /// What a snapshot keeps of the configuration: not what is asked of the instance.
     #[must_use]
     pub fn content(&self) -> Self {
-        Self { state: None, stop: None, snapshots: BTreeMap::new(), restore: None, origin: None, ..self.clone() }
+        Self {
+            state: None,
+            stop: None,
+            snapshots: BTreeMap::new(),
+            restore: None,
+            origin: None,
+            transfer: None,
+            ..self.clone()
+        }
     }
 
     /// The instance with the configuration of a snapshot, and with the wish for its files.
@@ -39,8 +47,23 @@ impl InstanceSpec {
             snapshots: self.snapshots.clone(),
             restore: Some(RestoreRequest { snapshot: snapshot.request, request }),
             origin: self.origin.clone(),
+            transfer: self.transfer.clone(),
             unknown: self.unknown.clone(),
             ..snapshot.instance.clone()
+        }
+    }
+
+    /// Takes over the snapshots of another instance. They get the root disk of this one where theirs names another pool:
+    /// their files are where its root is.
+    pub fn adopt_snapshots(&mut self, snapshots: BTreeMap<String, Snapshot>) {
+        let is_root = |device: &Config| device.value("type") == Some("disk") && device.value("path") == Some("/");
+        self.snapshots = snapshots;
+        let Some((name, root)) = self.devices.iter().find(|(_, device)| is_root(device)) else { return };
+        for Snapshot { instance: then, .. } in self.snapshots.values_mut() {
+            then.devices.retain(|_, device| !is_root(device) || device.value("pool") == root.value("pool"));
+            if !then.devices.values().any(is_root) {
+                then.devices.insert(name.clone(), root.clone());
+            }
         }
     }
 

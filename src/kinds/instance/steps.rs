@@ -14,6 +14,7 @@ use super::expand::expand;
 use super::origin::Origin;
 use super::power::{LAST_POWER, PowerState, Wish};
 use super::snapshots;
+use crate::host::transfer::Transfer;
 use crate::host::{
     ContainerMedium, ContainerSeen, ContainerStep, Ending, Fingerprint, HostError, Power, Reservation, ServiceState,
     VolumeAsk, VolumeMedium, VolumeSeen, VolumeSource, VolumeStep,
@@ -44,6 +45,8 @@ pub enum Step {
     Resolve,
     /// Gets the image, unless its files are on the machine.
     Fetch(Fingerprint),
+    /// Makes the root of files that are in no pool of the machine.
+    Receive(VolumeAsk, Transfer),
     /// Changes the root.
     Root(VolumeAsk, VolumeStep),
     /// The same while the container stands still.
@@ -63,6 +66,7 @@ impl fmt::Display for Step {
         match self {
             Self::Resolve => f.write_str("find its image"),
             Self::Fetch(image) => write!(f, "get the image {image:.12}"),
+            Self::Receive(_, transfer) => write!(f, "root: {transfer}"),
             Self::Root(_, step) => write!(f, "root: {step}"),
             Self::StillRoot(_, step) => write!(f, "root: {step} while it stands still"),
             Self::Reserve(all) if all.is_empty() => f.write_str("release its addresses"),
@@ -101,7 +105,8 @@ pub fn wish(local: &Local<InstanceSpec>) -> Wish<'_> {
     let declared = local.declared.as_ref().map(|declared| declared.text("state")).unwrap_or_default();
     let is_up = |state: PowerState| state != PowerState::Stopped && state.word() == declared;
     Wish {
-        state: local.spec.state,
+        // What is asked for stays open until the move is over.
+        state: local.spec.state.filter(|_| !local.inputs.is_moving()),
         stop: local.spec.stop.unwrap_or_default(),
         is_declared: PowerState::ALL.into_iter().any(is_up),
         autostart: Autostart::of(local).is_on,
@@ -144,6 +149,9 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<V
     }
     if power != Power::Stopped && container.is_some_and(|container| !container.is_limited) {
         steps.push(Step::Container(ContainerStep::Limit));
+    }
+    if local.inputs.is_moving() {
+        return Ok(steps);
     }
     let wish = wish(local);
     steps.extend(wish.steps(power, ended).into_iter().map(Step::Container));
@@ -200,6 +208,10 @@ fn root_steps(local: &Local<InstanceSpec>, wanted: VolumeAsk, have: Option<&Obse
         return Err(HostError::lasting(doing(local), "RootLost", cause)
             .hinting("bring the volume back; or delete the instance, and create it again"));
     }
+    // Whoever has changed the member, the other one removes its root once there is one here.
+    if let Some(transfer) = local.inputs.is_moving().then_some(Transfer::Move).or_else(|| local.spec.transfer.clone()) {
+        return Ok(vec![Step::Receive(wanted, transfer)]);
+    }
     if let Some(origin) = &local.spec.origin {
         let other = have.map(|have| (have.other.as_ref(), have.is_copy_on_write)).unwrap_or_default();
         let step = origin.root_step(&local.spec, &wanted, other, doing(local))?;
@@ -221,7 +233,12 @@ pub fn absent(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<Ve
     if container.is_none() && root.is_none() && earlier.is_none() {
         return Ok(Vec::new());
     }
-    if is_on(&expand(&local.spec, &local.inputs).config, "security.protection.delete") {
+    // Neither a copy that has failed nor what a move leaves behind is the data that is to be protected.
+    let has_data = local.known || earlier.is_some() || root.is_some_and(|root| root.is_made);
+    if has_data
+        && !local.inputs.is_moving()
+        && is_on(&expand(&local.spec, &local.inputs).config, "security.protection.delete")
+    {
         let doing = format!("remove the instance `{}`", local.key.name);
         return Err(HostError::lasting(doing, "Protected", "Instance is protected")
             .hinting("set security.protection.delete to false first"));

@@ -381,7 +381,7 @@ fn must_be_done<A: Actuator>(
     }
 }
 
-fn typed<A: Actuator>(local: &Local<Spec>) -> Result<Local<A::Spec>, HostError> {
+pub(in crate::kinds) fn typed<A: Actuator>(local: &Local<Spec>) -> Result<Local<A::Spec>, HostError> {
     let spec = local.spec.read().map_err(|cause| {
         HostError::lasting(format!("read the spec of {}", local.key), "UnreadableSpec", cause)
             .hinting("a newer version may have written it: upgrade this member")

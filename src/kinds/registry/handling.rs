@@ -15,7 +15,8 @@ pub struct Handling {
     pub resolved_fields: &'static [&'static str],
     /// Whether objects can be renamed.
     pub rename: Rename,
-    /// Whether an object moves when another member is named for it. One whose data cannot travel yet stays where it is.
+    /// Whether an object is simply made anew when another member is named for it. One that has data moves only as
+    /// [`Resource::relocate`](super::Resource::relocate) allows.
     pub moves: bool,
     /// Whether LXD has this kind. Then `PUT` empties omitted fields, as LXD does, and the objects can be compared with
     /// those of an LXD server.

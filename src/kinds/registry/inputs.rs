@@ -7,11 +7,14 @@ use data_encoding::HEXLOWER;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
-use crate::model::{Config, Key, MemberName, Object, Spec};
+use crate::model::{Config, Key, MemberName, Object, Placement, Spec};
 
 /// The inputs of an object, by the key under which it refers to them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Inputs(BTreeMap<Key, Input>);
+pub struct Inputs {
+    named: BTreeMap<Key, Input>,
+    is_moving: bool,
+}
 
 /// One object whose content another one depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -48,30 +51,45 @@ impl Input {
 impl Inputs {
     /// Adds the input that the object refers to as `named`.
     pub fn insert(&mut self, named: Key, input: Input) {
-        self.0.insert(named, input);
+        self.named.insert(named, input);
+    }
+
+    /// The same inputs for an object that has data, and [is moving](Object::is_moving) or not.
+    #[must_use]
+    pub fn moving(self, is_moving: bool) -> Self {
+        Self { is_moving, ..self }
+    }
+
+    /// Whether another member may have the object, too. Its data then comes from there, and it must not run.
+    pub fn is_moving(&self) -> bool {
+        self.is_moving
     }
 
     /// Whether an input with this name was looked up.
     pub fn has(&self, named: &Key) -> bool {
-        self.0.contains_key(named)
+        self.named.contains_key(named)
     }
 
     /// The content of the input `key`; `None` when the object does not exist.
     pub fn get(&self, key: &Key) -> Option<&InputContent> {
-        self.0.get(key)?.content.as_ref()
+        self.named.get(key)?.content.as_ref()
     }
 
     /// All inputs, including missing ones.
     pub fn iter(&self) -> impl Iterator<Item = &Input> {
-        self.0.values()
+        self.named.values()
     }
 
     /// SHA-256 of all inputs, in hexadecimal; empty for an object without inputs.
     pub fn digest(&self) -> String {
-        if self.0.is_empty() {
+        // Whatever changes meanwhile is looked at when the move is over.
+        if self.is_moving {
+            return Placement::MOVING.to_owned();
+        }
+        if self.named.is_empty() {
             return String::new();
         }
-        digest(&self.0.iter().collect::<Vec<_>>())
+        digest(&self.named.iter().collect::<Vec<_>>())
     }
 }
 

@@ -84,6 +84,12 @@ pub trait Kind: Send + Sync {
     fn companion(&self, key: &Key) -> Option<Key>;
     /// The companion that an object with this spec implies: see [`Resource::implied`].
     fn implied(&self, key: &Key, spec: &Spec) -> Option<(Key, Spec)>;
+    /// See [`Resource::relocate`].
+    ///
+    /// # Errors
+    /// Why the object has to stay where it is.
+    fn relocate(&self, stored: &Object, spec: &Spec) -> Result<Spec, &'static str>;
+
     /// See [`Resource::project`].
     fn project(&self, key: &Key) -> Option<ProjectName>;
     /// See [`Resource::requirements`].
@@ -283,6 +289,11 @@ impl<R: Resource> Kind for R {
     fn implied(&self, key: &Key, spec: &Spec) -> Option<(Key, Spec)> {
         let implied = Resource::implied(self, key, &parse::<R>(spec).ok()?)?;
         Some((Resource::companion(self, key)?, implied))
+    }
+
+    fn relocate(&self, stored: &Object, spec: &Spec) -> Result<Spec, &'static str> {
+        let mut typed = parse::<R>(spec).map_err(|_| "this version cannot read it")?;
+        Resource::relocate(self, stored, &mut typed).map(|()| write(&typed))
     }
 
     fn project(&self, key: &Key) -> Option<ProjectName> {

@@ -20,7 +20,8 @@ pub fn local_of<E>(
         Some(actuator) => inputs_of(actuator, (&object.key, &object.spec), member, get)?,
         None => Inputs::default(),
     };
-    Ok(Some(Local { inputs, ..local }))
+    let has_data = crate::kinds::of(&object.key).is_some_and(|kind| !kind.handling().moves);
+    Ok(Some(Local { inputs: inputs.moving(has_data && object.is_moving()), ..local }))
 }
 
 /// All inputs of an object on `member`.

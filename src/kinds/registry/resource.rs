@@ -153,6 +153,15 @@ pub trait Resource: Send + Sync + 'static {
         Requirements::default()
     }
 
+    /// Prepares the spec of an object with data for another member: see [`Handling::moves`].
+    ///
+    /// # Errors
+    /// Why it has to stay where it is.
+    fn relocate(&self, stored: &Object, spec: &mut Self::Spec) -> Result<(), &'static str> {
+        let _ = (stored, spec);
+        Err("its data cannot move to another member")
+    }
+
     /// The project that the object represents. It can be deleted only while the project is empty.
     fn project(&self, key: &Key) -> Option<ProjectName> {
         let _ = key;

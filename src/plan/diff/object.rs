@@ -60,7 +60,8 @@ pub fn change(
     let (mut spec, computed) = diff.spec(draft, rng).map_err(|problems| diff.findings(problems))?;
     diff.reject_any(grant::reserved_for_users(kind, stored, &spec, input))?;
     let placed = place(kind, key, &spec, declared, stored, input, draft)?;
-    if stored.is_some_and(Object::is_lost) && !placed.placements.is_empty() {
+    let must_stay = diff.relocate(&mut spec, &placed);
+    if stored.is_some_and(|stored| stored.is_lost() && !stored.is_moving()) && !placed.placements.is_empty() {
         spec.0.retain(|field, _| !kind.handling().of_data.contains(&field.as_str()));
     }
     let applied = diff.applied(&placed.declared);
@@ -70,6 +71,7 @@ pub fn change(
             .map_or(Outcome::Unchanged, |lost| lost_note(lost, declared)));
     };
     let mut problems = diff.problems(&spec, &placed, action);
+    problems.extend(must_stay);
     if action != Action::Adopt {
         let mut others = ProjectedObjects { draft: &mut *draft, input };
         problems.extend(kind.check_with_others(key, &spec, &mut others));
@@ -253,7 +255,6 @@ impl ObjectDiff<'_> {
         if action != Action::Adopt {
             problems.extend(restrict(self.key, spec, self.input.state, self.input.wanted));
         }
-        problems.extend(self.must_stay(placed));
         let Some(stored) = self.stored.filter(|_| action != Action::Adopt) else { return problems };
         if is_realised(stored) && stored.spec != *spec {
             problems.extend(self.kind.edit(&stored.spec, spec));
@@ -275,12 +276,12 @@ impl ObjectDiff<'_> {
         problems
     }
 
-    /// Refuses to move an object whose data cannot travel. Where it was is not asked: a member that does not answer may
-    /// have made it, and what runs there must not run twice.
-    fn must_stay(&self, placed: &Placed) -> Option<Problem> {
+    /// Prepares an object with data for another member, or says why it has to stay.
+    fn relocate(&self, spec: &mut Spec, placed: &Placed) -> Option<Problem> {
         let stored = self.stored.filter(|stored| !self.kind.handling().moves && stored.phase != Phase::Pending)?;
         let (from, _) = stored.assigned().find(|(member, _)| !placed.placements.contains_key(*member))?;
-        let text = format!("it is on {from}, and its data cannot move to another member yet");
+        let reason = self.kind.relocate(stored, spec).map(|moved| *spec = moved).err()?;
+        let text = format!("it is on {from}, and {reason}");
         let problem = Problem::at_value("SB077", &["members"], text);
         Some(problem.helping(format!("name {from} under `members`, or leave `members` out")))
     }

@@ -1,24 +1,17 @@
-//! Copies of instances: `POST …` with the source type `copy`. The member that has the instance makes the copy.
+//! Copies of instances: `POST …` with the source type `copy`. The member of the copy makes it.
 
 use super::create::create_on;
 use super::snapshots::{stored_form, typed};
-use super::{ApiRequest, Refusal};
+use super::{ApiRequest, Refusal, guard};
 use crate::kinds::Rng;
 use crate::kinds::instance::{InstanceSpec, Origin, OtherInstance, machine_name};
-use crate::model::{Change, Command, Object, Revision, Spec};
+use crate::kinds::{RemoteVolume, Transfer, VolumePart};
+use crate::model::{Change, Command, MemberName, Object, Spec};
 
 /// What is copied of an instance.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CopiedPart {
-    /// The instance as it is.
-    Alone,
-    /// The same with its snapshots.
-    WithSnapshots,
-    /// The snapshot that was made for this request.
-    Snapshot(Revision),
-}
+pub type CopiedPart = VolumePart;
 
-/// Creates a copy of `source`, which has `spec`.
+/// Creates a copy of `source`, which has `spec`, on `target` or beside it.
 ///
 /// # Errors
 /// LXD's refusals of new instances, and that the source was lost with its member.
@@ -26,6 +19,7 @@ pub fn copy(
     request: &ApiRequest<'_>,
     spec: &Spec,
     (source, part): (&Object, CopiedPart),
+    target: Option<&MemberName>,
     rng: &mut dyn Rng,
 ) -> Result<Command, Refusal> {
     let Some((member, _)) = source.assigned().next() else {
@@ -33,14 +27,20 @@ pub fn copy(
     };
     let snapshot = if let CopiedPart::Snapshot(request) = part { Some(request) } else { None };
     let of = OtherInstance { name: machine_name(&source.key), uid: source.uid };
-    let mut command = create_on(request, spec, Some(member), rng)?;
+    guard::require_its_member(request, source)?;
+    let target = target.unwrap_or(member);
+    let mut command = create_on(request, spec, Some(target), rng)?;
     let Command::Write(write) = &mut command else { return Ok(command) };
     for change in &mut write.changes {
         if let Change::Put(put) = change {
             let mut new: InstanceSpec = put.spec.read().map_err(|cause| Refusal::new(500, cause.to_string()))?;
-            new.origin = Some(Origin::Copy { of: of.clone(), snapshot });
+            if target == member {
+                new.origin = Some(Origin::Copy { of: of.clone(), snapshot });
+            } else {
+                new.transfer = Some(Transfer::Copy(RemoteVolume { of: source.key.clone(), uid: source.uid, part }));
+            }
             if part == CopiedPart::WithSnapshots {
-                new.snapshots = typed(source)?.snapshots;
+                new.adopt_snapshots(typed(source)?.snapshots);
             }
             put.spec = stored_form(&new)?;
         }

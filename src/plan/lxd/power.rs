@@ -12,6 +12,10 @@ use crate::model::{Command, Stage};
 /// When there is no such instance, when its member does not answer, or has left the cluster with it.
 pub fn set_power(request: &ApiRequest<'_>, state: PowerState, stop: Option<StopRequest>) -> Result<Command, Refusal> {
     let (kind, stored) = guard::at_its_member(request)?;
+    if stored.is_moving() && state != PowerState::Stopped {
+        let text = format!("{} is moving, and does not run until only one member has it", request.key);
+        return Err(Refusal::new(409, text).hinting("see what it waits for: seedbed status"));
+    }
     let mut placements = stored.member_configs();
     placements.values_mut().for_each(|own| drop(own.remove(LAST_POWER)));
     let spec = with_power(&stored.spec, state, stop);

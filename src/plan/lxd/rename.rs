@@ -66,13 +66,14 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     if request.state.get(&to).is_some() {
         return Err(Refusal::new(409, format!("Name {name:?} already in use")));
     }
-    if !stored.has_arrived() {
+    if !stored.has_arrived() || stored.is_moving() {
         let text = format!("{} is not yet as it was asked to be", request.key);
         return Err(Refusal::new(409, text).hinting("rename it once its member has done that"));
     }
     let mut spec = typed(stored)?;
     let from = OtherInstance { name: machine_name(request.key), uid: stored.uid };
     spec.origin = Some(Origin::Renamed { from, first: spec.first_uid(stored.uid) });
+    spec.transfer = None;
     let spec = stored_form(&spec)?;
     guard::validate_as(request, kind, &to, &spec, &stored.member_configs())?;
     let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);

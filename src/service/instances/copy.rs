@@ -1,4 +1,4 @@
-//! Copies: a new instance that begins with the files of another one, or of a snapshot, on the same member.
+//! Copies: a new instance that begins with the files of another one, or of a snapshot.
 
 use serde_json::json;
 
@@ -17,7 +17,7 @@ use crate::service::server::Server;
 /// Commits a copy of the instance or snapshot that a request names. Returns its key.
 ///
 /// # Errors
-/// When there is no such instance or snapshot, and when the copy is to be on another member or in another project.
+/// When there is no such instance or snapshot, and when the copy is to be in another project.
 pub async fn copy(
     server: &Server,
     caller: &Caller,
@@ -31,11 +31,6 @@ pub async fn copy(
     }
     let (of, snapshot) = source.split_once('/').map_or((source.as_str(), None), |(of, name)| (of, Some(name)));
     let of = place::path(project.clone(), of).object(&server.replica.store())?;
-    let member = place::member_of(&of);
-    if let Some(target) = target.filter(|target| Some(target) != member) {
-        let text = format!("{} cannot be copied to {target} yet: copies stay on the member of their instance", of.key);
-        return Err(ApiError::new(501, text));
-    }
     let now: InstanceSpec = typed(&of)?;
     let (then, part) = match snapshot {
         None if *instance_only => (now, CopiedPart::Alone),
@@ -49,7 +44,10 @@ pub async fn copy(
     let spec = spec_of(post, &then)?;
     let path = place::path(project, name);
     let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
-    change::begin(server, caller, &path, &extent, |ask| lxd::copy(ask, &spec, (&of, part), &mut SystemRng)).await
+    change::begin(server, caller, &path, &extent, |ask| {
+        lxd::copy(ask, &spec, (&of, part), target.as_ref(), &mut SystemRng)
+    })
+    .await
 }
 
 /// What the copy has: keys and devices of the request win over those of the instance, as in LXD. What a member has chosen for

@@ -286,7 +286,8 @@ pub fn needs_action(object: &Object, member: &MemberName) -> bool {
         (Phase::Deleting, Assignment::Assigned | Assignment::Withdrawn) => true,
         (Phase::Creating | Phase::Created | Phase::Errored, Assignment::Withdrawn) => object.has_arrived(),
         (Phase::Creating | Phase::Created | Phase::Errored, Assignment::Assigned) => {
-            object.placement_policy != PlacementPolicy::Record && !placement.has_made(object.generation)
+            object.placement_policy != PlacementPolicy::Record
+                && (!placement.has_made(object.generation) || object.awaits_takeover())
         }
     }
 }

@@ -9,7 +9,7 @@
 //! - all members answer and hear each other again, and their audit logs are equal.
 
 mod clients;
-mod dice;
+pub mod dice;
 mod disk;
 mod faults;
 mod full;

@@ -68,6 +68,16 @@ impl Tree {
         own(self.here(), &name, &entry).doing("write", &entry.path)
     }
 
+    /// Writes the device 0:0, which leads nowhere. Containers that run containers themselves have many.
+    pub fn whiteout(&mut self, entry: &Entry, task: &Task) -> Result<(), HostError> {
+        self.spend(ENTRY_BYTES, task)?;
+        let Some(name) = entry.path.file_name() else { return refuse_device(&entry.path) };
+        self.enter(entry.path.parent().unwrap_or(Path::new("")))?;
+        let made = mknodat(self.here(), name, FileType::CharacterDevice, Mode::from_raw_mode(entry.mode), 0);
+        made.or_else(|cause| failed(&entry.path, cause))?;
+        own(self.here(), name, entry).doing("write", &entry.path)
+    }
+
     /// Gives the directories their attributes. The tree is whole then.
     pub fn finish(mut self) -> Result<(), HostError> {
         for entry in std::mem::take(&mut self.directories) {
@@ -176,7 +186,7 @@ impl Tree {
 }
 
 /// Paths lead through no link, and never out of the tree.
-fn below() -> ResolveFlags {
+pub fn below() -> ResolveFlags {
     ResolveFlags::BENEATH | ResolveFlags::NO_SYMLINKS | ResolveFlags::NO_MAGICLINKS | ResolveFlags::NO_XDEV
 }
 

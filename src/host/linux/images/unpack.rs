@@ -96,7 +96,7 @@ fn write_archives(image: &Unpack, task: &Task) -> Result<(), HostError> {
 
 /// Whether an entry of the first archive belongs to the volume. What stands beside the root is for this program, not for the container:
 /// only plain files and directories do.
-fn belongs(path: &Path, kind: &EntryKind, split: bool) -> Result<bool, ArchiveError> {
+pub fn belongs(path: &Path, kind: &EntryKind, split: bool) -> Result<bool, ArchiveError> {
     if path.starts_with(ROOT) {
         let leads_out = matches!(kind, EntryKind::Hardlink(to) if !to.starts_with(ROOT));
         if leads_out || (path == Path::new(ROOT) && *kind != EntryKind::Directory) {

@@ -69,12 +69,14 @@ pub fn close(volume: &Path) -> Result<(), HostError> {
     std::fs::set_permissions(volume, PermissionsExt::from_mode(0o100)).doing("close", volume)
 }
 
-// What stands there, or its snapshots alone, may be of somebody else.
-fn must_be_free(site: &Site<'_>, place: &Place, doing: &str) -> Result<(), HostError> {
+/// Refuses a place where a volume of somebody else stands, or its snapshots alone.
+pub fn must_be_free(site: &Site<'_>, place: &Place, doing: &str) -> Result<(), HostError> {
     let found = [Some(place.volume()), place.snapshots()].into_iter().flatten().filter(|at| at.exists());
     for at in found {
         let mark = Mark::read(&at);
-        if mark.as_ref().is_none_or(|mark| mark.uid != site.ask.uid) {
+        // A crash has come between making the directory of the snapshots and marking it.
+        let is_begun = at != place.volume() && std::fs::read_dir(&at).is_ok_and(|mut names| names.next().is_none());
+        if mark.as_ref().map_or(!is_begun, |mark| mark.uid != site.ask.uid) {
             super::foreign(&site.ask.id, &at, mark.is_some()).refuse(doing)?;
         }
     }

@@ -3,10 +3,14 @@
 
 mod change;
 mod driver;
+mod export;
+mod import;
 mod make;
 mod mark;
 mod metadata;
 mod ownership;
+mod pack;
+mod pipe;
 mod place;
 mod rebuild;
 mod snapshots;
@@ -17,9 +21,10 @@ use std::sync::Arc;
 use super::Runner;
 use super::containers::user_of;
 use super::locks::Locks;
+use crate::host::transfer::{VolumeExport, VolumeImport};
 use crate::host::{
-    HostError, HostFuture, StepContext, VolumeAbilities, VolumeAsk, VolumeId, VolumeKind, VolumeMedium, VolumeSeen,
-    VolumeStep, Volumes,
+    ByteStream, HostError, HostFuture, StepContext, VolumeAbilities, VolumeAsk, VolumeId, VolumeKind, VolumeMedium,
+    VolumeSeen, VolumeStep, Volumes,
 };
 use driver::Driver;
 use mark::Mark;
@@ -170,6 +175,28 @@ impl Volumes for LinuxVolumes {
 
     fn act<'a>(&'a self, volume: &'a VolumeAsk, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()> {
         Box::pin(self.act_now(volume, step, context))
+    }
+
+    fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream> {
+        Box::pin(async move {
+            self.driver(&volume.id.pool)?;
+            export::export(&self.state, volume, export, self.locks.hold(&volume.id.to_string()).await)
+        })
+    }
+
+    fn import<'a>(
+        &'a self,
+        volume: &'a VolumeAsk,
+        import: VolumeImport,
+        archive: ByteStream,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            let (place, driver) = (Place::of(&self.state, &volume.id)?, self.driver(&volume.id.pool)?);
+            let held = self.locks.hold(&volume.id.to_string()).await;
+            let site = Site { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, ask: volume };
+            import::Import { site, driver, place, context, held }.run(import, archive).await
+        })
     }
 
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {

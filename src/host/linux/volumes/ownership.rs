@@ -13,7 +13,8 @@ use crate::host::linux::bind_mount::BindMount;
 use crate::host::linux::{Doing, namespaces};
 use crate::host::{HostError, IdRange, StepContext, VolumeId};
 
-const CAPABILITY: &str = "security.capability";
+/// The attribute with the rights of a program.
+pub const CAPABILITY: &str = "security.capability";
 
 /// Gives the files of a volume to a container with these numbers. Returns whether the kernel translates them, which is `known`
 /// where it was tried out before in the same pool.
@@ -93,7 +94,7 @@ fn change(path: &Path, translate: &dyn Fn(u32) -> Option<u32>, to: Owners, task:
 
 /// Rights of a program, as the kernel keeps them: with the number of the root that they hold for, where that is not the
 /// machine's own. See capabilities(7), "File capability extended attribute versioning".
-fn rights_for(rights: &[u8], owners: Owners) -> Option<Vec<u8>> {
+pub fn rights_for(rights: &[u8], owners: Owners) -> Option<Vec<u8>> {
     const PLAIN: usize = 20;
     let (flags, plain) = (rights.first()? & 1, rights.get(4..PLAIN)?);
     Some(match owners {

@@ -6,6 +6,7 @@ mod exec;
 mod files;
 mod logs;
 mod metadata;
+mod moving;
 mod one;
 mod rebuild;
 mod snapshots;

@@ -9,7 +9,7 @@ use axum::http::{HeaderMap, Method};
 use axum::response::{IntoResponse as _, Response};
 use serde_json::Map;
 
-use super::{Here, on_its_member};
+use super::{Here, moving, on_its_member};
 use crate::api::{ApiError, InstancePost};
 use crate::host::Power;
 use crate::http::server::forwarding;
@@ -73,18 +73,18 @@ pub async fn replace(
     Ok(ApiResponse::operation(&operation)?.into_response())
 }
 
-/// `POST /1.0/instances/NAME`: another name.
+/// `POST /1.0/instances/NAME`: another name, or another member.
 pub async fn rename(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
-    on_its_member(parts, request, rename_here).await
+    let (head, body) = forwarding::read(request).await?;
+    let post: InstancePost = parse(&body)?;
+    if post.migration {
+        return Ok(moving::migrate(parts, &post).await?.into_response());
+    }
+    on_its_member(parts, Request::from_parts(head, body.into()), |here, _| rename_here(here, post.name)).await
 }
 
-async fn rename_here(here: Here, request: Request) -> Result<Response, ApiError> {
+async fn rename_here(here: Here, name: String) -> Result<Response, ApiError> {
     let Here { server, caller, query, instance } = here;
-    let (_, body) = forwarding::read(request).await?;
-    let InstancePost { name, migration } = parse(&body)?;
-    if migration {
-        return Err(ApiError::new(501, "instances cannot move between members, pools or projects yet"));
-    }
     require_stopped(&server, &instance, "Renaming of running instance not allowed").await?;
     let path = place::path(query.project(), &instance.key.name);
     let extent = |key: &Key, known: &PartialState| read_set::of_rename(key, &name, known);

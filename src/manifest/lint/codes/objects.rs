@@ -292,7 +292,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         "SB077",
         "an object that cannot move",
-        "The member has the data of the object, and this version cannot send it to another member. Leave the object where it is, or create another one there and copy what is in it.",
+        "The member has the data of the object. An instance moves once it has stopped: apply `state: stopped` first, and then name the other member, with any state. Other objects with data stay where they are.",
     ),
     rule(
         "SB079",

@@ -1,0 +1,131 @@
+//! Backups as files of the state directory: those that wait for a client to fetch them, and those that a client has sent.
+
+use std::io::{self, Read as _, Seek as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use tokio::fs;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::time::timeout;
+
+use super::bad_archive;
+use crate::host::archive::{self, ArchiveError, EntryKind};
+use crate::host::{ByteStream, Host, HostError};
+
+const CHUNK_BYTES: usize = 256 << 10;
+/// After this pause whoever sends a file counts as gone.
+const PAUSE_MAX: Duration = Duration::from_secs(120);
+/// A description of an instance with all of its snapshots is shorter.
+const TEXT_BYTES_MAX: u64 = 4 << 20;
+
+/// The backups of one machine.
+pub struct BackupFiles {
+    dir: PathBuf,
+}
+
+impl BackupFiles {
+    /// Those of this machine.
+    pub fn of(host: &Host) -> Self {
+        Self { dir: host.dirs.state.join("backups") }
+    }
+
+    /// How large a backup of this size may be when it is unpacked. A volume may well be full of zeros, of which gzip makes a
+    /// thousandth; what goes far beyond that was made to fill disks.
+    pub fn unpacked_max(size: u64) -> u64 {
+        size.saturating_mul(2000).max(1 << 30)
+    }
+
+    /// Writes a new file to the disk. What a failure leaves of it is for the caller to remove.
+    ///
+    /// # Errors
+    /// When the bytes break off, or cannot be stored.
+    pub async fn write(&self, name: &str, mut bytes: ByteStream) -> Result<(), HostError> {
+        let written = async {
+            fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.dir).await?;
+            let mut file =
+                fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(self.path(name)?).await?;
+            let mut chunk = vec![0; CHUNK_BYTES];
+            while let count @ 1.. = timeout(PAUSE_MAX, bytes.read(&mut chunk)).await?? {
+                file.write_all(&chunk[..count]).await?;
+            }
+            file.flush().await?;
+            file.sync_all().await?;
+            fs::File::open(&self.dir).await?.sync_all().await
+        };
+        written.await.map_err(|cause| self.failure("write", &cause))
+    }
+
+    /// A file, with its size in bytes.
+    ///
+    /// # Errors
+    /// When it is gone.
+    pub async fn read(&self, name: &str) -> Result<(ByteStream, u64), HostError> {
+        let opened = async {
+            let file = fs::File::open(self.path(name)?).await?;
+            let size = file.metadata().await?.len();
+            Ok((Box::pin(file) as ByteStream, size))
+        };
+        opened.await.map_err(|cause| self.failure("read", &cause))
+    }
+
+    /// The text of the file `inner` in the archive `name`.
+    ///
+    /// # Errors
+    /// When it is no archive, and when `inner` is missing, too large or no plain file.
+    pub async fn text_in(&self, name: &str, inner: &'static str) -> Result<String, HostError> {
+        let path = self.path(name).map_err(|cause| self.failure("read", &cause))?;
+        let found = tokio::task::spawn_blocking(move || text_in(&path, inner)).await;
+        found.map_err(bad_archive)?.map_err(bad_archive)
+    }
+
+    /// The names of all files.
+    ///
+    /// # Errors
+    /// When the directory cannot be read.
+    pub fn names(&self) -> Result<Vec<String>, HostError> {
+        let name = |entry: io::Result<std::fs::DirEntry>| Ok(entry?.file_name().to_string_lossy().into_owned());
+        match std::fs::read_dir(&self.dir).and_then(|entries| entries.map(name).collect()) {
+            Err(cause) if cause.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+            listed => listed.map_err(|cause| self.failure("look for", &cause)),
+        }
+    }
+
+    /// Removes a file. It need not exist.
+    ///
+    /// # Errors
+    /// When it stays.
+    pub async fn remove(&self, name: &str) -> Result<(), HostError> {
+        match async { fs::remove_file(self.path(name)?).await }.await {
+            Err(cause) if cause.kind() != io::ErrorKind::NotFound => Err(self.failure("remove", &cause)),
+            Ok(()) | Err(_) => Ok(()),
+        }
+    }
+
+    fn path(&self, name: &str) -> io::Result<PathBuf> {
+        let is_name = Path::new(name).file_name().is_some_and(|last| last == name);
+        is_name.then(|| self.dir.join(name)).ok_or_else(|| io::ErrorKind::InvalidFilename.into())
+    }
+
+    fn failure(&self, verb: &str, cause: &io::Error) -> HostError {
+        HostError::passing(format!("{verb} a backup in `{}`", self.dir.display()), "IoFailed", cause)
+    }
+}
+
+fn text_in(path: &Path, inner: &str) -> Result<String, ArchiveError> {
+    let mut file = std::fs::File::open(path)?;
+    let bytes_max = BackupFiles::unpacked_max(file.metadata()?.len());
+    let form = archive::form(&mut file)?.ok_or_else(|| ArchiveError::refused("it is no archive of a known form"))?;
+    file.rewind()?;
+    let mut entries = form.entries(file)?.up_to(bytes_max);
+    while let Some(entry) = entries.next_entry()? {
+        if entry.path != Path::new(inner) {
+            continue;
+        }
+        return match entry.kind {
+            EntryKind::File { size: ..=TEXT_BYTES_MAX, .. } => Ok(io::read_to_string(entries.take(TEXT_BYTES_MAX))?),
+            EntryKind::File { size, .. } => Err(ArchiveError::refused(format!("its `{inner}` has {size} bytes"))),
+            _ => Err(ArchiveError::refused(format!("its `{inner}` is no file"))),
+        };
+    }
+    Err(ArchiveError::refused(format!("it has no `{inner}`: it is no backup")))
+}

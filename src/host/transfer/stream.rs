@@ -1,0 +1,83 @@
+//! A volume on its way between members: one line of JSON that says what follows, and a tar archive.
+
+use std::io::Cursor;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
+use tokio::time::timeout;
+
+use super::{BackupFiles, RemoteVolume, Transfer, VolumeExport, VolumeImport, VolumePart};
+use crate::host::archive::Section;
+use crate::host::{ByteStream, Host, HostError, StepContext, VolumeAsk};
+use crate::model::{Key, Revision};
+
+const VOLUME: &str = "volume";
+const HEAD_BYTES_MAX: u64 = 1 << 20;
+const HEAD_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// The first line.
+#[derive(Serialize, Deserialize)]
+struct Head {
+    sections: Vec<Section>,
+    fulfilled: Revision,
+}
+
+/// A volume of this machine, for another member. The volume stays.
+///
+/// # Errors
+/// When it is not here, and when a container runs with it.
+pub async fn send_volume(host: &Host, volume: &VolumeAsk, part: VolumePart) -> Result<ByteStream, HostError> {
+    let doing = format!("send the volume `{}`", volume.id);
+    let Some(seen) = host.volumes.look(volume).await?.filter(|seen| seen.is_made) else {
+        return Err(HostError::lasting(doing, "VolumeMissing", "it is not on this member"));
+    };
+    let snapshots = seen.snapshots.iter().filter(|_| part == VolumePart::WithSnapshots);
+    let snapshots = snapshots.map(|name| Section::snapshot(format!("snapshots/{name}"), name));
+    let head = Head { sections: snapshots.chain([Section::volume(VOLUME)]).collect(), fulfilled: seen.fulfilled };
+    let (sections, must_be_unused) = match part {
+        VolumePart::Snapshot(request) => (vec![Section::snapshot(VOLUME, request.to_string())], false),
+        VolumePart::Alone | VolumePart::WithSnapshots => (head.sections.clone(), true),
+    };
+    let export = VolumeExport { sections, must_be_unused, ..VolumeExport::default() };
+    let archive = host.volumes.export(volume, export).await?;
+    let line = serde_json::to_string(&head).map_err(|cause| HostError::lasting(doing, "InvalidName", cause))?;
+    Ok(Box::pin(Cursor::new(line + "\n").chain(archive)))
+}
+
+/// Makes the volume of the object `key` of files that are not in a pool of this machine.
+///
+/// # Errors
+/// When they cannot be had, or not all of them. Nothing is left of the attempt.
+pub async fn receive_volume(
+    host: &Host,
+    (key, volume): (&Key, &VolumeAsk),
+    transfer: &Transfer,
+    context: &StepContext,
+) -> Result<(), HostError> {
+    let (import, archive) = match transfer {
+        Transfer::Move => {
+            let own = RemoteVolume { of: key.clone(), uid: volume.uid, part: VolumePart::WithSnapshots };
+            from_member(host, &own).await?
+        }
+        Transfer::Copy(other) => from_member(host, other).await?,
+        Transfer::Backup { file, sections } => {
+            let (archive, size) = BackupFiles::of(host).read(file).await?;
+            let fulfilled = Revision(sections.iter().filter(|section| section.snapshot.is_some()).count() as u64);
+            let bytes_max = BackupFiles::unpacked_max(size);
+            (VolumeImport { sections: sections.clone(), fulfilled, bytes_max }, archive)
+        }
+    };
+    host.volumes.import(volume, import, archive, context).await
+}
+
+async fn from_member(host: &Host, volume: &RemoteVolume) -> Result<(VolumeImport, ByteStream), HostError> {
+    let broken = |cause: String| HostError::passing(format!("get the files of {}", volume.of), "TransferBroken", cause);
+    let mut stream = BufReader::new(host.volume_peers.open(volume).await?);
+    let mut line = String::new();
+    let read = timeout(HEAD_TIME_MAX, (&mut stream).take(HEAD_BYTES_MAX).read_line(&mut line)).await;
+    read.map_err(|_| broken("the other member is silent".to_owned()))?.map_err(|cause| broken(cause.to_string()))?;
+    let Head { sections, fulfilled } = serde_json::from_str(&line).map_err(|cause| broken(cause.to_string()))?;
+    // It is not compressed, and has fitted into a pool before.
+    Ok((VolumeImport { sections, fulfilled, bytes_max: u64::MAX }, Box::pin(stream)))
+}

@@ -1,0 +1,27 @@
+//! The route by which other members get volumes of this one.
+
+use std::sync::Arc;
+
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::post;
+use axum::{Extension, Router};
+
+use crate::api::{ApiError, internal};
+use crate::http::server::requests::CollectionRequest;
+use crate::http::server::streaming::body_of;
+use crate::service::server::Server;
+use crate::service::transfer::peers;
+use crate::service::wire::parse;
+
+/// The routes.
+pub fn routes() -> Router<Arc<Server>> {
+    Router::new().route(internal::VOLUMES, post(send))
+}
+
+/// `POST /internal/volumes`: the volume that the body names. Nothing is changed.
+async fn send((State(server), Extension(caller), _): CollectionRequest, body: Bytes) -> Result<Response, ApiError> {
+    caller.member()?;
+    Ok(Response::new(body_of(peers::send(&server, &parse(&body)?).await?)))
+}

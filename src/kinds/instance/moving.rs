@@ -1,0 +1,36 @@
+//! When an instance may move to another member. Pure.
+//!
+//! A move is one entry of the log, which assigns the instance to the new member and withdraws it from the old one. The loops do
+//! the rest, each step when the one before is stored:
+//!
+//! 1. The new member gets the root with its snapshots, writes them to its disk, and reports that.
+//! 2. The old member removes its own, and reports that.
+//! 3. The new member, which is now the only one, starts the instance if it is to run.
+//!
+//! Until the last step nobody starts it. So all whole copies are the same, and a move can be sent back or elsewhere at any time.
+
+use super::InstanceSpec;
+use super::power::{PowerState, is_switched_off};
+use crate::host::transfer::Transfer;
+use crate::model::Object;
+
+/// Makes `spec` that of the instance on its next member.
+///
+/// # Errors
+/// Why it has to stay.
+pub fn relocate(stored: &Object, spec: &mut InstanceSpec) -> Result<(), &'static str> {
+    if !stored.is_moving() {
+        if !stored.is_converged() {
+            return Err("it is not yet as it was asked to be there: it can move once it is, and has stopped");
+        }
+        if !stored.assigned().all(|(_, placement)| is_switched_off(&placement.config)) {
+            return Err("it is running: stop it first");
+        }
+        // The next member does not know that this request was followed, and that the instance has ended since.
+        if spec.state.is_some_and(|state| state.word() == stored.spec.text("state")) {
+            spec.state = Some(PowerState::Stopped);
+        }
+    }
+    spec.transfer = Some(Transfer::Move);
+    Ok(())
+}

@@ -1,0 +1,80 @@
+//! Both ends of the request with which one member gets a volume of another.
+
+use std::sync::Weak;
+use std::time::Duration;
+
+use bytes::Bytes;
+use hyper::Request;
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::volume::volume_of;
+use crate::api::{ApiError, internal};
+use crate::client::{self, BodyReader};
+use crate::host::transfer::{RemoteVolume, VolumePeers, send_volume};
+use crate::host::{ByteStream, HostError, HostFuture};
+use crate::model::{Assignment, MemberName, Object};
+use crate::service::error::store_failed;
+use crate::service::machine::failed;
+use crate::service::peers::connections::Channel;
+use crate::service::server::Server;
+
+/// The time limit until a member begins to answer. It may be sending the same volume to another one.
+const ANSWER_MAX: Duration = Duration::from_secs(60);
+
+/// The volumes of the other members. The server has the host, and with it this.
+pub struct MemberVolumes(pub Weak<Server>);
+
+impl VolumePeers for MemberVolumes {
+    fn open<'a>(&'a self, volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream> {
+        Box::pin(async move {
+            let doing = format!("get the files of {}", volume.of);
+            let missing = |cause: &str| HostError::passing(&doing, "SourceMissing", cause);
+            let server = self.0.upgrade().ok_or_else(|| missing("the daemon is shutting down"))?;
+            let mut refusals = Vec::new();
+            for member in holders(&server, volume).map_err(|error| missing(&error.message))? {
+                match ask(&server, &member, volume).await {
+                    Ok(stream) => return Ok(stream),
+                    Err(cause) => refusals.push(format!("{member}: {cause}")),
+                }
+            }
+            Err(match refusals.is_empty() {
+                true => HostError::lasting(&doing, "SourceGone", "no other member of the cluster has them any more")
+                    .hinting("delete what was to get them"),
+                false => missing(&refusals.join("; ")),
+            })
+        })
+    }
+}
+
+/// A volume of this member, for another one.
+///
+/// # Errors
+/// When this member does not have it, and when a container runs with it.
+pub async fn send(server: &Server, volume: &RemoteVolume) -> Result<ByteStream, ApiError> {
+    // From here on this member knows of the move, and passes requests for the instance on.
+    server.replica.store().barrier().await.map_err(store_failed)?;
+    let object = find(server, volume)?.ok_or_else(|| ApiError::not_found(format!("{} is gone", volume.of)))?;
+    send_volume(&server.host, &volume_of(server, &object).await?, volume.part).await.map_err(failed)
+}
+
+fn find(server: &Server, volume: &RemoteVolume) -> Result<Option<Object>, ApiError> {
+    Ok(server.replica.store().get(&volume.of).map_err(store_failed)?.filter(|object| object.uid == volume.uid))
+}
+
+/// The other members that may have the volume.
+fn holders(server: &Server, volume: &RemoteVolume) -> Result<Vec<MemberName>, ApiError> {
+    let mut placements = find(server, volume)?.map(|object| object.placements).unwrap_or_default();
+    placements.remove(&server.replica.node().name);
+    placements.retain(|_, placement| placement.assignment != Assignment::Lost);
+    Ok(placements.into_keys().collect())
+}
+
+async fn ask(server: &Server, member: &MemberName, volume: &RemoteVolume) -> Result<ByteStream, String> {
+    let record = server.replica.member(member).map_err(|error| error.message)?;
+    let client = server.peers.client(record.spec.text("address"), Channel::Calls).map_err(|error| error.message)?;
+    let request = Request::post(internal::VOLUMES).body(client::body(Bytes::from(json!(volume).to_string())));
+    let answer = timeout(ANSWER_MAX, client.download(request.map_err(|cause| cause.to_string())?)).await;
+    let answer = answer.map_err(|_| format!("no answer within {} s", ANSWER_MAX.as_secs()))?;
+    Ok(Box::pin(BodyReader::new(answer.map_err(|error| error.to_string())?.into_body())))
+}
