@@ -69,6 +69,12 @@ oracle: packages toolchain
 	cargo test --test oracle -- --ignored record --nocapture
 	cargo test --test oracle
 
+# Sends backups and an image to a real LXD, and takes its backups in. Less than a minute.
+.PHONY: interop
+interop: PACKAGES += lxd xz-utils
+interop: packages toolchain
+	cargo test --test cluster real_lxd -- --ignored
+
 # Takes about half an hour. ROUNDS, ONLY, IDLE and QUICK are the knobs: see tests/bench/run.
 bench: packages toolchain
 	tests/bench/run

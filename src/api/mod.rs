@@ -1,6 +1,7 @@
 //! The types of the REST API, LXD's and Seedbed's own, which server and client share.
 
 mod audit;
+mod backup;
 mod cluster;
 mod drift;
 mod envelope;
@@ -23,6 +24,7 @@ mod warning;
 mod websocket;
 
 pub use audit::{AuditOfMember, AuditRecord, AuditVerdict};
+pub use backup::{Backup, BackupsPost, PublishPost, PublishSource};
 pub use cluster::{
     Certificate, CertificateAdd, CertificateToken, Cluster, ClusterCertificatePut, ClusterGroup, ClusterGroupPut,
     ClusterMember, ClusterMemberPut, ClusterPut, JoinToken, MemberConfigKey,

@@ -1,5 +1,7 @@
 //! The types of storage volumes in LXD's API.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::envelope::null_as_default;
@@ -73,6 +75,9 @@ pub struct StorageVolumeSource {
     pub volume_only: bool,
     /// Whether an earlier copy is brought up to date.
     pub refresh: bool,
+    /// For a migration: the metadata of the operation at the source.
+    #[serde(deserialize_with = "null_as_default")]
+    pub secrets: BTreeMap<String, String>,
 }
 
 /// The body of `POST /1.0/storage-pools/POOL/volumes/custom/NAME`: another name, or another pool.
@@ -87,6 +92,10 @@ pub struct StorageVolumePost {
     pub project: String,
     /// Whether another server gets it.
     pub migration: bool,
+    /// Its present member, as the location, when it moves to another one.
+    pub source: StorageVolumeSource,
+    /// The server that it is to be pushed to.
+    pub target: Option<serde_json::Value>,
 }
 
 /// One snapshot of a volume.

@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::command::{
-    adopt, apply, audit, cluster, completions, config, confirm, console, copy, daemon, drift, exec, explain, export,
-    file, get, history, hold, image, info, init, launch, list, man, monitor, noun, operation, plan, power, protect,
-    rebuild, schema, snapshot, source, status, template, undelete, validate, volume, waitready, warning, watch,
-    webhook,
+    adopt, apply, audit, backup, cluster, completions, config, confirm, console, copy, daemon, drift, exec, explain,
+    export, file, get, history, hold, image, info, init, launch, list, man, monitor, noun, operation, plan, power,
+    protect, publish, rebuild, schema, snapshot, source, status, template, undelete, validate, volume, waitready,
+    warning, watch, webhook,
 };
 use super::exit::Exit;
 use super::sandbox;
@@ -134,6 +134,10 @@ pub enum Verb {
     Move(copy::MoveArgs),
     /// Give an instance or a snapshot another name
     Rename(copy::RenameArgs),
+    /// Write an instance to a file, or make one of a file
+    Backup(backup::BackupArgs),
+    /// Make an image of an instance or a snapshot
+    Publish(publish::PublishArgs),
     /// Manage the members
     Cluster(cluster::ClusterArgs),
     /// Manage the configuration of the server and of instances

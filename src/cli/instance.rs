@@ -8,6 +8,7 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{Session, failure};
 use crate::api::{InstanceSource, Operation, OperationStatus, SourceType, paths};
+use crate::client::ApiResponse;
 use crate::host::RemoteImage;
 
 /// The project of an instance.
@@ -88,6 +89,14 @@ pub async fn operate(
 ) -> Result<Operation, Failure> {
     let body = if body.is_null() { bytes::Bytes::new() } else { bytes::Bytes::from(body.to_string()) };
     let answer = session.client.send(method, path, body).await.map_err(failure)?;
+    follow_operation(session, &answer, doing).await
+}
+
+/// The same for a request that has been answered.
+///
+/// # Errors
+/// Why the operation has failed.
+pub async fn follow_operation(session: &Session, answer: &ApiResponse, doing: &str) -> Result<Operation, Failure> {
     let Some(operation) = answer.operation() else {
         return Err(Failure::new(Exit::Failed, "the daemon has begun no operation").exiting(Exit::Bug));
     };

@@ -113,6 +113,8 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Restore(args) => command::snapshot::restore(&args, session).await,
             Verb::Copy(args) => command::copy::run(&args, session).await,
             Verb::Move(args) => command::copy::relocate(&args, session).await,
+            Verb::Backup(args) => command::backup::run(&args, session).await,
+            Verb::Publish(args) => command::publish::run(&args, session).await,
             Verb::Rename(args) => command::copy::rename(&args, session).await,
             Verb::Cluster(args) => command::cluster::run(&args, session).await,
             Verb::Config(args) => command::config::run(&args, session).await,

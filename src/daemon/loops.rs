@@ -15,6 +15,7 @@ use crate::model::{Key, MemberName, Object};
 use crate::reconcile::{Activity, run_leader, run_member};
 use crate::service::SystemRng;
 use crate::service::instances::{ephemeral, expiry, schedule};
+use crate::service::transfer::cleanup;
 use crate::service::{HTTPS_ADDRESS, LocalMember, Server, changes_of_trust};
 
 /// Writes come in bursts: this daemon reads its configuration once they have settled.
@@ -50,6 +51,7 @@ impl Loops {
         tasks.spawn(renew::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(events::tell_changes(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(events::follow_members(Arc::clone(server), Arc::clone(node), stopped.clone()));
+        tasks.spawn(cleanup::run(Arc::clone(server), stopped.clone()));
         tasks.spawn(ephemeral::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(schedule::run(Arc::clone(server), stopped.clone()));
         tasks.spawn(expiry::run(Arc::clone(server), Arc::clone(node), stopped.clone()));

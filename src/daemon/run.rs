@@ -24,7 +24,7 @@ use super::transport::HttpsTransport;
 use super::{certificate, initial_records, machine, notify};
 use crate::host::fake::FakeHost;
 use crate::host::linux::{self, SystemClock, limits};
-use crate::host::{ClusterClock, Host};
+use crate::host::{ClusterClock, Host, Locks};
 use crate::http::{router, serve_unix};
 use crate::model::AttemptMetrics;
 use crate::service::access::password::Passwords;
@@ -130,6 +130,7 @@ impl Daemon {
             peer_runtime: daemon.peer_runtime.handle().clone(),
             operations: Operations::new(Arc::clone(&events), clock),
             recordings: Recordings::default(),
+            backup_locks: Locks::default(),
             ports: Mutex::default(),
             admission: Default::default(),
             events,

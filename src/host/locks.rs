@@ -21,6 +21,11 @@ impl Locks {
         Arc::new(turn.lock_owned().await)
     }
 
+    /// The turn to work on a name, if nobody has it.
+    pub fn try_hold(&self, name: &str) -> Option<Held> {
+        self.turn(name).try_lock_owned().ok().map(Arc::new)
+    }
+
     fn turn(&self, name: &str) -> Arc<Turn<()>> {
         let mut turns = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
         turns.retain(|_, turn| turn.strong_count() > 0);

@@ -24,6 +24,16 @@ const UNSERVED: [&str; 8] = [
 const SHOWN: &[(&str, &str, &str)] = &[
     ("api_filtering", "src/daemon/tests/instances.rs", "lists_are_filtered_and_have_as_much_as_is_asked_for"),
     (
+        "backup_compression_algorithm",
+        "tests/cluster/transfer/backups.rs",
+        "an_instance_comes_back_from_its_backup_and_from_its_image",
+    ),
+    (
+        "backup_override_name",
+        "tests/cluster/transfer/backups.rs",
+        "an_instance_comes_back_from_its_backup_and_from_its_image",
+    ),
+    (
         "certificate_project",
         "tests/cluster/api/tenants.rs",
         "a_restricted_client_works_in_its_project_and_reaches_nothing_else",
@@ -77,6 +87,16 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ),
     ("console", "src/daemon/tests/instances.rs", "a_console_is_used_and_what_it_has_shown_is_kept"),
     (
+        "container_backup",
+        "tests/cluster/transfer/backups.rs",
+        "an_instance_comes_back_from_its_backup_and_from_its_image",
+    ),
+    (
+        "container_backup_override_pool",
+        "tests/cluster/transfer/backups.rs",
+        "an_instance_comes_back_from_its_backup_and_from_its_image",
+    ),
+    (
         "container_cpu_time",
         "src/daemon/tests/instances.rs",
         "an_instance_is_made_changed_and_deleted_through_any_member",
@@ -112,6 +132,11 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "src/daemon/tests/instances.rs",
         "what_is_protected_is_not_deleted_and_what_is_ephemeral_goes_when_it_stops",
     ),
+    (
+        "custom_volume_backup",
+        "tests/cluster/transfer/backups.rs",
+        "a_volume_is_exported_imported_copied_and_moved_between_members",
+    ),
     ("database_leader", "src/daemon/tests/extensions.rs", "members_have_what_people_choose_and_what_they_are"),
     (
         "directory_manipulation",
@@ -128,6 +153,11 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ("file_delete", "src/daemon/tests/instances.rs", "files_directories_and_links_are_written_read_and_deleted"),
     ("file_get_symlink", "src/daemon/tests/instances.rs", "files_directories_and_links_are_written_read_and_deleted"),
     ("file_symlinks", "src/daemon/tests/instances.rs", "files_directories_and_links_are_written_read_and_deleted"),
+    (
+        "image_compression_algorithm",
+        "tests/cluster/transfer/backups.rs",
+        "an_instance_comes_back_from_its_backup_and_from_its_image",
+    ),
     (
         "image_create_aliases",
         "src/daemon/tests/images.rs",
@@ -243,6 +273,12 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "storage_api_project",
         "src/daemon/tests/volumes.rs",
         "volumes_of_all_projects_are_filtered_and_their_member_counts_what_is_in_them",
+    ),
+    // Without this name LXD's client copies no volume between members. Other servers are refused.
+    (
+        "storage_api_remote_volume_handling",
+        "tests/cluster/transfer/backups.rs",
+        "a_volume_is_exported_imported_copied_and_moved_between_members",
     ),
     (
         "storage_btrfs_mount_options",

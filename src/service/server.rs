@@ -21,7 +21,7 @@ use super::peers::connections::Peers;
 use super::projects::admission::ProjectAdmission;
 use super::replica::{LocalMember, Replica};
 use crate::api::Environment;
-use crate::host::{Host, StepsUnderWay};
+use crate::host::{Host, Locks, StepsUnderWay};
 use crate::model::AttemptMetrics;
 
 /// The shared state of all request handlers.
@@ -46,6 +46,8 @@ pub struct Server {
     pub operations: Operations,
     /// What programs in this member's instances have written for later.
     pub recordings: Recordings,
+    /// Held by its name while a backup is written or imported on this member.
+    pub backup_locks: Locks,
     /// Locked while the ports of this member change, from opening them until their addresses are stored.
     pub ports: Mutex<()>,
     /// Holds entries to the limits and restrictions of projects.

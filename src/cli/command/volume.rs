@@ -7,6 +7,7 @@ use clap::{Args, Command, Subcommand};
 use hyper::Method;
 use serde_json::{Map, Value, json};
 
+use super::backup::{FromFile, ToFile};
 use super::noun::{change_config, pairs};
 use crate::api::{StorageVolume, paths};
 use crate::cli::exit::Exit;
@@ -78,6 +79,22 @@ pub enum VolumeVerb {
     },
     /// Take one away from an instance; what is in it stays
     Detach(Device),
+    /// Write one with its snapshots to a file
+    Export {
+        #[command(flatten)]
+        volume: Named,
+        #[command(flatten)]
+        to: ToFile,
+    },
+    /// Make one of such a file, or of one of LXD
+    Import {
+        /// The storage pool
+        pool: String,
+        #[command(flatten)]
+        from: FromFile,
+        #[command(flatten)]
+        place: Place,
+    },
     #[command(flatten)]
     Copies(copies::CopyVerb),
 }
@@ -172,6 +189,12 @@ pub async fn run(verb: &VolumeVerb, session: &Session) -> Result<Exit, Failure> 
         }
         VolumeVerb::Attach { device, words } => attach(device, words, session).await?,
         VolumeVerb::Copies(verb) => copies::run(verb, session).await?,
+        VolumeVerb::Export { volume: Named { pool, name, place }, to } => {
+            to.export(|below| place.with_query(paths::volume(pool, name) + below, &[]), session).await?;
+        }
+        VolumeVerb::Import { pool, from, place } => {
+            from.import(&place.with_query(format!("{}/custom", paths::volumes(pool)), &[]), None, session).await?;
+        }
         VolumeVerb::Detach(device) => detach(device, session).await?,
     }
     Ok(Exit::Done)

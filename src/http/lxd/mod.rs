@@ -1,5 +1,6 @@
 //! The routes of LXD's API.
 
+mod backups;
 pub mod certificate_names;
 pub mod certificates;
 pub mod cluster;

@@ -13,13 +13,14 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use serde_json::{Map, Value, json};
 
+use super::backups;
 use crate::api::{ApiError, StorageVolume, StorageVolumePost, StorageVolumesPost, paths};
 use crate::http::server::filter::Filter;
 use crate::http::server::forwarding;
 use crate::http::server::query::RequestQuery;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::storage_volume::StorageVolume as Kind;
-use crate::model::{Key, ProjectName};
+use crate::model::{Key, MemberName, ProjectName};
 use crate::service::access::caller::Caller;
 use crate::service::instances::progress::follow;
 use crate::service::machine::failed;
@@ -29,7 +30,7 @@ use crate::service::operations::Subject;
 use crate::service::operations::handle::OperationHandle;
 use crate::service::server::Server;
 use crate::service::volumes::snapshots::restore;
-use crate::service::volumes::{OnMachine, VolumeRequest, copy, create, view as volumes};
+use crate::service::volumes::{OnMachine, VolumeRequest, copy, create, migration, view as volumes};
 use crate::service::wire::parse;
 
 /// The type of volumes that clients make. All others belong to instances and images.
@@ -40,9 +41,6 @@ const ROOT: &str = "container";
 /// The fields that a `PUT` replaces.
 const EDITABLE: [&str; 2] = ["config", "description"];
 
-/// Collections below each volume that are always empty in this version. An empty list keeps clients working.
-const EMPTY: [&str; 1] = ["backups"];
-
 /// The parts of a request for one volume: the pool, the type and the name.
 type OneRequest = (State<Arc<Server>>, Extension<Caller>, Path<(String, String, String)>, RequestQuery);
 
@@ -50,13 +48,13 @@ type OneRequest = (State<Arc<Server>>, Extension<Caller>, Path<(String, String, 
 pub fn routes() -> Router<Arc<Server>> {
     let all = "/1.0/storage-pools/{name}/volumes";
     let one = format!("{all}/{{type}}/{{volume}}");
-    let router = Router::new()
+    Router::new()
         .route(all, get(list).post(create_any))
         .route(&format!("{all}/{{type}}"), get(list_of_type).post(create_of_type))
         .route(&one, get(show).put(replace).patch(replace).post(rename).delete(remove))
         .merge(snapshots::routes(&one))
-        .route(&format!("{one}/state"), get(state));
-    EMPTY.iter().fold(router, |router, name| router.route(&format!("{one}/{name}"), get(nothing).post(nothing_yet)))
+        .route(&format!("{one}/state"), get(state))
+        .merge(backups::routes(&one))
 }
 
 async fn list(
@@ -119,11 +117,14 @@ async fn create_of_type(
     Extension(caller): Extension<Caller>,
     Path((pool, kind)): Path<(String, String)>,
     query: RequestQuery,
-    body: Bytes,
-) -> ApiResult {
+    request: Request,
+) -> Result<Response, ApiError> {
     caller.trusted()?;
-    let post = StorageVolumesPost { kind, ..parse(&body)? };
-    created(&server, &caller, pool, &query, post).await
+    if kind == CUSTOM && backups::is_import(&request) {
+        return backups::import((State(server), Extension(caller), query), Some(pool), request).await;
+    }
+    let post = StorageVolumesPost { kind, ..parse(&forwarding::read(request).await?.1)? };
+    Ok(created(&server, &caller, pool, &query, post).await?.into_response())
 }
 
 async fn created(
@@ -131,8 +132,11 @@ async fn created(
     caller: &Caller,
     pool: String,
     query: &RequestQuery,
-    post: StorageVolumesPost,
+    mut post: StorageVolumesPost,
 ) -> ApiResult {
+    if post.source.kind == "migration" {
+        post.source = migration::as_copy(&server.replica, &post.source)?;
+    }
     let request = VolumeRequest { project: query.project(), pool, name: post.name.clone(), target: query.target() };
     if post.kind == CUSTOM && post.source.kind == "copy" {
         let key = copy::copy(server, caller, &request, &post).await?;
@@ -206,21 +210,35 @@ async fn remove((State(server), Extension(caller), Path(names), query): OneReque
     ApiResponse::done()
 }
 
-/// `POST …/NAME`: another name at once, another pool as an operation.
+/// `POST …/NAME`: another name at once, another pool or member as an operation. Where the body names the member that has the
+/// volume, the target is the one that gets it.
 async fn rename((State(server), Extension(caller), Path(names), query): OneRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
-    let request = asked(names, &query)?;
+    let StorageVolumePost { name, pool, project, migration, source, target: receiver } = parse(&body)?;
+    let target = if source.location.is_empty() { query.target() } else { Some(MemberName(source.location)) };
+    let request = VolumeRequest { target, ..asked(names, &query)? };
     let from = request.current(&server).await?;
-    let StorageVolumePost { name, pool, project, migration } = parse(&body)?;
-    if migration || (!project.is_empty() && project != request.project.0) {
-        return Err(ApiError::new(501, "volumes cannot move to other servers and projects"));
+    if receiver.is_some() {
+        return Err(migration::other_server());
     }
-    if pool.is_empty() || pool == request.pool {
+    if !project.is_empty() && project != request.project.0 {
+        return Err(ApiError::new(501, "volumes cannot move to other projects"));
+    }
+    let (subject, here) = (request.subject(&server, "Moving storage volume"), Arc::clone(&server));
+    let stays = query.target().is_none_or(|target| Some(target) == from.location);
+    if migration && stays {
+        let offer = migration::offer(&server.replica, &request, &from)?;
+        return ApiResponse::operation(&server.operations.start(subject, |handle| {
+            offer.into_iter().for_each(|(name, value)| handle.show(name, value));
+            async { Ok(Map::new()) }
+        }));
+    }
+    let pool = if pool.is_empty() { request.pool.clone() } else { pool };
+    if stays && pool == request.pool {
         copy::rename(&server, &caller, &from, &VolumeRequest { name, ..request }).await?;
         return ApiResponse::done();
     }
-    let (subject, here) = (request.subject(&server, "Moving storage volume"), Arc::clone(&server));
-    let to = VolumeRequest { name, pool, ..request };
+    let to = VolumeRequest { name, pool, target: query.target(), ..request };
     let work = async move |handle: OperationHandle| {
         copy::relocate(&here, &caller, (&from, &to), &handle).await.map(|()| Map::new())
     };
@@ -247,18 +265,4 @@ async fn state(
     // Where nobody counts, LXD leaves the number out.
     let usage = used.map_or_else(|| json!({}), |used| json!({ "used": used }));
     Ok(ApiResponse::of(&json!({ "usage": usage }))?.into_response())
-}
-
-async fn nothing((State(server), Extension(caller), Path(names), query): OneRequest) -> ApiResult {
-    caller.trusted()?;
-    match names.1 == ROOT {
-        true => drop(show_other(&server, &names, &query)?),
-        false => drop(asked(names, &query)?.find(&server.replica.store())?),
-    }
-    ApiResponse::of(&Vec::<Value>::new())
-}
-
-async fn nothing_yet(Extension(caller): Extension<Caller>) -> ApiResult {
-    caller.trusted()?;
-    Err(ApiError::new(501, "this version makes no backups of volumes"))
 }

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::{StorageVolumeSpec, VolumeOrigin};
+use crate::host::transfer::{Transfer, receive_volume};
 use crate::host::{
     Host, HostError, StepContext, Unfit, VolumeAsk, VolumeMedium, VolumeSeen, VolumeSource, VolumeStep, no_quota,
 };
@@ -25,11 +26,19 @@ pub struct ObservedVolume {
 
 /// A step, and the volume that it is done with.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StepOn(VolumeAsk, VolumeStep);
+pub enum StepOn {
+    /// One within the pools of the machine.
+    Local(VolumeAsk, VolumeStep),
+    /// Makes it of files that are in none of them.
+    Receive(VolumeAsk, Transfer),
+}
 
 impl fmt::Display for StepOn {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.1.fmt(f)
+        match self {
+            Self::Local(_, step) => step.fmt(f),
+            Self::Receive(_, transfer) => transfer.fmt(f),
+        }
     }
 }
 
@@ -56,13 +65,19 @@ impl Actuator for VolumeActuator {
         have: Option<&ObservedVolume>,
     ) -> Result<Vec<StepOn>, HostError> {
         let (wanted, have) = (ask(local)?, have.cloned().unwrap_or_default());
+        let is_new = intent == Intent::Present && !local.known && have.own.as_ref().is_none_or(|own| !own.is_made);
+        if let Some(transfer) = local.spec.transfer.clone().filter(|_| is_new) {
+            return Ok(vec![StepOn::Receive(wanted, transfer)]);
+        }
         match intent {
-            Intent::Present => Ok(present(local, have)?.into_iter().map(|step| StepOn(wanted.clone(), step)).collect()),
+            Intent::Present => {
+                Ok(present(local, have)?.into_iter().map(|step| StepOn::Local(wanted.clone(), step)).collect())
+            }
             // What an earlier volume of the name has left is not its own; what it has under its own earlier name is.
             Intent::Absent => {
                 let own = have.own.filter(|own| own.medium == VolumeMedium::Ours).map(|_| wanted);
                 let earlier = have.other.filter(|_| matches!(local.spec.origin, Some(VolumeOrigin::Renamed { .. })));
-                Ok(own.into_iter().chain(earlier).map(|volume| StepOn(volume, VolumeStep::Remove)).collect())
+                Ok(own.into_iter().chain(earlier).map(|volume| StepOn::Local(volume, VolumeStep::Remove)).collect())
             }
         }
     }
@@ -82,16 +97,22 @@ impl Actuator for VolumeActuator {
     async fn act(
         &self,
         host: &Host,
-        _: &Local<StorageVolumeSpec>,
-        StepOn(volume, step): &StepOn,
+        local: &Local<StorageVolumeSpec>,
+        step: &StepOn,
         context: &StepContext,
     ) -> Result<(), HostError> {
-        host.volumes.act(volume, step, context).await
+        match step {
+            StepOn::Local(volume, step) => host.volumes.act(volume, step, context).await,
+            StepOn::Receive(volume, transfer) => receive_volume(host, (&local.key, volume), transfer, context).await,
+        }
     }
 
     /// A copy takes long.
-    fn is_cancellable(&self, StepOn(_, step): &StepOn) -> bool {
-        matches!(step, VolumeStep::Make(source) if *source != VolumeSource::Empty)
+    fn is_cancellable(&self, step: &StepOn) -> bool {
+        match step {
+            StepOn::Local(_, step) => matches!(step, VolumeStep::Make(source) if *source != VolumeSource::Empty),
+            StepOn::Receive(..) => true,
+        }
     }
 
     fn notice(&self, local: &Local<StorageVolumeSpec>, have: &ObservedVolume) -> Option<Notice> {

@@ -18,6 +18,7 @@ use super::registry::{
 };
 use super::snapshots::{RestoreRequest, SnapshotRecord};
 use super::tables::{key_table, value};
+use crate::host::transfer::Transfer;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
 pub use origin::{OtherVolume, VolumeOrigin};
@@ -45,7 +46,7 @@ pub struct StorageVolumeSpec {
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
     pub source: BTreeMap<String, String>,
     /// Its snapshots by name.
-    // These three are in no schema, so that nobody but the requests for them can write them.
+    // These four are in no schema, so that nobody but the requests for them can write them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub snapshots: BTreeMap<String, SnapshotRecord>,
@@ -57,6 +58,10 @@ pub struct StorageVolumeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub origin: Option<VolumeOrigin>,
+    /// Where its files come from when they are not on its member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub transfer: Option<Transfer>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -92,7 +97,7 @@ impl Resource for StorageVolume {
         declared_fields: &["description", "config"],
         parent: Some(Parent { field: "pool", separator: "/custom/" }),
         moves: false,
-        of_data: &["snapshots", "restore", "origin"],
+        of_data: &["snapshots", "restore", "origin", "transfer"],
         routes: Routes::Own,
         ..Handling::USUAL
     };

@@ -156,7 +156,7 @@ pub fn stored_form(spec: &impl Serialize) -> Result<Spec, Refusal> {
 }
 
 /// LXD's rule for snapshots: their names stand in paths.
-fn must_be_name(name: &str) -> Result<(), Refusal> {
+pub fn must_be_name(name: &str) -> Result<(), Refusal> {
     let refuse = |why: String| Err(Refusal::new(400, format!("Invalid snapshot name: {why}")));
     match name.chars().find(|letter| matches!(letter, '/' | '?' | '&' | '+' | ' ') || letter.is_control()) {
         _ if name.is_empty() => refuse("It is empty".to_owned()),
@@ -167,7 +167,7 @@ fn must_be_name(name: &str) -> Result<(), Refusal> {
 }
 
 /// A restricted project has snapshots only where it says so.
-fn must_be_allowed(request: &ApiRequest<'_>) -> Result<(), Refusal> {
+pub fn must_be_allowed(request: &ApiRequest<'_>) -> Result<(), Refusal> {
     let project = request.state.get(&Project::key(request.key.project.as_str()));
     let config = project.map(|project| project.spec.config()).unwrap_or_default();
     let is_restricted = config.value("restricted").and_then(read_bool) == Some(true);

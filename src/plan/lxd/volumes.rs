@@ -6,8 +6,8 @@ use super::messages::Messages;
 use super::rename::{check_renamable, replacement};
 use super::snapshots::{read, stored_form};
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::Rng;
 use crate::kinds::storage_volume::{OtherVolume, StorageVolume, StorageVolumeSpec, VolumeOrigin};
+use crate::kinds::{RemoteVolume, Rng, Transfer};
 use crate::model::{Change, Command, Key, Object, Spec};
 use crate::plan::rules::references;
 
@@ -22,13 +22,18 @@ pub fn copy_volume(
     rng: &mut dyn Rng,
 ) -> Result<Command, Refusal> {
     must_be_settled(source)?;
+    guard::require_its_member(request, source)?;
     let snapshot = if let CopiedPart::Snapshot(request) = part { Some(request) } else { None };
     let mut command = create_on(request, spec, None, rng)?;
     let Command::Write(write) = &mut command else { return Ok(command) };
     for change in &mut write.changes {
         let Change::Put(put) = change else { continue };
         let mut new: StorageVolumeSpec = put.spec.read().map_err(|cause| Refusal::new(500, cause.to_string()))?;
-        new.origin = Some(VolumeOrigin::Copy { of: OtherVolume::of(source), snapshot });
+        if request.key.location == source.key.location {
+            new.origin = Some(VolumeOrigin::Copy { of: OtherVolume::of(source), snapshot });
+        } else {
+            new.transfer = Some(Transfer::Copy(RemoteVolume { of: source.key.clone(), uid: source.uid, part }));
+        }
         if part == CopiedPart::WithSnapshots {
             new.snapshots = read::<StorageVolumeSpec>(source)?.snapshots;
         }
@@ -49,7 +54,7 @@ pub fn rename_volume(request: &ApiRequest<'_>, name: &str) -> Result<Command, Re
         return Err(Refusal::new(409, "Volume by that name already exists"));
     }
     let origin = Some(VolumeOrigin::Renamed { from: OtherVolume::of(stored) });
-    let spec = stored_form(&StorageVolumeSpec { origin, ..read(stored)? })?;
+    let spec = stored_form(&StorageVolumeSpec { origin, transfer: None, ..read(stored)? })?;
     guard::validate_as(request, &StorageVolume, &to, &spec, &stored.member_configs())?;
     let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
     Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))

@@ -1,4 +1,4 @@
-//! Copies of custom volumes, other names, and moves to other pools.
+//! Copies of custom volumes, other names, and moves to other pools and members.
 
 use serde_json::json;
 
@@ -93,8 +93,8 @@ async fn begin(
     (of, part): (&Object, CopiedPart),
     leaving: Option<&Key>,
 ) -> Result<Key, ApiError> {
-    let member = of.key.location.as_ref().filter(|member| new.target.as_ref().is_none_or(|target| target == *member));
-    let member = member.ok_or_else(|| ApiError::new(501, format!("a copy of {} stays on its member", of.key)))?;
+    let member = new.target.as_ref().or(of.key.location.as_ref());
+    let member = member.ok_or_else(|| ApiError::bad_request("name the member of the copy: --target"))?;
     let path = new.free_on(member, &server.replica.store())?;
     let extent = |key: &Key, known: &PartialState| {
         let mut reads = read_set::of_request(key, spec, true, known);

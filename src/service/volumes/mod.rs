@@ -2,6 +2,7 @@
 
 pub mod copy;
 pub mod create;
+pub mod migration;
 pub mod snapshots;
 pub mod view;
 

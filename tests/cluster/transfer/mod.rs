@@ -1,6 +1,9 @@
 //! Instances and volumes on their way: between members, through backups, and into images.
 
+mod advisories;
+mod backups;
 mod moves;
+mod real_lxd;
 mod soak;
 
 use std::path::PathBuf;

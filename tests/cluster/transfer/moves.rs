@@ -26,6 +26,7 @@ fn an_instance_moves_and_is_copied_with_all_of_its_files_and_snapshots() {
 
         assert_eq!(run(lab, &["stop c1 --force", "move c1 --target node2", LIST]), "c1,STOPPED,node2,1");
         assert_eq!(described(root(two, "c1")), before);
+        assert!(root(two, "c1").join("../rendered.json").exists(), "its templates are not rendered again");
         assert_eq!(sh(root(two, "c1"), "stat -c '%s %b' vast"), "107374182400 0\n", "holes stay holes");
         assert_eq!((stored(one).as_str(), exists(one, "containers/c1")), ("", false));
         assert_eq!(run(lab, &["start c1", address]), hwaddr);

@@ -42,7 +42,7 @@ pub enum CopyVerb {
         #[arg(long)]
         volume_only: bool,
     },
-    /// Move one with its snapshots to another pool
+    /// Move one with its snapshots to another pool or member
     #[command(visible_alias = "mv")]
     Move(Ends),
 }
@@ -56,8 +56,27 @@ pub struct Ends {
     /// Its new place
     #[arg(value_name = "POOL/NAME", value_parser = in_pool)]
     to: (String, String),
+    /// The member of the new place, unless it is that of the volume
+    #[arg(long, value_name = "MEMBER")]
+    destination_target: Option<String>,
     #[command(flatten)]
     place: Place,
+}
+
+impl Ends {
+    /// The member that has the volume, if another one is to get it.
+    async fn source_member(&self, session: &Session) -> Result<Option<Value>, Failure> {
+        if self.destination_target.is_none() {
+            return Ok(None);
+        }
+        let volume = paths::volume(&self.from.0, self.from.1.split('/').next().unwrap_or_default());
+        Ok(session.fetch(&self.place.with_query(volume, &[])).await?.0.get("location").cloned())
+    }
+
+    fn destination(&self) -> Place {
+        let target = self.destination_target.as_ref().or(self.place.target.as_ref()).cloned();
+        Place { target, project: self.place.project.clone() }
+    }
 }
 
 /// Runs it.
@@ -65,7 +84,12 @@ pub struct Ends {
 /// # Errors
 /// An error of the daemon.
 pub async fn run(verb: &CopyVerb, session: &Session) -> Result<(), Failure> {
-    let (method, path, body, done) = request(verb);
+    let (method, path, mut body, done) = request(verb);
+    if let CopyVerb::Copy { ends, .. } | CopyVerb::Move(ends) = verb
+        && let Some(member) = ends.source_member(session).await?
+    {
+        body["source"]["location"] = member;
+    }
     session.change(method, &path, &body, None).await?;
     session.screen.say(&format!("Storage volume {done}"));
     Ok(())
@@ -89,13 +113,13 @@ fn request(verb: &CopyVerb) -> (Method, String, Value, String) {
             let name = of_volume.and_then(|start| new_name.strip_prefix(start)).unwrap_or(new_name);
             (Method::POST, volume.path(), json!({ "name": name }), format!("{} renamed to {new_name}", volume.name))
         }
-        CopyVerb::Copy { ends: Ends { from, to: (pool, name), place }, volume_only } => {
+        CopyVerb::Copy { ends: ends @ Ends { from, to: (pool, name), .. }, volume_only } => {
             let source = json!({"type": "copy", "pool": from.0, "name": from.1, "volume_only": volume_only});
-            let path = place.with_query(format!("{}/custom", paths::volumes(pool)), &[]);
+            let path = ends.destination().with_query(format!("{}/custom", paths::volumes(pool)), &[]);
             (Method::POST, path, json!({"name": name, "source": source}), format!("{} copied to {pool}/{name}", from.1))
         }
-        CopyVerb::Move(Ends { from, to: (pool, name), place }) => {
-            let path = place.with_query(paths::volume(&from.0, &from.1), &[]);
+        CopyVerb::Move(ends @ Ends { from, to: (pool, name), .. }) => {
+            let path = ends.destination().with_query(paths::volume(&from.0, &from.1), &[]);
             (Method::POST, path, json!({"name": name, "pool": pool}), format!("{} moved to {pool}/{name}", from.1))
         }
     }

@@ -51,6 +51,10 @@ pub async fn remove(driver: &Driver<'_>, place: &Place, context: &StepContext, h
     if at.exists() {
         // It is gone at once, and nobody finds half of it.
         std::fs::rename(&at, &beside).doing("remove", &at)?;
+        // If a loss of power brought it back, an instance that moves here again would take these old files for its own.
+        if Mark::read(&beside).is_some_and(|mark| mark.was_sent) {
+            std::fs::File::open(beside.join("..")).and_then(|all| all.sync_all()).doing("remove", &at)?;
+        }
         driver.remove(&beside, context, held).await?;
     }
     let Some(snapshots) = place.snapshots().filter(|at| at.exists()) else { return Ok(()) };

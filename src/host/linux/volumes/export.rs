@@ -12,7 +12,7 @@ use crate::host::linux::containers::user_of;
 use crate::host::linux::io_failure;
 use crate::host::linux::locks::Held;
 use crate::host::transfer::VolumeExport;
-use crate::host::{ByteStream, HostError, ImageMetadata, VolumeAsk, VolumeId, VolumeKind};
+use crate::host::{ByteStream, HostError, ImageMetadata, MetadataFile, VolumeAsk, VolumeId, VolumeKind};
 
 const METADATA: &str = "metadata.yaml";
 
@@ -27,6 +27,9 @@ pub fn export(state: &Path, ask: &VolumeAsk, export: VolumeExport, held: Held) -
     // Once the stream has begun, another member only learns that it broke off.
     job.must_be_unused()?;
     job.export.sections.iter().try_for_each(|section| job.find(section).map(drop))?;
+    if job.export.must_be_unused && !mark.was_sent {
+        Mark { was_sent: true, ..mark }.write(&at)?;
+    }
     let (writer, reader) = pipe();
     tokio::task::spawn_blocking(move || {
         let _until_it_is_done = held;
@@ -74,9 +77,11 @@ impl Export {
             None => archive.begin(&Entry::of_root(prefix, EntryKind::Directory, 0o700)),
         };
         begun.map_err(|cause| io_failure(self.doing(), &cause))?;
-        let own = self.export.image.is_none().then_some(METADATA);
+        // Without the record, templates would be rendered once more after a move. Instances of an image begin without one.
+        let rendered = MetadataFile::rendered();
+        let own = [METADATA, rendered.name()].into_iter().filter(|_| self.export.image.is_none());
         let mut packer = Packer::new(archive, &at, prefix, shifted)?;
-        own.into_iter().chain(["templates", files]).try_for_each(|top| packer.add(top))
+        own.chain([MetadataFile::TEMPLATES, files]).try_for_each(|top| packer.add(top))
     }
 
     fn find(&self, section: &Section) -> Result<(PathBuf, Mark), HostError> {

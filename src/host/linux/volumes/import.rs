@@ -18,10 +18,7 @@ use crate::host::linux::background::{Task, in_background};
 use crate::host::linux::images::{Tree, belongs};
 use crate::host::linux::locks::Held;
 use crate::host::transfer::{VolumeImport, bad_archive};
-use crate::host::{ByteStream, HostError, StepContext, VolumeKind};
-
-/// What stands beside the root of a container is read into memory by this program.
-const BESIDE_BYTES_MAX: u64 = 1 << 20;
+use crate::host::{ByteStream, HostError, MetadataFile, StepContext, VolumeKind};
 
 /// A volume that is being received.
 pub struct Import<'a> {
@@ -137,14 +134,17 @@ fn top_of(volume: &Path, kind: VolumeKind) -> PathBuf {
     if kind == VolumeKind::Custom { volume.join(files(kind)) } else { volume.to_owned() }
 }
 
-/// The volume of a container takes what it would take of an image.
+/// The volume of a container takes what it would take of an image, and the record of its templates.
 fn is_kept(entry: &Entry, kind: VolumeKind) -> Result<bool, HostError> {
     if kind == VolumeKind::Custom {
         return Ok(true);
     }
-    let is_large = matches!(entry.kind, EntryKind::File { size, .. } if size > BESIDE_BYTES_MAX);
+    let is_large = matches!(entry.kind, EntryKind::File { size, .. } if size > MetadataFile::BYTES_MAX);
     if is_large && entry.path == Path::new("metadata.yaml") {
         return Err(bad_archive("its `metadata.yaml` is too large"));
+    }
+    if entry.path == Path::new(MetadataFile::rendered().name()) {
+        return Ok(!is_large && matches!(entry.kind, EntryKind::File { .. }));
     }
     belongs(&entry.path, &entry.kind, false).map_err(bad_archive)
 }

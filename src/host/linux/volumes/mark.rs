@@ -27,6 +27,9 @@ pub struct Mark {
     /// The latest request for a snapshot, or to restore one, that was fulfilled.
     #[serde(default, skip_serializing_if = "Revision::is_zero")]
     pub fulfilled: Revision,
+    /// Whether it was ever sent to another member, where it may live on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_sent: bool,
     /// Whose its files are.
     #[serde(default)]
     pub owners: Owners,

@@ -2,6 +2,7 @@
 
 mod aliases;
 mod export;
+mod publish;
 mod pull;
 mod upload;
 
@@ -36,7 +37,7 @@ pub fn routes() -> Router<Arc<Server>> {
     let one_alias =
         get(aliases::show).put(aliases::replace).patch(aliases::replace).post(aliases::rename).delete(aliases::remove);
     Router::new()
-        .route(paths::IMAGES, get(list).post(upload::upload))
+        .route(paths::IMAGES, get(list).post(publish::create))
         .route(&one, get(show).put(replace).patch(replace).delete(remove))
         .route(&format!("{one}/export"), get(export::export))
         .route(&format!("{one}/refresh"), post(pull::refresh))

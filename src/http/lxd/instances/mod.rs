@@ -15,16 +15,15 @@ mod state;
 use std::sync::Arc;
 
 use axum::extract::{Path, Request, State};
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
-use serde_json::Value;
 
+use super::backups;
 use crate::api::{ApiError, paths};
 use crate::http::server::forwarding;
 use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
+use crate::http::server::requests::{CollectionRequest, ObjectRequest};
 use crate::model::Object;
 use crate::service::access::caller::Caller;
 use crate::service::instances::place::{self, Place};
@@ -45,7 +44,7 @@ fn below(all: &'static str) -> Router<Arc<Server>> {
         .post(snapshots::rename)
         .delete(snapshots::remove);
     Router::new()
-        .route(all, get(list).post(collection::create))
+        .route(all, get(list).post(create))
         .route(&format!("{all}/{{name}}"), one)
         .route(&inner("state"), get(state::show).put(state::change))
         .route(&inner("rebuild"), post(rebuild::rebuild))
@@ -61,7 +60,7 @@ fn below(all: &'static str) -> Router<Arc<Server>> {
         .route(&inner("logs/{file}"), get(logs::read).delete(logs::remove))
         .route(&inner("snapshots"), get(snapshots::list).post(snapshots::create))
         .route(&inner("snapshots/{snapshot}"), snapshot)
-        .route(&inner("backups"), get(no_backups).post(no_backups_yet))
+        .merge(backups::routes(&format!("{all}/{{name}}")))
 }
 
 /// An instance of this member, with the rest of the request for it.
@@ -85,19 +84,10 @@ async fn on_its_member<F: Future<Output = Result<Response, ApiError>>>(
     }
 }
 
-/// An empty list keeps clients working.
-async fn no_backups(
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-    query: RequestQuery,
-) -> ApiResult {
-    caller.trusted()?;
-    place::path(query.project(), &name).object(&server.replica.store())?;
-    ApiResponse::of(&Vec::<Value>::new())
-}
-
-async fn no_backups_yet(Extension(caller): Extension<Caller>) -> ApiResult {
-    caller.trusted()?;
-    Err(ApiError::new(501, "this version makes no backups of instances"))
+/// `POST /1.0/instances`, with a request for a new instance or with a backup.
+async fn create(parts: CollectionRequest, request: Request) -> Result<Response, ApiError> {
+    if backups::is_import(&request) {
+        return backups::import(parts, None, request).await;
+    }
+    Ok(collection::create(parts, forwarding::read(request).await?.1).await?.into_response())
 }

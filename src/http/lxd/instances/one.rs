@@ -23,6 +23,7 @@ use crate::service::instances::view::{View, tagged};
 use crate::service::instances::{power, progress, snapshots, subject, update};
 use crate::service::objects::change;
 use crate::service::server::Server;
+use crate::service::transfer::backups;
 use crate::service::wire::parse;
 
 /// `GET /1.0/instances/NAME`; with `recursion=1` also what it uses. Its status is Error if its member cannot be asked.
@@ -86,6 +87,9 @@ pub async fn rename(parts: ObjectRequest, request: Request) -> Result<Response, 
 async fn rename_here(here: Here, name: String) -> Result<Response, ApiError> {
     let Here { server, caller, query, instance } = here;
     require_stopped(&server, &instance, "Renaming of running instance not allowed").await?;
+    if !backups::list(&server, &instance).await?.is_empty() {
+        return Err(ApiError::conflict("Instance has backups on its member: fetch and delete them first"));
+    }
     let path = place::path(query.project(), &instance.key.name);
     let extent = |key: &Key, known: &PartialState| read_set::of_rename(key, &name, known);
     let old = change::begin(&server, &caller, &path, &extent, |ask| lxd::rename_instance(ask, &name)).await?;

@@ -1,0 +1,158 @@
+//! Backups that wait on a member for a client to fetch them. Each is a file, and a record beside it that is written last. They
+//! are of use on this member only, so the log knows nothing of them.
+
+use std::io::Cursor;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tokio::io::AsyncReadExt as _;
+
+use super::export::{backup_of, compressor};
+use super::volume::volume_of;
+use crate::api::{ApiError, Backup, BackupsPost};
+use crate::host::transfer::{BackupFiles, VolumeExport};
+use crate::host::{Held, VolumeAsk};
+use crate::model::{Key, Object, Revision, Timestamp};
+use crate::service::events::rfc3339;
+use crate::service::instances::snapshots::moment;
+use crate::service::machine::failed;
+use crate::service::server::Server;
+
+/// How the names of records end.
+pub const RECORD: &str = ".json";
+
+/// What is known of a backup.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct BackupRecord {
+    /// Its name among those of its object.
+    pub name: String,
+    /// The name of its file.
+    pub file: String,
+    /// The instance or volume.
+    pub of: Key,
+    /// Tells that from a later one of the name.
+    pub uid: Revision,
+    /// When it is deleted by itself; `None` for never.
+    pub expires_at: Option<Timestamp>,
+    created_at: Timestamp,
+    is_alone: bool,
+}
+
+/// A backup that is still to be written.
+pub struct NewBackup {
+    /// What it will be.
+    pub record: BackupRecord,
+    volume: VolumeAsk,
+    export: VolumeExport,
+    /// Keeps others from taking its name.
+    _name: Held,
+}
+
+impl BackupRecord {
+    /// The backup in the form of LXD's API.
+    pub fn show(&self) -> Backup {
+        Backup {
+            name: self.name.clone(),
+            created_at: rfc3339(self.created_at),
+            expires_at: self.expires_at.map_or_else(|| "0001-01-01T00:00:00Z".to_owned(), rfc3339),
+            instance_only: self.is_alone,
+            volume_only: self.is_alone,
+            optimized_storage: false,
+        }
+    }
+}
+
+impl NewBackup {
+    /// Checks a request for a backup of an object of this member.
+    ///
+    /// # Errors
+    /// What is wrong with the request, and that the name is taken.
+    pub async fn of(server: &Server, object: &Object, post: &BackupsPost) -> Result<Self, ApiError> {
+        if post.optimized_storage {
+            return Err(ApiError::new(501, "backups are plain tar archives here: leave --optimized-storage out"));
+        }
+        let compressor =
+            compressor(server, &object.key.project, "backups.compression_algorithm", &post.compression_algorithm)?;
+        let expires_at = moment(post.expires_at.as_deref().unwrap_or_default())?;
+        let (volume, is_alone) = (volume_of(server, object).await?, post.instance_only || post.volume_only);
+        let export = VolumeExport { compressor, ..backup_of(server, object, &volume.id, is_alone).await? };
+        let (name, held) = choose_name(server, object, &post.name).await?;
+        let (file, created_at) = (uuid::Uuid::new_v4().to_string(), server.replica.now());
+        let record =
+            BackupRecord { name, file, of: object.key.clone(), uid: object.uid, expires_at, created_at, is_alone };
+        Ok(Self { record, volume, export, _name: held })
+    }
+
+    /// Writes it.
+    ///
+    /// # Errors
+    /// When the volume cannot be read, and when the disk is full. Nothing is left then.
+    pub async fn write(self, server: &Server) -> Result<(), ApiError> {
+        let (files, file) = (BackupFiles::of(&server.host), &self.record.file);
+        let _not_left_over = server.backup_locks.hold(file).await;
+        let written = async {
+            files.write(file, server.host.volumes.export(&self.volume, self.export).await?).await?;
+            files.write(&format!("{file}{RECORD}"), Box::pin(Cursor::new(json!(self.record).to_string()))).await
+        };
+        let Err(error) = written.await else { return Ok(()) };
+        let _the_first_error_is_told = remove(server, file).await;
+        Err(failed(error))
+    }
+}
+
+/// The backups of an object on this member, the oldest first.
+///
+/// # Errors
+/// When they cannot be read.
+pub async fn list(server: &Server, object: &Object) -> Result<Vec<BackupRecord>, ApiError> {
+    let mut own = all(server).await?;
+    own.retain(|record| record.of == object.key && record.uid == object.uid);
+    own.sort_by_key(|record| record.created_at);
+    Ok(own)
+}
+
+/// All backups of this member.
+///
+/// # Errors
+/// When they cannot be read.
+pub async fn all(server: &Server) -> Result<Vec<BackupRecord>, ApiError> {
+    let _none_is_removed = server.backup_locks.hold(RECORD).await;
+    let (files, mut records) = (BackupFiles::of(&server.host), Vec::new());
+    for name in files.names().map_err(failed)?.iter().filter(|name| name.ends_with(RECORD)) {
+        let ((mut stream, _), mut text) = (files.read(name).await.map_err(failed)?, Vec::new());
+        stream.read_to_end(&mut text).await.map_err(|cause| ApiError::failed(format!("read a backup: {cause}")))?;
+        // What was not written to its end is no backup.
+        records.extend(serde_json::from_slice::<BackupRecord>(&text));
+    }
+    Ok(records)
+}
+
+/// Removes a file and its record.
+///
+/// # Errors
+/// When one of them stays.
+pub async fn remove(server: &Server, file: &str) -> Result<(), ApiError> {
+    let (files, _none_is_read) = (BackupFiles::of(&server.host), server.backup_locks.hold(RECORD).await);
+    files.remove(&format!("{file}{RECORD}")).await.map_err(failed)?;
+    files.remove(file).await.map_err(failed)
+}
+
+/// The name that is asked for, or the first free one of `backup0`, `backup1` and so on.
+async fn choose_name(server: &Server, object: &Object, asked: &str) -> Result<(String, Held), ApiError> {
+    if asked.len() > usize::from(u8::MAX) || asked.contains(|letter: char| letter == '/' || letter.is_control()) {
+        return Err(ApiError::bad_request("the name of a backup is one short line without slashes"));
+    }
+    let mut number = 0_u32;
+    loop {
+        let name = if asked.is_empty() { format!("backup{number}") } else { asked.to_owned() };
+        if let Some(held) = server.backup_locks.try_hold(&format!("{}/{name}", object.key))
+            && list(server, object).await?.iter().all(|record| record.name != name)
+        {
+            return Ok((name, held));
+        }
+        if !asked.is_empty() {
+            return Err(ApiError::conflict(format!("Backup {name:?} already exists")));
+        }
+        number += 1;
+    }
+}

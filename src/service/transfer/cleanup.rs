@@ -1,0 +1,74 @@
+//! The loop that removes backups from this member: expired ones, those of deleted objects, those that were imported, and what a
+//! crash has left of any.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Deserialize as _;
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::backups::{self, RECORD};
+use crate::api::ApiError;
+use crate::host::transfer::{BackupFiles, Transfer};
+use crate::kinds::Resource as _;
+use crate::kinds::instance::Instance;
+use crate::kinds::storage_volume::StorageVolume;
+use crate::model::{Generation, Object};
+use crate::service::error::store_failed;
+use crate::service::machine::failed;
+use crate::service::server::Server;
+
+const EVERY: Duration = Duration::from_secs(60);
+
+/// Runs until `stop` turns true.
+pub async fn run(server: Arc<Server>, mut stop: watch::Receiver<bool>) {
+    let rounds = async {
+        loop {
+            if let Err(error) = remove_unused(&server).await {
+                tracing::warn!(error = %error.message, "backups that nobody needs are left; they are removed later");
+            }
+            sleep(EVERY).await;
+        }
+    };
+    tokio::select! {
+        () = rounds => {}
+        _ = stop.changed() => {}
+    }
+}
+
+async fn remove_unused(server: &Server) -> Result<(), ApiError> {
+    let names = BackupFiles::of(&server.host).names().map_err(failed)?;
+    let mut unused: BTreeSet<&str> = names.iter().map(|name| name.trim_end_matches(RECORD)).collect();
+    // Whoever has let go of a file by now has also written what refers to it.
+    unused.retain(|file| server.backup_locks.try_hold(file).is_some());
+    if unused.is_empty() {
+        return Ok(());
+    }
+    let store = server.replica.store();
+    store.barrier().await.map_err(store_failed)?;
+    for record in backups::all(server).await? {
+        let has_owner = store.get(&record.of).map_err(store_failed)?.is_some_and(|object| object.uid == record.uid);
+        if has_owner && record.expires_at.is_none_or(|at| at > server.replica.now()) {
+            unused.remove(record.file.as_str());
+        }
+    }
+    for kind in [Instance::KIND, StorageVolume::KIND] {
+        for file in store.list(kind).map_err(store_failed)?.iter().filter_map(awaited) {
+            unused.remove(file.as_str());
+        }
+    }
+    for file in unused {
+        backups::remove(server, file).await?;
+    }
+    Ok(())
+}
+
+/// The file that an object is still to be made of.
+fn awaited(object: &Object) -> Option<String> {
+    let Transfer::Backup { file, .. } = Transfer::deserialize(object.spec.0.get("transfer")?).ok()? else {
+        return None;
+    };
+    object.assigned().any(|(_, placement)| placement.realised == Generation(0)).then_some(file)
+}

@@ -1,0 +1,98 @@
+//! What goes into the backup of an instance or a volume.
+
+use serde_json::{Value, json};
+
+use super::index::{BackupType, DESCRIPTION, INDEX};
+use crate::api::ApiError;
+use crate::host::VolumeId;
+use crate::host::archive::Compressor;
+use crate::host::transfer::VolumeExport;
+use crate::kinds::Resource as _;
+use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::project::Project;
+use crate::kinds::snapshots::WithSnapshots;
+use crate::kinds::storage_pool::StoragePool;
+use crate::model::{Object, ProjectName};
+use crate::service::cluster::configuration::configuration;
+use crate::service::error::store_failed;
+use crate::service::instances::now;
+use crate::service::instances::view::View;
+use crate::service::machine::stored;
+use crate::service::objects::records::{spec_of, typed};
+use crate::service::objects::view::Usage;
+use crate::service::server::Server;
+use crate::service::volumes;
+
+/// The compressor that a request names, or else the configuration `key` of the project or of the cluster.
+///
+/// # Errors
+/// 400 when there is none of that name.
+pub fn compressor(server: &Server, project: &ProjectName, key: &str, asked: &str) -> Result<Compressor, ApiError> {
+    let own = server.replica.store().get(&Project::key(project.as_str())).map_err(store_failed)?;
+    let own = own.map(|project| project.spec.config()).unwrap_or_default();
+    let config = configuration(&server.replica, &server.replica.node().name)?.overlaid(&own);
+    let name = if asked.is_empty() { config.value(key).unwrap_or("gzip") } else { asked };
+    let unknown = || format!("archives are not written with {name:?}: choose gzip, bzip2 or none, here or in {key}");
+    Compressor::named(name).ok_or_else(|| ApiError::bad_request(unknown()))
+}
+
+/// The backup of an object of this member, whose files are in `volume`. It is not compressed.
+///
+/// # Errors
+/// When the object cannot be read.
+pub async fn backup_of(
+    server: &Server,
+    object: &Object,
+    volume: &VolumeId,
+    is_alone: bool,
+) -> Result<VolumeExport, ApiError> {
+    let mut spec: WithSnapshots = typed(object)?;
+    spec.snapshots.retain(|_, _| !is_alone);
+    let object = &Object { spec: spec_of(&spec)?, ..object.clone() };
+    let mut snapshots = Vec::from_iter(spec.snapshots.iter().map(|(name, snapshot)| (name, snapshot.request)));
+    snapshots.sort_by_key(|(_, request)| *request);
+    let pool = stored(&server.replica.store(), &StoragePool::key(&volume.pool), "Storage pool not found")?;
+    let (kind, name, config) = match VolumeName::of(&object.key) {
+        Some(volume) => (BackupType::Custom, volume.name, describe_volume(object)?),
+        None => (BackupType::Container, object.key.name.as_str(), describe_instance(server, object, &pool).await?),
+    };
+    let index = json!({
+        "name": name,
+        "type": kind.word(),
+        "backend": pool.spec.text("driver"),
+        "pool": volume.pool,
+        "snapshots": Vec::from_iter(snapshots.iter().map(|(name, _)| name)),
+        "optimized": false,
+        "optimized_header": false,
+        "config": config,
+    });
+    let mut texts = vec![(INDEX.into(), yaml(&index)?)];
+    if kind == BackupType::Container {
+        texts.push((DESCRIPTION.into(), yaml(&config)?));
+    }
+    Ok(VolumeExport { texts, sections: kind.sections(snapshots.into_iter()), ..VolumeExport::default() })
+}
+
+fn describe_volume(volume: &Object) -> Result<Value, ApiError> {
+    let shown = volumes::view::show(volume, &Usage::default(), false);
+    Ok(json!({"volume": shown, "volume_snapshots": volumes::snapshots::list(volume)?}))
+}
+
+/// LXD also wants to hear of the pool, and of the volumes that the files were in.
+async fn describe_instance(server: &Server, instance: &Object, pool: &Object) -> Result<Value, ApiError> {
+    let known = now::one(server, instance).await;
+    let view = View::new(&server.replica)?;
+    let snapshots = view.snapshots(instance)?;
+    let volume = |name: &str| json!({"name": name, "type": "container", "content_type": "filesystem", "config": {}});
+    Ok(json!({
+        "container": view.show(instance, &known, false)?,
+        "snapshots": snapshots,
+        "pool": {"name": pool.key.name, "driver": pool.spec.text("driver"), "config": {}},
+        "volume": volume(&instance.key.name),
+        "volume_snapshots": Vec::from_iter(snapshots.iter().map(|snapshot| volume(&snapshot.name))),
+    }))
+}
+
+fn yaml(value: &Value) -> Result<String, ApiError> {
+    serde_saphyr::to_string(value).map_err(|cause| ApiError::failed(format!("cannot describe the backup: {cause}")))
+}

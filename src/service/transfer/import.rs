@@ -1,0 +1,178 @@
+//! Instances and volumes from backups. The file is kept on the member that a client sends it to, the object is created there
+//! like any other, and the loop of the member unpacks the file.
+//!
+//! One description of the backup is read, once. What is stored is made of it and checked; the archive gives nothing but files.
+
+use serde_json::json;
+
+use super::backups;
+use super::index::{self, BackupType, DESCRIPTION, Described, INDEX, Index, refusal};
+use crate::api::ApiError;
+use crate::host::transfer::{BackupFiles, Transfer};
+use crate::host::{ByteStream, Held};
+use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::snapshots::SnapshotRecord;
+use crate::kinds::storage_volume::StorageVolume;
+use crate::model::{Command, Config, Key, PartialState, ProjectName, Report, Revision, Spec};
+use crate::plan::{lxd, read_set};
+use crate::service::access::caller::Caller;
+use crate::service::error::store_failed;
+use crate::service::instances::place;
+use crate::service::instances::progress::follow;
+use crate::service::instances::snapshots::moment;
+use crate::service::machine::failed;
+use crate::service::objects::path::ObjectPath;
+use crate::service::objects::{change, records};
+use crate::service::operations::handle::OperationHandle;
+use crate::service::rng::SystemRng;
+use crate::service::server::Server;
+
+/// What a client says of a backup that it sends.
+pub struct ImportRequest {
+    /// What has to be in it.
+    pub kind: BackupType,
+    /// The project that gets it.
+    pub project: ProjectName,
+    /// Its name, unless it keeps the one that it had.
+    pub name: Option<String>,
+    /// Its storage pool. An instance may leave that to its devices and profiles.
+    pub pool: Option<String>,
+}
+
+/// An import that is committed.
+pub struct Import {
+    /// The new object.
+    pub key: Key,
+    path: ObjectPath,
+    file: String,
+    _not_left_over: Held,
+}
+
+impl Import {
+    /// Takes a backup in, and commits its object on this member.
+    ///
+    /// # Errors
+    /// What is wrong with the backup, and all refusals of new objects.
+    pub async fn begin(
+        server: &Server,
+        caller: &Caller,
+        request: &ImportRequest,
+        bytes: ByteStream,
+    ) -> Result<Self, ApiError> {
+        server.replica.require_current().await?;
+        let file = uuid::Uuid::new_v4().to_string();
+        let held = server.backup_locks.hold(&file).await;
+        let begun = async {
+            BackupFiles::of(&server.host).write(&file, bytes).await.map_err(failed)?;
+            request.commit(server, caller, &file).await
+        };
+        match begun.await {
+            Ok((key, path)) => Ok(Self { key, path, file, _not_left_over: held }),
+            // The object may still be created: the loop that removes unused files looks at it later.
+            Err(error) if error.status == 503 => Err(error),
+            Err(error) => backups::remove(server, &file).await.and(Err(error)),
+        }
+    }
+
+    /// Waits until the backup is unpacked. An object that cannot be made of it is taken back.
+    ///
+    /// # Errors
+    /// Why it cannot.
+    pub async fn finish(self, server: &Server, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
+        let Err(error) = follow(server, &self.key, handle).await else {
+            return backups::remove(server, &self.file).await;
+        };
+        // What only takes long goes on.
+        let left = match error.status == 500 && change::delete(server, caller, &self.path).await.is_ok() {
+            true => backups::remove(server, &self.file).await.map(|()| "nothing was imported")?,
+            false => "its member goes on; to give up, delete it",
+        };
+        Err(ApiError { message: format!("{}; {left}", error.message), ..error })
+    }
+}
+
+impl ImportRequest {
+    async fn commit(&self, server: &Server, caller: &Caller, file: &str) -> Result<(Key, ObjectPath), ApiError> {
+        let index = self.index(server, file).await?;
+        let path = self.path(server, self.name.as_ref().unwrap_or(&index.name));
+        let (own, described) = index.contents(self.kind)?;
+        let (spec, mut snapshots) = (self.spec_of(&own)?, Vec::new());
+        for (number, then) in (1..).zip(&described) {
+            let time = |text: &Option<String>| moment(text.as_deref().unwrap_or_default());
+            let (created_at, expires_at) =
+                (time(&then.created_at)?.unwrap_or(server.replica.now()), time(&then.expires_at)?);
+            let content =
+                path.kind.snapshot(&self.spec_of(then)?).ok_or_else(|| refusal("a snapshot cannot be read"))?;
+            snapshots.push((
+                then.name.clone(),
+                SnapshotRecord { request: Revision(number), created_at, expires_at, content },
+            ));
+        }
+        let sections = self.kind.sections(snapshots.iter().map(|(name, snapshot)| (name, snapshot.request)));
+        let transfer = Transfer::Backup { file: file.to_owned(), sections };
+        advance_log(server, Revision(snapshots.len() as u64)).await?;
+        let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
+        let decide = |ask: &lxd::ApiRequest<'_>| lxd::import(ask, &spec, (&transfer, &snapshots), &mut SystemRng);
+        Ok((change::begin(server, caller, &path, &extent, decide).await?, path))
+    }
+
+    async fn index(&self, server: &Server, file: &str) -> Result<Index, ApiError> {
+        let files = BackupFiles::of(&server.host);
+        let mut index: Index = index::parse(&files.text_in(file, INDEX).await.map_err(|error| refusal(&error.cause))?)?;
+        if index.config.is_none() && self.kind == BackupType::Container {
+            index.config =
+                index::parse(&files.text_in(file, DESCRIPTION).await.map_err(|error| refusal(&error.cause))?)?;
+        }
+        Ok(index)
+    }
+
+    fn path(&self, server: &Server, name: &str) -> ObjectPath {
+        let project = self.project.clone();
+        match self.kind {
+            BackupType::Container => place::path(project, name),
+            BackupType::Custom => {
+                let key = VolumeName { pool: self.pool.as_deref().unwrap_or_default(), name }.key(&project);
+                ObjectPath::new(&StorageVolume, project, &key.name).located(&server.replica.node().name)
+            }
+        }
+    }
+
+    /// What another server has chosen for itself is left out.
+    fn spec_of(&self, described: &Described) -> Result<Spec, ApiError> {
+        let Described { description, architecture, profiles, ephemeral, mut config, mut devices, .. } =
+            described.clone();
+        config.retain(|key, _| !key.starts_with("volatile."));
+        if self.kind == BackupType::Custom {
+            if !matches!(described.content_type.as_str(), "" | "filesystem") {
+                return Err(refusal("this version has volumes with files only"));
+            }
+            return records::spec_of(&json!({"description": description, "config": config}));
+        }
+        if let Some(pool) = &self.pool {
+            let usual = Config::from([("type", "disk"), ("path", "/")]);
+            let is_root = |device: &Config| usual.iter().all(|(key, value)| device.get(key) == Some(value));
+            let had = described.devices.iter().chain(&described.expanded_devices).find(|(_, device)| is_root(device));
+            let (name, root) = had.map_or(("root", &usual), |(name, root)| (name.as_str(), root));
+            devices.insert(name.to_owned(), root.overlaid(&Config::from([("pool", pool.as_str())])));
+        }
+        records::spec_of(&json!({
+            "description": description,
+            "architecture": architecture,
+            "profiles": profiles,
+            "ephemeral": ephemeral,
+            "config": config,
+            "devices": devices,
+        }))
+    }
+}
+
+/// Later snapshots are numbered by the revision of the state, which has to be beyond those of the backup. A new cluster may have
+/// had fewer entries than a backup has snapshots: it gets empty ones.
+async fn advance_log(server: &Server, beyond: Revision) -> Result<(), ApiError> {
+    let store = server.replica.store();
+    while store.barrier().await.map_err(store_failed)? <= beyond {
+        let nothing = Report { at: server.replica.now(), entries: Vec::new() };
+        store.submit(Command::Report(nothing)).await.map_err(store_failed)?;
+    }
+    Ok(())
+}

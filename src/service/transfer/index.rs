@@ -1,0 +1,146 @@
+//! What a backup of LXD says of itself, and where its files stand. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use crate::api::ApiError;
+use crate::host::archive::{Section, shown};
+use crate::kinds::lenient;
+use crate::model::{Config, Revision};
+
+/// The first file of every backup.
+pub const INDEX: &str = "backup/index.yaml";
+/// The description of an instance once more. Older versions of LXD have only this one.
+pub const DESCRIPTION: &str = "backup/container/backup.yaml";
+/// All snapshots of an object are in one entry of the log.
+const SNAPSHOTS_MAX: usize = 1000;
+
+/// What is in a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BackupType {
+    /// An instance.
+    Container,
+    /// A custom volume.
+    Custom,
+}
+
+/// The file [`INDEX`].
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Index {
+    /// The name of the instance or volume.
+    pub name: String,
+    #[serde(rename = "type")]
+    kind: String,
+    optimized: bool,
+    #[serde(deserialize_with = "lenient")]
+    snapshots: Vec<String>,
+    /// Its description.
+    pub config: Option<Description>,
+}
+
+/// An instance or a volume with its snapshots.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Description {
+    container: Option<Described>,
+    #[serde(deserialize_with = "lenient")]
+    snapshots: Vec<Described>,
+    volume: Option<Described>,
+    #[serde(deserialize_with = "lenient")]
+    volume_snapshots: Vec<Described>,
+}
+
+/// An instance, a volume, or a snapshot of either: the fields of LXD's API that an import takes over.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Described {
+    pub name: String,
+    pub description: String,
+    pub architecture: String,
+    pub content_type: String,
+    #[serde(deserialize_with = "lenient")]
+    pub config: Config,
+    #[serde(deserialize_with = "lenient")]
+    pub devices: BTreeMap<String, Config>,
+    #[serde(deserialize_with = "lenient")]
+    pub expanded_devices: BTreeMap<String, Config>,
+    #[serde(deserialize_with = "lenient")]
+    pub profiles: Vec<String>,
+    pub ephemeral: bool,
+    pub created_at: Option<String>,
+    pub expires_at: Option<String>,
+}
+
+impl BackupType {
+    /// Its name in an index.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Container => "container",
+            Self::Custom => "custom",
+        }
+    }
+
+    /// Where the files stand, for these snapshots with their requests.
+    pub fn sections<'a>(self, snapshots: impl Iterator<Item = (&'a String, Revision)>) -> Vec<Section> {
+        let (own, folder) = match self {
+            Self::Container => ("backup/container", "backup/snapshots"),
+            Self::Custom => ("backup/volume", "backup/volume-snapshots"),
+        };
+        let snapshots =
+            snapshots.map(|(name, request)| Section::snapshot(format!("{folder}/{name}"), request.to_string()));
+        snapshots.chain([Section::volume(own)]).collect()
+    }
+}
+
+impl Index {
+    /// What is in the backup, and its snapshots, the oldest first.
+    ///
+    /// # Errors
+    /// When it is of another type, when only one storage driver can read it, and when it lists what it does not describe.
+    pub fn contents(self, wanted: BackupType) -> Result<(Described, Vec<Described>), ApiError> {
+        let kind = if self.kind.is_empty() { BackupType::Container.word() } else { &self.kind };
+        if kind != wanted.word() {
+            return Err(refusal(&format!("it has the type `{}`, not `{}`", shown(kind.as_bytes()), wanted.word())));
+        }
+        if self.optimized {
+            return Err(refusal("it is in the format of a storage driver: export it without --optimized-storage"));
+        }
+        if self.snapshots.len() > SNAPSHOTS_MAX || BTreeSet::from_iter(&self.snapshots).len() < self.snapshots.len() {
+            return Err(refusal(&format!("it lists a snapshot twice, or more than {SNAPSHOTS_MAX}")));
+        }
+        let all = self.config.unwrap_or_default();
+        let (own, described) = match wanted {
+            BackupType::Container => (all.container, all.snapshots),
+            BackupType::Custom => (all.volume, all.volume_snapshots),
+        };
+        let own = own.ok_or_else(|| refusal("it does not describe what is in it"))?;
+        let find = |name: String| {
+            // Some versions write the name of the instance or volume before it.
+            let found = described.iter().find(|snapshot| snapshot.name.rsplit('/').next() == Some(&name));
+            let missing = || refusal(&format!("it does not describe its snapshot `{}`", shown(name.as_bytes())));
+            found.ok_or_else(missing).map(|found| Described { name, ..found.clone() })
+        };
+        Ok((own, self.snapshots.into_iter().map(find).collect::<Result<_, _>>()?))
+    }
+}
+
+/// Reads the text of [`INDEX`] or [`DESCRIPTION`].
+///
+/// # Errors
+/// 400 with what is wrong.
+pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, ApiError> {
+    let unreadable = |cause: String| {
+        refusal(&format!("its description cannot be read: {}", cause.lines().next().unwrap_or_default()))
+    };
+    let value: Value = serde_saphyr::from_str(text).map_err(|cause| unreadable(cause.to_string()))?;
+    serde_json::from_value(value).map_err(|cause| unreadable(cause.to_string()))
+}
+
+/// The refusal of a backup.
+pub fn refusal(why: &str) -> ApiError {
+    ApiError::bad_request(format!("the backup cannot be imported: {why}"))
+}
