@@ -1,5 +1,6 @@
 //! The types of the audit log.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::model::{AuditCheck, AuditEntry, AuditedChange, ChainedEntry, MemberName, Origin, Revision, Timestamp};
@@ -7,7 +8,7 @@ use crate::model::{AuditCheck, AuditEntry, AuditedChange, ChainedEntry, MemberNa
 /// One entry of `GET /1.0/seedbed/audit`, which lists the newest first.
 ///
 /// `?object=KIND/NAME` and `?since=MILLISECONDS` restrict the list, `?limit=N` takes the newest N of it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditRecord {
     /// The index of the entry in the Raft log, which is also the revision of the state after it.
     pub revision: Revision,
@@ -43,7 +44,7 @@ impl From<ChainedEntry> for AuditRecord {
 }
 
 /// The response of `GET /1.0/seedbed/audit/verify`: every member checks its hash chain, and the chains are compared.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditVerdict {
     /// The result of each member.
     pub members: Vec<AuditOfMember>,
@@ -52,7 +53,7 @@ pub struct AuditVerdict {
 }
 
 /// The result of one member.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditOfMember {
     /// The member.
     pub member: MemberName,

@@ -1,12 +1,13 @@
 //! The types of the cluster, its members and trusted certificates.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::envelope::null_as_default;
 use crate::model::{Config, Secret};
 
 /// `GET /1.0/cluster`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Cluster {
     /// The name of this member.
@@ -18,7 +19,7 @@ pub struct Cluster {
 }
 
 /// `PUT /1.0/cluster`: bootstrap, join or leave, in LXD's form.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ClusterPut {
     /// The name of the member.
@@ -39,7 +40,7 @@ pub struct ClusterPut {
 }
 
 /// One member-specific key.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct MemberConfigKey {
     /// `storage-pool` or `network`.
@@ -55,7 +56,7 @@ pub struct MemberConfigKey {
 }
 
 /// One member, as listed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ClusterMember {
     /// Its name.
@@ -83,7 +84,7 @@ pub struct ClusterMember {
 }
 
 /// The body of `PUT /1.0/cluster/members/X`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ClusterMemberPut {
     /// See [`ClusterMember::roles`]. The database roles cannot be changed.
@@ -104,7 +105,7 @@ pub struct ClusterMemberPut {
 }
 
 /// A group of members.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ClusterGroup {
     /// Its name.
@@ -115,7 +116,7 @@ pub struct ClusterGroup {
 }
 
 /// The body of `PUT /1.0/cluster/groups/X`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ClusterGroupPut {
     /// Free text.
@@ -130,7 +131,7 @@ pub struct ClusterGroupPut {
 }
 
 /// The body of `PUT /1.0/cluster/certificate`. When both fields are empty, the cluster generates a new pair.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ClusterCertificatePut {
     /// The certificate as PEM, with its chain, if any.
@@ -156,7 +157,7 @@ pub struct JoinToken {
 }
 
 /// A trusted certificate, as listed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Certificate {
     /// SHA-256, in hex.
@@ -175,7 +176,7 @@ pub struct Certificate {
 }
 
 /// `POST /1.0/certificates`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CertificateAdd {
     /// `client`.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::model::{Desired, Generation, Key, MemberName, Revision, Timestamp};
@@ -10,7 +11,7 @@ use crate::model::{Desired, Generation, Key, MemberName, Revision, Timestamp};
 pub const DRIFT_FORMAT: &str = "1.0";
 
 /// The body of `POST /1.0/seedbed/drift`. The request changes nothing.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DriftRequest {
     /// Restricts the report to the objects of these manifests, including missing ones.
@@ -22,7 +23,7 @@ pub struct DriftRequest {
 }
 
 /// A drift report.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DriftReport {
     /// See [`DRIFT_FORMAT`].
     pub format_version: String,
@@ -37,7 +38,7 @@ pub struct DriftReport {
 }
 
 /// One difference.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DriftItem {
     /// The object.
     pub key: Key,
@@ -71,7 +72,7 @@ pub struct DriftItem {
 }
 
 /// Pending work.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingItem {
     /// The object.
     pub key: Key,
@@ -83,7 +84,7 @@ pub struct PendingItem {
 }
 
 /// A member whose host could not be inspected.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UnknownMember {
     /// The member.
     pub member: MemberName,

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::envelope::null_as_default;
 use super::instance::InstanceSource;
 
 /// One image.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Image {
     /// The fields that a `PUT` replaces.
@@ -44,7 +45,7 @@ pub struct Image {
 }
 
 /// Where newer versions of an image are.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ImageUpdateSource {
     /// Its alias there.
@@ -60,7 +61,7 @@ pub struct ImageUpdateSource {
 }
 
 /// The body of `POST /1.0/images` for an image of another server.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ImagesPost {
     /// What the image is to have.
@@ -74,7 +75,7 @@ pub struct ImagesPost {
 }
 
 /// The fields of an image that clients can change.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ImagePut {
     /// Whether it follows the server that it came from.
@@ -92,7 +93,7 @@ pub struct ImagePut {
 }
 
 /// An alias of an image, as its image shows it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ImageAlias {
     /// The alias.
@@ -102,7 +103,7 @@ pub struct ImageAlias {
 }
 
 /// An alias of an image by itself: `GET /1.0/images/aliases/NAME`, and the body that makes one.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ImageAliasEntry {
     /// Free text.

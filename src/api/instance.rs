@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::envelope::null_as_default;
 use crate::model::Config;
 
 /// One instance.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Instance {
     /// Its name.
@@ -44,7 +45,7 @@ pub struct Instance {
 }
 
 /// A snapshot of an instance.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstanceSnapshot {
     /// Its name, without that of the instance.
@@ -67,7 +68,7 @@ pub struct InstanceSnapshot {
 }
 
 /// The fields of an instance that clients can change.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstancePut {
     /// `x86_64`.
@@ -127,7 +128,7 @@ impl InstanceStatus {
 }
 
 /// The body of `POST /1.0/instances`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstancesPost {
     /// Its name; empty for one that the server chooses.
@@ -160,7 +161,7 @@ pub struct InstancesPost {
 }
 
 /// What the root of a new instance begins with.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstanceSource {
     /// Which of the other fields matter.
@@ -197,14 +198,14 @@ pub struct InstanceSource {
 }
 
 /// The body of `POST /1.0/instances/NAME/rebuild`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct InstanceRebuildPost {
     /// What the new root begins with: an image, or nothing.
     pub source: InstanceSource,
 }
 
 /// The kinds of sources.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum SourceType {
     /// An image.
@@ -222,7 +223,7 @@ pub enum SourceType {
 }
 
 /// The body of `POST /1.0/instances/NAME`: a new name, or a new place.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstancePost {
     /// The new name.
@@ -241,7 +242,7 @@ pub struct InstancePost {
 }
 
 /// The body of `PUT /1.0/instances/NAME/state`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstanceStatePut {
     /// `start`, `stop`, `restart`, `freeze` or `unfreeze`.
@@ -261,7 +262,7 @@ impl Default for InstanceStatePut {
 }
 
 /// What an instance uses, and where it can be reached: `GET /1.0/instances/NAME/state`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstanceState {
     /// The name of `status_code`.
@@ -284,7 +285,7 @@ pub struct InstanceState {
 }
 
 /// The use of a disk.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DiskUsage {
     /// In bytes.
@@ -292,7 +293,7 @@ pub struct DiskUsage {
 }
 
 /// The use of processors.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CpuUsage {
     /// In nanoseconds since it was started.
@@ -300,7 +301,7 @@ pub struct CpuUsage {
 }
 
 /// The use of memory, in bytes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct MemoryUsage {
     /// In use now.
@@ -314,7 +315,7 @@ pub struct MemoryUsage {
 }
 
 /// An interface of an instance.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstanceInterface {
     /// Its addresses.
@@ -336,7 +337,7 @@ pub struct InstanceInterface {
 }
 
 /// An address of an interface.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InterfaceAddress {
     /// `inet` or `inet6`.
@@ -350,7 +351,7 @@ pub struct InterfaceAddress {
 }
 
 /// The traffic of an interface.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InterfaceCounters {
     /// Received bytes.

@@ -1,10 +1,11 @@
 //! Operations: work that continues after the response.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 /// One operation.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Operation {
     /// A UUID.
     pub id: String,
@@ -19,6 +20,7 @@ pub struct Operation {
     /// The name of `status_code`.
     pub status: String,
     /// Final from 200 on.
+    #[schemars(with = "u16")]
     pub status_code: OperationStatus,
     /// The paths of the objects that it concerns, by kind.
     #[serde(default)]
@@ -37,7 +39,7 @@ pub struct Operation {
 }
 
 /// The classes of operations.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum OperationClass {
     /// A background task.

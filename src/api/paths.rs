@@ -34,6 +34,8 @@ pub const WARNINGS: &str = "/1.0/warnings";
 pub const EVENTS: &str = "/1.0/events";
 /// The hardware of a member.
 pub const RESOURCES: &str = "/1.0/resources";
+/// The description of the API.
+pub const OPENAPI: &str = "/1.0/openapi.json";
 /// The metrics.
 pub const METRICS: &str = "/1.0/metrics";
 /// Plans a manifest.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::MemberConfigKey;
@@ -11,7 +12,7 @@ use crate::model::{
 };
 
 /// The body of `POST /1.0/seedbed/plan`. The metadata of the response is the plan.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct PlanRequest {
     /// What the manifests declare.
     pub desired: Desired,
@@ -33,7 +34,7 @@ pub struct PlanRequest {
 }
 
 /// The body of `POST /1.0/seedbed/plans`, which saves a plan. The response is the plan file.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct SavePlanRequest {
     /// The plan request.
     pub request: PlanRequest,
@@ -49,7 +50,7 @@ pub struct SavePlanRequest {
 }
 
 /// The body of `POST /1.0/seedbed/apply`. With `?wait=1` the response comes when all objects have converged or failed.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ApplyRequest {
     /// What the manifests declare.
@@ -75,7 +76,7 @@ pub struct ApplyRequest {
 }
 
 /// The outcome of an apply.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ApplyReply {
     /// The revision that holds the change; `None` when there was nothing to change and nothing was written.
     pub revision: Option<Revision>,
@@ -88,7 +89,7 @@ pub struct ApplyReply {
 }
 
 /// The response of `GET /1.0/seedbed/confirm`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfirmState {
     /// The apply that waits to be confirmed.
     pub pending: Option<PendingApply>,
@@ -100,21 +101,21 @@ pub struct ConfirmState {
 }
 
 /// The body of `POST /1.0/seedbed/undelete`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UndeleteRequest {
     /// The objects whose removal is cancelled.
     pub keys: Vec<Key>,
 }
 
 /// The response of `GET /1.0/seedbed/clock`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterTime {
     /// The time of the shared clock, which decides about all deadlines.
     pub now: Timestamp,
 }
 
 /// An apply that waits to be confirmed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingApply {
     /// Its revision.
     pub revision: Revision,
@@ -136,7 +137,7 @@ pub struct PendingApply {
 }
 
 /// The objects of an apply that could not be reverted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LeftApply {
     /// When the rest was reverted, in RFC 3339.
     pub at: String,
@@ -147,7 +148,7 @@ pub struct LeftApply {
 }
 
 /// An object that could not be reverted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LeftObject {
     /// The object.
     pub key: Key,
@@ -157,7 +158,7 @@ pub struct LeftObject {
 
 /// The body of `POST /1.0/seedbed/manage`, which changes the owner and the protection of objects. Missing fields keep
 /// their values.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ManageRequest {
     /// The objects. All of them are changed, or none.
@@ -175,7 +176,7 @@ pub struct ManageRequest {
 /// With `?after=REVISION&timeout_ms=N` the response waits until the state is newer than that revision, or until the
 /// time limit. It then has only the changes since, or everything when that revision is too old. `?key=KIND/NAME`
 /// restricts the list and may be repeated; a `POST` takes any number of keys in its body.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ObjectsReply {
     /// The revision of the state.
     pub revision: Revision,
@@ -227,7 +228,7 @@ impl ObjectsReply {
 }
 
 /// The body of `POST /1.0/seedbed/init`: a preseed. It bootstraps a cluster, joins one, or only applies objects.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct InitRequest {
     /// Bootstraps the cluster although members of the list are unreachable. It never does so when one of them is in a
     /// cluster.
@@ -245,7 +246,7 @@ pub struct InitRequest {
 }
 
 /// The `cluster` section of a preseed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ClusterSection {
     /// Whether clustering is enabled.
@@ -269,7 +270,7 @@ pub struct ClusterSection {
 }
 
 /// A member as a manifest declares it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeclaredMember {
     /// Its name.
@@ -291,7 +292,7 @@ pub struct DeclaredMember {
 }
 
 /// The outcome of an init.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct InitReply {
     /// What the init has done.
     pub outcome: InitOutcome,
@@ -302,7 +303,7 @@ pub struct InitReply {
 }
 
 /// What an init has done.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum InitOutcome {
     /// This member has bootstrapped a cluster.
@@ -316,7 +317,7 @@ pub enum InitOutcome {
 }
 
 /// The progress of a step that takes long, on one member.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RunningStep {
     /// The member.
     pub member: MemberName,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use data_encoding::HEXLOWER;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
@@ -20,7 +21,7 @@ pub fn extensions_digest<S: AsRef<str>>(names: &[S]) -> String {
 }
 
 /// The response of `GET /1.0`. Callers that are not trusted get a part of it.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ServerInfo {
     /// The configuration keys; secret values are `true`. `None` for callers that are not trusted.
     pub config: Option<Map<String, Value>>,
@@ -45,7 +46,7 @@ pub struct ServerInfo {
 }
 
 /// The machine that a server runs on.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Environment {
     /// The addresses for clients.
@@ -93,7 +94,7 @@ pub struct Environment {
 }
 
 /// The body of `PUT` and `PATCH /1.0`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct ServerPut {
     /// The configuration keys. `true` for a secret one keeps its value, and null is an empty map.
     #[serde(default, deserialize_with = "null_as_default")]

@@ -1,11 +1,12 @@
 //! The requests for snapshots of instances in LXD's API.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::envelope::null_as_default;
 
 /// The body of `POST /1.0/instances/NAME/snapshots`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstanceSnapshotsPost {
     /// Its name; empty for one that the server chooses.
@@ -18,7 +19,7 @@ pub struct InstanceSnapshotsPost {
 }
 
 /// The body of `POST /1.0/instances/NAME/snapshots/SNAPSHOT`: a new name.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstanceSnapshotPost {
     /// The new name.
@@ -29,7 +30,7 @@ pub struct InstanceSnapshotPost {
 }
 
 /// The body of `PUT /1.0/instances/NAME/snapshots/SNAPSHOT`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InstanceSnapshotPut {
     /// See [`InstanceSnapshot::expires_at`](super::InstanceSnapshot::expires_at); `None` to leave it as it is.

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::envelope::null_as_default;
 use crate::model::Config;
 
 /// One volume.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StorageVolume {
     /// Its keys.
@@ -33,7 +34,7 @@ pub struct StorageVolume {
 }
 
 /// The body of `POST /1.0/storage-pools/POOL/volumes/custom`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StorageVolumesPost {
     /// Its name within the pool.
@@ -57,7 +58,7 @@ pub struct StorageVolumesPost {
 }
 
 /// What a new volume begins with.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StorageVolumeSource {
     /// `copy` or `migration`; empty for an empty volume.
@@ -81,7 +82,7 @@ pub struct StorageVolumeSource {
 }
 
 /// The body of `POST /1.0/storage-pools/POOL/volumes/custom/NAME`: another name, or another pool.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StorageVolumePost {
     /// The new name.
@@ -99,7 +100,7 @@ pub struct StorageVolumePost {
 }
 
 /// One snapshot of a volume.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StorageVolumeSnapshot {
     /// `VOLUME/SNAPSHOT` in lists, and `SNAPSHOT` by itself, as in LXD.

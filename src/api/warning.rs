@@ -1,9 +1,10 @@
 //! Warnings in LXD's API.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Something that lasts and needs an administrator.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Warning {
     /// The same on all members.
     pub uuid: String,
@@ -31,14 +32,14 @@ pub struct Warning {
 }
 
 /// The body of `PUT` and `PATCH /1.0/warnings/UUID`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WarningPut {
     /// The new status.
     pub status: WarningStatus,
 }
 
 /// The status of a warning. One that is resolved is gone.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum WarningStatus {
     /// Nobody has taken note of it.

@@ -5,6 +5,7 @@
 
 mod internal;
 mod lxd;
+mod openapi;
 mod seedbed;
 mod server;
 

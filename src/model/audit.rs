@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::number::{Revision, Timestamp};
@@ -43,7 +44,7 @@ pub struct AuditEntry {
 }
 
 /// One change of one object.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditedChange {
     /// The kind of change.
     pub did: AuditedAction,
@@ -58,7 +59,7 @@ pub struct AuditedChange {
 }
 
 /// The kinds of changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AuditedAction {
     /// The object was defined on one member or more and is not created yet, or its definition was changed.
@@ -89,7 +90,7 @@ pub struct ChainedEntry {
 }
 
 /// The result of verifying one member's part of the hash chain.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditCheck {
     /// The last entry of the Raft log that the member has applied.
     pub applied: Revision,
@@ -112,7 +113,7 @@ pub struct AuditCheck {
 }
 
 /// An entry that was altered after it had been written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BrokenEntry {
     /// The index of the entry.
     pub revision: Revision,

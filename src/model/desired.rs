@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::config::Config;
@@ -12,10 +13,11 @@ use super::name::MemberName;
 use super::spec::Spec;
 
 /// Everything that a set of manifests declares, merged.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Desired {
     /// The declared objects. The server configuration and the members are objects too.
     #[serde(with = "as_list")]
+    #[schemars(with = "Vec<as_list::Entry>")]
     pub objects: BTreeMap<Key, Declared>,
 }
 
@@ -27,7 +29,7 @@ impl Desired {
 }
 
 /// One declared object.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Declared {
     /// The part that all members share. It holds no member-specific key.
     pub spec: Spec,
@@ -72,7 +74,7 @@ pub fn own_of(members: &BTreeMap<MemberName, Config>, member: &MemberName) -> Co
 
 /// The part of a set of manifests that a plan covers, as patterns over keys: `storage-pool/data`, `network/*`.
 /// Without a pattern it is the whole set.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Selection {
     /// Only these objects and the objects that they need. Without an entry: all objects.
@@ -105,8 +107,8 @@ mod as_list {
         declared: &'a Declared,
     }
 
-    #[derive(Deserialize)]
-    struct Entry {
+    #[derive(Deserialize, schemars::JsonSchema)]
+    pub struct Entry {
         key: Key,
         #[serde(flatten)]
         declared: Declared,

@@ -3,6 +3,7 @@
 
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::name::MemberName;
@@ -13,7 +14,7 @@ use super::number::Timestamp;
 pub const SILENT_MS_MAX: u64 = 1_500;
 
 /// The reason why a member does not know the current state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Lack {
     /// A leader: the member is a follower and receives no heartbeats.
@@ -27,7 +28,7 @@ pub enum Lack {
 }
 
 /// A member whose copy is outdated.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Outdated {
     /// The member.
     pub member: MemberName,

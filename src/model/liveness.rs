@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::log_trouble::LogTrouble;
@@ -18,7 +19,7 @@ pub struct Liveness {
 }
 
 /// When one member was last heard from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LastSeen {
     /// The time of the last acknowledged heartbeat.
     pub heard: Timestamp,

@@ -58,7 +58,7 @@ pub enum Heal {
 }
 
 /// The part of the management that a manifest declares.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Policy {
     /// What applying does with the object; [`ApplyMode::Override`] when it is not declared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -79,7 +79,7 @@ impl Management {
 }
 
 /// The claim under which a set of manifests is planned and applied: its owner, and what the owner may do.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Claim {
     /// The source that declares the objects; `None` for a file that a person applies.

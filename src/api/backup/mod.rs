@@ -2,12 +2,13 @@
 
 mod publish;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use publish::{PublishPost, PublishSource};
 
 /// A backup that waits on a member.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Backup {
     /// Its name among those of its instance or volume.
     pub name: String,
@@ -24,7 +25,7 @@ pub struct Backup {
 }
 
 /// The body of `POST …/NAME/backups`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BackupsPost {
     /// Its name; empty for one that the server chooses.

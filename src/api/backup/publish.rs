@@ -1,12 +1,13 @@
 //! The request for an image of an instance.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::api::envelope::null_as_default;
 use crate::api::image::{ImageAlias, ImagePut};
 
 /// The body of `POST /1.0/images` for an image of an instance.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PublishPost {
     /// What it is made of.
     pub source: PublishSource,
@@ -25,7 +26,7 @@ pub struct PublishPost {
 }
 
 /// What an image is made of.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "type", rename_all = "lowercase")]
 pub enum PublishSource {
     /// An instance that does not run.

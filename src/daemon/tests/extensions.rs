@@ -61,3 +61,42 @@ async fn pools_and_networks_of_every_member_are_looked_at_through_any() {
         assert_eq!(server["environment"]["server_name"], member);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_openapi_document_has_exactly_the_public_routes() {
+    use std::collections::BTreeSet;
+    use tower::ServiceExt as _;
+    // Another name of instances, and the collections that are only there to be empty.
+    const LEFT_OUT: [&str; 4] = ["containers", "virtual-machines", "network-acls", "network-zones"];
+    let machine = super::Machine::start().await;
+    let router = crate::http::router(machine.daemon.server());
+    let send = async |method: &str, path: &str| {
+        let request =
+            hyper::Request::builder().method(method).uri(path).extension(crate::service::Caller::Local { uid: 0 });
+        router.clone().oneshot(request.body(axum::body::Body::empty()).expect("a request")).await.expect("a response")
+    };
+    let parameter = regex::Regex::new(r"\{.*?\}").expect("a pattern");
+    let mut served = BTreeSet::new();
+    // A router tells its paths only to a debugger, and their methods in the response to one that they lack.
+    for path in format!("{router:?}").split('"').filter(|text| text.starts_with("/1.0")) {
+        let path = parameter.replace_all(path, "X");
+        if !LEFT_OUT.contains(&path.split('/').nth(2).unwrap_or_default()) {
+            let response = send("TRACE", &path).await;
+            let methods = response.headers()["allow"].to_str().expect("text").split(',');
+            served.extend(methods.filter(|it| *it != "HEAD").map(|it| format!("{} {path}", it.to_lowercase())));
+        }
+    }
+    let body = axum::body::to_bytes(send("GET", "/1.0/openapi.json").await.into_body(), usize::MAX).await;
+    let document: Value = serde_json::from_slice(&body.expect("a body")).expect("JSON");
+    let mut described = BTreeSet::new();
+    for (path, methods) in document["paths"].as_object().expect("paths") {
+        let methods = methods.as_object().expect("methods").keys();
+        described.extend(methods.map(|method| format!("{method} {}", parameter.replace_all(path, "X"))));
+    }
+    assert!(
+        served == described,
+        "src/http/openapi lacks {:#?} and invents {:#?}",
+        &served - &described,
+        &described - &served
+    );
+}

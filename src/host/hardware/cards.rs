@@ -1,9 +1,10 @@
 //! Network and graphics cards. Both may have virtual functions (SR-IOV), which are cards in turn.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// All cards of one type.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Cards<T> {
     /// The cards, in the order of their addresses.
     pub cards: Vec<Card<T>>,
@@ -18,7 +19,7 @@ impl<T> Default for Cards<T> {
 }
 
 /// A card.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Card<T> {
     /// Its device.
     #[serde(flatten)]
@@ -32,7 +33,7 @@ pub struct Card<T> {
 }
 
 /// A device, mostly on the PCI bus.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct PciDevice {
     /// The name of its driver.
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -60,7 +61,7 @@ pub struct PciDevice {
 }
 
 /// The virtual functions of a card.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct VirtualFunctions<T> {
     /// Their number now.
     pub current_vfs: u64,
@@ -71,7 +72,7 @@ pub struct VirtualFunctions<T> {
 }
 
 /// What only graphics cards have.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Gpu {
     /// Its device files; `None` without a driver.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -82,7 +83,7 @@ pub struct Gpu {
 }
 
 /// The device files of a graphics card (DRM). Devices are `MAJOR:MINOR`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct DrmDevice {
     /// The number of the card.
     pub id: u64,
@@ -99,7 +100,7 @@ pub struct DrmDevice {
 }
 
 /// What NVIDIA's driver tells of a card.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct NvidiaDevice {
     /// The first word of the model: `GeForce`.
     pub brand: String,
@@ -112,7 +113,7 @@ pub struct NvidiaDevice {
 }
 
 /// What only network cards have.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct NetworkCard {
     /// Its interfaces.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -123,7 +124,7 @@ pub struct NetworkCard {
 }
 
 /// An interface of a network card.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct NetworkPort {
     /// The name of the interface.
     pub id: String,

@@ -1,9 +1,10 @@
 //! Disks and their partitions.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The disks of a machine.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Disks {
     /// The disks, in the order of their names.
     pub disks: Vec<Disk>,
@@ -12,7 +13,7 @@ pub struct Disks {
 }
 
 /// A disk.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Disk {
     /// Its name: `sda`.
     pub id: String,
@@ -61,7 +62,7 @@ pub struct Disk {
 }
 
 /// A partition of a disk.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Partition {
     /// Its name: `sda1`.
     pub id: String,

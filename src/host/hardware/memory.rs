@@ -1,9 +1,10 @@
 //! Memory, in all and by NUMA node.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The memory of a machine. All sizes are in bytes.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct MemoryResources {
     /// The NUMA nodes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -21,7 +22,7 @@ pub struct MemoryResources {
 }
 
 /// The memory of a NUMA node. All sizes are in bytes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct MemoryNode {
     /// The number of the node.
     pub numa_node: u64,

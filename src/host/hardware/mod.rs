@@ -7,6 +7,7 @@ mod memory;
 mod processors;
 mod system;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::HostFuture;
@@ -27,7 +28,7 @@ pub trait Hardware: Send + Sync {
 }
 
 /// The hardware of a machine.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Resources {
     /// Its processors.
     pub cpu: Processors,

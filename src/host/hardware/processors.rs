@@ -1,9 +1,10 @@
 //! Processors, by socket, core and thread.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The processors of a machine.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Processors {
     /// The name of the architecture: `x86_64`.
     pub architecture: String,
@@ -14,7 +15,7 @@ pub struct Processors {
 }
 
 /// A socket with its processor.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct CpuSocket {
     /// The name of the model.
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -41,7 +42,7 @@ pub struct CpuSocket {
 }
 
 /// A cache of a processor.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct CpuCache {
     /// Its level, from 1.
     pub level: u64,
@@ -53,7 +54,7 @@ pub struct CpuCache {
 }
 
 /// A core of a processor.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Core {
     /// Its number in the die.
     pub core: u64,
@@ -67,7 +68,7 @@ pub struct Core {
 }
 
 /// A thread of a core: what the kernel calls a CPU.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Thread {
     /// The number of the CPU, as in `limits.cpu`.
     pub id: u64,

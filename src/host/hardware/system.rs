@@ -1,9 +1,10 @@
 //! The machine as a product, as its firmware (DMI) describes it.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The machine as a product.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct SystemResources {
     /// Its UUID.
     pub uuid: String,
@@ -31,7 +32,7 @@ pub struct SystemResources {
 }
 
 /// Whether a machine is a real one.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum SystemType {
     /// The program that finds it out is not installed.
@@ -46,7 +47,7 @@ pub enum SystemType {
 }
 
 /// The firmware of a machine.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Firmware {
     /// Its vendor.
     pub vendor: String,
@@ -57,7 +58,7 @@ pub struct Firmware {
 }
 
 /// The case of a machine.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Chassis {
     /// Its vendor.
     pub vendor: String,
@@ -71,7 +72,7 @@ pub struct Chassis {
 }
 
 /// The main board of a machine.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Motherboard {
     /// Its vendor.
     pub vendor: String,

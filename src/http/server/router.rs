@@ -15,6 +15,7 @@ use crate::http::lxd::{
     certificate_names, certificates, cluster, cluster_certificate, cluster_groups, empty_collections, events, images,
     instances, machine, members, objects, operations, resources, root, tokens, volumes, warnings,
 };
+use crate::http::openapi;
 use crate::http::seedbed::{
     apply, audit, confirm, drift, history, metrics, ownership, plans, sources, steps, undelete, webhooks,
 };
@@ -93,6 +94,7 @@ fn cluster_routes() -> Router<Arc<Server>> {
 fn own_routes() -> Router<Arc<Server>> {
     Router::new()
         .route(paths::METRICS, get(metrics::show))
+        .route(paths::OPENAPI, get(openapi::show))
         .route(paths::OBJECTS, get(apply::objects).post(apply::named_objects))
         .merge(audit::routes())
         .merge(confirm::routes())

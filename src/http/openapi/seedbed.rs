@@ -1,0 +1,69 @@
+//! The endpoints that LXD does not have.
+
+use super::endpoint::{Endpoint, Fields, at};
+use crate::api;
+use crate::model::Key;
+
+/// All of them.
+pub fn endpoints() -> Vec<Endpoint> {
+    [changes(), observations()].concat()
+}
+
+fn changes() -> Vec<Endpoint> {
+    let (plans, plan, confirm) = (at("/seedbed/plans"), at("/seedbed/plans/{plan}"), at("/seedbed/confirm"));
+    let wait = [("wait", "boolean", "Respond when the members are done."), ("timeout_ms", "integer", "Or after this.")];
+    let within = [("confirm_ms", "integer", "Revert it unless it is confirmed within this time.")];
+    vec![
+        at("/seedbed/init").post("Form or join a cluster").takes::<api::InitRequest>().returns::<api::InitReply>(),
+        at("/seedbed/plan").post("Plan a desired state").takes::<api::PlanRequest>().returns::<Fields>(),
+        at("/seedbed/apply")
+            .post("Apply a desired state")
+            .query(&wait)
+            .takes::<api::ApplyRequest>()
+            .returns::<api::ApplyReply>(),
+        at("/seedbed/manage").post("Change owners and protection").takes::<api::ManageRequest>().done(),
+        at("/seedbed/undelete").post("Cancel removals").takes::<api::UndeleteRequest>().done(),
+        plans.get("List the saved plans").returns::<Vec<Fields>>(),
+        plans.post("Make and save a plan").takes::<api::SavePlanRequest>().returns::<Fields>(),
+        plan.get("Show a saved plan").returns::<Fields>(),
+        plan.delete("Forget a saved plan").done(),
+        plan.join("apply").post("Apply a saved plan").query(&within).returns::<api::ApplyReply>(),
+        plan.join("check").post("Check that a saved plan can be applied").done(),
+        confirm.get("Show the apply that waits to be confirmed").returns::<api::ConfirmState>(),
+        confirm.post("Confirm the apply").returns::<api::PendingApply>(),
+        confirm.join("revert").post("Revert the apply now").returns::<api::PendingApply>(),
+        confirm.delete("Dismiss the report on what could not be reverted").done(),
+        at("/sources/{source}/sync").post("Read a source now").returns::<Fields>(),
+        at("/sources/{source}/suspend").post("Suspend a source `until` a time").takes::<Fields>().done(),
+        at("/sources/{source}/resume").post("Resume a source").done(),
+        at("/webhooks/{webhook}/test").post("Send a test message").done(),
+    ]
+}
+
+fn observations() -> Vec<Endpoint> {
+    let objects = at("/seedbed/objects");
+    let wait =
+        [("after", "integer", "Wait for a later revision."), ("timeout_ms", "integer", "For at most this long.")];
+    let entries = [
+        ("object", "string", "Only those about this key."),
+        ("since", "integer", "Only those from this time on, in milliseconds since 1970."),
+        ("limit", "integer", "At most this many."),
+    ];
+    vec![
+        objects
+            .get("Show stored objects")
+            .query(&wait)
+            .query(&[("key", "string", "Only this one.")])
+            .returns::<api::ObjectsReply>(),
+        objects.post("Show many named objects").query(&wait).takes::<Vec<Key>>().returns::<api::ObjectsReply>(),
+        at("/seedbed/drift").post("Look for drift").takes::<api::DriftRequest>().returns::<api::DriftReport>(),
+        at("/seedbed/steps").get("List the long steps under way").returns::<Vec<api::RunningStep>>(),
+        at("/seedbed/clock").get("Show the clock of the cluster").returns::<api::ClusterTime>(),
+        at("/seedbed/audit").get("List entries of the audit log").query(&entries).returns::<Vec<api::AuditRecord>>(),
+        at("/seedbed/audit/verify").get("Verify the audit log").returns::<api::AuditVerdict>(),
+        at("/seedbed/history").get("List the applies").returns::<Vec<Fields>>(),
+        at("/seedbed/history/{revision}").get("Show an apply").returns::<Fields>(),
+        at("/sources/{source}/status").get("Show the status of a source").returns::<Fields>(),
+        at("/webhooks/{webhook}/status").get("Show the status of a webhook").returns::<Fields>(),
+    ]
+}
