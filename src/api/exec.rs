@@ -30,8 +30,10 @@ pub struct InstanceExecPost {
     #[serde(rename = "record-output")]
     pub record_output: bool,
     /// The number of its user.
+    #[serde(deserialize_with = "null_as_default")]
     pub user: u32,
     /// The number of its group.
+    #[serde(deserialize_with = "null_as_default")]
     pub group: u32,
     /// Where it begins.
     #[serde(deserialize_with = "null_as_default")]

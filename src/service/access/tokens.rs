@@ -73,7 +73,7 @@ pub fn find_operation(server: &Server, id: &str) -> Result<Option<Operation>, Ap
 /// Waits until the token is used, revoked or expired, for at most this many seconds.
 pub async fn wait(server: &Server, token: Operation, seconds: Option<u64>) -> Result<Operation, ApiError> {
     let mut changes = server.replica.store().changes(&[KIND]);
-    let deadline = Instant::now() + Duration::from_secs(seconds.unwrap_or(u64::from(u32::MAX)));
+    let deadline = Instant::now() + Duration::from_secs(seconds.unwrap_or(u64::MAX).min(u32::MAX.into()));
     while find_operation(server, &token.id)?.is_some() {
         match timeout_at(deadline.min(Instant::now() + EXPIRY_LOOK), changes.changed()).await {
             Ok(Err(_)) => return Ok(token),
