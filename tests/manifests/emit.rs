@@ -120,7 +120,11 @@ fn specs() -> Vec<(&'static dyn Kind, Spec)> {
 
 fn policy() -> impl Strategy<Value = Policy> {
     let modes = ApplyMode::ALL.map(|(_, mode)| mode).to_vec();
-    (option::of(select(modes)), option::of(proptest::bool::ANY)).prop_map(|(apply, protect)| Policy { apply, protect })
+    (option::of(select(modes)), option::of(proptest::bool::ANY)).prop_map(|(apply, protect)| Policy {
+        apply,
+        protect,
+        delete: None,
+    })
 }
 
 fn object() -> impl Strategy<Value = (Key, Declared)> {

@@ -418,7 +418,7 @@ fn after_an_apply_the_next_plan_is_empty_for_every_driver_in_every_mode_and_for_
         let modes = ApplyMode::ALL.iter().flat_map(|(_, mode)| [None, Some(true), Some(false)].map(|on| (*mode, on)));
         let mut is_taken = false;
         for ((apply, protect), claim) in modes.flat_map(|mode| claims.iter().map(move |claim| (mode, claim))) {
-            let policy = Policy { apply: Some(apply), protect };
+            let policy = Policy { apply: Some(apply), protect, delete: None };
             let object = Declared { policy, ..declared(spec.clone(), &[]) };
             let desired = Desired { objects: [(key.clone(), object)].into() };
             let mut world = world();
