@@ -206,7 +206,7 @@ fn interface(link: &Link) -> InstanceInterface {
     InstanceInterface {
         addresses: link.addresses.iter().map(address).collect(),
         counters: InterfaceCounters { bytes_received, bytes_sent, packets_received, packets_sent },
-        hwaddr: link.hwaddr.map(|hwaddr| hwaddr.to_string()).unwrap_or_default(),
+        hwaddr: link.hwaddr.filter(|_| link.kind != "loopback").map(|hwaddr| hwaddr.to_string()).unwrap_or_default(),
         host_name: String::new(),
         mtu: link.mtu,
         state: if link.up { "up" } else { "down" }.to_owned(),

@@ -53,7 +53,7 @@ fn ghsa_mfwv_x733_9446_operations_of_other_projects_are_not_found() {
         let shop = Remote::tenant(lab, "shop");
         admin(lab, "launch busybox vault --project bank --target node2");
         admin(lab, "cluster add node4");
-        assert_eq!(shop.get("/1.0/operations?project=shop"), json!({}));
+        assert_eq!(shop.ok("operation list --format csv"), "");
         let all = lab.nodes[0].get("/1.0/operations?project=bank").expect("operations");
         let paths: Vec<_> = ["success", "running"].iter().flat_map(|it| all[it].as_array().expect("some")).collect();
         assert!(paths.len() >= 3, "one of each of two members, and the token: {all}");
@@ -74,6 +74,24 @@ fn cve_2026_48751_a_snapshot_brings_back_nothing_that_is_forbidden_by_now() {
         admin(lab, "project set shop restricted=true");
         refused(lab, "restore web then --project shop", "nesting is forbidden");
         refused(lab, "copy web/then web2 --project shop", "nesting is forbidden");
+    });
+}
+
+#[test]
+fn cve_2026_62940_and_62941_what_a_move_a_copy_or_an_import_brings_along_is_restricted() {
+    with_projects(|lab| {
+        admin(lab, "project set shop restricted=true");
+        admin(lab, "init --empty nested -c security.nesting=true");
+        let backup = lab.dir.path().join("backup.tar").display().to_string();
+        admin(lab, &format!("export nested {backup}"));
+        refused(lab, &format!("import {backup} --project shop"), "nesting is forbidden");
+        let copy = json!({"name": "nested", "source": {"type": "copy", "source": "nested", "project": "default"}});
+        refused(lab, &query("POST", "/1.0/instances?project=shop", &copy), "in the project of their instance only");
+
+        admin(lab, "init --empty web --project shop --target node1");
+        let moved = json!({"migration": true, "config": {"security.nesting": "true"}});
+        admin(lab, &query("POST", "/1.0/instances/web?project=shop&target=node2", &moved));
+        assert_eq!(admin(lab, "list --project shop -f csv -c nL,security.nesting"), "web,node2,\nexit 0\n");
     });
 }
 

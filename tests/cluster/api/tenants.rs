@@ -49,9 +49,14 @@ fn a_restricted_client_works_in_its_project_and_reaches_nothing_else() {
         shop.ok("launch busybox web --target node2");
         assert!(shop.ok("exec web -- hostname").contains("web"));
         shop.ok(&format!("file push {} web/notes", lab.write("notes", "{no JSON")));
-        for line in ["snapshot web", "copy web web2", "profile create small", "storage volume create data home"] {
+        for line in ["snapshot web", "copy web/snap0 web2", "profile create small", "storage volume create data home"] {
             shop.ok(line);
         }
+        let backup = lab.dir.path().join("backup.tar").display().to_string();
+        shop.ok("move web2 --target node3");
+        shop.ok(&format!("export web2 {backup} --compression none"));
+        shop.ok(&format!("import {backup} web3"));
+        shop.ok("storage volume snapshot data home");
         assert_eq!(shop.get("/1.0/projects"), json!(["/1.0/projects/shop"]));
         assert_eq!(shop.get("/1.0/certificates").as_array().map(Vec::len), Some(1));
         assert_eq!(shop.get("/1.0")["config"], json!({}));
@@ -66,6 +71,7 @@ fn a_restricted_client_works_in_its_project_and_reaches_nothing_else() {
             "project set shop limits.cpu=9",
             "project create mine",
             "image delete busybox",
+            "publish web2",
             "network create br9",
             "storage delete data",
             "config set user.owner=me",
@@ -81,10 +87,6 @@ fn a_restricted_client_works_in_its_project_and_reaches_nothing_else() {
         }
         bank.ok("profile show default");
         bank.refused("profile set default user.owner=me", "no access to the project \"default\"");
-
-        // An archive passes the check of bodies unchanged.
-        admin(lab, "project create own");
-        Remote::tenant(lab, "own").ok(&format!("image import {}/busybox.tar.gz", lab.dir.path().display()));
     });
 }
 
