@@ -35,7 +35,16 @@ fn is_taken_from_people(world: &mut World, text: &str) -> bool {
     world.plan_as(&claim, &manifest(text), Mode::Declarative).is_ok()
 }
 
-const MIGHTY: [(&str, &str); 6] = [
+const MIGHTY: [(&str, &str); 9] = [
+    ("profiles: [{name: p, devices: {d: {type: disk, source: /etc, path: /h}}}]", "SB195 /profiles/0/devices/d"),
+    (
+        "profiles: [{name: p, devices: {d: {type: proxy, bind: instance, listen: 'tcp:127.0.0.1:1', connect: 'unix:/s'}}}]",
+        "SB195 /profiles/0/devices/d",
+    ),
+    (
+        "profiles: [{name: p, devices: {d: {type: proxy, listen: 'unix:/s', connect: 'tcp:127.0.0.1:1'}}}]",
+        "SB195 /profiles/0/devices/d",
+    ),
     (
         "networks: [{name: br0, type: bridge, config: {raw.dnsmasq: log-queries}}]",
         "SB195 /networks/0/config/raw.dnsmasq",

@@ -27,6 +27,7 @@ const PRIVILEGES: &[Privilege] = &[
     privilege("config", "openfga.*", "controls permissions"),
     privilege("network", "raw.*", "is passed to a program that runs as root"),
     privilege("profile", "raw.*", "is passed to the program that starts instances as root"),
+    privilege("instance", "raw.*", "is passed to the program that starts instances as root"),
     privilege("storage-pool", "source.wipe", "empties a disk, whatever is on it"),
     privilege("storage-pool", "linstor.raw.*", "is passed to LINSTOR unchanged"),
     privilege("source", "", "applies manifests from elsewhere"),
@@ -59,6 +60,31 @@ pub fn required_grants(key: &Key, declared: &Declared) -> Vec<Problem> {
         problems.extend(in_config(kind, &["devices", &device], &own));
     }
     problems
+}
+
+/// The declared devices that reach into the host, as `SB195`. They are weighed as `planned` has them, because a declaration may
+/// change a single key of a stored device.
+pub fn host_devices(declared: &Spec, planned: &Spec) -> Vec<Problem> {
+    let is_declared = |name: &str| declared.0.get("devices").is_some_and(|all| all.get(name).is_some());
+    let weigh = |(name, device): (String, Config)| {
+        let why = reach(&device).filter(|_| is_declared(&name))?;
+        Some(problem(&["devices", &name], &format!("the device `{name}`"), why))
+    };
+    devices(planned).into_iter().filter_map(weigh).collect()
+}
+
+/// What a device permits on the host, as a clause.
+fn reach(device: &Config) -> Option<&'static str> {
+    let text = |key: &str| device.value(key).unwrap_or_default();
+    match text("type") {
+        "disk" if text("pool").is_empty() && !text("source").is_empty() => {
+            Some("shows files of the host to an instance")
+        }
+        "proxy" if !matches!(text("bind"), "" | "host") => Some("lets an instance connect as the host"),
+        "proxy" if text("listen").starts_with("unix:") => Some("writes a socket on the host"),
+        "proxy" if !is_off(text("nat")) => Some("redirects traffic of the host"),
+        _ => None,
+    }
 }
 
 fn in_config(kind: &str, at: &[&str], config: &Config) -> Vec<Problem> {

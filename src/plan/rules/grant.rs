@@ -8,6 +8,15 @@ use crate::plan::context::PlanInput;
 
 /// Everything in a declared object that exceeds the grant of this plan's source.
 pub fn ungranted(key: &Key, declared: &Declared, input: &PlanInput<'_>) -> Vec<Problem> {
+    unless_granted(input, || grant::required_grants(key, declared))
+}
+
+/// The same for the declared devices, as the plan would store them.
+pub fn ungranted_devices(declared: &Declared, planned: &Spec, input: &PlanInput<'_>) -> Vec<Problem> {
+    unless_granted(input, || grant::host_devices(&declared.spec, planned))
+}
+
+fn unless_granted(input: &PlanInput<'_>, required: impl FnOnce() -> Vec<Problem>) -> Vec<Problem> {
     let Some(source) = input.context.source() else { return Vec::new() };
     let object = input.state.get(&Source::key(source));
     let grants = object.and_then(|object| serde_json::from_value::<SourceSpec>(object.spec.0.clone().into()).ok());
@@ -15,7 +24,7 @@ pub fn ungranted(key: &Key, declared: &Declared, input: &PlanInput<'_>) -> Vec<P
         return Vec::new();
     }
     let help = format!("to give everyone who may change {source} root access: seedbed source set {source} --allow-raw");
-    grant::required_grants(key, declared).into_iter().map(|problem| problem.helping(help.clone())).collect()
+    required().into_iter().map(|problem| problem.helping(help.clone())).collect()
 }
 
 /// The reasons why no source may change the object in this way; empty when a user applies the plan.
