@@ -107,9 +107,8 @@ fn real_volumes_have_snapshots_copies_and_other_names_and_pools() {
             ("storage volume rename data home/snap0 home/first", "exit 0"),
             ("storage volume list data --format csv", "custom (snapshot),home/first"),
             ("exec c1 -- sh -c 'echo second > /srv/notes'", "exit 0"),
-            ("storage volume restore data home first", "the container `c1` runs with it"),
+            ("storage volume restore data home first", "stop instance/c1 first"),
             ("storage volume rename data home house", "used by instance/c1"),
-            ("storage volume move data/home other/home", "used by instance/c1"),
             ("stop c1", "exit 0"),
             ("storage volume copy data/home data/now", "exit 0"),
             ("storage volume copy data/home/first other/then", "exit 0"),
@@ -143,6 +142,8 @@ fn real_volumes_have_snapshots_copies_and_other_names_and_pools() {
         ] {
             ours(line);
         }
+        let used = lab.nodes[1].run(&["storage", "volume", "move", "data/now", "other/now"]);
+        assert!(String::from_utf8_lossy(&used.stderr).contains("used by instance/c1"), "{used:?}");
         let listed = ours("list other --format csv");
         assert!(listed.contains("c/kept") && !listed.contains("/first"), "{listed}");
         for name in ["home", "house", "a", "b"] {

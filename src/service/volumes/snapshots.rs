@@ -2,12 +2,19 @@
 //! are; a restore brings back the files alone, as in LXD.
 
 use crate::api::{ApiError, StorageVolumeSnapshot};
+use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::instance::Instance;
+use crate::kinds::instance::power::is_up;
 use crate::kinds::snapshots::{SnapshotRecord, WithSnapshots};
-use crate::model::Object;
+use crate::kinds::{Resource as _, effective_key_of};
+use crate::model::{Key, Object};
 use crate::plan::lxd::SnapshotChange;
 use crate::service::access::caller::Caller;
+use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
+use crate::service::instances::place::member_of;
 use crate::service::instances::snapshots::revise;
+use crate::service::instances::view::View;
 use crate::service::objects::change;
 use crate::service::objects::path::ObjectPath;
 use crate::service::objects::records::typed;
@@ -29,13 +36,36 @@ pub fn list(volume: &Object) -> Result<Vec<StorageVolumeSnapshot>, ApiError> {
 /// # Errors
 /// When there is no such snapshot, when a container runs with the volume, and when its member is offline.
 pub async fn restore(server: &Server, caller: &Caller, path: &ObjectPath, name: &str) -> Result<(), ApiError> {
+    refuse_if_mounted(server, &path.object(&server.replica.store())?)?;
     let key = revise(server, caller, path, &SnapshotChange::RestoreFiles { name: name.to_owned() }).await?;
     let Err(error) = change::wait_until_done(server, &key, None).await else { return Ok(()) };
+    // Its member is still copying, and goes on.
+    if error.status == 504 {
+        return Err(error);
+    }
     let left = match revise(server, caller, path, &SnapshotChange::CancelRestore).await {
         Ok(_) => "it is not tried again".to_owned(),
         Err(_) => format!("its member tries again; to give up, delete the snapshot {name}"),
     };
     Err(ApiError { message: format!("{}; {left}", error.message), ..error })
+}
+
+/// Refuses a volume that a container runs with, as far as its member has reported that.
+fn refuse_if_mounted(server: &Server, volume: &Object) -> Result<(), ApiError> {
+    let (store, view) = (server.replica.store(), View::new(&server.replica)?);
+    let instances = store.list(Instance::KIND).map_err(store_failed)?;
+    for instance in instances.iter().filter(|it| is_up(it) && member_of(it) == volume.key.location.as_ref()) {
+        let devices = view.expanded(instance)?.devices;
+        for attached in devices.values().filter_map(|device| VolumeName::attached(|key| device.value(key))) {
+            let key = effective_key_of(&attached.key(&instance.key.project), |key: &Key| store.get(key));
+            if key.map_err(store_failed)? == volume.key.unlocated() {
+                let text =
+                    format!("Cannot restore custom volume used by running instances: stop {} first", instance.key);
+                return Err(ApiError::bad_request(text));
+            }
+        }
+    }
+    Ok(())
 }
 
 fn show((name, snapshot): (String, SnapshotRecord)) -> StorageVolumeSnapshot {

@@ -133,6 +133,13 @@ impl<'a> Driver<'a> {
         in_time.map(drop).map_err(|cause| HostError::passing("save an unpacked image", "IoFailed", cause))
     }
 
+    /// Returns when the files at a place outlast a loss of power. Whatever they were copied from may be removed next.
+    pub async fn sync(&self, at: &Path, context: &StepContext) -> Result<(), HostError> {
+        let at = at.to_owned();
+        let sync = move |_: &_| rustix::fs::syncfs(std::fs::File::open(&at).doing("open", &at)?).doing("sync", &at);
+        in_background(context, "saving the files", sync).await
+    }
+
     /// Refuses a size that cannot be kept to, before anything is made.
     pub fn must_limit(&self, size: Option<u64>, doing: &str) -> Result<(), HostError> {
         match size {

@@ -54,7 +54,13 @@ pub async fn make(
     };
     driver.set_limit(&beside, (None, site.ask.size), &doing).await?;
     let mark = Mark { uid: site.ask.uid, size: site.ask.size, ..earlier };
-    name(&beside, &at, &mark)
+    if matches!(source, VolumeSource::Empty | VolumeSource::Image(_)) {
+        return name(&beside, &at, &mark);
+    }
+    // A move is a copy whose source is deleted: first its files are saved, then its name.
+    driver.sync(&beside, context).await?;
+    name(&beside, &at, &mark)?;
+    driver.sync(&at, context).await
 }
 
 /// Gives a volume that is whole its name.

@@ -25,7 +25,11 @@ pub async fn make(
     if !at.exists() {
         make_snapshots(place, site.ask.uid)?;
         driver.remove(&beside, context, held).await?;
-        driver.snapshot(&volume, &at, &beside, context).await?;
+        if let Err(error) = driver.snapshot(&volume, &at, &beside, context).await {
+            // Its request may be taken back, and then nobody would free the disk that it has filled.
+            let _told_already = driver.remove(&beside, context, held).await;
+            return Err(error);
+        }
     }
     Mark::read(&volume).map_or(Ok(()), |mark| Mark { fulfilled: request, ..mark }.write(&volume))
 }
@@ -48,6 +52,7 @@ pub async fn restore(
     driver.set_limit(&beside, (None, now.size), &doing).await?;
     Mark { uid: now.uid, size: now.size, fulfilled: request, ..then }.write(&beside)?;
     close(&beside)?;
+    driver.sync(&beside, context).await?;
     renameat_with(CWD, &beside, CWD, &at, RenameFlags::EXCHANGE).doing("restore", &at)?;
     driver.remove(&beside, context, held).await
 }
