@@ -83,8 +83,11 @@ pub(super) fn declare(object: &Object) -> Declared {
     let before = DeclaredConfigs::read(object.applied.as_ref());
     let own = object.placements.iter().map(|(member, placement)| (member.clone(), own(&object.key, placement)));
     let mut members = with_shared(own.collect(), before.members.get(MemberName::EVERY));
-    if let Some(member) = &object.key.location {
-        members.entry(member.clone()).or_default();
+    // Its data is on this member.
+    if matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed) {
+        for member in object.assigned().map(|(member, _)| member).chain(&object.key.location) {
+            members.entry(member.clone()).or_default();
+        }
     }
     Declared { spec, members, policy: policy(object), ..Declared::default() }
 }

@@ -40,6 +40,8 @@ pub struct Controller {
     /// The objects on hold, which only users may change now.
     held: BTreeSet<Key>,
     is_unconfirmed: bool,
+    /// The kinds in the rollouts that this member waits in: what others report of them may start its wave.
+    kinds_in_waves: BTreeSet<KindName>,
     /// Whether it has yet to look at all objects of a confirmed state.
     is_starting: bool,
     reports: Vec<PlacementReport>,
@@ -80,6 +82,7 @@ impl Controller {
             inputs: InputWatch::default(),
             held: BTreeSet::new(),
             is_unconfirmed: false,
+            kinds_in_waves: BTreeSet::new(),
             is_starting: true,
             reports: Vec::new(),
             tally: AttemptMetrics::default(),
@@ -154,7 +157,7 @@ impl Controller {
 
     /// The kinds of all objects that are inputs of others here.
     pub fn input_kinds(&self) -> BTreeSet<KindName> {
-        self.inputs.kinds()
+        &self.inputs.kinds() | &self.kinds_in_waves
     }
 
     /// Whether an attempt is running.
@@ -211,17 +214,18 @@ impl Controller {
     }
 
     fn tasks(
-        &self,
+        &mut self,
         objects: &[Object],
         state: &dyn Lister,
         trigger: Trigger,
         now: Timestamp,
     ) -> Result<Vec<Task>, StoreError> {
         let waits = |object: &Object| object.management.waves.as_ref().is_some_and(|it| it.kept.contains_key(&self.me));
-        // The current wave depends on all objects of the change, including those that this member has already updated.
-        let all = if objects.iter().any(waits) { state.placed(&self.me)? } else { Vec::new() };
+        // The current wave depends on all objects of the change, also on those of other members.
+        let all = if objects.iter().any(waits) { state.in_waves()? } else { Vec::new() };
+        self.kinds_in_waves = all.iter().map(|object| object.key.kind.clone()).collect();
         let (as_of, waves) = (state.revision(), RolloutProgress::of_all(&all));
-        let Self { me, registry, held, is_unconfirmed, .. } = self;
+        let Self { me, registry, held, is_unconfirmed, .. } = &*self;
         let (registry, is_unconfirmed) = (*registry, *is_unconfirmed);
         let decider = Decider { me, registry, state, as_of, held, is_unconfirmed, waves };
         let mut tasks = Vec::new();

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::kinds;
-use crate::model::{ClusterState, Key, MemberName, Object, PlacementPolicy, Revision};
+use crate::model::{ClusterState, Key, MemberName, Object, PlacementPolicy, ReadSet, Revision};
 use crate::store::{Store, StoreError, needs_action};
 
 /// The state as a member has applied it.
@@ -28,6 +28,12 @@ pub trait Lister {
     /// # Errors
     /// When the store does not answer.
     fn placed(&self, member: &MemberName) -> Result<Vec<Object>, StoreError>;
+
+    /// All objects that are part of a rollout, whichever members have them.
+    ///
+    /// # Errors
+    /// When the store does not answer.
+    fn in_waves(&self) -> Result<Vec<Object>, StoreError>;
 }
 
 impl Lister for Store {
@@ -53,6 +59,10 @@ impl Lister for Store {
         }
         Ok(objects)
     }
+
+    fn in_waves(&self) -> Result<Vec<Object>, StoreError> {
+        self.part(&|_| ReadSet { placed: true, ..ReadSet::default() })?.in_waves()
+    }
 }
 
 /// The state in memory, for tests and the simulator.
@@ -71,5 +81,9 @@ impl Lister for ClusterState {
 
     fn placed(&self, member: &MemberName) -> Result<Vec<Object>, StoreError> {
         Ok(self.objects.values().filter(|object| object.placements.contains_key(member)).cloned().collect())
+    }
+
+    fn in_waves(&self) -> Result<Vec<Object>, StoreError> {
+        Ok(self.objects.values().filter(|object| object.management.waves.is_some()).cloned().collect())
     }
 }

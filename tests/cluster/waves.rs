@@ -95,3 +95,23 @@ fn what_has_stopped_goes_back_or_goes_on_in_spite_of_the_failure_or_when_the_mem
         assert_eq!(mtus(lab), ["1400", "1400", "1400"]);
     });
 }
+
+#[test]
+fn an_instance_waits_for_those_of_earlier_waves_on_other_members() {
+    crate::lab::with_three(|lab| {
+        lab.start_imagined();
+        crate::instances::furnish(lab);
+        let site = |first: &str, rest: &str| {
+            let one = |(member, more)| format!("- {{name: on-{member}, members: {{{member}: {{}}}}, {more}}}\n");
+            lab.write("site.yaml", &format!("instances:\n{}", [("node1", first), ("node2", rest)].map(one).concat()))
+        };
+        let one = &lab.nodes[0];
+        one.run_ok(&["apply", &site("state: stopped", "state: stopped")]);
+        let impossible = "state: running, devices: {root: {type: disk, path: /, pool: data, size: 1GiB}}";
+        one.run_exit(&["apply", &site(impossible, "state: running"), "--canary=node1,node2"], 4);
+        let status = || one.get("/1.0/instances/on-node2").expect("it is there")["status"].clone();
+        assert_eq!(status(), "Stopped");
+        one.run_ok(&["apply", &site("state: running", "state: running")]);
+        assert_eq!(status(), "Running");
+    });
+}

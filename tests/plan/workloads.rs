@@ -71,6 +71,18 @@ fn data_is_pruned_only_where_the_last_declaration_allowed_it() {
     let text = SHOP.replace("protect: true", "delete: allow");
     applied(&mut world, &claim, &text);
     applied(&mut world, &claim, &text.replace("delete: allow, members: {node2", "members: {node2"));
+    let on = |member: &str| {
+        format!("storage_volumes:\n- {{name: a, pool: data, delete: allow, members: {{{member}: {{}}}}}}")
+    };
+    let mut other = World::with_members(2);
+    other.put(&Key::new("source", "site"), PlacementPolicy::Record, json!({"path": "/srv", "config": {}}));
+    for (volumes, deleted) in [(on("node1"), 0), (on("node2"), 0), (String::new(), 2)] {
+        assert_eq!(
+            keys(&applied(&mut other, &claim, &format!("{POOL}{volumes}")), Action::Delete).len(),
+            deleted,
+            "{volumes}"
+        );
+    }
     let plan = applied(&mut world, &claim, POOL);
     assert_eq!(keys(&plan, Action::Delete), ["instance/web1"]);
     let notes: Vec<&str> = plan.notes.iter().map(|note| note.message.as_str()).collect();

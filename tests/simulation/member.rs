@@ -57,6 +57,10 @@ impl Lister for Seen<'_> {
         Lister::work(self.state, member).map(self.bug.objects)
     }
 
+    fn in_waves(&self) -> Result<Vec<Object>, StoreError> {
+        self.state.in_waves().map(self.bug.objects)
+    }
+
     fn placed(&self, member: &MemberName) -> Result<Vec<Object>, StoreError> {
         Lister::placed(self.state, member).map(self.bug.objects)
     }

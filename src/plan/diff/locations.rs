@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use crate::kinds::{self, Kind};
 use crate::model::{ClusterState, Declared, Finding, Key, MemberName, Severity};
 use crate::plan::context::PlanInput;
-use crate::plan::rules::references;
 
 /// The keys of the objects that a declaration stands for. `key` is its effective key.
 ///
@@ -18,7 +17,9 @@ pub fn keys(key: Key, declared: &Declared, state: &ClusterState) -> Vec<Key> {
     let named = |member: &MemberName| if member.is_every() { state.members() } else { vec![member.clone()] };
     let mut members: BTreeSet<MemberName> = declared.members.keys().flat_map(named).collect();
     if members.is_empty() {
-        members.extend(references::meant(&key, state).into_iter().filter_map(|stored| stored.location));
+        let is_meant = |stored: &&Key| (&stored.project, &stored.name) == (&key.project, &key.name);
+        let stored = state.of_kind(key.kind.as_str()).map(|object| &object.key).filter(is_meant);
+        members.extend(stored.filter_map(|stored| stored.location.clone()));
     }
     if members.is_empty() {
         members.extend(state.members().into_iter().min());

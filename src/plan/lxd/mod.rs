@@ -25,8 +25,8 @@ use std::fmt;
 use super::rules::preconditions::Preconditions;
 use crate::kinds::{self, Kind};
 use crate::model::{
-    Change, ClusterState, Command, Config, Key, Liveness, Management, MemberName, PlacementPolicy, Put, Spec, Stage,
-    Timestamp, Write,
+    Change, ClusterState, Command, Config, Key, Liveness, MemberName, PlacementPolicy, Put, Spec, Stage, Timestamp,
+    Write,
 };
 
 pub use copy::{CopiedPart, copy};
@@ -107,11 +107,7 @@ impl ApiRequest<'_> {
     fn put(&self, kind: &dyn Kind, stage: Stage, spec: Spec, placements: BTreeMap<MemberName, Config>) -> Change {
         let (key, placement_policy) = (self.key.clone(), kind.placement_policy());
         let references = kinds::references(&key, &spec);
-        // What a person asks of one instance waits for no wave: it has to stop while a rollout is stuck, too.
-        let in_waves = self.state.get(&key).map(|stored| &stored.management).filter(|it| it.waves.is_some());
-        let management =
-            in_waves.filter(|_| placement_policy.is_chosen()).map(|it| Management { waves: None, ..it.clone() });
-        Change::Put(Put { key, placement_policy, stage, spec, applied: None, management, references, placements })
+        Change::Put(Put { key, placement_policy, stage, spec, applied: None, management: None, references, placements })
     }
 
     /// Builds the log entry, which may be without changes. `refers_to` lists the objects that the changed ones refer

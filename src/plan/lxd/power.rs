@@ -3,7 +3,7 @@
 
 use super::{ApiRequest, Refusal, guard};
 use crate::kinds::instance::{LAST_POWER, PowerState, StopRequest, with_power};
-use crate::model::{Command, Stage};
+use crate::model::{Change, Command, Management, Stage};
 
 /// Asks for a state of power. The entry is never empty: what was asked for before may have ended by itself since, and is then
 /// to be done again.
@@ -19,5 +19,13 @@ pub fn set_power(request: &ApiRequest<'_>, state: PowerState, stop: Option<StopR
     let mut placements = stored.member_configs();
     placements.values_mut().for_each(|own| drop(own.remove(LAST_POWER)));
     let spec = with_power(&stored.spec, state, stop);
-    Ok(request.command(vec![request.put(kind, Stage::Live, spec, placements)], Vec::new()))
+    let mut change = request.put(kind, Stage::Live, spec, placements);
+    // It waits for no wave: an instance has to stop while a rollout is stuck, too.
+    let waves = stored.management.waves.as_ref();
+    if let Change::Put(put) = &mut change
+        && waves.is_some_and(|waves| stored.assigned().any(|(member, _)| waves.kept.contains_key(member)))
+    {
+        put.management = Some(Management { waves: None, ..stored.management.clone() });
+    }
+    Ok(request.command(vec![change], Vec::new()))
 }

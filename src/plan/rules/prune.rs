@@ -129,6 +129,13 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
             "it may contain data; to delete it: seedbed {noun} delete {name}, or declare it with `delete: allow` first"
         ));
     }
+    // Another member in its declaration makes an empty volume there: the files do not move.
+    let is_namesake = |key: &&Key| key.name == object.key.name && key.unlocated() == object.key.unlocated();
+    if let Some(other) =
+        keeps_data.and(object.key.location.as_ref()).and_then(|_| input.wanted.keys().find(is_namesake))
+    {
+        return Some(format!("{other} is declared, and does not get its data; delete it by hand"));
+    }
     if object.placement_policy == PlacementPolicy::Record || object.phase == Phase::Pending {
         return None;
     }
