@@ -554,9 +554,10 @@ fn the_table_is_bottom_up() {
 #[test]
 fn no_folder_is_a_pile() {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for source in sources("src") {
-        let folder = source.path.rsplit_once('/').map_or("", |(folder, _)| folder);
-        *counts.entry(folder.to_owned()).or_default() += 1;
+    for file in files_under(&root().join("src")) {
+        let folder =
+            file.parent().and_then(|folder| folder.strip_prefix(root()).ok()).expect("a folder of the package");
+        *counts.entry(folder.display().to_string()).or_default() += 1;
     }
     let is_list = |folder: &str| LISTS.iter().any(|(list, _)| *list == folder);
     let piles: Vec<_> =

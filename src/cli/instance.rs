@@ -42,7 +42,7 @@ impl InProject {
 #[derive(Args, Clone, Debug, Default)]
 pub struct InProjects {
     /// Those of all projects
-    #[arg(long, conflicts_with = "project")]
+    #[arg(long, conflicts_with = "InProject")]
     all_projects: bool,
     #[command(flatten)]
     one: InProject,

@@ -10,6 +10,8 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::Screen;
 use crate::host::linux::{Command, Runner as _, Tools};
+use crate::kinds::Resource as _;
+use crate::kinds::image::Image;
 
 /// Imports an image on the first member, launches it from there on the second, runs a program in it, and deletes it. What the
 /// machine lacks for that is said, and is no error.
@@ -25,7 +27,7 @@ pub async fn show(screen: Screen, image: &Path, members: &[SandboxMember]) -> Re
     }
     let (begun, target) = (Instant::now(), members.get(1).unwrap_or(first).name.as_str());
     for words in [
-        &["image", "import", &image.to_string_lossy(), "--alias", "demo"][..],
+        &[Image::WORDS.noun, "import", &image.to_string_lossy(), "--alias", "demo"][..],
         &["launch", "demo", "c1", "--target", target],
         &["exec", "c1", "--", "ps"],
         &["delete", "c1", "--force"],

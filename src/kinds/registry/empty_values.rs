@@ -1,8 +1,17 @@
-//! Removes empty values: in LXD an empty value unsets its key, so none is ever stored.
+//! Empty values: null counts as absent, and as in LXD an empty value unsets its key, so none is ever stored.
 
+use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
 
 use crate::model::Spec;
+
+/// Deserialises null as the default value: YAML files write an absent field that way.
+///
+/// # Errors
+/// When the value has another type.
+pub fn lenient<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(from: D) -> Result<T, D::Error> {
+    Option::<T>::deserialize(from).map(Option::unwrap_or_default)
+}
 
 /// The maps of a spec whose empty values are removed, followed by the maps of such maps.
 const MAPS: [&str; 1] = ["config"];

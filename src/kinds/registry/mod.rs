@@ -7,7 +7,6 @@ pub mod column;
 pub mod completion;
 pub mod effective_project;
 pub mod empty_values;
-pub mod field;
 #[cfg(test)]
 pub mod fixed_rng;
 pub mod handling;
@@ -27,7 +26,7 @@ mod unknown_fields;
 pub use actuator::{ActOutcome, Actuator, AnyActuator, Intent, Local, Notice, Work};
 pub use column::{Column, Form};
 pub use completion::{Completion, OtherObjects, Rng};
-pub use field::lenient;
+pub use empty_values::lenient;
 pub use handling::{Export, Handling, Parent, Prune, Rename, Routes};
 pub use inputs::{Input, InputContent, Inputs};
 pub use kind::{Kind, TypedSpec};

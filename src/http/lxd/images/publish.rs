@@ -6,7 +6,6 @@ use axum::Extension;
 use axum::extract::{Request, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
-use serde_json::Value;
 
 use super::upload::upload;
 use crate::api::{ApiError, PublishPost, PublishSource};
@@ -19,12 +18,19 @@ use crate::service::peers::request_origin;
 use crate::service::transfer::publish::Publication;
 use crate::service::wire::parse;
 
+/// The part of a request that tells a publication from a pull.
+#[derive(serde::Deserialize)]
+struct Published {
+    #[expect(dead_code, reason = "only whether it can be read counts")]
+    source: PublishSource,
+}
+
 /// Makes a new image, of whichever source.
 pub async fn create(parts: CollectionRequest, mut request: Request) -> Result<Response, ApiError> {
     if request.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/json")) {
         let (head, body) = forwarding::read(request).await?;
         request = Request::from_parts(head, body.clone().into());
-        if serde_json::from_value::<PublishSource>(parse::<Value>(&body)?["source"].clone()).is_ok() {
+        if parse::<Published>(&body).is_ok() {
             return publish(parts, parse(&body)?, request).await;
         }
     }
