@@ -6,8 +6,8 @@ use std::os::fd::AsFd;
 use std::process::{Command, Stdio};
 
 use rustix::thread::{
-    CapabilitySets, LinkNameSpaceType, UnshareFlags, capabilities, move_into_link_name_space, set_capabilities,
-    unshare_unsafe,
+    CapabilitySet, CapabilitySets, LinkNameSpaceType, UnshareFlags, capabilities, move_into_link_name_space,
+    set_capabilities, unshare_unsafe,
 };
 
 use super::process::Process;
@@ -53,6 +53,7 @@ pub fn on_own_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io
 
 /// Lets this thread see the mounts of a namespace, from their root.
 pub fn enter_mounts(namespace: &File) -> rustix::io::Result<()> {
+    use_rights(CapabilitySet::all())?;
     unshare(UnshareFlags::FS)?;
     move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Mount))
 }
@@ -76,6 +77,11 @@ pub fn make_files_as(Account { uid, gid }: Account) -> rustix::io::Result<()> {
         libc::setfsgid(gid);
         libc::setfsuid(uid);
     }
+    use_rights(CapabilitySet::all())
+}
+
+/// Lets this thread use only these of its capabilities, until it asks for others.
+pub fn use_rights(wanted: CapabilitySet) -> rustix::io::Result<()> {
     let rights = capabilities(None)?;
-    set_capabilities(None, CapabilitySets { effective: rights.permitted, ..rights })
+    set_capabilities(None, CapabilitySets { effective: rights.permitted & wanted, ..rights })
 }

@@ -1,5 +1,6 @@
 //! Real containers on real members: their devices, their networks, and what they survive.
 
+mod hostile;
 mod hotplug;
 mod networks;
 mod proxies;

@@ -12,9 +12,10 @@ use rustix::fs::{
 };
 use rustix::io::Errno;
 use rustix::mount::{UnmountFlags, unmount};
+use rustix::thread::{CapabilitySet, set_thread_groups};
 
 use crate::host::linux::io_failure;
-use crate::host::linux::namespaces::make_files_as;
+use crate::host::linux::namespaces::{make_files_as, use_rights};
 use crate::host::{Account, FileAttributes, HostError, IdRange};
 
 /// The root of a container, and whose its files are.
@@ -22,6 +23,8 @@ pub struct Inside {
     root: OwnedFd,
     /// The numbers of the machine that stand for those of the container; `None` where they are the same.
     ids: Option<IdRange>,
+    /// Whether files of the machine and of the kernel are mounted below the root.
+    has_mounts: bool,
 }
 
 /// What stands at a path.
@@ -48,11 +51,20 @@ pub struct Belongings {
 /// Files that are no files: reading one might never end.
 const SPECIAL: &str = "it is neither a file nor a directory nor a link";
 
+/// What the root of a container may do with the files of its users.
+const OVER_FILES: CapabilitySet =
+    CapabilitySet::CHOWN.union(CapabilitySet::DAC_OVERRIDE).union(CapabilitySet::FOWNER).union(CapabilitySet::FSETID);
+
 impl Inside {
     /// The files below a root. `ids` are those that its owners have where this program sees them.
     pub fn new(root: &Path, ids: Option<IdRange>) -> rustix::io::Result<Self> {
         let flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC;
-        Ok(Self { root: openat(CWD, root, flags, Mode::empty())?, ids })
+        Ok(Self { root: openat(CWD, root, flags, Mode::empty())?, ids, has_mounts: false })
+    }
+
+    /// The files of a container that runs. Not all of them are its own.
+    pub fn running(root: &Path, ids: IdRange) -> rustix::io::Result<Self> {
+        Ok(Self { has_mounts: true, ..Self::new(root, Some(ids))? })
     }
 
     /// Does something with the files, as the container's root would, on a thread of its own: nobody else is to have that right.
@@ -151,7 +163,8 @@ impl Inside {
     /// Unmounts the file with this device and inode from a path; what the container has mounted there itself stays. This thread
     /// must have entered the container's mounts.
     pub fn unmount(&self, path: &Path, source: (u64, u64)) -> rustix::io::Result<()> {
-        let unmounted = self.parent(path).and_then(|(parent, name)| {
+        let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { return Ok(()) };
+        let unmounted = self.resolve(parent, OFlags::PATH | OFlags::DIRECTORY, Mode::empty()).and_then(|parent| {
             let found = statat(&parent, name, AtFlags::SYMLINK_NOFOLLOW)?;
             if (found.st_dev, found.st_ino) != source {
                 return Ok(());
@@ -165,7 +178,52 @@ impl Inside {
         }
     }
 
+    /// Opens a file, and leaves this thread the rights that the container's root has over it.
     fn open(&self, path: &Path, flags: OFlags, mode: Mode) -> rustix::io::Result<OwnedFd> {
+        if !self.has_mounts {
+            return self.resolve(path, flags, mode);
+        }
+        match self.find(path, OFlags::PATH | (flags & (OFlags::NOFOLLOW | OFlags::DIRECTORY))) {
+            Ok(found) if flags.contains(OFlags::PATH) => Ok(found),
+            Ok(found) => again(&found, flags.difference(OFlags::CREATE)).map(OwnedFd::from),
+            Err(Errno::NOENT) if flags.contains(OFlags::CREATE) => self.create(path, flags, mode),
+            Err(cause) => Err(cause),
+        }
+    }
+
+    /// A way through a closed directory may lead to the container's own files only: the directory may be the machine's.
+    fn find(&self, path: &Path, flags: OFlags) -> rustix::io::Result<OwnedFd> {
+        let with = |rights: CapabilitySet| use_rights(rights).and_then(|()| self.resolve(path, flags, Mode::empty()));
+        let (found, is_open_way) = match with(CapabilitySet::empty()) {
+            Err(Errno::ACCESS) => (with(OVER_FILES)?, false),
+            found => (found?, true),
+        };
+        if self.take_rights_over(&found)? || is_open_way { Ok(found) } else { Err(Errno::ACCESS) }
+    }
+
+    fn create(&self, path: &Path, flags: OFlags, mode: Mode) -> rustix::io::Result<OwnedFd> {
+        let (parent, name) = self.parent(path)?;
+        let made = match openat(&parent, name, flags | OFlags::EXCL | OFlags::CLOEXEC, mode) {
+            // A link to what is not there yet, in anybody's directory.
+            Err(Errno::EXIST) => use_rights(CapabilitySet::empty()).and_then(|()| self.resolve(path, flags, mode))?,
+            made => made?,
+        };
+        self.take_rights_over(&made)?;
+        Ok(made)
+    }
+
+    /// As in a user namespace, root has its rights only over files of the container's users. Returns whether this is one.
+    fn take_rights_over(&self, file: &OwnedFd) -> rustix::io::Result<bool> {
+        if is_of_the_kernel(file)? {
+            return Err(Errno::NXIO);
+        }
+        let stat = fstat(file)?;
+        let is_own = self.ids.is_some_and(|ids| ids.inside(stat.st_uid).and(ids.inside(stat.st_gid)).is_some());
+        use_rights(if is_own { OVER_FILES } else { CapabilitySet::empty() })?;
+        Ok(is_own)
+    }
+
+    fn resolve(&self, path: &Path, flags: OFlags, mode: Mode) -> rustix::io::Result<OwnedFd> {
         let path = if path.as_os_str().is_empty() { Path::new("/") } else { path };
         let within = ResolveFlags::IN_ROOT | ResolveFlags::NO_MAGICLINKS;
         openat2(&self.root, path, flags | OFlags::CLOEXEC, mode, within)
@@ -230,7 +288,9 @@ fn names(directory: &File) -> rustix::io::Result<Vec<String>> {
 /// Lets this thread make files as root of the container: where the kernel translates owners, those of the machine's root have
 /// none. It keeps the rights that the machine's root has over other's files.
 fn act_as(ids: Option<IdRange>) -> rustix::io::Result<()> {
-    ids.map_or(Ok(()), |ids| make_files_as(Account { uid: ids.first, gid: ids.first }))
+    let Some(ids) = ids else { return Ok(()) };
+    set_thread_groups(&[])?;
+    make_files_as(Account { uid: ids.first, gid: ids.first })
 }
 
 fn failure(doing: String, cause: Errno) -> HostError {
@@ -238,6 +298,7 @@ fn failure(doing: String, cause: Errno) -> HostError {
     match cause {
         Errno::NOENT => lasting("FileMissing", "there is no such file or directory"),
         Errno::NXIO => lasting("NotAFile", SPECIAL),
+        Errno::ACCESS | Errno::PERM => lasting("NotPermitted", "the root of the container may not do that"),
         Errno::ISDIR => lasting("NotAFile", "it is a directory"),
         Errno::NOTDIR => lasting("NotADirectory", "what is on the way is no directory"),
         Errno::NOTEMPTY => lasting("DirectoryNotEmpty", "the directory is not empty"),

@@ -249,7 +249,7 @@ impl LinuxContainers {
         if let Some(running) = folder.running().filter(|running| running.init.runs()) {
             let root = PathBuf::from(format!("/proc/{}/root", running.init.pid));
             let ids = folder.started().map_or(ask.ids, |started| started.ids);
-            let inside = Inside::new(&root, Some(ids)).doing("open", &root)?;
+            let inside = Inside::running(&root, ids).doing("open", &root)?;
             // Another process may have the number by now, and the machine's root.
             let ended = || HostError::passing(doing, "NotRunning", "it has just ended");
             return running.init.runs().then_some(inside).ok_or_else(ended);

@@ -129,6 +129,7 @@ fn refused(error: HostError) -> ApiError {
     let status = match error.reason {
         "FileMissing" | "ContainerMissing" => 404,
         "NotAFile" | "NotADirectory" | "DirectoryNotEmpty" | "LinkLoop" | "InvalidPath" => 400,
+        "NotPermitted" => 403,
         _ => 500,
     };
     ApiError::new(status, error.to_string())
