@@ -72,6 +72,18 @@ pub fn forbidden(project: &Config, config: &Config, devices: &BTreeMap<String, C
     of_keys.chain(of_devices).collect()
 }
 
+/// The key with which a device takes what is the machine's: the name of an interface, a port that is in use, a socket of root. LXD
+/// allows these.
+fn low_level_key(device: &Config) -> Option<&'static str> {
+    let keys = [
+        ("host_name", device.value("host_name").is_some()),
+        ("bind", device.value("bind").is_some_and(|side| side != "host")),
+        ("listen", device.value("listen").is_some_and(|address| address.starts_with("unix:"))),
+        ("nat", device.value("nat").and_then(value::read_bool) == Some(true)),
+    ];
+    keys.into_iter().find_map(|(key, is_used)| is_used.then_some(key))
+}
+
 fn problem(path: &[&str], text: String) -> Problem {
     Problem::at_value("SB073", path, format!("{text} in this project"))
         .helping("the project is restricted: see its restricted.* keys")
@@ -89,7 +101,8 @@ impl Restrictions<'_> {
         let forbidden = |what: &str| Some(format!("Invalid value {value:?} for config {key:?}: {what}"));
         let privilege = self.0.value("restricted.containers.privilege").unwrap_or("unprivileged");
         let goes_low = self.allows("containers.lowlevel") && self.allows("virtual-machines.lowlevel");
-        if LOW_LEVEL.contains(&key) && !goes_low {
+        let names_interface = key.starts_with("volatile.") && key.ends_with(".host_name");
+        if (LOW_LEVEL.contains(&key) || names_interface) && !goes_low {
             return Some(format!("Use of low-level config {key:?} is forbidden"));
         }
         match key {
@@ -112,6 +125,13 @@ impl Restrictions<'_> {
     }
 
     fn of_device(&self, device: &Config) -> Option<String> {
+        self.of_type(device).or_else(|| {
+            let key = low_level_key(device).filter(|_| !self.allows("containers.lowlevel"))?;
+            Some(format!("Use of low-level option {key:?} is forbidden"))
+        })
+    }
+
+    fn of_type(&self, device: &Config) -> Option<String> {
         match device.value("type").unwrap_or_default() {
             "disk" => self.of_disk(device),
             "nic" => self.of_nic(device),

@@ -30,3 +30,44 @@ fn files_are_pushed_and_pulled_with_no_more_rights_than_the_root_of_the_containe
         run(lab, "file delete c1/home/notes");
     });
 }
+
+#[test]
+fn devices_of_a_restricted_project_take_nothing_of_the_machine_or_of_other_projects() {
+    with_members(1, |lab| {
+        run(lab, "launch busybox victim --config volatile.eth0.hwaddr=02:00:00:00:00:07");
+        let address = lease(lab, "victim", "eth0");
+        run(lab, "project create shop -c features.images=false -c restricted=true -c restricted.devices.proxy=allow");
+        run(lab, "init busybox c1 --storage data --project shop");
+        let add = |keys: &str| format!("config device add c1 d {keys} --project shop");
+        for keys in [
+            "nic network=br7 host_name=br8",
+            "proxy bind=instance listen=tcp:127.0.0.1:80 connect=unix:/run/daemon",
+            "proxy listen=unix:/run/daemon connect=tcp:127.0.0.1:80",
+        ] {
+            refused(lab, &add(keys), "low-level option");
+        }
+        for key in [format!("ipv4.address={address}"), "hwaddr=02:00:00:00:00:07".to_owned()] {
+            refused(lab, &add(&format!("nic network=br7 {key}")), "a container of another project");
+            run(lab, "config device remove c1 d --project shop");
+        }
+        run(lab, &add("proxy listen=tcp:127.0.0.1:80 connect=tcp:127.0.0.1:80"));
+    });
+}
+
+/// Also CVE-2026-63125 and CVE-2026-63343: files that a daemon writes beside a root were links of the image.
+#[test]
+fn cve_2026_48750_nothing_is_written_through_links_beside_a_root() {
+    with_members(1, |lab| {
+        let (node, victim) = (&lab.nodes[0], lab.dir.path().join("victim").display().to_string());
+        run(lab, "init busybox c1");
+        let volume = node.state_dir.join("storage-pools/data/containers/c1");
+        let links = format!("ln -s {victim} exec-output && ln -sf {victim}/backup.yaml {victim}/metadata.yaml .");
+        run(lab, "start c1");
+        assert_eq!(node.shell(&format!("mkdir {victim} && cd {} && {links}", volume.display())), "");
+        let exec = r#"{"command": ["echo", "x"], "record-output": true}"#;
+        assert!(run(lab, &format!("query --wait -X POST -d '{exec}' /1.0/instances/c1/exec")).contains(".stdout"));
+        run(lab, "config set c1 user.note=x");
+        run(lab, "snapshot c1");
+        assert_eq!(node.shell(&format!("ls -A {victim}")), "");
+    });
+}

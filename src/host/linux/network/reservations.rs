@@ -9,7 +9,7 @@ use std::path::Path;
 
 use super::arguments::file;
 use super::release::release;
-use super::service;
+use super::{leases, service};
 use crate::host::linux::Doing;
 use crate::host::linux::files::{Files, gone};
 use crate::host::{HostError, Reservation, ServiceState};
@@ -42,6 +42,7 @@ pub fn reserve(networks: &Path, container: &str, wanted: &[Reservation]) -> Resu
         }
         let here = || wanted.iter().filter(|reservation| reservation.bridge == bridge);
         must_be_free(&files, container, here())?;
+        here().try_for_each(|wanted| must_spare_other_projects(&files, container, wanted))?;
         // A lease would outlive its interface, and the server gives nobody an address that another one has leased.
         release(&files, |hwaddr, address| {
             let was_its_own = before.as_ref().is_some_and(|before| before.contains(&format!("{hwaddr},")));
@@ -116,6 +117,26 @@ fn must_be_free<'a>(
             let cause = format!("{taken} is the address of the container `{other}`");
             return Err(HostError::lasting(format!("reserve an address for `{container}`"), "AddressInUse", cause)
                 .hinting("give one of them another address"));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses the hardware address of a container of another project, and the address that it has leased.
+fn must_spare_other_projects(files: &Files, container: &str, wanted: &Reservation) -> Result<(), HostError> {
+    let leased = leases::read(&fs::read_to_string(files.path(file::LEASES)).unwrap_or_default());
+    let holders = leased.into_iter().filter(|lease| wanted.ipv4.is_some_and(|address| lease.address == address));
+    let hwaddrs: Vec<String> = holders.map(|lease| lease.hwaddr).chain([wanted.hwaddr.to_string()]).collect();
+    let has_one =
+        |text: String| text.split([',', '\n']).any(|word| !word.is_empty() && hwaddrs.iter().any(|it| it == word));
+    let project = |name: &str| name.rsplit_once('_').map(|(project, _)| project.to_owned());
+    let hosts = files.path(file::HOSTS);
+    for entry in fs::read_dir(&hosts).doing("list", &hosts)? {
+        let other = entry.doing("list", &hosts)?.file_name().to_string_lossy().into_owned();
+        if project(&other) != project(container) && held(files, &other).is_some_and(has_one) {
+            let cause = "a container of another project has this `hwaddr` or `ipv4.address`";
+            return Err(HostError::lasting(format!("reserve an address for `{container}`"), "AddressInUse", cause)
+                .hinting("choose another one"));
         }
     }
     Ok(())
