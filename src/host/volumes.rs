@@ -23,6 +23,11 @@ pub trait Volumes: Send + Sync {
     /// Does one step, and says how far it is. Doing it again after a crash finishes it; so does dropping it in the middle.
     fn act<'a>(&'a self, volume: &'a VolumeAsk, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()>;
 
+    /// Waits for the end of what is being done with a volume, such as an export.
+    fn wait_until_idle<'a>(&'a self, _volume: &'a VolumeId) -> HostFuture<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
     /// The volume as a tar archive, which is written while it is read. A stream that is not whole ends with an error.
     fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream>;
 

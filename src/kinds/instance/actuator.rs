@@ -107,6 +107,8 @@ impl Actuator for InstanceActuator {
             Step::Root(volume, step) => host.volumes.act(volume, step, context).await,
             Step::StillRoot(volume, step) => {
                 let container = findable(local);
+                // It is not to stand still for as long as a backup takes.
+                host.volumes.wait_until_idle(&volume.id).await?;
                 host.containers.act(&container, &ContainerStep::Freeze).await?;
                 let done = host.volumes.act(volume, step, context).await;
                 // It goes on whatever has become of that.

@@ -144,9 +144,14 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<V
         None => Default::default(),
     };
     let addresses = reservations(local)?;
-    if have.map_or(!addresses.is_empty(), |have| have.reserved == ServiceState::Otherwise) {
-        steps.push(Step::Reserve(addresses));
+    let is_otherwise = have.map_or(!addresses.is_empty(), |have| have.reserved == ServiceState::Otherwise);
+    let reserve = is_otherwise.then_some(Step::Reserve(addresses));
+    // An address or a limit that cannot be had does not keep it running.
+    if power != Power::Stopped && local.spec.state == Some(PowerState::Stopped) && !local.inputs.is_moving() {
+        steps.extend(wish(local).steps(power, ended).into_iter().map(Step::Container).chain(reserve));
+        return Ok(steps);
     }
+    steps.extend(reserve);
     if power != Power::Stopped && container.is_some_and(|container| !container.is_limited) {
         steps.push(Step::Container(ContainerStep::Limit));
     }

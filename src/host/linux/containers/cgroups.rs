@@ -40,6 +40,8 @@ impl Cgroups {
     /// Has the kernel's control groups where everybody looks for them. In a network namespace that `ip netns exec` has entered
     /// they are not there: it mounts a new `/sys`. Elsewhere this is the machine's business.
     pub fn must_be_there(&self) -> Result<(), HostError> {
+        static MOUNTING: parking_lot::Mutex<()> = parking_lot::Mutex::new(());
+        let _nobody_sees_half_of_them = MOUNTING.lock();
         let at = self.root.join("sys/fs/cgroup");
         if std::fs::read_dir(&at).is_ok_and(|mut entries| entries.next().is_some()) {
             return Ok(());

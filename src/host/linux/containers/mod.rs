@@ -87,6 +87,12 @@ impl LinuxContainers {
     }
 
     fn power(&self, running: Option<Running>) -> Power {
+        // An earlier daemon may have started it, and mounted them for itself alone.
+        if running.is_some()
+            && let Err(error) = self.cgroups.must_be_there()
+        {
+            tracing::debug!(%error, "a frozen container looks like one that runs");
+        }
         match running {
             None => Power::Stopped,
             Some(running) if power::is_frozen(&self.cgroups, running) => Power::Frozen,

@@ -161,6 +161,13 @@ fn foreign(id: &VolumeId, at: &Path, is_marked: bool) -> VolumeMedium {
 }
 
 impl Volumes for LinuxVolumes {
+    fn wait_until_idle<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            drop(self.locks.hold(&volume.to_string()).await);
+            Ok(())
+        })
+    }
+
     fn abilities<'a>(&'a self, pool: &'a str) -> HostFuture<'a, VolumeAbilities> {
         Box::pin(async move { Ok(self.driver(pool)?.abilities()) })
     }
