@@ -76,7 +76,7 @@ fn interfaces_and_their_limits_come_and_go_while_a_container_runs() {
         );
         device("remove c1 lan");
         assert!(links() == before && !node.shell("tc qdisc").contains("tbf"), "the machine's eth0 is as it was");
-        run(lab, "config device add c1 lan nic network=br7 name=lan0 mtu=1400 hwaddr=02:00:00:00:00:07");
+        run(lab, "config device add c1 lan nic nictype=bridged parent=br7 name=lan0 mtu=1400 hwaddr=02:00:00:00:00:07");
         assert_eq!(sh(lab, "c1", "cd /sys/class/net/lan0; cat mtu address"), "1400\n02:00:00:00:00:07");
         let address = lease(lab, "c1", "lan0");
         serve(node.pid(), "10.77.0.1:80");

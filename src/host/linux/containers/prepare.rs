@@ -34,11 +34,21 @@ impl LinuxContainers {
             self.must_be_free(nic, doing).await?;
         }
         let is_translated = self.give(&ask.root, ask, doing).await?;
-        let mut disks = Vec::new();
+        let mut started = ask.clone();
+        started.devices.retain(|_, device| device.is_of_engine());
+        let mut disks: Vec<(String, &Disk, Source)> = Vec::new();
         for (name, device) in Device::in_order(&ask.devices) {
             if let Device::Disk(disk) = device
                 && let Some(source) = self.source(disk, ask, doing).await?
             {
+                // The engine mounts translated disks last, over the others. What they would hide is added right after the start.
+                let at = Path::new(&disk.path);
+                if !source.is_translated
+                    && disks.iter().any(|(_, above, its)| its.is_translated && at.starts_with(&above.path))
+                {
+                    started.devices.remove(name);
+                    continue;
+                }
                 folder.remember_source(name, &source.path)?;
                 disks.push((name.clone(), disk, source));
             }
@@ -58,8 +68,6 @@ impl LinuxContainers {
         folder.write(HOOK, HOOK_TEXT)?;
         folder.write(SECCOMP_FILE, SECCOMP)?;
         folder.write("config", &config::text(ask, &around)?)?;
-        let mut started = ask.clone();
-        started.devices.retain(|_, device| device.is_of_engine());
         folder.start(&started)
     }
 

@@ -80,6 +80,8 @@ fn run_as(Account { uid, gid }: Account) -> rustix::io::Result<()> {
     }
     set_thread_groups(&[])?;
     set_thread_gid(Gid::from_raw(gid))?;
+    // The kernel takes the capabilities only from who was root, and the machine's root is nobody in a container.
+    set_thread_uid(Uid::from_raw(0))?;
     set_thread_uid(Uid::from_raw(uid))?;
     set_dumpable_behavior(DumpableBehavior::NotDumpable)?;
     set_no_new_privs(true)
