@@ -71,6 +71,8 @@ impl<'a> Pull<'a> {
     pub async fn cached(&self, remote: &RemoteImage) -> Result<String, ApiError> {
         self.settings.require_allowed(remote)?;
         let remote = self.settings.completed(remote);
+        // Of many launches at once, only the first asks the server.
+        let _turn = self.server.host.image_locks.hold(&format!("cache {} {remote}", self.project)).await;
         self.server.replica.store().barrier().await.map_err(store_failed)?;
         let image = match self.catalog()?.pulled_from(&remote) {
             Some((image, spec)) if spec.auto_update && self.settings.update_interval_ms().is_some() => image,
@@ -166,11 +168,12 @@ impl<'a> Pull<'a> {
     /// The image that the server has under this name now. The project has it afterwards.
     async fn newest(&self, image: &RemoteImage) -> Result<String, ApiError> {
         self.settings.require_allowed(image)?;
+        // One at a time bounds the memory and the disk that a project takes. It is not the lock of the files: a slow server
+        // must not hold up other projects by naming their images.
+        let _turn = self.server.host.image_locks.hold(&format!("pull {}", self.project)).await;
         let remote = Remote::new(image, &self.settings);
         let listed = remote.find().await?;
         let key = Key::in_project(Image::KIND, &self.project, listed.files.fingerprint.as_str());
-        // Not the lock of the files: a slow server must not hold up other projects by naming their images.
-        let _turn = self.server.host.image_locks.hold(&key.to_string()).await;
         // Files that only other projects have are downloaded again: to know a fingerprint is not to have the image.
         if self.stored(&key).await?.is_none_or(|image| image.is_lost()) {
             self.add(&remote, &listed, &key).await?;

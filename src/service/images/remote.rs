@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use tokio::io::AsyncReadExt as _;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::settings::Settings;
 use super::simplestreams::{INDEX, Index, ListedImage, Stream};
@@ -20,10 +20,13 @@ use crate::service::machine::failed;
 const STREAMS_MAX: usize = 32;
 const DOCUMENT_BYTES_MAX: u64 = 64 << 20;
 const DOCUMENT_TIME_MAX: Duration = Duration::from_secs(300);
-const FILE_BYTES_MAX: u64 = 32 << 30;
+const IMAGE_BYTES_MAX: u64 = 32 << 30;
 const CHUNK_BYTES: usize = 256 << 10;
 /// After this pause the rest of a file is asked for anew.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
+/// After this time a download must have an average rate, in bytes a second.
+const GRACE: Duration = Duration::from_secs(180);
+const RATE_MIN: u64 = 16 << 10;
 const CONNECTIONS_MAX: usize = 5;
 
 /// Is told how many bytes have arrived, and of how many.
@@ -36,12 +39,14 @@ pub const PULLING: &str = "pulling the image";
 pub struct Remote {
     image: RemoteImage,
     downloader: Downloader,
+    bytes_max: u64,
 }
 
 impl Remote {
     /// The server of this image, as a project with these settings reaches it.
     pub fn new(image: &RemoteImage, settings: &Settings) -> Self {
-        Self { image: settings.completed(image), downloader: settings.downloader(image) }
+        let bytes_max = settings.disk_bytes_max().unwrap_or(u64::MAX).min(IMAGE_BYTES_MAX);
+        Self { image: settings.completed(image), downloader: settings.downloader(image), bytes_max }
     }
 
     /// What the server lists under the name of the image.
@@ -78,8 +83,10 @@ impl Remote {
         progress: Progress<'_>,
     ) -> Result<(), ApiError> {
         let (first, root) = (image.files.metadata.size, image.files.root.as_ref().map_or(0, |root| root.size));
-        if first.max(root) > FILE_BYTES_MAX {
-            return Err(self.error(format!("it is larger than {}", ByteSize(FILE_BYTES_MAX))));
+        if first.saturating_add(root) > self.bytes_max {
+            return Err(
+                self.error(format!("it is larger than the {} that the project may pull", ByteSize(self.bytes_max)))
+            );
         }
         let parts = [(ImagePart::Metadata, 0, first), (ImagePart::Root, first, root)];
         for (path, (part, before, size)) in image.paths.iter().zip(parts) {
@@ -97,12 +104,16 @@ impl Remote {
         progress: Progress<'_>,
     ) -> Result<(), ApiError> {
         let (mut done, mut chunk) = (0, vec![0; CHUNK_BYTES]);
+        let begun = Instant::now();
         for _ in 0..CONNECTIONS_MAX {
             let mut rest = self.open(path, done).await?.take(size - done);
             while let Ok(Ok(count @ 1..)) = timeout(SILENCE_MAX, rest.read(&mut chunk)).await {
                 upload.write(part, &chunk[..count]).await.map_err(failed)?;
                 done += count as u64;
                 progress(done, size);
+                if begun.elapsed() > GRACE + Duration::from_secs(done / RATE_MIN) {
+                    return Err(self.error(format!("{path} arrives at less than {} a second", ByteSize(RATE_MIN))));
+                }
             }
             if done == size {
                 return Ok(());

@@ -5,6 +5,7 @@ use crate::client::Downloader;
 use crate::host::{RemoteImage, kernel_architecture};
 use crate::kinds::Resource as _;
 use crate::kinds::project::Project;
+use crate::kinds::tables::value::read_size;
 use crate::model::{Config, ProjectName, read_bool};
 use crate::service::cluster::configuration::configuration;
 use crate::service::error::store_failed;
@@ -35,6 +36,11 @@ impl Settings {
     /// How long a cached image stays unused; `None` for ever.
     pub fn cache_expiry_ms(&self) -> Option<i64> {
         self.positive("images.remote_cache_expiry", 10).map(|days| days.saturating_mul(24 * HOUR_MS))
+    }
+
+    /// How many bytes the project may have on disks; `None` for any number.
+    pub fn disk_bytes_max(&self) -> Option<u64> {
+        self.0.value("limits.disk").and_then(read_size)
     }
 
     /// Whether cached images follow their servers.

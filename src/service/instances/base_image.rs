@@ -12,6 +12,7 @@ use crate::model::{Key, MemberName, Phase, ProjectName};
 use crate::service::access::caller::Caller;
 use crate::service::commit::{self, commit_changes};
 use crate::service::error::store_failed;
+use crate::service::images::project_of;
 use crate::service::images::pull::{Pull, remote_of};
 use crate::service::images::remote::{Progress, progress_text};
 use crate::service::objects::path::ObjectPath;
@@ -85,6 +86,8 @@ pub async fn pull(
     remote: &RemoteImage,
     handle: &OperationHandle,
 ) -> Result<String, ApiError> {
+    // A project that only uses the images of `default` must not decide what they are, or which server they follow.
+    caller.scope().require(project_of(&server.replica.store(), project.clone())?.as_str())?;
     // Under one name with that of unpacking: clients show only one.
     let show = |done, total| handle.show(progress::SHOWN_AS, progress_text(done, total));
     Pull::new(server, &caller.audit(), project, &show)?.cached(remote).await

@@ -38,8 +38,22 @@ fn cve_2026_81501_a_server_that_names_the_image_of_another_project_does_not_get_
         site.server.content.lock().files.clear();
         site.ok(0, "lxc project create shop -c restricted=true -c restricted.images.servers=own.test", "");
         site.fails(0, "seedbed image copy https://own.test#base --project shop", "404");
+        site.ok(0, "lxc project create small -c limits.disk=1KiB", "");
+        site.fails(0, "seedbed image copy images:base --project small", "that the project may pull");
         site.fails(0, "seedbed image copy images:base --project shop", "restricted.images.servers");
         assert_eq!(site.lab.nodes[0].get("/1.0/images?project=shop"), Some(json!([])));
+    });
+}
+
+#[test]
+fn a_restricted_client_pulls_nothing_into_the_default_project() {
+    with_site(1, "fake", |site| {
+        site.publish("base", "20260101");
+        site.ok(0, "lxc project create shop -c features.images=false -c features.profiles=false", "");
+        site.ok(0, "lxc config trust add --name ann --restricted --projects shop | tail -n 1 > token", "");
+        site.ok(0, "lxc remote add cloud $(cat token)", "");
+        site.fails(0, "lxc launch ubuntu:base cloud:c1 --project shop", "no access to the project \"default\"");
+        assert_eq!(site.lab.nodes[0].get("/1.0/images"), Some(json!([])));
     });
 }
 

@@ -19,6 +19,8 @@ fn declared_images_are_validated_planned_pulled_exported_and_pruned() {
         assert!(site.fails(0, "seedbed validate site.yaml", "no such remote").contains("address of an image server"));
         site.lab.write("site.yaml", SITE);
         site.fails(0, "seedbed plan site.yaml", "remote-image/shop/base");
+        site.script("mkdir nothing", "");
+        site.ok(0, "seedbed source add site --path $PWD/nothing", "");
         let apply = "seedbed apply --source site --prune site.yaml";
         site.ok(0, apply, "");
         site.ok(0, "lxc list --format csv --columns nsF", &format!("build1,RUNNING,{ubuntu}\nweb1,RUNNING,{twelve}\n"));
