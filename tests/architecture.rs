@@ -18,6 +18,8 @@ mod circles;
 mod lessons;
 #[path = "architecture/literals.rs"]
 mod literals;
+#[path = "architecture/pitfalls.rs"]
+mod pitfalls;
 
 /// A folder of `src` and what it may import of the others, bottom-up: the table of `src/lib.rs`.
 const LAYERS: &[(&str, &[&str])] = &[

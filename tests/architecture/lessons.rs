@@ -163,7 +163,7 @@ const LESSONS: &[Lesson] = &[
 ];
 
 /// Whether a file has a test of this name: a function right below attributes that make it one.
-fn has_test(text: &str, name: &str) -> bool {
+pub fn has_test(text: &str, name: &str) -> bool {
     let head = format!("fn {name}(");
     let lines: Vec<&str> = text.lines().map(str::trim_start).collect();
     let at = lines.iter().position(|line| line.trim_start_matches("async ").starts_with(&head));
