@@ -22,6 +22,7 @@ use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::storage_volume::StorageVolume as Kind;
 use crate::model::{Key, MemberName, ProjectName};
 use crate::service::access::caller::Caller;
+use crate::service::access::scope::AccessScope;
 use crate::service::instances::progress::follow;
 use crate::service::machine::failed;
 use crate::service::objects::change::{self, ObjectUpdate};
@@ -80,7 +81,7 @@ fn listed(server: &Server, caller: &Caller, (pool, kind): (&str, Option<&str>), 
     let (filter, target) = (Filter::read(query.value("filter"))?, query.target());
     let project = (!query.is_set("all-projects")).then(|| query.project());
     let mut shown = Vec::new();
-    for volume in volumes::list(&server.replica, pool, project.as_ref())? {
+    for volume in volumes::list(&server.replica, pool, project.as_ref(), caller.scope())? {
         let is_asked = kind.is_none_or(|kind| volume.kind == kind)
             && target.as_ref().is_none_or(|target| volume.location == target.as_str());
         let value = json!(volume);
@@ -169,7 +170,7 @@ async fn show((State(server), Extension(caller), Path(names), query): OneRequest
     }
     let (store, is_clustered) = (server.replica.store(), server.replica.is_clustered()?);
     let volume = asked(names, &query)?.find(&store)?.object(&store)?;
-    let shown = volumes::show(&volume, &Usage::of(&server.replica, [&volume])?, is_clustered);
+    let shown = volumes::show(&volume, &Usage::of(&server.replica, [&volume])?.within(caller.scope()), is_clustered);
     // The tag is that of what a change is compared with.
     let editable = view::editable(&view::show(&Kind, &volume, None, &Usage::default()));
     Ok(ApiResponse::of(&shown)?.tagged(&editable))
@@ -177,7 +178,8 @@ async fn show((State(server), Extension(caller), Path(names), query): OneRequest
 
 /// The root of an instance.
 fn show_other(server: &Server, (pool, kind, name): &(String, String, String), query: &RequestQuery) -> ApiResult {
-    let all = volumes::list(&server.replica, pool, Some(&query.project()))?;
+    // The only user of a root is its own instance.
+    let all = volumes::list(&server.replica, pool, Some(&query.project()), &AccessScope::Everything)?;
     let found = all.into_iter().find(|volume| volume.kind == *kind && volume.name == *name);
     ApiResponse::of(&found.ok_or_else(|| ApiError::not_found("Storage volume not found"))?)
 }

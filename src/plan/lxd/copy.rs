@@ -1,7 +1,7 @@
 //! Copies of instances: `POST …` with the source type `copy`. The member of the copy makes it.
 
 use super::create::create_on;
-use super::snapshots::{stored_form, typed};
+use super::snapshots::{must_be_allowed, stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
 use crate::kinds::Rng;
 use crate::kinds::instance::{InstanceSpec, Origin, OtherInstance, machine_name};
@@ -41,6 +41,9 @@ pub fn copy(
             }
             if part == CopiedPart::WithSnapshots {
                 new.adopt_snapshots(typed(source)?.snapshots);
+            }
+            if !new.snapshots.is_empty() {
+                must_be_allowed(request)?;
             }
             put.spec = stored_form(&new)?;
         }

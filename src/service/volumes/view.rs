@@ -8,6 +8,7 @@ use crate::kinds::instance::Instance;
 use crate::kinds::storage_pool::StoragePool;
 use crate::kinds::storage_volume::StorageVolume as Kind;
 use crate::model::{Config, MemberName, Object, ProjectName};
+use crate::service::access::scope::AccessScope;
 use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
 use crate::service::instances::place::{self, member_of};
@@ -21,11 +22,16 @@ use crate::service::replica::Replica;
 /// What LXD calls the member of a server without a cluster.
 const ALONE: &str = "none";
 
-/// All volumes of a pool that are in a project, or in any.
+/// All volumes of a pool that are in a project, or in any, with their users within `scope`.
 ///
 /// # Errors
 /// 404 when there is no such pool or project.
-pub fn list(replica: &Replica, pool: &str, project: Option<&ProjectName>) -> Result<Vec<StorageVolume>, ApiError> {
+pub fn list(
+    replica: &Replica,
+    pool: &str,
+    project: Option<&ProjectName>,
+    scope: &AccessScope,
+) -> Result<Vec<StorageVolume>, ApiError> {
     let store = replica.store();
     stored(&store, &StoragePool::key(pool), "Storage pool not found")?;
     let owner = |project: &ProjectName| ObjectPath::new(&Kind, project.clone(), "").key(&store).map(|key| key.project);
@@ -35,7 +41,7 @@ pub fn list(replica: &Replica, pool: &str, project: Option<&ProjectName>) -> Res
         let is_in_pool = VolumeName::of(&object.key).is_some_and(|volume| volume.pool == pool);
         is_in_pool && owner.as_ref().is_none_or(|owner| object.key.project == *owner)
     });
-    let (usage, is_clustered) = (Usage::of(replica, &custom)?, replica.is_clustered()?);
+    let (usage, is_clustered) = (Usage::of(replica, &custom)?.within(scope), replica.is_clustered()?);
     let mut all = Vec::new();
     for object in &custom {
         let volume = show(object, &usage, is_clustered);

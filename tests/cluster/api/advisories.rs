@@ -72,6 +72,7 @@ fn cve_2026_48751_a_snapshot_brings_back_nothing_that_is_forbidden_by_now() {
         admin(lab, "snapshot web then --project shop");
         admin(lab, "config unset web security.nesting --project shop");
         admin(lab, "project set shop restricted=true");
+        refused(lab, "copy web web2 --project shop", "restricted.snapshots");
         refused(lab, "restore web then --project shop", "nesting is forbidden");
         refused(lab, "copy web/then web2 --project shop", "nesting is forbidden");
     });
@@ -97,7 +98,7 @@ fn cve_2026_62940_and_62941_what_a_move_a_copy_or_an_import_brings_along_is_rest
 
 #[test]
 fn cve_2026_62313_containers_are_isolated_without_asking_for_it() {
-    with_projects_on(Lab::start_all, |lab| {
+    with_projects_on(Lab::start_all, "rootfs", |lab| {
         admin(lab, "project set shop restricted=true restricted.containers.privilege=isolated");
         let [one, other] = ["c1", "c2"].map(|name| {
             admin(lab, &format!("launch busybox {name} --project shop --target node1"));

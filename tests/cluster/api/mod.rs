@@ -21,16 +21,20 @@ projects:
 
 /// Runs a test on three members with imagined machines, an image and the two projects.
 fn with_projects(test: impl FnOnce(&mut Lab)) {
-    with_projects_on(Lab::start_imagined, test);
+    // They run no programs, and an image without any is there much sooner.
+    with_projects_on(Lab::start_imagined, "rootfs/etc", test);
 }
 
-fn with_projects_on(start: fn(&mut Lab), test: impl FnOnce(&mut Lab)) {
+/// The same on machines that `start` starts, with these files of the image.
+fn with_projects_on(start: fn(&mut Lab), files: &str, test: impl FnOnce(&mut Lab)) {
     if let Some(program) = lacking(&["lxc", "lxc-start", "busybox"]) {
         return skip(&format!("{program} is needed (Debian packages lxd-client, lxc and busybox-static)"));
     }
     with_three(|lab| {
         start(lab);
-        let image = furnish(lab);
+        furnish(lab);
+        let (dir, image) = (lab.dir.path().display(), lab.write("image.tar", ""));
+        lab.nodes[0].shell(&format!("tar -cf {image} -C {dir}/image metadata.yaml {files}"));
         admin(lab, &format!("image import {image} --alias busybox"));
         lab.nodes[0].run_ok(&["apply", &lab.write("projects.yaml", PROJECTS)]);
         test(lab);
