@@ -27,7 +27,7 @@ fn declared_images_are_validated_planned_pulled_exported_and_pruned() {
         assert_eq!(site.server.content.lock().n_downloads, 2, "each image comes once");
         site.ok(1, "seedbed plan --source site site.yaml", "");
         site.ok(1, "seedbed drift", "");
-        let export = site.ok(2, "seedbed export", "own.test#debian/12");
+        let export = site.ok(2, "seedbed export --with-sources", "own.test#debian/12");
         assert!(export.contains("ubuntu:24.04") && !export.contains(&twelve), "{export}");
 
         site.lab.write("site.yaml", &(SITE.replace("/12", "/13") + "- {name: web3, image: shop/base}\n"));
