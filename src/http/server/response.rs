@@ -94,6 +94,16 @@ impl IntoResponse for ApiError {
     }
 }
 
+/// Gives the envelope to the one refusal that the router words itself, in plain text: that of a path which it cannot read.
+pub async fn enveloped(response: Response) -> Response {
+    let is_plain = response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"text/plain"));
+    if is_plain && response.status() == StatusCode::BAD_REQUEST {
+        return ApiError::bad_request("a part of the path cannot be read: it is no UTF-8, or no number")
+            .into_response();
+    }
+    response
+}
+
 /// The response of another member, as the response of this one.
 pub fn relayed(mut answer: PeerResponse) -> Response {
     *answer.headers_mut() = headers::of_response(answer.headers());

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
 use axum::http::Uri;
-use axum::middleware::{from_fn, from_fn_with_state};
+use axum::middleware::{from_fn, from_fn_with_state, map_response};
 use axum::routing::{get, post, put};
 
-use super::{access, authorization, current_reads, outdated_header, uncancelled};
+use super::{access, authorization, current_reads, outdated_header, response, uncancelled};
 use crate::api::{self, ApiError, paths};
 use crate::http::internal::{self, events as events_of_member, host_check, join, liveness, raft, resign};
 use crate::http::lxd::{
@@ -45,6 +45,7 @@ pub fn router(server: &Arc<Server>) -> Router {
         .merge(internal_routes())
         .fallback(unknown)
         .method_not_allowed_fallback(not_allowed)
+        .layer(map_response(response::enveloped))
         // `access::control` has applied the limits for bodies.
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(Arc::clone(server), current_reads::catch_up))
