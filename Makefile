@@ -14,7 +14,7 @@ FUZZ_TARGETS := parse validate plan
 
 DENY_VERSION := 0.20.2
 
-.PHONY: demo test deny soak chaos oracle bench bench-validate bench-objects fuzz packages toolchain
+.PHONY: demo test clients deny soak chaos oracle bench bench-validate bench-objects fuzz packages toolchain
 
 # The profile is in Cargo.toml: a release is optimised for much longer, and this is to be shown soon.
 demo: packages toolchain
@@ -74,6 +74,15 @@ oracle: packages toolchain
 interop: PACKAGES += lxd xz-utils
 interop: packages toolchain
 	cargo test --test cluster real_lxd -- --ignored
+
+# Other people's clients: pylxd, Ansible, schemathesis on /1.0/openapi.json, and `lxc` side by side with a real LXD. Needs root and
+# some minutes. ONLY=pylxd runs one of them; EXAMPLES and SEED are the knobs of schemathesis.
+clients: PACKAGES += lxd openssl python3-venv
+clients: packages toolchain
+	cargo build
+	[ -d target/clients ] || python3 -m venv target/clients
+	target/clients/bin/pip install --quiet --no-compile --requirement tests/clients/requirements.txt
+	target/clients/bin/python -W ignore::ResourceWarning -m unittest discover --verbose --start-directory tests/clients --pattern 'test_*$(ONLY)*.py'
 
 # Takes about half an hour. ROUNDS, ONLY, IDLE and QUICK are the knobs: see tests/bench/run.
 bench: packages toolchain

@@ -138,7 +138,7 @@ class Conn:
 
 class Node:
     def __init__(self, cl, i):
-        self.cl, self.i, self.name, self.ns, self.addr = cl, i, f"node{i}", f"bx{i}", f"10.78.0.{i}"
+        self.cl, self.i, self.name, self.ns, self.addr = cl, i, f"node{i}", cl.spaces[i], f"10.78.0.{i}"
         self.dir = f"{cl.work}/n{i}"
         self.log, self.proc = self.dir + ".log", None
         os.makedirs(self.dir, exist_ok=True)
@@ -184,19 +184,20 @@ class Cluster:
         self.seq = 0
 
     def net_up(self, size):
-        self.spaces = ["bxhub"] + [f"bx{i}" for i in range(1, size + 1)]
+        bx = self.impl.get("prefix", "bx")
+        self.spaces = [f"{bx}hub"] + [f"{bx}{i}" for i in range(1, size + 1)]
         self.clear()
         cmds = [f"netns add {n}" for n in self.spaces] + [f"-n {n} link set lo up" for n in self.spaces]
-        cmds += ["-n bxhub link add bxlab type bridge", "-n bxhub link set bxlab up"]
+        cmds += [f"-n {bx}hub link add bxlab type bridge", f"-n {bx}hub link set bxlab up"]
         for i in range(1, size + 1):
-            cmds += [f"-n bxhub link add v{i} type veth peer name eth0 netns bx{i}",
-                     f"-n bxhub link set v{i} master bxlab up",
-                     f"-n bx{i} addr add 10.78.0.{i}/24 dev eth0", f"-n bx{i} link set eth0 up"]
+            cmds += [f"-n {bx}hub link add v{i} type veth peer name eth0 netns {bx}{i}",
+                     f"-n {bx}hub link set v{i} master bxlab up",
+                     f"-n {bx}{i} addr add 10.78.0.{i}/24 dev eth0", f"-n {bx}{i} link set eth0 up"]
         for c in cmds:
             subprocess.run(["ip"] + c.split(), check=True)
 
     def link(self, node, state):
-        subprocess.run(["ip", "-n", "bxhub", "link", "set", f"v{node.i}", state], check=True)
+        subprocess.run(["ip", "-n", self.spaces[0], "link", "set", f"v{node.i}", state], check=True)
         return clock()
 
     def boot_yaml(self):

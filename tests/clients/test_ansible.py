@@ -1,0 +1,20 @@
+"""Ansible's modules and its connection for LXD, with a real container on three members."""
+import pathlib, unittest
+
+import lab
+
+
+class Ansible(unittest.TestCase):
+    def test_a_playbook_does_its_job_and_then_changes_nothing(self):
+        with lab.formed(lab.SEEDBED) as cluster:
+            node = cluster.nodes[0]
+            play = lambda options: lab.ok(node, f"ansible-playbook -i web, {lab.HERE}/playbook.yaml {options}")
+            lab.ok(node, f"lxc image import {cluster.image} --alias busybox")
+            pathlib.Path(cluster.work, "greet.sh").write_text("#!/bin/sh\necho hello $(cat /root/name) > /root/greeting\n")
+            self.assertIn("changed=3", play("-e state=started"))
+            self.assertEqual(lab.ok(node, "lxc file pull web/root/greeting -"), "hello web\n")
+            for state, changed, listed in [
+                ("started", 0, "RUNNING,node2,128MiB\n"), ("stopped", 1, "STOPPED,node2,128MiB\n"), ("absent", 1, ""),
+            ]:
+                self.assertIn(f"changed={changed}", play(f"-e state={state} --skip-tags inside"))
+                self.assertEqual(lab.ok(node, "lxc list -f csv -c sL,limits.memory"), listed)
