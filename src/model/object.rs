@@ -228,6 +228,22 @@ impl Object {
         is_left && self.placement_policy == PlacementPolicy::One && self.phase != Phase::Deleting
     }
 
+    /// Whether a member has ever made it. After a move that was sent back, no placement says so for a while.
+    pub fn may_hold_data(&self) -> bool {
+        let was_created = self.placement_policy.is_chosen() && self.phase == Phase::Created;
+        was_created || self.is_moving() || self.placements.values().any(|placement| placement.realised > Generation(0))
+    }
+
+    /// What to do when it was lost with a member that it was only moving to; `None` for any other object.
+    pub fn way_back(&self) -> Option<String> {
+        let (member, _) =
+            self.placements.iter().find(|(_, placement)| placement.assignment == Assignment::Withdrawn)?;
+        let (key, name) = (&self.key, &self.key.name);
+        (self.is_lost() && self.is_moving()).then(|| {
+            format!("{key} was moving to a member that has left; {member} may still have it: seedbed move {name} --target {member}")
+        })
+    }
+
     /// Whether its move is over, and its member has not acted on that yet.
     pub fn awaits_takeover(&self) -> bool {
         self.assigned().any(|(_, placement)| placement.inputs == Placement::MOVING) && !self.is_moving()

@@ -18,6 +18,9 @@ const PAUSE_MAX: Duration = Duration::from_secs(120);
 /// A description of an instance with all of its snapshots is shorter.
 const TEXT_BYTES_MAX: u64 = 4 << 20;
 
+/// So much of the disk stays free for the database, which is in the same directory.
+const RESERVE_BYTES: u64 = 256 << 20;
+
 /// The backups of one machine.
 pub struct BackupFiles {
     dir: PathBuf,
@@ -46,6 +49,7 @@ impl BackupFiles {
                 fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(self.path(name)?).await?;
             let mut chunk = vec![0; CHUNK_BYTES];
             while let count @ 1.. = timeout(PAUSE_MAX, bytes.read(&mut chunk)).await?? {
+                must_have_room(&self.dir)?;
                 file.write_all(&chunk[..count]).await?;
             }
             file.flush().await?;
@@ -108,6 +112,14 @@ impl BackupFiles {
 
     fn failure(&self, verb: &str, cause: &io::Error) -> HostError {
         HostError::passing(format!("{verb} a backup in `{}`", self.dir.display()), "IoFailed", cause)
+    }
+}
+
+fn must_have_room(dir: &Path) -> io::Result<()> {
+    let disk = rustix::fs::statvfs(dir)?;
+    match disk.f_bavail.saturating_mul(disk.f_frsize) {
+        RESERVE_BYTES.. => Ok(()),
+        _ => Err(io::Error::other("the disk is nearly full, and the rest is kept for the database: free some space")),
     }
 }
 

@@ -23,7 +23,7 @@ use crate::kinds::storage_volume::StorageVolume as Kind;
 use crate::model::{Key, MemberName, ProjectName};
 use crate::service::access::caller::Caller;
 use crate::service::access::scope::AccessScope;
-use crate::service::instances::progress::follow;
+use crate::service::instances::progress::follow_existing;
 use crate::service::machine::failed;
 use crate::service::objects::change::{self, ObjectUpdate};
 use crate::service::objects::view::{self, Usage};
@@ -150,7 +150,7 @@ async fn created(
 /// An operation that ends when the member has done what was committed of a volume.
 fn following(server: &Arc<Server>, subject: Subject, key: Key) -> ApiResult {
     let here = Arc::clone(server);
-    let work = async move |handle: OperationHandle| follow(&here, &key, &handle).await.map(|()| Map::new());
+    let work = async move |handle: OperationHandle| follow_existing(&here, &key, &handle).await.map(|()| Map::new());
     ApiResponse::operation(&server.operations.start(subject, work))
 }
 

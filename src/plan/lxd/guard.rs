@@ -74,6 +74,9 @@ pub fn at_its_member<'a>(request: &ApiRequest<'a>) -> Result<(&'static dyn Kind,
     if stored.phase == Phase::Deleting {
         return Err(messages.being_removed());
     }
+    if let Some(text) = stored.way_back() {
+        return Err(Refusal::new(409, text));
+    }
     if stored.is_lost() {
         let text = format!("{} is lost: its member has left the cluster with it", request.key);
         return Err(Refusal::new(409, text).hinting("delete it, or place it anew in a manifest"));

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::kinds::records::history::{PriorObject, PriorObjects};
 use crate::kinds::{self, Prune, Rng};
 use crate::model::{
-    Change, ClusterState, Command, Declared, Desired, Finding, Generation, Key, Management, MemberName, Object,
-    PartialState, Phase, ReadSet, Revision, Spec, Timestamp, Write,
+    Change, ClusterState, Command, Declared, Desired, Finding, Key, Management, MemberName, Object, PartialState,
+    Phase, ReadSet, Revision, Spec, Timestamp, Write,
 };
 use crate::plan::change::{Action, MemberRow, PlannedChange};
 use crate::plan::compute::plan;
@@ -154,7 +154,7 @@ fn removal(key: &Key, after: &ClusterState, context: &Context<'_>) -> Result<Wri
 /// Whether the data of an object would go with it. A storage pool refuses by itself as long as something is in it.
 fn holds_data(object: &Object) -> bool {
     let is_kept = kinds::of(&object.key).is_some_and(|kind| kind.handling().prune == Prune::UntilMade);
-    is_kept && object.placement_policy.is_chosen() && object.placements.values().any(|it| it.realised > Generation(0))
+    is_kept && object.placement_policy.is_chosen() && object.may_hold_data()
 }
 
 fn refused(key: &Key, refusal: lxd::Refusal) -> Finding {

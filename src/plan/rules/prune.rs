@@ -9,7 +9,7 @@ use super::references;
 use crate::kinds::source::Source;
 use crate::kinds::{self, Prune, Resource as _};
 use crate::model::{
-    ApplyMode, Change, Claim, ClusterState, Declared, Desired, Finding, Generation, Key, Management, Object, Phase,
+    ApplyMode, Change, Claim, ClusterState, Declared, Desired, Finding, Key, Management, Object, Phase,
     PlacementPolicy, Severity,
 };
 use crate::plan::change::{Action, PlannedChange};
@@ -121,7 +121,7 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     if let Some(companion) = companion.filter(|companion| companion.management.protect) {
         return Some(format!("{} is protected; to lift that: seedbed protect {0} --off", companion.key));
     }
-    let is_realised = object.placements.values().any(|placement| placement.realised > Generation(0));
+    let is_realised = object.may_hold_data();
     let keeps_data = kinds::of(&object.key).filter(|kind| kind.handling().prune == Prune::UntilMade && is_realised);
     if let Some(kind) = keeps_data.filter(|_| !object.management.may_delete) {
         let (noun, name) = (kind.words().noun, kind.arguments(&object.key));

@@ -32,6 +32,9 @@ pub fn progress(object: &Object) -> Progress {
     if object.placement_policy == PlacementPolicy::Record || object.phase == Phase::Pending || object.is_converged() {
         return Progress::Done;
     }
+    if let Some(text) = object.way_back() {
+        return Progress::Failed(text);
+    }
     if object.is_lost() {
         return Progress::Failed(format!("{} is lost: the member that had it has left the cluster", object.key));
     }

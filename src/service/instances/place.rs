@@ -49,6 +49,9 @@ pub async fn find(server: &Server, caller: &Caller, path: &ObjectPath) -> Result
         found = path.object(&node.store);
     }
     let object = found?;
+    if let Some(text) = object.way_back() {
+        return Err(ApiError::conflict(text));
+    }
     match member_of(&object).cloned() {
         Some(member) if member == node.name => Ok(Place::Here(Box::new(object))),
         Some(member) if is_forwarded => {

@@ -9,6 +9,7 @@ use crate::api::{ApiError, RunningStep, paths};
 use crate::host::StepProgress;
 use crate::model::{Key, MemberName};
 use crate::service::commit;
+use crate::service::error::store_failed;
 use crate::service::operations::handle::OperationHandle;
 use crate::service::peers::connections::Channel;
 use crate::service::server::Server;
@@ -32,6 +33,18 @@ pub async fn follow(server: &Server, key: &Key, handle: &OperationHandle) -> Res
         settled = commit::settle(&store, std::slice::from_ref(key), WAIT_MAX) => settled,
         gone = show(server, key, handle) => Err(gone),
     }
+}
+
+/// The same for an object that has to be there afterwards: whoever hears that a copy was made may delete the original.
+///
+/// # Errors
+/// Those of [`follow`]; 404 when it was deleted meanwhile.
+pub async fn follow_existing(server: &Server, key: &Key, handle: &OperationHandle) -> Result<(), ApiError> {
+    let uid = || server.replica.store().get(key).map(|found| found.map(|object| object.uid)).map_err(store_failed);
+    let before = uid()?;
+    follow(server, key, handle).await?;
+    let is_there = before.is_some() && uid()? == before;
+    if is_there { Ok(()) } else { Err(ApiError::not_found(format!("{key} was deleted meanwhile"))) }
 }
 
 /// Shows the progress until the member is offline.

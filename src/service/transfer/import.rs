@@ -4,21 +4,25 @@
 //! One description of the backup is read, once. What is stored is made of it and checked; the archive gives nothing but files.
 
 use serde_json::json;
+use tokio::io::AsyncReadExt as _;
 
 use super::backups;
 use super::index::{self, BackupType, DESCRIPTION, Described, INDEX, Index, refusal};
 use crate::api::ApiError;
 use crate::host::transfer::{BackupFiles, Transfer};
 use crate::host::{ByteStream, Held};
+use crate::kinds::Resource as _;
 use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::project::Project;
 use crate::kinds::snapshots::SnapshotRecord;
 use crate::kinds::storage_volume::StorageVolume;
+use crate::kinds::tables::value::read_size;
 use crate::model::{Command, Config, Key, PartialState, ProjectName, Report, Revision, Spec};
 use crate::plan::{lxd, read_set};
 use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
 use crate::service::instances::place;
-use crate::service::instances::progress::follow;
+use crate::service::instances::progress::follow_existing;
 use crate::service::instances::snapshots::moment;
 use crate::service::machine::failed;
 use crate::service::objects::path::ObjectPath;
@@ -63,7 +67,7 @@ impl Import {
         let file = uuid::Uuid::new_v4().to_string();
         let held = server.backup_locks.hold(&file).await;
         let begun = async {
-            BackupFiles::of(&server.host).write(&file, bytes).await.map_err(failed)?;
+            request.receive(server, &file, bytes).await?;
             request.commit(server, caller, &file).await
         };
         match begun.await {
@@ -79,9 +83,12 @@ impl Import {
     /// # Errors
     /// Why it cannot.
     pub async fn finish(self, server: &Server, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
-        let Err(error) = follow(server, &self.key, handle).await else {
+        let Err(error) = follow_existing(server, &self.key, handle).await else {
             return backups::remove(server, &self.file).await;
         };
+        if error.status == 404 {
+            return backups::remove(server, &self.file).await.and(Err(error));
+        }
         // What only takes long goes on.
         let left = match error.status == 500 && change::delete(server, caller, &self.path).await.is_ok() {
             true => backups::remove(server, &self.file).await.map(|()| "nothing was imported")?,
@@ -92,6 +99,17 @@ impl Import {
 }
 
 impl ImportRequest {
+    /// Writes the backup to a file, which may be as large as all that its project may have.
+    async fn receive(&self, server: &Server, file: &str, bytes: ByteStream) -> Result<(), ApiError> {
+        let project = server.replica.store().get(&Project::key(self.project.as_str())).map_err(store_failed)?;
+        let config = project.map(|project| project.spec.config()).unwrap_or_default();
+        let bytes_max = config.value("limits.disk").and_then(read_size).unwrap_or(u64::MAX);
+        let files = BackupFiles::of(&server.host);
+        files.write(file, Box::pin(bytes.take(bytes_max.saturating_add(1)))).await.map_err(failed)?;
+        let (_, size) = files.read(file).await.map_err(failed)?;
+        if size > bytes_max { Err(refusal("it is larger than limits.disk of the project")) } else { Ok(()) }
+    }
+
     async fn commit(&self, server: &Server, caller: &Caller, file: &str) -> Result<(Key, ObjectPath), ApiError> {
         let index = self.index(server, file).await?;
         let path = self.path(server, self.name.as_ref().unwrap_or(&index.name));

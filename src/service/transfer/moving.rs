@@ -5,7 +5,7 @@ use crate::model::{Generation, Key, MemberName, Object, PlacementPhase};
 use crate::plan::{lxd, read_set};
 use crate::service::access::caller::Caller;
 use crate::service::instances::place::member_of;
-use crate::service::instances::progress::follow;
+use crate::service::instances::progress::follow_existing;
 use crate::service::objects::change;
 use crate::service::objects::path::ObjectPath;
 use crate::service::operations::handle::OperationHandle;
@@ -47,7 +47,7 @@ impl Move {
     /// Why it has not moved, or not yet.
     pub async fn finish(&self, server: &Server, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
         let Err(error) = self.wait(server, handle).await else { return Ok(()) };
-        let Some(from) = &self.from else { return Err(error) };
+        let Some(from) = self.from.as_ref().filter(|_| error.status != 404) else { return Err(error) };
         let is_refused = self.path.object(&server.replica.store()).is_ok_and(|instance| has_failed(&instance));
         let back = async { Self::begin(server, caller, &self.path, from).await?.wait(server, handle).await };
         let left = match is_refused && back.await.is_ok() {
@@ -58,7 +58,7 @@ impl Move {
     }
 
     async fn wait(&self, server: &Server, handle: &OperationHandle) -> Result<(), ApiError> {
-        let moved = follow(server, &self.instance, handle);
+        let moved = follow_existing(server, &self.instance, handle);
         let Some(from) = self.from.as_ref().filter(|from| **from != server.replica.node().name) else {
             return moved.await;
         };

@@ -174,3 +174,19 @@ fn a_backup_may_have_more_snapshots_than_the_log_has_entries() {
         assert_eq!(sh(super::pool(&lab.nodes[0]), "ls containers-snapshots/shop_c1 | wc -l"), "61\n");
     });
 }
+
+#[test]
+fn a_backup_fills_neither_the_memory_nor_more_than_its_project_may_have() {
+    with_daemon(|lab| {
+        let line = import(lab, &harmless(), ":");
+        let mut bomb = tar::Builder::new(Vec::new());
+        bomb.append_pax_extensions([("SCHILY.xattr.user.x", vec![0; 1_000_000].as_slice())]).expect("in memory");
+        bomb.append_dir("backup/container/rootfs", lab.dir.path()).expect("in memory");
+        std::fs::write(lab.dir.path().join("one"), bomb.get_ref()).expect("written");
+        // Three directories and the index, and then the same directory again and again.
+        sh(lab.dir.path(), "gzip one; (head -c $((5 * 512)) b.tar | gzip; cat $(yes one.gz | head -300)) > bomb");
+        leaves_nothing(lab, &line.replace("b.tar", "bomb"), "would fill the memory");
+        run(lab, &["project set shop limits.disk=1KiB"]);
+        leaves_nothing(lab, &import(lab, &harmless(), ":"), "larger than limits.disk");
+    });
+}

@@ -120,3 +120,33 @@ fn a_move_outlives_the_death_of_either_member_and_nothing_runs_until_it_is_over(
         run(lab, &["restore c1 early"]);
     });
 }
+
+#[test]
+fn what_has_not_arrived_never_costs_the_original() {
+    if let Some(program) = lacking(&["lxc", "busybox"]) {
+        return skip(&format!("{program} is needed (Debian packages lxd-client and busybox-static)"));
+    }
+    with_three(|lab| {
+        lab.start_imagined();
+        furnish(lab);
+        run(lab, &["init --empty c1 --target node1", "snapshot c1 early"]);
+        let slow = json!({"volumes.import c1": 600_000, "volumes.import c2": 600_000});
+        std::fs::write(lab.nodes[2].state_dir.join(Faults::SLOW_FILE), slow.to_string()).expect("written");
+        let begin = |words: &[&str], step: &str| {
+            let command = lab.nodes[0].spawn(words);
+            wait_for(step, Duration::from_secs(90), || lab.nodes[2].log().contains(step));
+            command
+        };
+        let mut copy = begin(&["copy", "c1", "c2", "--target", "node3"], "root: copy it");
+        run(lab, &["delete c2"]);
+        assert!(!copy.wait().expect("its end").success(), "a copy that was deleted on its way is none");
+
+        let mut moving = begin(&["move", "c1", "--target", "node3"], "root: get it");
+        lab.nodes[2].kill9();
+        lab.nodes[0].run_ok(&["cluster", "remove", "node3", "--force", "--yes"]);
+        assert!(!moving.wait().expect("its end").success());
+        refused(lab, "start c1", "seedbed move c1 --target node1");
+        lab.nodes[1].run_ok(&["move", "c1", "--target", "node1"]);
+        assert_eq!(run(lab, &["restore c1 early", "start c1", LIST]), "c1,RUNNING,node1,1");
+    });
+}

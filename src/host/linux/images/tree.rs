@@ -22,6 +22,8 @@ const DOING: &str = "unpack the image";
 
 /// What a file or directory costs beside its bytes.
 const ENTRY_BYTES: u64 = 4096;
+/// So much memory the directories of a tree may take until its end: a million usual ones.
+const REMEMBERED_BYTES_MAX: usize = 256 << 20;
 
 /// A tree that is being written.
 pub struct Tree {
@@ -30,6 +32,7 @@ pub struct Tree {
     last: Option<(PathBuf, OwnedFd)>,
     /// Directories get their attributes at the end: what is put into one changes its time.
     directories: Vec<Entry>,
+    remembered_bytes: usize,
     /// How many bytes may still be written.
     left: u64,
 }
@@ -39,7 +42,7 @@ impl Tree {
     pub fn new(root: &Path, bytes_max: u64) -> Result<Self, HostError> {
         let flags = OFlags::DIRECTORY | OFlags::RDONLY | OFlags::CLOEXEC;
         let root = open(root, flags, Mode::empty()).doing("open", root)?;
-        Ok(Self { root, last: None, directories: Vec::new(), left: bytes_max })
+        Ok(Self { root, last: None, directories: Vec::new(), remembered_bytes: 0, left: bytes_max })
     }
 
     /// Writes an entry, whose bytes are read from `holds`.
@@ -89,6 +92,11 @@ impl Tree {
         Ok(())
     }
 
+    /// How many bytes may still be written.
+    pub fn bytes_left(&self) -> u64 {
+        self.left
+    }
+
     fn here(&self) -> &OwnedFd {
         self.last.as_ref().map_or(&self.root, |(_, directory)| directory)
     }
@@ -106,10 +114,12 @@ impl Tree {
         Ok(())
     }
 
-    fn open_directory(&self, path: &Path) -> Result<OwnedFd, HostError> {
+    fn open_directory(&mut self, path: &Path) -> Result<OwnedFd, HostError> {
         let flags = OFlags::DIRECTORY | OFlags::PATH | OFlags::CLOEXEC;
         match openat2(&self.root, path, flags, Mode::empty(), below()) {
             Err(Errno::NOENT) => {
+                // The next entry is refused when nothing is left.
+                self.left = self.left.saturating_sub(ENTRY_BYTES);
                 let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
                 let parent = parent.map(|parent| self.open_directory(parent)).transpose()?;
                 let name = path.file_name().unwrap_or_default();
@@ -130,6 +140,11 @@ impl Tree {
                 }
             }
             made => made.doing("make", &entry.path)?,
+        }
+        let attributes = entry.attributes.iter().map(|both| size_of_val(both) + both.0.len() + both.1.len());
+        self.remembered_bytes += size_of::<Entry>() + entry.path.as_os_str().len() + attributes.sum::<usize>();
+        if self.remembered_bytes > REMEMBERED_BYTES_MAX {
+            return refuse("its directories and their attributes would fill the memory");
         }
         self.directories.push(entry);
         Ok(())

@@ -109,17 +109,19 @@ fn unpack(
     let mut layout = Layout::new(&import.sections);
     // Only one tree is open at a time: there may be more snapshots than files may be open.
     let mut open: Option<(usize, Tree)> = None;
+    let mut bytes_left = import.bytes_max;
     while let Some(entry) = entries.next_entry().map_err(bad_archive)? {
         let Some((index, entry)) = layout.locate(entry).map_err(bad_archive)? else { continue };
         if !is_kept(&entry, kind)? {
             continue;
         }
         if let Some((_, tree)) = open.take_if(|(last, _)| *last != index) {
+            bytes_left = tree.bytes_left();
             tree.finish()?;
         }
         let (_, tree) = match &mut open {
             Some(open) => open,
-            none => none.insert((index, Tree::new(&top_of(&directories[index], kind), import.bytes_max)?)),
+            none => none.insert((index, Tree::new(&top_of(&directories[index], kind), bytes_left)?)),
         };
         match entries.is_whiteout() {
             true => tree.whiteout(&entry, task)?,

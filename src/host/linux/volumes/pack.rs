@@ -22,6 +22,8 @@ use crate::host::{HostError, IdRange};
 
 /// The kernel has no longer attribute, and no longer list of them.
 const ATTRIBUTE_BYTES_MAX: usize = 64 << 10;
+/// A file whose holes are written as zeros may grow to so many times the room that it takes.
+const ZEROS_RATIO_MAX: u64 = 8;
 
 /// One tree on its way into an archive.
 pub struct Packer<'a, W: Write> {
@@ -169,6 +171,9 @@ fn parts(file: &File, found: &Metadata) -> io::Result<Vec<(u64, u64)>> {
         // Readers take only so many parts, of which the end is one: the last has all the rest.
         let hole = if parts.len() + 2 < PARTS_MAX { seek(file, SeekFrom::Hole(from))? } else { size };
         at = hole.max(from + 1).next_multiple_of(BLOCK).min(size);
+        if parts.len() + 2 >= PARTS_MAX && (at - from) / BLOCK > found.blocks().saturating_mul(ZEROS_RATIO_MAX) {
+            return Err(io::Error::other("it has too many holes to be listed, and is too large to be filled up"));
+        }
         parts.push((from, at - from));
     }
     Ok(parts)

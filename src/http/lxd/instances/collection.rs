@@ -96,7 +96,10 @@ pub async fn create((State(server), Extension(caller), query): CollectionRequest
     let (subject, here) = (subject(&server, "Creating instance", &key), Arc::clone(&server));
     let is_copy = post.source.kind == SourceType::Copy;
     let operation = server.operations.start(subject, async move |handle| {
-        let Err(error) = progress::follow(&here, &key, &handle).await else { return Ok(Map::new()) };
+        let Err(error) = progress::follow_existing(&here, &key, &handle).await else { return Ok(Map::new()) };
+        if error.status == 404 {
+            return Err(error);
+        }
         // A later copy would not be what was asked for.
         let path = place::path(key.project.clone(), &key.name);
         let is_gone = is_copy && change::begin_delete(&here, &caller, &path).await.is_ok();
