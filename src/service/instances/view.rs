@@ -22,7 +22,7 @@ use crate::store::{Store, StoreError};
 /// The key under which clients look for the image of an instance.
 const BASE_IMAGE: &str = "volatile.base_image";
 /// When that is deleted by itself which never is.
-const NEVER: &str = "0001-01-01T00:00:00Z";
+pub const NEVER: &str = "0001-01-01T00:00:00Z";
 /// What LXD calls the member of a server without a cluster.
 const ALONE: &str = "none";
 

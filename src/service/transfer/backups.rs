@@ -15,6 +15,7 @@ use crate::host::{Held, VolumeAsk};
 use crate::model::{Key, Object, Revision, Timestamp};
 use crate::service::events::rfc3339;
 use crate::service::instances::snapshots::moment;
+use crate::service::instances::view::NEVER;
 use crate::service::machine::failed;
 use crate::service::server::Server;
 
@@ -54,7 +55,7 @@ impl BackupRecord {
         Backup {
             name: self.name.clone(),
             created_at: rfc3339(self.created_at),
-            expires_at: self.expires_at.map_or_else(|| "0001-01-01T00:00:00Z".to_owned(), rfc3339),
+            expires_at: self.expires_at.map_or_else(|| NEVER.to_owned(), rfc3339),
             instance_only: self.is_alone,
             volume_only: self.is_alone,
             optimized_storage: false,

@@ -16,7 +16,7 @@ use crate::model::{Object, ProjectName};
 use crate::service::cluster::configuration::configuration;
 use crate::service::error::store_failed;
 use crate::service::instances::now;
-use crate::service::instances::view::View;
+use crate::service::instances::view::{NEVER, View};
 use crate::service::machine::stored;
 use crate::service::objects::records::{spec_of, typed};
 use crate::service::objects::view::Usage;
@@ -75,7 +75,12 @@ pub async fn backup_of(
 
 fn describe_volume(volume: &Object) -> Result<Value, ApiError> {
     let shown = volumes::view::show(volume, &Usage::default(), false);
-    Ok(json!({"volume": shown, "volume_snapshots": volumes::snapshots::list(volume)?}))
+    let mut snapshots = volumes::snapshots::list(volume)?;
+    for snapshot in &mut snapshots {
+        // LXD 5.0.2 crashes when it imports a snapshot without this time.
+        snapshot.expires_at.get_or_insert_with(|| NEVER.to_owned());
+    }
+    Ok(json!({"volume": shown, "volume_snapshots": snapshots}))
 }
 
 /// LXD also wants to hear of the pool, and of the volumes that the files were in.
