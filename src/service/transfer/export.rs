@@ -87,10 +87,15 @@ fn describe_volume(volume: &Object) -> Result<Value, ApiError> {
 async fn describe_instance(server: &Server, instance: &Object, pool: &Object) -> Result<Value, ApiError> {
     let known = now::one(server, instance).await;
     let view = View::new(&server.replica)?;
-    let snapshots = view.snapshots(instance)?;
+    let (mut shown, mut snapshots) = (view.show(instance, &known, false)?, view.snapshots(instance)?);
+    // An instance without an image has no architecture, which LXD refuses.
+    let all = snapshots.iter_mut().map(|snapshot| &mut snapshot.put).chain([&mut shown.put]);
+    for put in all.filter(|put| put.architecture.is_empty()) {
+        std::env::consts::ARCH.clone_into(&mut put.architecture);
+    }
     let volume = |name: &str| json!({"name": name, "type": "container", "content_type": "filesystem", "config": {}});
     Ok(json!({
-        "container": view.show(instance, &known, false)?,
+        "container": shown,
         "snapshots": snapshots,
         "pool": {"name": pool.key.name, "driver": pool.spec.text("driver"), "config": {}},
         "volume": volume(&instance.key.name),

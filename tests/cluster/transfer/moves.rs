@@ -148,5 +148,6 @@ fn what_has_not_arrived_never_costs_the_original() {
         refused(lab, "start c1", "seedbed move c1 --target node1");
         lab.nodes[1].run_ok(&["move", "c1", "--target", "node1"]);
         assert_eq!(run(lab, &["restore c1 early", "start c1", LIST]), "c1,RUNNING,node1,1");
+        assert_eq!(run(lab, &["stop c1", "move c1 --target @default", LIST]), "c1,STOPPED,node2,1");
     });
 }

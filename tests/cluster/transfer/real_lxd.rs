@@ -39,7 +39,10 @@ fn lxd_reads_our_backups_and_images_and_we_read_its_backups() {
         let before = described(root(one, "c1"));
         run(lab, &["snapshot c1 early", "storage volume snapshot data home early", "publish c1 --alias ours"]);
         run(lab, &[&format!("export c1 {dir}/c1.tgz"), &format!("storage volume export data home {dir}/home.tgz")]);
-        run(lab, &[&format!("image export ours {dir}/ours")]);
+        run(
+            lab,
+            &[&format!("image export ours {dir}/ours"), "init --empty empty", &format!("export empty {dir}/empty.tgz")],
+        );
 
         there(
             "lxd waitready --timeout 120; lxc storage create its dir; lxc profile device add default root disk path=/ pool=its",
@@ -47,6 +50,7 @@ fn lxd_reads_our_backups_and_images_and_we_read_its_backups() {
         there(
             "lxc import c1.tgz; lxc storage volume import its home.tgz; lxc image import ours.tar.gz --alias ours; lxc init ours c3",
         );
+        there("lxc import empty.tgz");
         for at in [
             "containers/c1/rootfs",
             "containers-snapshots/c1/early/rootfs",
