@@ -85,7 +85,9 @@ fn restrictions_hold_for_what_is_inherited_for_members_and_for_backups() {
             bank.refused(&query("POST", &format!("/1.0/{path}?project=bank"), &json!({"name": "x"})), key);
         }
         let remote = json!({"source": {"type": "image", "alias": "x", "protocol": "simplestreams", "server": "https://127.0.0.1"}});
-        bank.refused(&query("POST", "/1.0/instances?project=bank", &remote), "restricted.images.servers");
+        let pull = query("POST", "/1.0/instances?project=bank", &remote);
+        bank.refused(&pull, "no access to the project \"default\"");
+        refused(lab, &pull, "restricted.images.servers");
         refused(lab, "init busybox c2 --project bank --target node1", "may not use the member node1");
         refused(lab, "profile set default security.nesting=true", "nesting is forbidden");
         refused(lab, "project set bank restricted.storage-pools.access=other", "may not use the storage pool data");

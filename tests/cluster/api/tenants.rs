@@ -77,7 +77,7 @@ fn a_restricted_client_works_in_its_project_and_reaches_nothing_else() {
             "config set user.owner=me",
             "config trust add --name friend",
             "cluster add node4",
-            "monitor --project bank",
+            "query '/1.0/events?project=bank'",
             "query /1.0/seedbed/objects",
             "query /1.0/metrics",
             "query '/1.0/instances?project=&project=bank&project=shop'",
