@@ -10,6 +10,8 @@ use super::session::{Session, failure};
 use crate::api::{InstanceSource, Operation, OperationStatus, SourceType, paths};
 use crate::client::ApiResponse;
 use crate::host::RemoteImage;
+use crate::kinds::Resource as _;
+use crate::kinds::project::Project;
 
 /// The project of an instance.
 #[derive(Args, Clone, Debug, Default)]
@@ -42,7 +44,7 @@ impl InProject {
 #[derive(Args, Clone, Debug, Default)]
 pub struct InProjects {
     /// Those of all projects
-    #[arg(long, conflicts_with = "InProject")]
+    #[arg(long, conflicts_with = Project::WORDS.noun)]
     all_projects: bool,
     #[command(flatten)]
     one: InProject,

@@ -253,7 +253,7 @@ fn every_key_has_its_meaning_in_both_schemas() {
                 .as_object()
                 .expect("definitions")
                 .iter()
-                .find(|(name, _)| name.split('+').any(|one| one == entity));
+                .find(|(name, _)| !name.starts_with("members.") && name.split('+').any(|one| one == entity));
             let (_, map) = map.unwrap_or_else(|| panic!("{definitions} has no {entity}"));
             for info in
                 key_table::keys_of(entity).filter(|info| !(entity == "instance" && info.key.starts_with("volatile.")))
