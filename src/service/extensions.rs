@@ -270,6 +270,11 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ),
     ("storage", "src/daemon/tests/objects.rs", "a_pool_is_defined_on_each_member_and_created_once"),
     (
+        "storage_api_local_volume_handling",
+        "tests/cluster/volumes.rs",
+        "real_volumes_have_snapshots_copies_and_other_names_and_pools",
+    ),
+    (
         "storage_api_project",
         "src/daemon/tests/volumes.rs",
         "volumes_of_all_projects_are_filtered_and_their_member_counts_what_is_in_them",
@@ -279,6 +284,16 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "storage_api_remote_volume_handling",
         "tests/cluster/transfer/backups.rs",
         "a_volume_is_exported_imported_copied_and_moved_between_members",
+    ),
+    (
+        "storage_api_volume_rename",
+        "tests/cluster/volumes.rs",
+        "real_volumes_have_snapshots_copies_and_other_names_and_pools",
+    ),
+    (
+        "storage_api_volume_snapshots",
+        "tests/cluster/volumes.rs",
+        "real_volumes_have_snapshots_copies_and_other_names_and_pools",
     ),
     (
         "storage_btrfs_mount_options",
@@ -299,21 +314,6 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "storage_volume_api_filtering",
         "src/daemon/tests/volumes.rs",
         "volumes_of_all_projects_are_filtered_and_their_member_counts_what_is_in_them",
-    ),
-    (
-        "storage_api_volume_rename",
-        "tests/cluster/volumes.rs",
-        "real_volumes_have_snapshots_copies_and_other_names_and_pools",
-    ),
-    (
-        "storage_api_local_volume_handling",
-        "tests/cluster/volumes.rs",
-        "real_volumes_have_snapshots_copies_and_other_names_and_pools",
-    ),
-    (
-        "storage_api_volume_snapshots",
-        "tests/cluster/volumes.rs",
-        "real_volumes_have_snapshots_copies_and_other_names_and_pools",
     ),
     (
         "storage_volume_state",
