@@ -10,6 +10,7 @@ PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-cert
 export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin
 
 FUZZ_SECONDS ?= 60
+FUZZ_OPTIONS ?=
 FUZZ_TARGETS := parse validate plan
 
 DENY_VERSION := 0.20.2
@@ -101,10 +102,10 @@ bench-objects: toolchain
 # New inputs stay in target/fuzz: what broke something belongs into tests/fuzz/corpus. Stable Rust has no sanitizers, but
 # the program has no unsafe code in these layers that they could watch.
 fuzz: packages toolchain
-	@command -v cargo-fuzz >/dev/null || { echo "Installing cargo-fuzz"; cargo install --quiet --locked cargo-fuzz; }
+	@command -v cargo-fuzz >/dev/null || { echo "Installing cargo-fuzz"; cargo install --quiet --locked --debug cargo-fuzz; }
 	@for target in $(FUZZ_TARGETS); do \
 	    mkdir -p target/fuzz/corpus/$$target && \
-	    cargo fuzz run --fuzz-dir tests/fuzz --sanitizer none --target-dir target/fuzz $$target \
+	    cargo fuzz run $(FUZZ_OPTIONS) --fuzz-dir tests/fuzz --sanitizer none --target-dir target/fuzz $$target \
 	        target/fuzz/corpus/$$target tests/fuzz/corpus/$$target -- -max_total_time=$(FUZZ_SECONDS) \
 	        -timeout=10 -rss_limit_mb=1024 -max_len=16384 -dict=tests/fuzz/words.dict -print_final_stats=1 || exit 1; \
 	done
