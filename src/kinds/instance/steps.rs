@@ -116,7 +116,14 @@ pub fn wish(local: &Local<InstanceSpec>) -> Wish<'_> {
 
 /// The steps for an instance that is to exist.
 pub fn present(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<Vec<Step>, HostError> {
-    // Whatever is wrong with its settings is told before anything is done.
+    // It stops whatever is wrong with its settings. Otherwise that is told before anything is done.
+    let is_ours = |have: &&Observed| have.container.as_ref().is_some_and(|it| it.medium == ContainerMedium::Ours);
+    if let Some(have) = have.filter(is_ours).filter(|have| have.power() != Power::Stopped)
+        && local.spec.state == Some(PowerState::Stopped)
+        && ask(local).is_err()
+    {
+        return Ok(wish(local).steps(have.power(), have.ended()).into_iter().map(Step::Container).collect());
+    }
     ask(local)?;
     let wanted = root(local)?;
     let container = have.and_then(|have| have.container.as_ref());

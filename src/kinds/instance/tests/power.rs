@@ -75,3 +75,12 @@ async fn it_is_frozen_and_goes_on() {
     ask_for(&mut work, PowerState::Running);
     assert_eq!(settled(&fake, &mut work).await, "let it go on");
 }
+
+#[tokio::test]
+async fn it_stops_although_it_could_not_be_started_with_its_settings() {
+    let (fake, mut work) = running().await;
+    work.local.spec.0.insert("config".to_owned(), json!({"security.privileged": "true"}));
+    ask_for(&mut work, PowerState::Stopped);
+    assert_eq!(reason(converge(&fake, &work).await), "Unsupported");
+    assert_eq!(fake.containers.power("c1"), Power::Stopped);
+}
