@@ -22,7 +22,7 @@
 //! | [`reconcile`] | the loops: leader (phases, membership) and member (observe, steps, act, report) | model, host, kinds, plan, store |
 //! | [`client`] | the typed HTTP client | model, api |
 //! | [`watch`] | watched directories and git checkouts: when to read them, and how to read them whole | model, host, kinds, manifest, plan, store |
-//! | `service` | the application layer: commits, objects, plans, joins, trust, peers | model, host, api, kinds, manifest, plan, store, client |
+//! | `service` | the application layer: commits, objects, plans, instances, images, volumes, joins, trust, peers | model, host, api, kinds, manifest, plan, store, client |
 //! | `http` | the server: routes from the registry, envelope, authentication, streaming | model, host, api, kinds, plan, store, client, service |
 //! | `daemon` | the composition root: the only place that picks `linux` or `fake` | all above |
 //! | [`cli`] | one file for each command, screens, exit codes | all above |
@@ -40,6 +40,18 @@
 //! | report | [`reconcile`] | how it went | a [`model::Condition`] for each placement |
 //! | roll up | [`store`] | all conditions of an object | its [`model::Phase`]: Pending, Created, Errored |
 //! | show | [`cli`] | objects with placements | the screen of `seedbed status` |
+//!
+//! # How one request flows
+//!
+//! `POST /1.0/storage-pools?target=node2` goes one way down:
+//!
+//! | step | where |
+//! |---|---|
+//! | authenticate, limit, route | `http/server` |
+//! | read the body | `http/lxd/objects.rs` |
+//! | read what the decision needs | `service/objects/change.rs`, [`plan::read_set`] |
+//! | decide | [`plan::lxd::define`] |
+//! | commit, and decide again when another entry came first | `service/commit`, [`store`] |
 //!
 //! # What holds everywhere
 //!
