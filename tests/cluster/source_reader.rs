@@ -104,7 +104,7 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         let arguments = ["daemon", "--host", "fake", "--state-dir", &refused, "--source-user", "no-such-user"];
         assert!(lab.nodes[0].run_exit(&arguments, 1).contains("there is no user `no-such-user` on this machine"));
 
-        lab.nodes[0].start_with(&["--host", "fake", "--source-memory-mib", "256"]);
+        lab.nodes[0].start_with(&["--host", "fake", "--source-memory-mib", "192"]);
         lab.nodes[0].wait_ready();
         let site = closed_site(lab);
         write(&site.join("base/a.yaml"), &profile(1));
@@ -129,7 +129,7 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         let stalled = status(node, "site");
         assert_eq!((&stalled["standing"], &stalled["findings"][0]["code"]), (&"Stalled".into(), &"SB197".into()));
         let told = stalled["message"].as_str().unwrap_or_default();
-        assert!(told.contains("takes more than 256 MiB of memory"), "{told}");
+        assert!(told.contains("takes more than 192 MiB of memory"), "{told}");
         let file = stalled["findings"][0]["place"]["file"].as_str().unwrap_or_default();
         assert!(file.starts_with(&format!("{path}/base/")), "{stalled}");
         let after = rss_kib(node);
