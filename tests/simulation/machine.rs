@@ -11,6 +11,7 @@ use std::task::{Context, Poll, Waker};
 
 use seedbed::host::fake::FakeHost;
 use seedbed::host::{Host, HostError, Lasting, StepContext};
+use seedbed::kinds::storage_volume::OtherVolume;
 use seedbed::kinds::{self, ActOutcome, Intent, Local, Work};
 use seedbed::model::{Generation, Key, MemberName, Object, Timestamp};
 
@@ -136,6 +137,10 @@ impl Machine {
 
     /// Whether anything of the object stands.
     pub fn has_traces(&self, me: &MemberName, object: &Object) -> bool {
+        // After a reboot its kind cannot look until its pool is mounted again.
+        if let Some(volume) = OtherVolume::of(object).ask() {
+            return self.fake.volumes.has(&volume);
+        }
         matches!(self.look(me, object, Intent::Absent), Some(ActOutcome::Failed(_)))
     }
 

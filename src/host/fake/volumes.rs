@@ -44,6 +44,11 @@ impl FakeVolumes {
         Self { faults, storage, images, metadata, volumes: Kept::new(kept, "fake-volumes.json") }
     }
 
+    /// Whether a volume is on the disks, also while its pool is not mounted.
+    pub fn has(&self, ask: &VolumeAsk) -> bool {
+        self.volumes.get().get(&ask.id.to_string()).is_some_and(|volume| volume.uid == ask.uid)
+    }
+
     fn abilities_now(&self, pool: &str) -> Result<VolumeAbilities, HostError> {
         let doing = || format!("use storage pool `{pool}`");
         match self.storage.driver(pool).as_deref() {
@@ -91,8 +96,9 @@ impl FakeVolumes {
 
     fn act_now(&self, ask: &VolumeAsk, step: &VolumeStep) -> Result<(), HostError> {
         let doing = format!("{step} (volume `{}`)", ask.id);
-        if let Some(size) = ask.size.filter(|_| matches!(step, VolumeStep::Make(_) | VolumeStep::Resize))
+        if matches!(step, VolumeStep::Make(_) | VolumeStep::Resize)
             && !self.abilities_now(&ask.id.pool)?.has_quotas
+            && let Some(size) = ask.size
         {
             return Err(no_quota(doing, "dir", size));
         }

@@ -52,7 +52,11 @@ impl Actuator for VolumeActuator {
         host: &Host,
         local: &Local<StorageVolumeSpec>,
     ) -> Result<Option<ObservedVolume>, HostError> {
-        let own = host.volumes.look(&ask(local)?).await?;
+        let own = match host.volumes.look(&ask(local)?).await {
+            // Such a pool has nothing of it: making it fails by name, and deleting it has to work.
+            Err(error) if error.reason == "VolumesUnsupported" => None,
+            found => found?,
+        };
         let is_made = own.as_ref().is_some_and(|own| own.is_made && own.medium == VolumeMedium::Ours);
         let other = if is_made { None } else { other(host, local).await? };
         Ok((own.is_some() || other.is_some()).then_some(ObservedVolume { own, other }))
@@ -275,6 +279,16 @@ mod tests {
             assert!(matches!(converge(&fake, &absent(&beginning_with(&home, how))).await, ActOutcome::Gone));
             assert_eq!(count(&fake, "dir").await, left);
         }
+    }
+
+    #[tokio::test]
+    async fn one_in_a_pool_that_keeps_no_volumes_can_be_deleted_again() {
+        let (fake, work) = (FakeHost::new(), volume("zfs", json!({})));
+        let pool =
+            PoolAsk { name: "zfs".to_owned(), uid: Revision(1), driver: "zfs".to_owned(), config: Config::default() };
+        fake.host().storage.act(&pool, &PoolStep::Make).await.expect("a pool");
+        assert_eq!(reason(converge(&fake, &work).await), "VolumesUnsupported");
+        assert!(matches!(converge(&fake, &absent(&work)).await, ActOutcome::Gone));
     }
 
     #[tokio::test]
