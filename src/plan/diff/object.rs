@@ -69,7 +69,7 @@ pub fn change(
     let Some(action) = diff.action(&spec, &placed, &applied) else {
         return Ok(stored
             .filter(|stored| stored.is_lost())
-            .map_or(Outcome::Unchanged, |lost| lost_note(lost, declared)));
+            .map_or(Outcome::Unchanged, |lost| lost_note(lost, declared, "name a member: members: {NAME: {}}")));
     };
     let mut problems = diff.problems(&spec, &placed, action);
     problems.extend(must_stay);
@@ -90,12 +90,12 @@ pub fn change(
 }
 
 /// Reports an object that has left the cluster with its members. Creating it again elsewhere would hide the loss.
-fn lost_note(object: &Object, declared: &Declared) -> Outcome {
+fn lost_note(object: &Object, declared: &Declared, how: &str) -> Outcome {
     let members: Vec<&str> = object.placements.keys().map(MemberName::as_str).collect();
     let text = format!("{} is lost: {} has left the cluster with it", object.key, members.join(", "));
     let mut note = Finding::warning("SB075", text).at(declared.at.clone());
     note.severity = Severity::Note;
-    Outcome::Noted(note.helping("to create it again without its data, name a member: members: {NAME: {}}"))
+    Outcome::Noted(note.helping(format!("to create it again without its data, {how}")))
 }
 
 /// The content of the object stays; only its management may change.
@@ -118,6 +118,10 @@ fn excluded(key: &Key, declared: &Declared, stored: Option<&Object>) -> Result<O
         let text = format!("{key} is being removed: apply again after that");
         let finding = Finding::error("SB066", text).at(declared.at.clone());
         return Err(vec![finding.helping(format!("to keep it: seedbed undelete {key}"))]);
+    }
+    // Its key names its member, so naming that is no request to create it again.
+    if let Some(lost) = stored.filter(|stored| key.location.is_some() && stored.is_lost()) {
+        return Ok(Some(lost_note(lost, declared, "delete it, and apply again")));
     }
     if key.kind.as_str() != Key::MEMBER || phase == Some(Phase::Created) {
         return Ok(None);
