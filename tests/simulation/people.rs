@@ -187,9 +187,14 @@ impl People {
         let of_people = |key: &&Key| asked.contains(&key.unlocated());
         let keys: Vec<Key> = known.state.objects.keys().filter(of_people).cloned().collect();
         let key = self.dice.pick(&keys)?.clone();
+        self.delete(&key, known)
+    }
+
+    /// The deletion of an object; `None` when it is refused.
+    pub fn delete(&mut self, key: &Key, known: &Known<'_>) -> Option<Command> {
         let stamp = self.stamp(known);
-        let part = known.state.part(&|known| read_set::of_removal(&key, known));
-        let ask = ApiRequest { state: &part, liveness: known.liveness, here: known.here, key: &key, stamp };
+        let part = known.state.part(&|known| read_set::of_removal(key, known));
+        let ask = ApiRequest { state: &part, liveness: known.liveness, here: known.here, key, stamp };
         let reply = lxd::delete(&ask);
         self.n_refusals += u64::from(reply.is_err());
         reply.ok()

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedbed::kinds::Rng;
-use seedbed::model::{Command, LastSeen, Liveness, MemberName, PlacementReport, Report, Timestamp};
+use seedbed::model::{Command, Key, LastSeen, Liveness, MemberName, PlacementReport, Report, Timestamp};
 use seedbed::reconcile::Trigger;
 
 use crate::bugs::Bug;
@@ -73,7 +73,27 @@ impl World {
             self.step()?;
         }
         faults::stop(&mut self.members, &self.log);
-        self.come_to_rest()
+        self.come_to_rest()?;
+        self.restart_with_an_old_copy()
+    }
+
+    /// A network is deleted. Then a member loses those entries with its power, and runs before it hears of the cluster: it must
+    /// not make the network again.
+    fn restart_with_an_old_copy(&mut self) -> Result<(), Violation> {
+        let (state, liveness, name, before) = (self.log.head.clone(), self.liveness(), self.somebody(), self.log.len());
+        let known = Known { state: &state, liveness: &liveness, here: &name, at: self.now };
+        let key = Key::new("network", "lan");
+        let Some(deletion) = self.people.delete(&key, &known) else { return Ok(()) };
+        self.people.manifest.objects.remove(&key);
+        self.commit(deletion)?;
+        self.round()?;
+        let member = self.members.get_mut(&name).expect("nobody leaves now");
+        member.lose_power(&self.log, self.log.len() - before, self.now);
+        member.start(&self.log);
+        self.run_to_the_end(&name, Trigger::Resync);
+        let entry = self.log.after(0).last().expect("members have joined");
+        let checked = invariants::leftovers::check(&Moment { entry, log: &self.log, members: &self.members });
+        checked.map_err(|detail| Violation { invariant: "leftovers", detail })
     }
 
     fn step(&mut self) -> Result<(), Violation> {

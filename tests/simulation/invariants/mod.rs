@@ -6,7 +6,7 @@ mod created;
 mod deletion;
 mod foreign;
 mod generations;
-mod leftovers;
+pub mod leftovers;
 mod membership;
 mod once;
 mod preconditions;
