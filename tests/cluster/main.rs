@@ -2,6 +2,7 @@
 
 mod api;
 mod bad_input;
+mod book;
 mod chaos;
 mod commits;
 mod confirm;
