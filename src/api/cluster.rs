@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::envelope::null_as_default;
-use crate::model::{Config, Secret};
+use crate::model::{Config, MemberCondition, Secret};
 
 /// `GET /1.0/cluster`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -81,6 +81,12 @@ pub struct ClusterMember {
     pub config: Config,
     /// The groups that it belongs to.
     pub groups: Vec<String>,
+    /// The time of its last heartbeat in RFC 3339, while it is offline.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub offline_since: Option<String>,
+    /// What needs attention.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub conditions: Vec<MemberCondition>,
 }
 
 /// The body of `PUT /1.0/cluster/members/X`.

@@ -5,6 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::health::{MemberCondition, MemberConditionReason};
 use super::name::MemberName;
 
 /// Why a reachable member does not follow the log.
@@ -54,6 +55,15 @@ impl LogTrouble {
             (Self::Refused { why: one }, Self::Refused { why: two }) => one == two,
             (Self::Stuck { .. }, Self::Stuck { .. }) => true,
             (Self::PutBack { .. } | Self::Refused { .. } | Self::Stuck { .. }, _) => false,
+        }
+    }
+
+    /// The problem as a condition of `member`.
+    pub fn condition(&self, member: &MemberName) -> MemberCondition {
+        MemberCondition {
+            reason: MemberConditionReason::LogMismatch,
+            message: self.to_string(),
+            remedy: self.remedy(member),
         }
     }
 

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use super::groups::Groups;
 use crate::api::{ApiError, ClusterMember, ClusterMemberPut};
 use crate::kinds::member::Member;
-use crate::model::{Key, Liveness, LogTrouble, MemberId, MemberName, Object, Outdated, Spec};
+use crate::model::{
+    Key, Liveness, LogTrouble, MemberCondition, MemberId, MemberName, Object, Outdated, Spec, Timestamp,
+};
 use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
 use crate::service::objects::records;
@@ -99,8 +101,19 @@ impl View {
             failure_domain: or_default(record.failure_domain),
             description: record.description,
             config: record.config,
+            offline_since: self.offline_since(&MemberName(object.key.name.clone())).map(rfc3339),
+            conditions: self.conditions(&MemberName(object.key.name.clone())),
             groups: self.groups.of(object)?.into_iter().collect(),
         })
+    }
+
+    fn offline_since(&self, name: &MemberName) -> Option<Timestamp> {
+        let seen = self.liveness.members.get(name).filter(|seen| !seen.reachable && self.outdated.is_none())?;
+        (*name != self.me && self.liveness.at.since_ms(seen.heard) >= self.offline_after_ms).then_some(seen.heard)
+    }
+
+    fn conditions(&self, name: &MemberName) -> Vec<MemberCondition> {
+        self.troubles.get(name).map(|trouble| trouble.condition(name)).into_iter().collect()
     }
 
     fn database_roles(&self, object: &Object) -> Vec<String> {

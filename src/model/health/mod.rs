@@ -1,0 +1,5 @@
+//! The health of members.
+
+mod condition;
+
+pub use condition::{MemberCondition, MemberConditionReason};
