@@ -108,6 +108,9 @@ pub enum DiskSource {
         /// Whether users of the machine are those of the same number in the container: LXD's `shift`. All of them are nobody
         /// otherwise.
         shift: bool,
+        /// Whether a path with a symbolic link in it is refused: a tenant may have put it there.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        refuses_links: bool,
     },
 }
 

@@ -38,7 +38,7 @@ mod tests {
 
     fn disks(all: &[(&str, &str)]) -> BTreeMap<String, Device> {
         let disk = |path: &str| {
-            let source = DiskSource::Path { path: "/data".into(), shift: false };
+            let source = DiskSource::Path { path: "/data".into(), shift: false, refuses_links: false };
             Device::Disk(Disk { source, path: path.to_owned(), read_only: false, required: true })
         };
         all.iter().map(|(name, path)| ((*name).to_owned(), disk(path))).collect()

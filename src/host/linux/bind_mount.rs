@@ -51,6 +51,11 @@ impl BindMount {
         })
     }
 
+    /// The device and inode of what it shows.
+    pub fn identity(&self) -> io::Result<(u64, u64)> {
+        rustix::fs::fstat(&self.0).map(|found| (found.st_dev, found.st_ino)).map_err(Into::into)
+    }
+
     /// Lets the kernel translate the owners of its files into those of a user namespace.
     pub fn translate(&self, users: &File) -> io::Result<()> {
         self.set(&Attributes { set: IDMAP, users: users.as_raw_fd().unsigned_abs().into(), ..Attributes::default() })

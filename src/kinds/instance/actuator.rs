@@ -10,7 +10,7 @@ use super::names::machine_name;
 use super::origin::Origin;
 use super::power::LAST_POWER;
 use super::steps::{Observed, Step, absent, present, wish};
-use super::{templates, volumes, without_effect};
+use super::{host_paths, templates, volumes, without_effect};
 use crate::host::transfer::receive_volume;
 use crate::host::{
     ContainerAsk, ContainerMedium, ContainerSeen, ContainerStep, ExpectedImage, Fingerprint, Host, HostError,
@@ -35,7 +35,7 @@ impl Actuator for InstanceActuator {
     // The pools and networks of its profiles are no inputs: what changes in them changes no container.
     fn inputs(&self, key: &Key, spec: &InstanceSpec, found: &Inputs) -> Vec<Key> {
         let profiles = spec.profiles.iter().map(|name| Key::in_project("profile", &key.project, name));
-        profiles.chain(volumes::named(key, spec, found)).collect()
+        profiles.chain(volumes::named(key, spec, found)).chain(host_paths::input(key, spec, found)).collect()
     }
 
     async fn observe(&self, host: &Host, local: &Local<InstanceSpec>) -> Result<Option<Observed>, HostError> {

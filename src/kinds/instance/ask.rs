@@ -8,6 +8,7 @@ use std::str::FromStr;
 use super::InstanceSpec;
 use super::check::{is_on, unsupported};
 use super::expand::{Expanded, expand};
+use super::host_paths;
 use super::names::{dns_name, host_name, hwaddr, machine_name};
 use super::origin::OtherInstance;
 use super::traffic::{self, Fault};
@@ -187,7 +188,11 @@ fn disk(local: &Local<InstanceSpec>, device: &Config) -> Result<Disk, HostError>
         Some(volume) => DiskSource::Volume(volume_id(local, volume, required)?),
         None => {
             let path = PathBuf::from(device.value("source").unwrap_or_default());
-            DiskSource::Path { path, shift: flag("shift") == Some(true) }
+            DiskSource::Path {
+                path,
+                shift: flag("shift") == Some(true),
+                refuses_links: host_paths::are_restricted(local),
+            }
         }
     };
     let path = device.value("path").unwrap_or_default().to_owned();

@@ -29,6 +29,7 @@ mod autostart;
 mod check;
 mod complete;
 mod expand;
+mod host_paths;
 mod moving;
 mod names;
 mod origin;

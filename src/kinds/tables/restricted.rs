@@ -47,6 +47,9 @@ pub const GROUPS: &str = "restricted.cluster.groups";
 /// The key with the storage pools that a project may use.
 pub const POOLS: &str = "restricted.storage-pools.access";
 
+/// The key with the paths of the machine that the disks of a project may show.
+pub const DISK_PATHS: &str = "restricted.devices.disk.paths";
+
 /// Whether the `restricted.*` keys of a project apply.
 pub fn is_restricted(project: &Config) -> bool {
     project.value("restricted").and_then(value::read_bool) == Some(true)
@@ -159,7 +162,7 @@ impl Restrictions<'_> {
                 Some("Attaching disks not backed by a pool is forbidden".to_owned())
             }
             "allow" => {
-                let paths = self.0.value("restricted.devices.disk.paths")?;
+                let paths = self.0.value(DISK_PATHS)?;
                 let is_below =
                     |path: &str| source == path || source.starts_with(&format!("{}/", path.trim_end_matches('/')));
                 let is_allowed = paths.split(',').map(str::trim).any(is_below);

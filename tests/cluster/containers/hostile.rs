@@ -71,3 +71,28 @@ fn cve_2026_48750_nothing_is_written_through_links_beside_a_root() {
         assert_eq!(node.shell(&format!("ls -A {victim}")), "");
     });
 }
+
+#[test]
+fn no_link_leads_out_of_the_paths_that_a_project_allows() {
+    with_members(1, |lab| {
+        let shared = lab.dir.path().join("shared").display().to_string();
+        lab.nodes[0].shell(&format!("mkdir -p {shared}/own && cd {shared} && echo mine > own/note && ln -s / out"));
+        let rules = format!("-c restricted.devices.disk=allow -c restricted.devices.disk.paths={shared}");
+        run(lab, &format!("project create shop -c features.images=false -c restricted=true {rules}"));
+        run(lab, "init busybox c1 --storage data --project shop");
+        let add = |name: &str, path: &str| {
+            format!("config device add c1 {name} disk source={shared}/{path} path=/{name} --project shop")
+        };
+        run(lab, &add("early", "own"));
+        run(lab, "start c1 --project shop");
+        run(lab, &add("late", "own"));
+        assert_eq!(run(lab, "exec c1 --project shop -- cat /early/note /late/note"), "mine\nmine");
+        for path in ["out", "out/etc"] {
+            refused(lab, &add("loot", path), "symbolic link");
+            run(lab, "config device remove c1 loot --project shop");
+        }
+        run(lab, "stop c1 --force --project shop");
+        lab.nodes[0].shell(&format!("cd {shared} && mv own old && ln -s /etc own"));
+        refused(lab, "start c1 --project shop", "symbolic link");
+    });
+}

@@ -30,6 +30,8 @@ pub struct Surroundings {
 pub struct Source {
     /// Where the engine finds it, and the container's users can pass.
     pub path: PathBuf,
+    /// Its device and inode when it was checked. The path may lead elsewhere by the time it is mounted.
+    pub identity: (u64, u64),
     /// Whether it is a file rather than a directory.
     pub is_file: bool,
     /// Whether the kernel is to translate the owners of its files.

@@ -9,7 +9,13 @@ pre-start)
     for source in "$folder"/sources/*; do
         # The container can undo what is made read-only inside of it, and not what it finds so.
         case $source in *.ro) options=bind,ro ;; *) options=bind ;; esac
-        mount -o "$options" "$source" "$folder/disks/${source##*/}" || exit 1
+        place=$folder/disks/${source##*/} checked=$folder/sources/.${source##*/}
+        mount -o "$options" "$source" "$place" || exit 1
+        # A tenant may have put a link into the path since it was checked.
+        if [ -e "$checked" ] && [ "$(stat -c %d:%i "$place")" != "$(cat "$checked")" ]; then
+            echo "the source of a disk was replaced while the container started" >&2
+            exit 1
+        fi
     done
     mount --rbind "$folder/disks" "$folder/stage"
     ;;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::PoisonError;
 use std::time::Duration;
 
+use rustix::fs::{CWD, Mode, OFlags, ResolveFlags, openat2};
 use tokio::time::sleep;
 
 use super::config::{self, HOOK, SECCOMP, SECCOMP_FILE, Source, Surroundings};
@@ -49,7 +50,7 @@ impl LinuxContainers {
                     started.devices.remove(name);
                     continue;
                 }
-                folder.remember_source(name, &source.path)?;
+                folder.remember_source(name, source.identity)?;
                 disks.push((name.clone(), disk, source));
             }
         }
@@ -126,11 +127,18 @@ impl LinuxContainers {
                 Err(error) if error.reason == "VolumeMissing" && !disk.required => return Ok(None),
                 given => (volumes::files_of(&self.state, id)?, given?),
             },
-            DiskSource::Path { path, shift } => (path.clone(), *shift),
+            DiskSource::Path { path, shift, .. } => (path.clone(), *shift),
         };
-        let found = std::fs::metadata(&path);
+        let refuses_links = matches!(disk.source, DiskSource::Path { refuses_links: true, .. });
+        let found = if refuses_links { metadata_without_links(&path) } else { std::fs::metadata(&path) };
         match found {
-            Ok(found) => Ok(Some(Source { is_file: !found.is_dir(), path, is_translated })),
+            Ok(found) => {
+                Ok(Some(Source { identity: (found.dev(), found.ino()), is_file: !found.is_dir(), path, is_translated }))
+            }
+            Err(cause) if refuses_links && cause.raw_os_error() == Some(libc::ELOOP) => {
+                let cause = format!("`{}` has a symbolic link, which its project may not follow", path.display());
+                Err(HostError::lasting(doing, "SourceRefused", cause).hinting("name the path that it leads to"))
+            }
             Err(_) if !disk.required => Ok(None),
             Err(cause) => {
                 let cause = format!("`{}`, which it is to see at `{}`: {cause}", path.display(), disk.path);
@@ -154,6 +162,11 @@ impl LinuxContainers {
         let cause = format!("there is already an interface `{}`", nic.host_name);
         Err(HostError::lasting(doing, "InterfaceTaken", cause).hinting("give it another `host_name`"))
     }
+}
+
+fn metadata_without_links(path: &Path) -> std::io::Result<std::fs::Metadata> {
+    let opened = openat2(CWD, path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), ResolveFlags::NO_SYMLINKS)?;
+    std::fs::File::from(opened).metadata()
 }
 
 /// Directories that every user of a machine can pass. The engine's process alone sees what is mounted over one of them.
@@ -187,6 +200,10 @@ fn stage(
     for (number, (name, disk, source)) in disks.into_iter().enumerate() {
         let number = format!("{number}{}", if disk.read_only { ".ro" } else { "" });
         symlink(&source.path, sources.join(&number)).doing("make", &sources)?;
+        if matches!(disk.source, DiskSource::Path { refuses_links: true, .. }) {
+            let (device, inode) = source.identity;
+            std::fs::write(sources.join(format!(".{number}")), format!("{device}:{inode}")).doing("make", &sources)?;
+        }
         match source.is_file {
             true => std::fs::File::create(places.join(&number)).map(drop).doing("make", &places)?,
             false => make_directory(&places.join(&number))?,

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use crate::host::linux::Doing;
@@ -148,9 +147,8 @@ impl Folder {
     }
 
     /// Writes down what a disk is about to show.
-    pub fn remember_source(&self, disk: &str, source: &Path) -> Result<(), HostError> {
-        let found = fs::metadata(source).doing("look at", source)?;
-        self.files.put_into(SOURCES, disk, (found.dev(), found.ino()))
+    pub fn remember_source(&self, disk: &str, identity: (u64, u64)) -> Result<(), HostError> {
+        self.files.put_into(SOURCES, disk, identity)
     }
 
     /// The machine's ends of the interfaces that were added since the start: their names and indexes.

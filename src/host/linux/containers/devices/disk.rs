@@ -22,10 +22,13 @@ impl LinuxContainers {
     ) -> Result<(), HostError> {
         let at = inner_path(name, disk)?.to_owned();
         let Some(source) = self.source(disk, started, doing).await? else { return Ok(()) };
-        folder.remember_source(name, &source.path)?;
+        folder.remember_source(name, source.identity)?;
         let (is_file, read_only) = (source.is_file, disk.read_only);
         let prepared = tokio::task::spawn_blocking(move || {
             let mount = if read_only { BindMount::read_only(&source.path) } else { BindMount::of(&source.path) }?;
+            if mount.identity()? != source.identity {
+                return Err(std::io::Error::other("its source was replaced while it was mounted"));
+            }
             if source.is_translated {
                 mount.translate(&namespaces::of(init, "user")?)?;
             }

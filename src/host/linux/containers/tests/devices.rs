@@ -30,7 +30,7 @@ async fn a_volume_belongs_to_the_users_of_each_container_that_sees_it() {
     let plain = lab.path("plain");
     std::fs::create_dir(&plain).expect("made");
     std::fs::write(plain.join("x"), "of the machine").expect("written");
-    let of = |path: &Path, shift| DiskSource::Path { path: path.to_owned(), shift };
+    let of = |path: &Path, shift| DiskSource::Path { path: path.to_owned(), shift, refuses_links: false };
     let absent = Disk { required: false, ..disk(of(Path::new("/nowhere"), false), "/absent") };
     for name in ["c1", "c2"] {
         let shared = Disk { read_only: name == "c2", ..disk(DiskSource::Volume(id.clone()), "/srv/my data") };
@@ -66,7 +66,7 @@ async fn a_link_in_the_place_of_a_disk_leads_nowhere() {
     for dir in [&source, &victim] {
         std::fs::create_dir(dir).expect("made");
     }
-    let of = DiskSource::Path { path: source, shift: false };
+    let of = DiskSource::Path { path: source, shift: false, refuses_links: false };
     let ask = with(ask("c1"), [("d", Device::Disk(disk(of, "/srv/inner")))]);
     lab.make(&ask).await;
     let root = files_of(&lab.state(), &ask.root).expect("a place");
