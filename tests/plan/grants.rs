@@ -99,3 +99,40 @@ fn no_source_gives_rights_redirects_what_has_them_or_weakens_signatures() {
     let described = "sources: [{name: ops, git: 'file:///a', description: ours}]";
     assert_eq!(refused(&mut world(json!({"raw": true})), described), [""; 0]);
 }
+
+/// What a source is refused after a person has applied `before`, and handed it over.
+fn refused_after(before: &str, text: &str) -> Vec<String> {
+    let mut world = world(json!({}));
+    world.apply_as(&Claim::default(), &manifest(before), Mode::Declarative);
+    world.settle();
+    let claim = Claim { source: Some("site".to_owned()), take_over: true, ..Claim::default() };
+    let findings = world.plan_as(&claim, &manifest(text), Mode::Declarative).err().unwrap_or_default();
+    findings.iter().map(|finding| finding.code.to_string()).collect()
+}
+
+#[test]
+fn no_source_borrows_the_host_devices_of_a_profile() {
+    let before = "storage_pools: [{name: data, driver: dir}]
+profiles:
+- {name: plain, devices: {root: {type: disk, pool: data, path: /}}}
+- {name: debug, devices: {host: {type: disk, source: /, path: /host}}}";
+    assert_eq!(refused_after(before, "instances: [{name: c, profiles: [plain]}]"), [""; 0]);
+    assert_eq!(refused_after(before, "instances: [{name: c, profiles: [plain, debug]}]"), ["SB195"]);
+    let sideways = "projects: [{name: p, config: {features.profiles: false}}]
+instances: [{name: c, project: p, profiles: [plain, debug]}]";
+    assert_eq!(refused_after(before, sideways), ["SB195"]);
+}
+
+#[test]
+fn a_source_tightens_a_restricted_project_and_does_not_loosen_it() {
+    let project = |keys: &str| format!("projects: [{{name: p, config: {{{keys}}}}}]");
+    let paths = |paths: &str| format!("restricted: true, restricted.devices.disk.paths: '{paths}'");
+    let refused = |keys: &str| refused_after(&project(&paths("/a,/b")), &project(keys));
+    let with = |key: &str| format!("{}, restricted.{key}", paths("/a,/b"));
+    for keys in ["restricted: false".to_owned(), paths("/a,/c"), paths(""), with("containers.lowlevel: allow")] {
+        assert_eq!(refused(&keys), ["SB195"], "{keys}");
+    }
+    for keys in [paths("/a"), with("devices.nic: block"), with("snapshots: allow")] {
+        assert_eq!(refused(&keys), [""; 0], "{keys}");
+    }
+}

@@ -3,6 +3,7 @@
 //!
 //! This is the complete list for all kinds. `plan` checks every object of a source against it.
 
+use super::restricted::{DISK_PATHS, allowed_names, is_restricted};
 use super::{key_table, value};
 use crate::kinds::registry::Problem;
 use crate::model::{Config, Declared, Key, Spec};
@@ -73,6 +74,32 @@ pub fn host_devices(declared: &Spec, planned: &Spec) -> Vec<Problem> {
     devices(planned).into_iter().filter_map(weigh).collect()
 }
 
+/// The refusal of a reference to a stored object that has such devices: whoever names a profile gets them.
+pub fn inherited_devices(from: &Key, stored: &Spec) -> Vec<Problem> {
+    let weigh = |(name, device): (String, Config)| {
+        Some(problem(&[], &format!("the device `{name}` of {from}"), reach(&device)?))
+    };
+    devices(stored).into_iter().filter_map(weigh).collect()
+}
+
+/// The changes of a restricted project that let its tenants come closer to the host, as `SB195`.
+pub fn loosened(stored: &Config, planned: &Config) -> Vec<Problem> {
+    let refuse = |key: &str| problem(&["config", key], &format!("this change of `{key}`"), "gives tenants more rights");
+    match (is_restricted(stored), is_restricted(planned)) {
+        (false, _) => return Vec::new(),
+        (true, false) => return vec![refuse("restricted")],
+        (true, true) => {}
+    }
+    let guards_host = |key: &str| key.starts_with("restricted.devices.") || key.starts_with("restricted.containers.");
+    let opens = |(key, value): &(&String, &String)| {
+        guards_host(key) && matches!(value.as_str(), "allow" | "full") && stored.value(key) != Some(value.as_str())
+    };
+    let has_more_paths = allowed_names(stored, DISK_PATHS)
+        .is_some_and(|old| allowed_names(planned, DISK_PATHS).is_none_or(|new| !new.is_subset(&old)));
+    let opened = planned.iter().filter(opens).map(|(key, _)| key.as_str());
+    opened.chain(has_more_paths.then_some(DISK_PATHS)).map(refuse).collect()
+}
+
 /// What a device permits on the host, as a clause.
 fn reach(device: &Config) -> Option<&'static str> {
     let text = |key: &str| device.value(key).unwrap_or_default();
@@ -129,7 +156,7 @@ mod tests {
             _ => "",
         };
         let is_mighty = |key: &str| key.split('.').any(|step| matches!(step, "raw" | "wipe" | "trust_password"));
-        // Manifests declare no volumes yet.
+        // No driver here passes the keys of a volume on.
         let entities = key_table::entities().filter(|entity| !entity.starts_with("storage-volume"));
         let rows = entities.flat_map(key_table::keys_of).filter(|row| is_mighty(row.key));
         let missed: Vec<String> = rows

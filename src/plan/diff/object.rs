@@ -58,7 +58,7 @@ pub fn change(
     let diff = ObjectDiff { kind, key, declared, stored, input, mode, management };
     diff.reject_any(grant::ungranted(key, declared, input))?;
     let (mut spec, computed) = diff.spec(draft, rng).map_err(|problems| diff.findings(problems))?;
-    diff.reject_any(grant::ungranted_devices(declared, &spec, input))?;
+    diff.reject_any(grant::ungranted_effects(key, declared, &spec, input))?;
     diff.reject_any(grant::reserved_for_users(kind, stored, &spec, input))?;
     let placed = place(kind, key, &spec, declared, stored, input, draft)?;
     let must_stay = diff.relocate(&mut spec, &placed);

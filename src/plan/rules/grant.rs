@@ -1,9 +1,10 @@
 //! The permissions of a source: what an administrator has granted to it, and what only users may change.
 
+use crate::kinds::project::{Project, with_default_features};
 use crate::kinds::source::{Source, SourceSpec};
 use crate::kinds::tables::grant;
-use crate::kinds::{Kind, Problem, Resource as _};
-use crate::model::{Declared, Key, Object, Spec};
+use crate::kinds::{self, Kind, Problem, Resource as _};
+use crate::model::{Config, Declared, Key, Object, ProjectName, Spec};
 use crate::plan::context::PlanInput;
 
 /// Everything in a declared object that exceeds the grant of this plan's source.
@@ -11,9 +12,28 @@ pub fn ungranted(key: &Key, declared: &Declared, input: &PlanInput<'_>) -> Vec<P
     unless_granted(input, || grant::required_grants(key, declared))
 }
 
-/// The same for the declared devices, as the plan would store them.
-pub fn ungranted_devices(declared: &Declared, planned: &Spec, input: &PlanInput<'_>) -> Vec<Problem> {
-    unless_granted(input, || grant::host_devices(&declared.spec, planned))
+/// The same for what only shows in the object as the plan would store it: its devices, those that it begins to inherit, and
+/// restrictions that it loses.
+pub fn ungranted_effects(key: &Key, declared: &Declared, planned: &Spec, input: &PlanInput<'_>) -> Vec<Problem> {
+    unless_granted(input, || {
+        let stored = input.state.get(key).map(|object| &object.spec);
+        let mut problems = grant::host_devices(&declared.spec, planned);
+        problems.extend(stored.into_iter().flat_map(|stored| grant::loosened(&stored.config(), &planned.config())));
+        let known = stored.map(|stored| kinds::references(key, stored)).unwrap_or_default();
+        for named in kinds::references(key, planned).difference(&known) {
+            let used = input.state.get(&kinds::effective_key(named, |project| features(project, input)));
+            problems.extend(used.into_iter().flat_map(|used| grant::inherited_devices(&used.key, &used.spec)));
+        }
+        problems
+    })
+}
+
+/// The keys of a project after the plan, which may create it or switch its own profiles off.
+fn features(project: &ProjectName, input: &PlanInput<'_>) -> Option<Config> {
+    let key = Project::key(project.as_str());
+    let stored = input.state.get(&key).map(|object| object.spec.config());
+    let Some(declared) = input.wanted.get(&key) else { return stored };
+    Some(stored.unwrap_or_else(|| with_default_features(Config::default())).overlaid(&declared.spec.config()))
 }
 
 fn unless_granted(input: &PlanInput<'_>, required: impl FnOnce() -> Vec<Problem>) -> Vec<Problem> {
