@@ -81,6 +81,17 @@ fn cve_2026_23954_neither_the_path_nor_the_name_of_a_template_leads_to_the_machi
 }
 
 #[test]
+fn cve_2026_66897_a_template_does_not_leave_through_a_directory_that_is_missing() {
+    with_site(1, "linux", |site| {
+        let victim = site.lab.write("victim", "of the machine");
+        site.script(&METADATA.replace("/etc/motd", &format!("/missing{}{victim}", "/..".repeat(12))), "dots");
+        site.server.list(site.lab, "dots", "20260101");
+        site.fails(0, "seedbed launch images:dots c1", "no plain path in the container");
+        assert_eq!(fs::read_to_string(victim).expect("still there"), "of the machine");
+    });
+}
+
+#[test]
 fn cve_2026_48749_a_second_rootfs_that_is_a_link_is_refused() {
     with_site(1, "linux", |site| {
         site.script("tar -C image -cf bad.tar metadata.yaml rootfs; ln -s $PWD rootfs; tar -rf bad.tar rootfs", "");
