@@ -12,6 +12,7 @@ use super::command::{
     warning, watch, webhook,
 };
 use super::exit::Exit;
+use super::remote::RemoteArgs;
 use super::sandbox;
 use super::screen::{Colour, Format};
 use crate::kinds::storage_pool::StoragePool;
@@ -38,6 +39,9 @@ pub struct Global {
     // A default, not clap's `env`: usage lines would show the variable as if the option had been typed.
     #[arg(long, global = true, value_name = "DIR", default_value_os_t = state_dir(), hide_default_value = true)]
     pub state_dir: PathBuf,
+    /// Another machine to talk to.
+    #[command(flatten)]
+    pub remote: RemoteArgs,
     /// How data is written: table, json, yaml, csv or compact
     #[arg(short, long, global = true, value_enum, default_value_t, hide_possible_values = true)]
     pub format: Format,
@@ -187,6 +191,9 @@ pub fn command() -> Command {
 pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Global, CommandLine), clap::Error> {
     let matches = command().try_get_matches_from(arguments)?;
     let global = Global::from_arg_matches(&matches)?;
+    if global.remote.remote_url.is_some() {
+        refuse_local(&matches)?;
+    }
     if let Some((word, inner)) = matches.subcommand()
         && !Verb::has_subcommand(word)
         && let Some(kind) = noun::find(word)
@@ -197,6 +204,23 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Global, C
         });
     }
     Ok((global, CommandLine::Verb(Verb::from_arg_matches(&matches)?)))
+}
+
+/// Commands that work on the files or processes of this machine. With `--remote` they would act on the wrong one.
+const LOCAL_COMMANDS: &[&str] = &["daemon", "init", "sandbox"];
+
+fn refuse_local(matches: &ArgMatches) -> Result<(), clap::Error> {
+    let (mut words, mut rest) = (Vec::new(), matches);
+    while let Some((word, inner)) = rest.subcommand() {
+        words.push(word);
+        rest = inner;
+    }
+    let name = words.join(" ");
+    if LOCAL_COMMANDS.contains(&name.as_str()) {
+        let text = format!("`{name}` works on this machine only: run it on the member, without --remote\n");
+        return Err(clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, text));
+    }
+    Ok(())
 }
 
 fn state_dir() -> PathBuf {

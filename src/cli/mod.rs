@@ -11,6 +11,7 @@ mod input;
 mod instance;
 mod layers;
 mod parallel;
+mod remote;
 mod sandbox;
 mod screen;
 mod session;
@@ -49,7 +50,10 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
         Err(refusal) => return explain(&refusal),
     };
     let screen = Screen::new(global.format, global.color, global.quiet);
-    let session = Session::new(&global.state_dir, screen);
+    let session = match Session::open(&global.state_dir, global.remote.or_environment(), screen) {
+        Ok(session) => session,
+        Err(failure) => return screen.fail(&failure),
+    };
     let ended = runtime(&invocation).and_then(|runtime| runtime.block_on(dispatch(invocation, &session)));
     match ended {
         Ok(exit) => session.ended(exit),
@@ -74,7 +78,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
         CommandLine::Noun(kind, matches) => command::noun::run(kind, &matches, session).await,
         CommandLine::Volume(verb) => command::volume::run(&verb, session).await,
         CommandLine::Verb(verb) => match verb {
-            Verb::Validate(args) => command::validate::run(&args, screen).await,
+            Verb::Validate(args) => command::validate::run(&args, session).await,
             Verb::Plan(args) => command::plan::run(&args, session).await,
             Verb::Apply(args) => command::apply::run(&args, session).await,
             Verb::Confirm(args) => command::confirm::run(&args, session).await,

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::exit::Exit;
 use super::failure::Failure;
+use super::remote::RemoteArgs;
 use super::screen::Screen;
 use super::status_view::{Moment, Skew, spoken};
 use crate::api::{ClusterTime, paths};
@@ -21,6 +22,8 @@ use crate::model::Outdated;
 pub struct Session {
     /// The state directory of the daemon.
     pub state_dir: PathBuf,
+    /// The other machine, if the daemon is not that of the state directory.
+    pub remote: RemoteArgs,
     /// The client of the daemon.
     pub client: Client,
     /// The output.
@@ -34,6 +37,26 @@ pub struct Session {
 impl Session {
     /// A session with the daemon of a state directory. Nothing is sent yet.
     pub fn new(state_dir: &Path, screen: Screen) -> Self {
+        Self::over(Client::unix(socket(state_dir)), state_dir, RemoteArgs::default(), screen)
+    }
+
+    /// The same, or with `--remote` a session with that member.
+    ///
+    /// # Errors
+    /// See [`RemoteArgs::client`].
+    pub fn open(state_dir: &Path, remote: RemoteArgs, screen: Screen) -> Result<Self, Failure> {
+        let client = match &remote.remote_url {
+            None => Client::unix(socket(state_dir)),
+            Some(url) if remote.has_identity() => remote.client(url)?,
+            Some(url) => {
+                return Err(Failure::usage(format!("--client-cert and --client-key are needed to query {url}"))
+                    .hint("on a member, trust the certificate: seedbed config trust add FILE"));
+            }
+        };
+        Ok(Self::over(client, state_dir, remote, screen))
+    }
+
+    fn over(client: Client, state_dir: &Path, remote: RemoteArgs, screen: Screen) -> Self {
         let (outdated, is_hushed) = (Arc::new(Mutex::new(None)), Arc::new(AtomicBool::new(false)));
         let (last, hushed) = (Arc::clone(&outdated), Arc::clone(&is_hushed));
         // The warning comes once, before the outdated answer is shown.
@@ -44,8 +67,8 @@ impl Session {
             }
             *last = now;
         };
-        let client = Client::unix(socket(state_dir)).with_listener(listener);
-        Self { state_dir: state_dir.to_owned(), client, screen, outdated, is_hushed }
+        let client = client.with_listener(listener);
+        Self { state_dir: state_dir.to_owned(), remote, client, screen, outdated, is_hushed }
     }
 
     /// Switches warnings on outdated answers off, for a command that waits for current data and then reports it itself.

@@ -14,9 +14,8 @@ use crate::api::{ConfirmState, LeftApply, PendingApply, paths};
 use crate::cli::duration;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure, socket};
+use crate::cli::session::{Session, failure};
 use crate::cli::status_view::Skew;
-use crate::client::Client;
 use crate::kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN};
 use crate::model::{Key, Timestamp};
 
@@ -154,7 +153,7 @@ pub async fn ask(until: Timestamp, is_asking: bool, exit: Exit, session: &Sessio
     match wait(until, skew, session).await {
         UserAnswer::Yes => {
             // The apply may have cut a network that the older connection needs.
-            let fresh = Client::unix(socket(&session.state_dir));
+            let fresh = Session::open(&session.state_dir, session.remote.clone(), screen)?.client;
             let _: PendingApply = fresh.post(paths::CONFIRM, &json!({})).await.map_err(failure)?;
             screen.say("Confirmed: it stays.");
             Ok(exit)

@@ -17,6 +17,7 @@ use crate::cli::input::{Input, count, nothing, plural};
 use crate::cli::layers::LayerArgs;
 use crate::cli::parallel;
 use crate::cli::screen::{Palette, Screen};
+use crate::cli::session::Session;
 use crate::kinds::tables::dialect::Product;
 use crate::manifest::report::{Format, Run, markdown, report};
 use crate::manifest::{Colour, Dialect, Options, render};
@@ -134,12 +135,13 @@ impl ValidateArgs {
 ///
 /// # Errors
 /// When there is nothing to read, the cluster cannot be queried, or a report cannot be written.
-pub async fn run(args: &ValidateArgs, screen: Screen) -> Result<Exit, Failure> {
+pub async fn run(args: &ValidateArgs, session: &Session) -> Result<Exit, Failure> {
+    let screen = session.screen;
     let start = Instant::now();
     let mut output = Output::open(args, screen)?;
     let has_reports = args.summary.is_some() || args.report.iter().any(|report| report.format.is_some());
     let mut total = Total::new(has_reports || screen.format.is_for_programs());
-    let only_findings = !args.against.is_given();
+    let only_findings = args.against.place(session).is_none();
     let options = Options { dialect: args.dialect.into(), only_findings, ..Options::default() };
     let sets: Vec<&[String]> = if args.each { args.paths.chunks(1).collect() } else { vec![&args.paths] };
     let renderer = output.renderer();
@@ -153,11 +155,11 @@ pub async fn run(args: &ValidateArgs, screen: Screen) -> Result<Exit, Failure> {
         total.absorb(input);
         Ok(())
     };
-    if args.against.is_given() {
+    if args.against.place(session).is_some() {
         for set in sets {
             let mut input = Input::gather(set, &args.layers, &options)?;
             if !input.is_nothing() {
-                args.against.check(&mut input, screen).await?;
+                args.against.check(&mut input, session).await?;
             }
             take(done(input))?;
         }

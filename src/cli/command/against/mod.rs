@@ -5,7 +5,7 @@ mod lxd;
 mod product;
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
@@ -17,11 +17,11 @@ use crate::api::{ObjectsReply, PlanRequest};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::input::{Input, plural};
-use crate::cli::screen::Screen;
-use crate::cli::session::{self, socket};
-use crate::client::{Client, ClientError, Identity};
+use crate::cli::remote::{RemoteArgs, address_of};
+use crate::cli::session::{self, Session, socket};
+use crate::client::{Client, ClientError};
 use crate::manifest::locate;
-use crate::model::{Finding, Key, Object, Severity, split_address};
+use crate::model::{Finding, Key, Object, Severity};
 
 /// Time limit for an answer of the cluster.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -33,75 +33,49 @@ const UNDECLARED: &str = "SB113";
 #[derive(Args, Debug, Default)]
 pub struct Against {
     /// Also compare with a running cluster, LXD or Incus: the state directory or socket of a daemon, or
-    /// https://HOST:PORT with the files below
+    /// https://HOST:PORT with --cluster-cert; without --client-cert, LXD and Incus show only their extensions
     #[arg(long, value_name = "DIR|URL")]
     against: Option<String>,
-    /// The certificate of the cluster, for https
-    #[arg(long, value_name = "FILE", requires = "against")]
-    cluster_cert: Option<PathBuf>,
-    /// A certificate that the cluster trusts, for https; without it, LXD and Incus show only their extensions
-    #[arg(long, value_name = "FILE", requires = "against")]
-    client_cert: Option<PathBuf>,
-    /// Its key, for https
-    #[arg(long, value_name = "FILE", requires = "against")]
-    client_key: Option<PathBuf>,
 }
 
 impl Against {
-    /// Whether `--against` is given.
-    pub fn is_given(&self) -> bool {
-        self.against.is_some()
+    /// The server of `--against`, or else that of `--remote`.
+    pub fn place<'a>(&'a self, session: &'a Session) -> Option<&'a str> {
+        self.against.as_deref().or(session.remote.remote_url.as_deref())
     }
 
-    /// Adds the findings of the comparison. Does nothing without `--against`.
+    /// Adds the findings of the comparison. Does nothing without a server.
     ///
     /// # Errors
     /// When the cluster cannot be queried: with an exit code of its own, because the manifest may be right or wrong.
-    pub async fn check(&self, input: &mut Input, screen: Screen) -> Result<(), Failure> {
-        let Some(place) = &self.against else { return Ok(()) };
-        let client = self.client(place)?.with_timeout(PATIENCE);
+    pub async fn check(&self, input: &mut Input, session: &Session) -> Result<(), Failure> {
+        let Some(place) = self.place(session) else { return Ok(()) };
+        let client = connect(place, &session.remote)?.with_timeout(PATIENCE);
         let info = Info::ask(&client, None).await.map_err(|error| not_compared(place, error))?;
         let is_ours = info.product == "seedbed" || (info.product.is_empty() && is_seedbed(&client).await);
-        if !is_ours && !info.is_trusted && self.client_cert.is_some() {
+        if !is_ours && !info.is_trusted && session.remote.has_identity() {
             return Err(untrusted(place));
         }
         let compared =
             if is_ours { ask_seedbed(&client, &info, input).await } else { lxd::ask(&client, &info, input).await };
         let Comparison { server, is_whole, mut findings } = compared.map_err(|error| not_compared(place, error))?;
         let what_next = if is_whole { "" } else { "; the plan is checked when the errors are fixed" };
-        screen.say(&format!("compared with {place}: {server}{what_next}"));
+        session.screen.say(&format!("compared with {place}: {server}{what_next}"));
         locate(&mut findings, &input.sources);
         input.loaded.findings.extend(findings);
         Ok(())
     }
+}
 
-    fn client(&self, place: &str) -> Result<Client, Failure> {
-        let Some(address) = place.strip_prefix("https://") else {
-            let path = Path::new(place);
-            if place.contains("://") || place.contains(':') && !path.exists() {
-                return Err(no_place(place));
-            }
-            return Ok(Client::unix(if path.is_dir() { socket(path) } else { path.to_owned() }));
-        };
-        let address = address.trim_end_matches('/');
-        if split_address(address).and_then(|(_, port)| port).is_none() {
-            return Err(no_place(place));
-        }
-        let read = |file: &Option<PathBuf>, option: &str| {
-            let file = file.as_ref().ok_or_else(|| Failure::usage(format!("{option} is needed to query {place}")))?;
-            std::fs::read_to_string(file)
-                .map_err(|cause| Failure::because(format!("read {}", file.display()), &cause).exiting(Exit::NoInput))
-        };
-        let cluster = read(&self.cluster_cert, "--cluster-cert")?;
-        // LXD and Incus show their extensions to untrusted clients too.
-        let identity = if self.client_cert.is_some() || self.client_key.is_some() {
-            let pair = (read(&self.client_cert, "--client-cert")?, read(&self.client_key, "--client-key")?);
-            Some(Identity::from_pem(&pair.0, &pair.1).map_err(session::failure)?)
-        } else {
-            None
-        };
-        Client::https(address, &cluster, identity.as_ref()).map_err(session::failure)
+fn connect(place: &str, remote: &RemoteArgs) -> Result<Client, Failure> {
+    if address_of(place).is_some() {
+        return remote.client(place);
     }
+    let path = Path::new(place);
+    if place.contains("://") || place.contains(':') && !path.exists() {
+        return Err(no_place(place));
+    }
+    Ok(Client::unix(if path.is_dir() { socket(path) } else { path.to_owned() }))
 }
 
 // A user with a certificate expects a full comparison: half of it would look like a good result.
