@@ -63,7 +63,7 @@ pub struct ClusterMember {
     pub server_name: String,
     /// Its URL, such as `https://10.0.0.1:8443`.
     pub url: String,
-    /// Whether it has a replica of the database.
+    /// Whether it votes or stands by.
     pub database: bool,
     /// `Online`, `Offline`, `Evacuated` or `Blocked`.
     pub status: String,

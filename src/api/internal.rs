@@ -28,6 +28,10 @@ pub const MEMBER_STANDING: &str = "/internal/cluster/standing/";
 pub const RESET: &str = "/internal/cluster/reset";
 /// Makes the leader replace a voter that is about to stop.
 pub const RESIGN: &str = "/internal/cluster/resign";
+/// Tells a member whether the caller stops. The response says the same of that member.
+pub const STOPPING: &str = "/internal/cluster/stopping";
+/// Stops the daemon. It is for local callers, as in LXD.
+pub const SHUTDOWN: &str = "/internal/shutdown";
 /// The certificate that all members share, with its key.
 pub const SHARED_CERTIFICATE: &str = "/internal/cluster/certificate";
 

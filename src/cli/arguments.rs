@@ -154,6 +154,8 @@ pub enum Verb {
     Daemon(daemon::DaemonArgs),
     /// Wait until the daemon answers
     Waitready(waitready::WaitreadyArgs),
+    /// Stop the daemon, which hands over its roles first
+    Shutdown(super::command::shutdown::ShutdownArgs),
     /// Explain a finding's code or a configuration key
     Explain(explain::ExplainArgs),
     /// Print the JSON Schema of manifests

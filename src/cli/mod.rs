@@ -126,6 +126,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Init(args) => command::init::run(&args, session).await,
             Verb::Daemon(args) => command::daemon::run(&args, session).await,
             Verb::Waitready(args) => command::waitready::run(&args, session).await,
+            Verb::Shutdown(args) => command::shutdown::run(&args, session).await,
             Verb::Sandbox(args) => sandbox::run(&args, screen).await,
             Verb::Schema(args) => command::schema::run(&args, screen),
             Verb::Completions(args) => command::completions::run(&args, screen),

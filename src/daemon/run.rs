@@ -28,6 +28,7 @@ use crate::host::{ClusterClock, Host, Locks};
 use crate::http::{router, serve_unix};
 use crate::model::AttemptMetrics;
 use crate::service::access::password::Passwords;
+use crate::service::roles::shutdown::announce_stop;
 use crate::service::transfer::peers::MemberVolumes;
 use crate::service::{
     Bodies, ConnectionLimits, Credentials, Events, Operations, Peers, Recordings, Replica, Server, Strangers, Trust,
@@ -65,6 +66,7 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
     }
     let ended = tokio::select! {
         _ = terminate.recv() => Ok(()),
+        () = daemon.server().shutdown_requested.notified() => Ok(()),
         _ = interrupt.recv() => Ok(()),
         why = store_stopped(daemon.server()) => Err(DaemonError::Stopped(why)),
     };
@@ -124,6 +126,7 @@ impl Daemon {
             joining: watch::Sender::new(None),
             undecided: watch::Sender::new(None),
             members_changed: Notify::new(),
+            shutdown_requested: Notify::new(),
             trust,
             credentials,
             peers,
@@ -177,6 +180,7 @@ impl Daemon {
     /// Transfers the leadership, ends the loops, and closes the store.
     pub async fn stop(self) {
         let node = self.server.replica.node();
+        announce_stop(&self.server).await;
         match timeout(HANDOVER_LIMIT, step_down(&self.server)).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => tracing::warn!(error = %error.message, "the lead or the vote was not handed over"),
@@ -196,10 +200,11 @@ impl Daemon {
             tracing::debug!("requests were still running and are cut off");
         }
         node.store.shutdown().await;
+        self.daemon.peer_runtime.end();
+        // The socket goes last: `seedbed shutdown` takes that for the end.
         if let Err(error) = std::fs::remove_file(&self.socket) {
             tracing::debug!(%error, "the socket was gone already");
         }
-        self.daemon.peer_runtime.end();
         self.daemon.dir.unlock();
     }
 }

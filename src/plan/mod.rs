@@ -42,6 +42,7 @@ pub mod read_set;
 mod render;
 mod report;
 mod resume_pending;
+pub mod roles;
 mod rollback;
 mod rollout;
 mod rules;

@@ -14,10 +14,10 @@ use super::leader_duty::{log_failure, server_config};
 use super::levels::Levels;
 use super::member_status::Roster;
 use super::pending_joins::{self, PendingJoins};
-use super::voters::{Limits, voters};
 use crate::host::Clock;
 use crate::kinds::Rng;
-use crate::model::{Command, Config, Reply};
+use crate::model::{Command, Reply};
+use crate::plan::roles::{Limits, better_leader, voters};
 use crate::plan::{read_set, resume_pending};
 use crate::store::{Leadership, Store, StoreError};
 
@@ -97,9 +97,17 @@ impl Leader {
     async fn vote(&self, leadership: &Leadership) -> Result<(), StoreError> {
         let config = server_config(&self.store)?;
         let Some(roster) = Roster::read(&self.store, leadership, &config)? else { return Ok(()) };
-        if let Some(next) = voters(&roster.candidates(), &roster.voters, roster.leader, limits(&config)) {
+        let (members, limits) = (roster.candidates(), Limits::of(&config));
+        if let Some(next) = voters(&members, &roster.voters, roster.leader, limits) {
             tracing::info!(current = ?roster.voters, ?next, "changing the voters");
             self.store.set_voters(next).await?;
+        } else if let Some(next) = better_leader(&members, &roster.voters, roster.leader, limits) {
+            tracing::info!(%next, "handing over the lead, as the roles ask");
+            let mut with_next = roster.voters.clone();
+            if with_next.insert(next) {
+                self.store.set_voters(with_next).await?;
+            }
+            self.store.transfer_leadership(next).await?;
         }
         Ok(())
     }
@@ -123,9 +131,4 @@ impl Leader {
             }
         }
     }
-}
-
-fn limits(config: &Config) -> Limits {
-    let set = config.value("cluster.max_voters").and_then(|text| text.parse().ok());
-    set.map_or_else(Limits::default, |voters_max| Limits { voters_max })
 }

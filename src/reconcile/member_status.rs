@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::voters::Candidate;
 use crate::kinds::member::id_of;
 use crate::model::{
     Config, Key, LastSeen, Liveness, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX, Timestamp,
     millis,
 };
+use crate::plan::roles::Candidate;
 use crate::store::{Leadership, PeerStatus, Role, Store, StoreError};
 
 /// `cluster.offline_threshold` where it is not set.
@@ -34,7 +34,8 @@ impl Roster {
         let leading_ms = millis(leadership.since.elapsed());
         let records = store.list(Key::MEMBER)?;
         let joined = records.iter().filter(|record| record.phase == Phase::Created);
-        let members = joined.map(|record| entry(record, &peers, leader, leading_ms, offline_ms(config))).collect();
+        let members =
+            joined.map(|record| entry(store, record, &peers, leader, leading_ms, offline_ms(config))).collect();
         let is_voter = |peer: &&PeerStatus| peer.role == Role::Voter;
         let voters = peers.values().filter(is_voter).map(|peer| peer.peer.id).collect();
         Ok(Some(Self { leader, voters, members }))
@@ -68,9 +69,8 @@ impl Roster {
     }
 }
 
-/// Reads two fields by name instead of the whole record: a newer version may have added fields, and a voter must not
-/// count as gone because of them.
 fn entry(
+    store: &Store,
     record: &Object,
     peers: &BTreeMap<MemberId, PeerStatus>,
     leader: MemberId,
@@ -81,16 +81,12 @@ fn entry(
     let heard_ms = peers.get(&id).and_then(|peer| peer.silent_ms);
     let silent_ms = if id == leader { 0 } else { heard_ms.unwrap_or(leading_ms) };
     let candidate = Candidate {
-        id,
-        failure_domain: domain(record.spec.text("failure_domain")).to_owned(),
         is_reachable: id == leader || heard_ms.is_some_and(|silent_ms| silent_ms <= SILENT_MS_MAX),
         is_offline: silent_ms > offline_ms,
+        is_stopping: store.stopping().contains(id),
+        ..Candidate::of(record)
     };
     Entry { name: MemberName(record.key.name.clone()), silent_ms, candidate }
-}
-
-fn domain(text: &str) -> &str {
-    if text.is_empty() { "default" } else { text }
 }
 
 fn offline_ms(config: &Config) -> u64 {

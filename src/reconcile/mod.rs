@@ -2,7 +2,7 @@
 //! voters.
 //!
 //! Both are level-triggered: the state is their only input, and events only wake them. Decisions are functions without
-//! effects (what to do in [`kinds`](crate::kinds), in which order in `work_queue`, [`voters`] in a file of its own), so
+//! effects (what to do in [`kinds`](crate::kinds), in which order in `work_queue`, who votes in `plan::roles`), so
 //! that the simulator runs the same code in virtual time.
 
 mod backoff;
@@ -12,7 +12,6 @@ mod leader;
 mod leader_duty;
 mod levels;
 mod member;
-mod voters;
 
 mod attempt;
 mod attempts;
@@ -35,5 +34,4 @@ pub use lister::Lister;
 pub use member::{Activity, run_member};
 pub use member_status::Roster;
 pub use reporter::UnsentReports;
-pub use voters::{Candidate, Limits, voters};
 pub use work_queue::Trigger;

@@ -27,6 +27,7 @@ pub(crate) mod plans;
 pub(crate) mod projects;
 pub(crate) mod replica;
 pub(crate) mod rng;
+pub(crate) mod roles;
 pub(crate) mod server;
 pub(crate) mod sources;
 pub(crate) mod steps;

@@ -34,6 +34,8 @@ pub struct Server {
     pub undecided: watch::Sender<Option<String>>,
     /// Wakes the loop that keeps the liveness report current.
     pub members_changed: Notify,
+    /// Makes the daemon stop, as a signal does.
+    pub shutdown_requested: Notify,
     /// The certificates that the store trusts.
     pub trust: Arc<Trust>,
     /// The certificates and keys of this member.

@@ -26,6 +26,7 @@ use super::options::{Peer, StoreOptions};
 use super::raft::leadership::{Leadership, PeerStatus};
 use super::raft::log_match::Replicas;
 use super::raft::network::{Addresses, Network};
+use super::raft::stopping::StoppingMembers;
 use super::raft::transport::{Rpc, Transport};
 use super::raft::types::node;
 use super::raft::{config, members, metrics, rpc_server};
@@ -84,6 +85,7 @@ impl Store {
             readers,
             tasks: Mutex::default(),
             contact: LeaderContact::new(),
+            stopping: StoppingMembers::default(),
             incoming: AtomicU64::new(0),
             lock: Mutex::new(Some(lock)),
             is_closing: AtomicBool::new(false),
@@ -256,6 +258,11 @@ impl Store {
     /// All members of the Raft group.
     pub fn peers(&self) -> Vec<PeerStatus> {
         metrics::peers(&self.inner)
+    }
+
+    /// The members that have announced that they stop.
+    pub fn stopping(&self) -> &StoppingMembers {
+        &self.inner.stopping
     }
 
     /// Adds a learner, and waits until it has all entries that were in the log when it was added. On the leader only.

@@ -19,6 +19,7 @@ use super::machine::{Progress, StateMachine};
 use super::options::{Peer, Timing};
 use super::raft::leadership::Leadership;
 use super::raft::network::Network;
+use super::raft::stopping::StoppingMembers;
 use super::raft::transport::TransportError;
 use super::raft::types::{Config, Proposal, common_level};
 use super::raft::wire::Outcome;
@@ -57,6 +58,7 @@ pub(super) struct Inner {
     pub(super) changing: tokio::sync::Mutex<()>,
     /// When the leader last sent something, and what it had committed.
     pub(super) contact: LeaderContact,
+    pub(super) stopping: StoppingMembers,
     /// Numbers the files of incoming snapshots.
     pub(super) incoming: AtomicU64,
     /// Held while the directory is in use.

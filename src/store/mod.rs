@@ -38,6 +38,7 @@ pub use machine::state_view::View;
 pub use machine::{AuditAsk, Changes, ChangesSince, Incoming};
 pub use options::{Peer, StoreOptions, Timing};
 pub use raft::leadership::{Leadership, PeerStatus, Role};
+pub use raft::stopping::StoppingMembers;
 pub use raft::transport::{BoxFuture, Rpc, Transport, TransportError};
 
 mod raft;

@@ -41,6 +41,7 @@ pub mod publish;
 pub mod read_source;
 pub mod rebuild;
 pub mod schema;
+pub mod shutdown;
 pub mod snapshot;
 pub mod source;
 pub mod status;

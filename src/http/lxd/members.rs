@@ -64,7 +64,7 @@ pub async fn replace(
             Method::PATCH => patched(&now, &body)?,
             _ => parse(&body)?,
         };
-        check_roles(&server.replica, &object, &new)?;
+        check_roles(&server.replica, &object, &new, method == Method::PUT && headers.contains_key("if-match"))?;
         let (own, (mut expect, mut changes)) = groups.assign(&object, new.groups)?;
         let spec = with_changes(&object, ClusterMemberPut { groups: own, ..new })?;
         if spec != object.spec {

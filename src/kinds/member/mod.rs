@@ -1,6 +1,8 @@
 //! Cluster members. Their records are written when the cluster is formed. A manifest may set the fields that users
 //! choose: description, failure domain, roles, groups and `scheduler.instance`.
 
+pub mod roles;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
@@ -9,6 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::registry::{Export, Handling, Problem, Prune, Resource, Routes, UnknownFields, Words, lenient};
 use super::tables::value;
 use crate::model::{Config, Key, MemberId, MemberName, Object, PlacementPolicy};
+
+pub use roles::VotePreference;
 
 /// The kind.
 pub struct Members;
@@ -35,7 +39,7 @@ pub struct Member {
     /// `default`.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub failure_domain: String,
-    /// Roles in addition to the database roles, which are assigned automatically: `event-hub`, `ovn-chassis`.
+    /// Roles given by hand: `control-plane` (votes first), `database-client` (no vote), `event-hub`, `ovn-chassis`.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
     pub roles: Vec<String>,
     /// The groups of the member. Empty means `default`.
@@ -146,10 +150,8 @@ impl Resource for Members {
             let text = format!("`scheduler.instance` must be one of all, group, manual, not `{word}`");
             problems.push(Problem::at_value("SB017", &["config", SCHEDULER], text));
         }
-        let automatic = spec.roles.iter().enumerate().filter(|(_, role)| role.starts_with("database"));
-        problems.extend(automatic.map(|(index, role)| {
-            let text = format!("the role `{role}` is given by the cluster itself");
-            Problem::at_value("SB017", &["roles", &index.to_string()], text)
+        problems.extend(spec.roles.iter().enumerate().filter_map(|(index, role)| {
+            Some(Problem::at_value("SB017", &["roles", &index.to_string()], roles::fault(role, &spec.roles)?))
         }));
         problems
     }

@@ -69,7 +69,7 @@ pub struct MemberGrammar {
     pub description: Option<String>,
     /// The cluster groups of the member.
     pub groups: Option<Vec<String>>,
-    /// Roles in addition to the database roles, which are assigned automatically: `event-hub`, `ovn-chassis`.
+    /// Roles given by hand: `control-plane` (votes first), `database-client` (no vote), `event-hub`, `ovn-chassis`.
     pub roles: Option<Vec<String>>,
     /// Keys of this member: `scheduler.instance`, `user.*`, and member-specific server keys such as
     /// `core.https_address`.

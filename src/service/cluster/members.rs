@@ -1,10 +1,11 @@
 //! Members in the form of LXD's API, and changes of their records.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::Groups;
 use crate::api::{ApiError, ClusterMember, ClusterMemberPut};
 use crate::kinds::member::Member;
+use crate::kinds::member::roles::{CLIENT, CONTROL_PLANE, LEADER, STANDBY, VOTER, VotePreference, is_automatic};
 use crate::model::{
     Key, Liveness, LogTrouble, MemberCondition, MemberId, MemberName, Object, Outdated, Spec, Timestamp,
 };
@@ -12,6 +13,7 @@ use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
 use crate::service::objects::records;
 use crate::service::replica::Replica;
+use crate::service::roles::assignment::RoleAssignment;
 use crate::store::Role;
 
 pub const COLLECTION: &str = "cluster/members";
@@ -23,7 +25,7 @@ const DEGRADED: &str = "Degraded";
 pub fn with_changes(object: &Object, new: ClusterMemberPut) -> Result<Spec, ApiError> {
     let mut record: Member = records::typed(object)?;
     let ClusterMemberPut { roles, failure_domain, description, config, groups } = new;
-    record.roles = roles.into_iter().filter(|role| !role.starts_with("database")).collect();
+    record.roles = roles.into_iter().filter(|role| !is_automatic(role)).collect();
     (record.failure_domain, record.description, record.config) = (failure_domain, description, config);
     record.groups = groups;
     records::revalidated(object, records::spec_of(&record)?)
@@ -40,19 +42,32 @@ pub fn editable(object: &Object, groups: &Groups) -> Result<ClusterMemberPut, Ap
     })
 }
 
-/// Refuses new database roles, because Raft assigns those. Clients send them back unchanged.
-pub fn check_roles(replica: &Replica, object: &Object, new: &ClusterMemberPut) -> Result<(), ApiError> {
+/// Refuses changes of the roles that the cluster assigns, and roles that leave nobody to vote. A client that
+/// `has_read` the member sends the assigned roles back; others may leave them out.
+pub fn check_roles(replica: &Replica, object: &Object, new: &ClusterMemberPut, has_read: bool) -> Result<(), ApiError> {
     let given = View::new(replica)?.database_roles(object);
-    let asked: Vec<&String> = new.roles.iter().filter(|role| role.starts_with("database")).collect();
-    match asked.iter().find(|role| !given.contains(role)) {
-        Some(role) => Err(ApiError::bad_request(format!("The {role:?} role cannot be added at this time"))),
-        None => Ok(()),
+    let refused = |role: &str, change: &str, instead: &str| {
+        let text = format!("The {role:?} role cannot be {change} at this time: give the member the role {instead:?}");
+        Err(ApiError::bad_request(text))
+    };
+    if let Some(role) = new.roles.iter().find(|role| is_automatic(role) && !given.contains(role)) {
+        return refused(role, "added", CONTROL_PLANE);
     }
+    if let Some(role) = given.iter().find(|role| has_read && *role != LEADER && !new.roles.contains(role)) {
+        return refused(role, "dropped", CLIENT);
+    }
+    let may_vote = |other: &Object| other.key != object.key && VotePreference::of(other) != VotePreference::Never;
+    if new.roles.iter().any(|role| role == CLIENT) && !replica.members()?.iter().any(may_vote) {
+        let name = &object.key.name;
+        return Err(ApiError::conflict(format!("{name} cannot be a {CLIENT}: no member would be left to vote")));
+    }
+    Ok(())
 }
 
 /// The data for showing members.
 pub struct View {
     voters: Vec<MemberId>,
+    standbys: BTreeSet<MemberId>,
     leader: Option<MemberId>,
     liveness: Liveness,
     outdated: Option<Outdated>,
@@ -69,9 +84,10 @@ impl View {
         let peers = node.store.peers();
         let leadership = node.store.leadership().borrow().clone();
         let leader = if leadership.is_me { Some(node.id) } else { leadership.leader.map(|leader| leader.id) };
-        let outdated = replica.outdated();
+        let (outdated, offline_after_ms) = (replica.outdated(), offline_after_ms(replica)?);
         Ok(Self {
             voters: peers.iter().filter(|peer| peer.role == Role::Voter).map(|peer| peer.peer.id).collect(),
+            standbys: RoleAssignment::read(replica, offline_after_ms)?.standbys(),
             // On an outdated replica the current leader is unknown.
             leader: leader.filter(|_| outdated.is_none()),
             liveness: replica.liveness(),
@@ -79,7 +95,7 @@ impl View {
             troubles: replica.log_troubles(),
             groups: Groups::read(replica)?,
             me: node.name.clone(),
-            offline_after_ms: offline_after_ms(replica)?,
+            offline_after_ms,
         })
     }
 
@@ -119,12 +135,12 @@ impl View {
     fn database_roles(&self, object: &Object) -> Vec<String> {
         let id = object.spec.0.get("id").and_then(serde_json::Value::as_u64).map(MemberId);
         let Some(id) = id else { return Vec::new() };
-        let mut roles = Vec::new();
-        if self.leader == Some(id) {
-            roles.push("database-leader".to_owned());
-        }
-        roles.push(if self.voters.contains(&id) { "database" } else { "database-standby" }.to_owned());
-        roles
+        let roles = [
+            (LEADER, self.leader == Some(id)),
+            (VOTER, self.voters.contains(&id)),
+            (STANDBY, self.standbys.contains(&id)),
+        ];
+        roles.into_iter().filter(|(_, has)| *has).map(|(role, _)| role.to_owned()).collect()
     }
 
     fn status(&self, name: &MemberName) -> (&'static str, String) {

@@ -131,6 +131,7 @@ pub async fn hand_over(replica: &Replica) -> Result<(), ApiError> {
     // Offline members are left out, so that a shutdown does not wait for them.
     let answers = |silent_ms: Option<u64>| silent_ms.is_some_and(|silent_ms| silent_ms <= SILENT_MS_MAX);
     others.retain(|peer| peer.peer.id != node.id && answers(peer.silent_ms));
+    others.retain(|peer| !node.store.stopping().contains(peer.peer.id));
     others.sort_by_key(|peer| (peer.role != Role::Voter, peer.silent_ms));
     let Some(first) = others.first() else {
         return Err(ApiError::bad_request("no other member can lead: add one, or remove the others from this one"));

@@ -9,6 +9,7 @@ pub mod members;
 pub mod metrics;
 pub mod network;
 pub mod rpc_server;
+pub mod stopping;
 pub mod transport;
 pub mod types;
 pub mod wire;

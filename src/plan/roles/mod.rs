@@ -1,0 +1,9 @@
+//! The database roles: which members vote, which stand by to replace a voter, and which should not lead.
+
+mod candidate;
+mod standbys;
+mod voters;
+
+pub use candidate::{Candidate, Limits};
+pub use standbys::standbys;
+pub use voters::{better_leader, resigned, voters};
