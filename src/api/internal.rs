@@ -10,6 +10,8 @@ pub const RAFT_SNAPSHOT: &str = "/internal/raft-snapshot";
 
 /// The liveness report of the leader.
 pub const LIVENESS: &str = "/internal/liveness";
+/// The measurements from which the leader derives the conditions of a member.
+pub const HEALTH: &str = "/internal/health";
 
 /// The challenge for a joiner: whether there is a cluster, and the parameters of its trust password.
 pub const JOIN_CHALLENGE: &str = "/internal/cluster/challenge";

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::MemberConfigKey;
 use crate::model::{
-    Claim, Config, Desired, Finding, Key, LastSeen, LogTrouble, MemberName, Object, Outdated, Revision, Secret,
-    Selection, Timestamp,
+    Claim, Config, Desired, Finding, Key, LastSeen, LogTrouble, MemberConditions, MemberName, Object, Outdated,
+    Revision, Secret, Selection, Timestamp,
 };
 
 /// The body of `POST /1.0/seedbed/plan`. The metadata of the response is the plan.
@@ -200,6 +200,9 @@ pub struct ObjectsReply {
     /// The members that are online but have trouble with their logs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub log_troubles: BTreeMap<MemberName, LogTrouble>,
+    /// The conditions of the members' machines: clocks, disks and certificates.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub conditions: MemberConditions,
     /// The configuration keys that are left out because their values are secrets, by object (`KIND/NAME`).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub hidden: BTreeMap<String, Vec<String>>,
@@ -224,6 +227,7 @@ impl ObjectsReply {
         self.objects = known.into_values().collect();
         (self.revision, self.last_log_index) = (newer.revision, newer.last_log_index);
         (self.liveness, self.outdated, self.log_troubles) = (newer.liveness, newer.outdated, newer.log_troubles);
+        self.conditions = newer.conditions;
     }
 }
 

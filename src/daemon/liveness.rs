@@ -27,9 +27,6 @@ const TELL_LIMIT: Duration = Duration::from_millis(400);
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 const ASK_LIMIT: Duration = Duration::from_secs(2);
 
-/// The last report that a member has accepted: names, whether they answer, and the problems with their logs.
-type Reported = Vec<(MemberName, bool, Option<LogTrouble>)>;
-
 /// Keeps the table of this member current until `stop`.
 pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
     let mut leadership = node.store.leadership();
@@ -80,8 +77,13 @@ async fn follow(
     }
 }
 
-async fn lead(server: &Server, node: &LocalMember, leadership: &Leadership, told: &mut BTreeMap<MemberName, Reported>) {
-    let (members, table) = match members(node).and_then(|members| {
+async fn lead(
+    server: &Server,
+    node: &LocalMember,
+    leadership: &Leadership,
+    told: &mut BTreeMap<MemberName, LivenessReport>,
+) {
+    let (members, mut table) = match members(node).and_then(|members| {
         let roll = roll(server, node, leadership, &members)?;
         Ok((members, roll))
     }) {
@@ -92,19 +94,20 @@ async fn lead(server: &Server, node: &LocalMember, leadership: &Leadership, told
             return;
         }
     };
-    server.replica.liveness_report.send_replace(HeardReport::now(table.clone()));
+    server.replica.liveness_report.send_modify(|last| {
+        table.continue_from(&last.report);
+        *last = HeardReport::now(table.clone());
+    });
     node.store.remember_confirmed(&table.confirmed);
     let is_reachable = |name: &MemberName| table.members.get(name).is_some_and(|seen| seen.reachable);
-    let trouble = |name: &MemberName| table.troubles.get(name).cloned();
-    let report: Reported = table.members.iter().map(|(name, it)| (name.clone(), it.reachable, trouble(name))).collect();
     let others = members.iter().map(|member| (MemberName(member.key.name.clone()), member.spec.text("address")));
     let late = others.filter(|(name, _)| {
-        *name != node.name && is_reachable(name) && told.get(name).is_none_or(|old| !is_same_report(old, &report))
+        *name != node.name && is_reachable(name) && told.get(name).is_none_or(|old| !is_same_report(old, &table))
     });
     for (name, has_taken) in join_all(late.map(|(name, address)| tell(server, name, address.to_owned(), &table))).await
     {
         match has_taken {
-            true => told.insert(name, report.clone()),
+            true => told.insert(name, table.clone()),
             // The member may have asked meanwhile and have got an older report. It gets the next one in any case.
             false => told.remove(&name),
         };
@@ -119,13 +122,12 @@ fn members(node: &LocalMember) -> Result<Vec<Object>, StoreError> {
 }
 
 /// Whether two reports differ at most in times, which are not worth a new report.
-fn is_same_report(old: &Reported, new: &Reported) -> bool {
-    let is_like = |(one, two): (&Option<LogTrouble>, &Option<LogTrouble>)| match (one, two) {
-        (Some(one), Some(two)) => one.is_like(two),
-        (one, two) => one == two,
-    };
-    old.len() == new.len()
-        && old.iter().zip(new).all(|(old, new)| old.0 == new.0 && old.1 == new.1 && is_like((&old.2, &new.2)))
+fn is_same_report(old: &LivenessReport, new: &LivenessReport) -> bool {
+    old.members.keys().eq(new.members.keys())
+        && old.silent_since == new.silent_since
+        && old.conditions == new.conditions
+        && old.troubles.keys().eq(new.troubles.keys())
+        && old.troubles.values().zip(new.troubles.values()).all(|(old, new)| old.is_like(new))
 }
 
 fn roll(
@@ -153,6 +155,7 @@ fn roll(
         members,
         troubles,
         confirmed,
+        ..LivenessReport::default()
     }))
 }
 

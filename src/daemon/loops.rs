@@ -14,6 +14,7 @@ use crate::host::Clock;
 use crate::model::{Key, MemberName, Object};
 use crate::reconcile::{Activity, run_leader, run_member};
 use crate::service::SystemRng;
+use crate::service::health::monitor;
 use crate::service::instances::{ephemeral, expiry, schedule};
 use crate::service::roles::shutdown::announce_start;
 use crate::service::transfer::cleanup;
@@ -46,6 +47,7 @@ impl Loops {
         tasks.spawn(run_leader(node.store.clone(), clock, chance, stopped.clone()));
         tasks.spawn(liveness::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(announce_start(Arc::clone(server), stopped.clone()));
+        tasks.spawn(monitor::run(Arc::clone(server), stopped.clone()));
         let readers = sources::Readers { server: Arc::clone(server), loader: Arc::clone(loader), homes: sources };
         tasks.spawn(sources::run(readers, Arc::clone(node), stopped.clone()));
         tasks.spawn(webhooks::run(Arc::clone(server), Arc::clone(node), stopped.clone()));

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::health::MemberConditions;
 use super::log_trouble::LogTrouble;
 use super::name::MemberName;
 use super::number::{MemberId, Term, Timestamp};
@@ -47,6 +48,12 @@ pub struct LivenessReport {
     /// restored from an old copy.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub confirmed: BTreeMap<MemberId, u64>,
+    /// The last heartbeat of each silent member. It is fixed once, so that all members show the same time.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub silent_since: BTreeMap<MemberName, Timestamp>,
+    /// The conditions of the machines.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub conditions: MemberConditions,
 }
 
 /// One member's liveness at the time of the report.
@@ -84,6 +91,15 @@ impl LivenessReport {
     /// Whether this report is newer than `other`.
     pub fn is_newer_than(&self, other: &Self) -> bool {
         (self.term, self.leading_ms) > (other.term, other.leading_ms)
+    }
+
+    /// Takes over what lasts from the report before: the conditions, and since when members are silent.
+    pub fn continue_from(&mut self, before: &Self) {
+        self.conditions = before.conditions.clone();
+        for (name, seen) in self.members.iter().filter(|(_, seen)| !seen.reachable) {
+            let since = before.silent_since.get(name).copied().unwrap_or(earlier(self.at, seen.silent_ms));
+            self.silent_since.insert(name.clone(), since);
+        }
     }
 
     /// The liveness now, derived from a report of this age. The leader reports every change at once, so silent members

@@ -30,7 +30,7 @@ pub use config::Config;
 pub use desired::{Declared, Desired, Selection, own_of};
 pub use finding::{Finding, Label, Place, Severity, pointer, steps_of};
 pub use freshness::{Lack, Outdated, SILENT_MS_MAX};
-pub use health::{MemberCondition, MemberConditionReason};
+pub use health::{DiskSpace, HealthSample, MemberCondition, MemberConditionReason, MemberConditions};
 pub use key::Key;
 pub use liveness::{LastSeen, Liveness, LivenessReport, MemberLiveness};
 pub use log_trouble::LogTrouble;

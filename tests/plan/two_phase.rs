@@ -150,7 +150,7 @@ fn a_member_that_is_down_is_found_before_anything_is_changed() {
     for (key, _) in BOTH {
         let mut world = defined(key);
         world.lose("node3");
-        let down = said(500, "peer node 10.93.0.3:8443 is down");
+        let down = said(503, "peer node 10.93.0.3:8443 is down");
         assert_eq!(refused(&mut world, key, Call::Create, plain(key)), down);
         let mut world = created(key);
         world.lose("node3");
@@ -214,7 +214,7 @@ fn one_step_defines_and_creates_on_all_members() {
         assert_eq!(refused(&mut world, key, Call::CreateEverywhere, plain(key)).0, 500, "it is there");
         let mut world = World::with_members(3);
         world.lose("node3");
-        let down = said(500, "peer node 10.93.0.3:8443 is down");
+        let down = said(503, "peer node 10.93.0.3:8443 is down");
         assert_eq!(refused(&mut world, key, Call::CreateEverywhere, plain(key)), down);
         assert!(world.state().get(&key.parse().expect("a key")).is_none());
     }

@@ -16,7 +16,7 @@ use crate::cli::failure::Failure;
 use crate::cli::screen::Table;
 use crate::cli::session::{Session, failure};
 use crate::client::Force;
-use crate::model::{Key, MemberName, Secret, printable};
+use crate::model::{MemberName, Secret, printable};
 
 /// The arguments of `seedbed cluster`.
 #[derive(Args, Debug)]
@@ -119,11 +119,12 @@ pub async fn list(session: &Session) -> Result<(), Failure> {
         table.push([server_name, url, &roles, architecture, failure_domain, description, &state, message]);
     }
     session.screen.write_table(&table, &json!(members))?;
-    if members.iter().any(|member| member.status == "Degraded") {
-        let troubles = session.client.objects(&[Key::membership()]).await.map_err(failure)?.log_troubles;
-        for (member, trouble) in &troubles {
-            session.screen.say(&format!("{member}: {trouble}.\n  {}", trouble.remedy(member)));
-        }
+    for member in &members {
+        member
+            .conditions
+            .iter()
+            .flat_map(|it| it.lines(&member.server_name))
+            .for_each(|line| session.screen.say(&line));
     }
     Ok(())
 }

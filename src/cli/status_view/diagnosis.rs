@@ -20,7 +20,10 @@ impl StatusView {
             lines.extend(self.silence(member, &moment.since(*heard)));
         }
         for (member, trouble) in &self.log_troubles {
-            lines.extend([format!("{member}: {trouble}."), format!("  {}", trouble.remedy(member))]);
+            lines.extend(trouble.condition(member).lines(member.as_str()));
+        }
+        for (member, conditions) in &self.conditions {
+            lines.extend(conditions.iter().flat_map(|condition| condition.lines(member.as_str())));
         }
         lines
     }

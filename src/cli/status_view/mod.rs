@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::api::{ObjectsReply, RunningStep};
 use crate::kinds::{self, Export};
 use crate::model::{
-    Generation, Key, LastSeen, LogTrouble, MemberName, Object, Outdated, Phase, PlacementPolicy, Revision, Timestamp,
+    Generation, Key, LastSeen, LogTrouble, MemberConditions, MemberName, Object, Outdated, Phase, PlacementPolicy,
+    Revision, Timestamp,
 };
 use crate::plan::RolloutProgress;
 
@@ -31,6 +32,8 @@ pub struct StatusView {
     pub outdated: Option<Outdated>,
     /// Members that answer, with trouble in their log.
     pub log_troubles: BTreeMap<MemberName, LogTrouble>,
+    /// The conditions of the members' machines; only in a view of all objects.
+    pub conditions: MemberConditions,
     /// One row for each object.
     pub rows: Vec<Row>,
     /// Further notices; only in a view of all objects.
@@ -109,8 +112,9 @@ impl StatusView {
         members.dedup();
         let notices = if keys.is_empty() { Notice::of(&reply.objects, &reply.liveness) } else { Vec::new() };
         let log_troubles = reply.log_troubles.clone();
+        let conditions = if keys.is_empty() { reply.conditions.clone() } else { MemberConditions::new() };
         let steps = Vec::new();
-        Self { revision: reply.revision, members, silent, outdated, log_troubles, rows, notices, steps }
+        Self { revision: reply.revision, members, silent, outdated, log_troubles, conditions, rows, notices, steps }
     }
 
     /// The same view with those of these steps that concern its objects. They are not part of the stored state.

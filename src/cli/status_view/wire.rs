@@ -18,6 +18,9 @@ impl StatusView {
             if let Some(trouble) = self.log_troubles.get(name) {
                 value["log_trouble"] = json!(trouble);
             }
+            if let Some(conditions) = self.conditions.get(name) {
+                value["conditions"] = json!(conditions);
+            }
             value
         };
         let mut value = json!({

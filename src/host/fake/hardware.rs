@@ -1,10 +1,13 @@
 //! The hardware of a fake machine: a small server, which never changes.
 
+use std::path::PathBuf;
+
 use crate::host::hardware::{
     Card, Cards, Core, CpuSocket, Disk, Disks, Hardware, MemoryResources, NetworkCard, NetworkPort, PciDevice,
     Processors, Resources, SystemLoad, SystemResources, SystemType, Thread,
 };
 use crate::host::{HostFuture, Mac};
+use crate::model::DiskSpace;
 
 const CORES: u64 = 4;
 const MEMORY_BYTES: u64 = 8 << 30;
@@ -31,6 +34,13 @@ impl Hardware for FakeHardware {
             },
         };
         Box::pin(std::future::ready(Ok(resources)))
+    }
+
+    fn disk_space(&self, _: PathBuf) -> HostFuture<'_, DiskSpace> {
+        Box::pin(std::future::ready(Ok(DiskSpace {
+            available_bytes: DISK_BYTES - USED_BYTES,
+            total_bytes: DISK_BYTES,
+        })))
     }
 
     fn load(&self) -> HostFuture<'_, SystemLoad> {

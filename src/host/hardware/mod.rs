@@ -7,10 +7,13 @@ mod memory;
 mod processors;
 mod system;
 
+use std::path::PathBuf;
+
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::HostFuture;
+use crate::model::DiskSpace;
 
 pub use cards::{Card, Cards, DrmDevice, Gpu, NetworkCard, NetworkPort, NvidiaDevice, PciDevice, VirtualFunctions};
 pub use disks::{Disk, Disks, Partition};
@@ -25,6 +28,9 @@ pub trait Hardware: Send + Sync {
 
     /// The load.
     fn load(&self) -> HostFuture<'_, SystemLoad>;
+
+    /// The space of the file system that has this path.
+    fn disk_space(&self, path: PathBuf) -> HostFuture<'_, DiskSpace>;
 }
 
 /// The hardware of a machine.

@@ -15,6 +15,7 @@ use crate::service::access::caller::Caller;
 use crate::service::cluster::departure::{CURRENT_LIMIT, take_down};
 use crate::service::cluster::lifecycle::LeaveReason;
 use crate::service::error::store_failed;
+use crate::service::health::sample::measure;
 use crate::service::server::Server;
 use crate::service::wire::parse;
 
@@ -32,6 +33,12 @@ pub async fn set_liveness(
         server.replica.clock.follow(at);
     }
     ApiResponse::done()
+}
+
+/// `GET /internal/health`: the measurements of this member, for the leader.
+pub async fn health(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
+    caller.member()?;
+    ApiResponse::of(&measure(&server).await)
 }
 
 /// `GET /internal/liveness`: the last report, for a member that has just started.

@@ -111,6 +111,8 @@ fn respond(server: &Server, reply: ObjectsReply) -> ApiResult {
     liveness.retain(|name, _| is_member(name));
     let mut log_troubles = server.replica.log_troubles();
     log_troubles.retain(|name, _| is_member(name));
+    let mut conditions = server.replica.machine_conditions();
+    conditions.retain(|name, _| is_member(name));
     let hidden = reply.objects.iter().map(|object| (object.key.to_string(), secrets(object)));
     let hidden = hidden.filter(|(_, keys)| !keys.is_empty()).collect();
     ApiResponse::of(&ObjectsReply {
@@ -119,6 +121,7 @@ fn respond(server: &Server, reply: ObjectsReply) -> ApiResult {
         liveness,
         outdated: server.replica.outdated(),
         log_troubles,
+        conditions,
         hidden,
         ..reply
     })

@@ -7,9 +7,9 @@ use std::time::Duration;
 use axum::extract::{Request, State};
 use axum::http::Method;
 use axum::middleware::Next;
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 
-use crate::api::paths;
+use crate::api::{ApiError, paths};
 use crate::model::{Lack, SILENT_MS_MAX};
 use crate::service::access::caller::Caller;
 use crate::service::server::Server;
@@ -22,9 +22,24 @@ const OLD: Duration = Duration::from_millis(SILENT_MS_MAX);
 /// Paths that do not read the store, or do not need current data.
 const LOCAL: [&str; 2] = [paths::EVENTS, paths::METRICS];
 
+/// How long after its start a member waits to hear a leader, before it answers with what it has.
+const FIRST_CONTACT: Duration = Duration::from_secs(2);
+
+/// Paths below which an operator finds out what is wrong: they are answered while this member is behind.
+const DIAGNOSTIC: [&str; 3] = [paths::CLUSTER, paths::OPERATIONS, "/1.0/seedbed/"];
+
 /// Catches up with the leader before a read of a trusted caller.
 pub async fn catch_up(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
-    if is_about_the_state(&request) && server.replica.store().leadership().borrow().leader.is_some() {
+    let path = request.uri().path();
+    let is_diagnostic = path == paths::SERVER || DIAGNOSTIC.iter().any(|prefix| path.starts_with(prefix));
+    let reads = is_about_the_state(&request);
+    if reads
+        && !is_diagnostic
+        && let Err(error) = wait_for_missed_entries(&server).await
+    {
+        return error.into_response();
+    }
+    if reads && server.replica.store().leadership().borrow().leader.is_some() {
         let store = server.replica.store();
         let barrier = tokio::time::timeout(patience(&store.freshness()), store.barrier()).await;
         if !matches!(barrier, Ok(Ok(_))) {
@@ -32,6 +47,17 @@ pub async fn catch_up(State(server): State<Arc<Server>>, request: Request, next:
         }
     }
     next.run(request).await
+}
+
+/// A member that comes back gets what it has missed before it serves: LXD's clients do not see that an answer is old.
+async fn wait_for_missed_entries(server: &Server) -> Result<(), ApiError> {
+    let store = server.replica.store();
+    let mut copy = store.freshness();
+    if copy.age.is_none() && copy.open_for < FIRST_CONTACT {
+        let _no_leader = tokio::time::timeout(FIRST_CONTACT - copy.open_for, store.barrier()).await;
+        copy = store.freshness();
+    }
+    if copy.lack == Some(Lack::Entries) { server.replica.require_current().await } else { Ok(()) }
 }
 
 /// The time limit for catching up. It is the full one when the member receives entries or has just started.

@@ -130,6 +130,7 @@ fn internal_routes() -> Router<Arc<Server>> {
         .route(api::internal::RESIGN, post(resign::resign))
         .route(api::internal::STOPPING, put(resign::stopping))
         .route(api::internal::SHUTDOWN, put(resign::shutdown))
+        .route(api::internal::HEALTH, get(liveness::health))
         .route(api::internal::LIVENESS, put(liveness::set_liveness).get(liveness::liveness))
         .route(&format!("{}/{{name}}", api::internal::RAFT), post(raft::call))
         .route(api::internal::RAFT_SNAPSHOT, post(raft::snapshot))

@@ -1,7 +1,14 @@
 //! Conditions of a member: what needs the attention of an operator. They are never stored, and end with their cause.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::model::name::MemberName;
+
+/// The conditions of the members that have any.
+pub type MemberConditions = BTreeMap<MemberName, Vec<MemberCondition>>;
 
 /// One thing that is wrong with a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -12,6 +19,13 @@ pub struct MemberCondition {
     pub message: String,
     /// What to do about it.
     pub remedy: String,
+}
+
+impl MemberCondition {
+    /// The condition of `member` on a screen: what is wrong, and below it what to do.
+    pub fn lines(&self, member: &str) -> [String; 2] {
+        [format!("{member}: {}.", self.message), format!("  {}", self.remedy)]
+    }
 }
 
 /// The cause of a [`MemberCondition`].

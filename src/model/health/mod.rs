@@ -1,5 +1,7 @@
-//! The health of members.
+//! The health of members: what they measure, and the conditions that follow from it.
 
 mod condition;
+mod sample;
 
-pub use condition::{MemberCondition, MemberConditionReason};
+pub use condition::{MemberCondition, MemberConditionReason, MemberConditions};
+pub use sample::{DiskSpace, HealthSample};

@@ -61,7 +61,8 @@ pub struct PeerCertificate {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Validity {
     from: Timestamp,
-    until: Timestamp,
+    /// When it ends.
+    pub until: Timestamp,
 }
 
 impl Validity {

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use crate::api::ApiError;
 use crate::kinds::member::id_of;
 use crate::model::{
-    Key, Lack, LastSeen, Liveness, LivenessReport, LogTrouble, MemberId, MemberName, Outdated, SILENT_MS_MAX,
-    Timestamp, millis,
+    Key, Lack, LastSeen, Liveness, LivenessReport, LogTrouble, MemberConditions, MemberId, MemberName, Outdated,
+    SILENT_MS_MAX, Timestamp, millis,
 };
 use crate::service::replica::{HeardReport, Replica};
 use crate::store::{Freshness, Role};
@@ -48,6 +48,29 @@ impl Replica {
         let age_ms = millis(last.at.elapsed());
         let now = |(name, trouble): (&MemberName, &LogTrouble)| Some((name.clone(), trouble.later(age_ms)?));
         last.report.troubles.iter().filter_map(now).collect()
+    }
+
+    /// The conditions of the machines, from the report of the leader. Empty without a leader.
+    pub fn machine_conditions(&self) -> MemberConditions {
+        let conditions = self.liveness_report.borrow().report.conditions.clone();
+        if conditions.is_empty() || self.outdated().is_none() { conditions } else { MemberConditions::new() }
+    }
+
+    /// The error for what only `member` can do, while it does not answer.
+    pub fn offline_error(&self, member: &MemberName) -> ApiError {
+        // Without a leader this member may be the one that is cut off, and nobody can be removed.
+        if let Some(outdated) = self.outdated() {
+            return ApiError::unavailable(format!(
+                "member {member} is offline, or {}",
+                outdated_error(&outdated).message
+            ));
+        }
+        let silence = self.liveness().silent_ms(member).map(|ms| format!(" (silent for {} s)", ms / 1000));
+        ApiError::unavailable(format!(
+            "member {member} is offline{}: nothing can be done on it until it is back. Start its daemon, or if it is lost \
+             for good: seedbed cluster remove {member} --force",
+            silence.unwrap_or_default()
+        ))
     }
 
     /// On the leader: marks members as reachable that have answered a heartbeat since the last report.

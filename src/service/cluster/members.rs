@@ -7,7 +7,8 @@ use crate::api::{ApiError, ClusterMember, ClusterMemberPut};
 use crate::kinds::member::Member;
 use crate::kinds::member::roles::{CLIENT, CONTROL_PLANE, LEADER, STANDBY, VOTER, VotePreference, is_automatic};
 use crate::model::{
-    Key, Liveness, LogTrouble, MemberCondition, MemberId, MemberName, Object, Outdated, Spec, Timestamp,
+    Key, Liveness, LogTrouble, MemberCondition, MemberConditions, MemberId, MemberName, Object, Outdated, Spec,
+    Timestamp,
 };
 use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
@@ -72,6 +73,8 @@ pub struct View {
     liveness: Liveness,
     outdated: Option<Outdated>,
     troubles: BTreeMap<MemberName, LogTrouble>,
+    conditions: MemberConditions,
+    silent_since: BTreeMap<MemberName, Timestamp>,
     groups: Groups,
     me: MemberName,
     offline_after_ms: u64,
@@ -85,6 +88,7 @@ impl View {
         let leadership = node.store.leadership().borrow().clone();
         let leader = if leadership.is_me { Some(node.id) } else { leadership.leader.map(|leader| leader.id) };
         let (outdated, offline_after_ms) = (replica.outdated(), offline_after_ms(replica)?);
+        let silent_since = replica.liveness_report.borrow().report.silent_since.clone();
         Ok(Self {
             voters: peers.iter().filter(|peer| peer.role == Role::Voter).map(|peer| peer.peer.id).collect(),
             standbys: RoleAssignment::read(replica, offline_after_ms)?.standbys(),
@@ -93,6 +97,8 @@ impl View {
             liveness: replica.liveness(),
             outdated,
             troubles: replica.log_troubles(),
+            conditions: replica.machine_conditions(),
+            silent_since,
             groups: Groups::read(replica)?,
             me: node.name.clone(),
             offline_after_ms,
@@ -125,11 +131,13 @@ impl View {
 
     fn offline_since(&self, name: &MemberName) -> Option<Timestamp> {
         let seen = self.liveness.members.get(name).filter(|seen| !seen.reachable && self.outdated.is_none())?;
-        (*name != self.me && self.liveness.at.since_ms(seen.heard) >= self.offline_after_ms).then_some(seen.heard)
+        let since = self.silent_since.get(name).copied().unwrap_or(seen.heard);
+        (*name != self.me && self.liveness.at.since_ms(seen.heard) >= self.offline_after_ms).then_some(since)
     }
 
     fn conditions(&self, name: &MemberName) -> Vec<MemberCondition> {
-        self.troubles.get(name).map(|trouble| trouble.condition(name)).into_iter().collect()
+        let of_log = self.troubles.get(name).map(|trouble| trouble.condition(name));
+        of_log.into_iter().chain(self.conditions.get(name).cloned().unwrap_or_default()).collect()
     }
 
     fn database_roles(&self, object: &Object) -> Vec<String> {
@@ -144,10 +152,11 @@ impl View {
     }
 
     fn status(&self, name: &MemberName) -> (&'static str, String) {
-        let online = match self.troubles.get(name) {
-            Some(trouble) => (DEGRADED, trouble.to_string()),
-            None => ("Online", "Fully operational".to_owned()),
-        };
+        let messages: Vec<String> = self.conditions(name).into_iter().map(|condition| condition.message).collect();
+        let online = (
+            if self.troubles.contains_key(name) { DEGRADED } else { "Online" },
+            if messages.is_empty() { "Fully operational".to_owned() } else { messages.join("; ") },
+        );
         if *name == self.me {
             let old = self
                 .outdated
@@ -161,11 +170,12 @@ impl View {
             return (word, "no heartbeat yet".to_owned());
         };
         let silent_ms = self.liveness.at.since_ms(seen.heard);
-        let silence = format!("No heartbeat for {} ({})", seconds(silent_ms), rfc3339(seen.heard));
+        let since = self.silent_since.get(name).copied().unwrap_or(seen.heard);
+        let silence = format!("No heartbeat for {} ({})", seconds(silent_ms), rfc3339(since));
         match &self.outdated {
             _ if seen.reachable => online,
             Some(_) => ("Unknown", silence),
-            None if silent_ms < self.offline_after_ms => online,
+            None if silent_ms < self.offline_after_ms => (online.0, silence),
             None => ("Offline", silence),
         }
     }
@@ -179,7 +189,7 @@ fn seconds(ms: u64) -> String {
 pub fn offline_after_ms(replica: &Replica) -> Result<u64, ApiError> {
     let config = replica.store().get(&Key::server()).map_err(store_failed)?.map(|object| object.spec.config());
     let seconds = config.and_then(|config| config.value("cluster.offline_threshold")?.parse::<u64>().ok());
-    Ok(seconds.unwrap_or(20) * 1000)
+    Ok(seconds.unwrap_or(20).saturating_mul(1000))
 }
 
 fn or_default(text: String) -> String {

@@ -72,9 +72,9 @@ pub async fn find(server: &Server, caller: &Caller, path: &ObjectPath) -> Result
 pub fn require_online(server: &Server, instance: &Object) -> Result<(), ApiError> {
     let me = server.replica.node().name.clone();
     match member_of(instance) {
-        Some(member) if *member != me && !server.replica.liveness().is_reachable(member) => Err(ApiError::unavailable(
-            format!("member {member} is offline: nothing can be done on it until it is back"),
-        )),
+        Some(member) if *member != me && !server.replica.liveness().is_reachable(member) => {
+            Err(server.replica.offline_error(member))
+        }
         Some(_) | None => Ok(()),
     }
 }

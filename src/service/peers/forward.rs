@@ -32,9 +32,7 @@ pub async fn to_member(
 ) -> Result<PeerResponse, ApiError> {
     let record = server.replica.member(member)?;
     if !server.replica.liveness().is_reachable(member) {
-        return Err(ApiError::unavailable(format!(
-            "member {member} is offline: nothing can be done on it until it is back"
-        )));
+        return Err(server.replica.offline_error(member));
     }
     let (address, by) = (record.spec.text("address"), caller.audit());
     let forwarding = server.peers.forward(address, &by, request);

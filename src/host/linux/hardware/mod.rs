@@ -18,6 +18,7 @@ use tokio::task::spawn_blocking;
 use super::Runner;
 use crate::host::hardware::{Hardware, Resources, SystemLoad, SystemType};
 use crate::host::{HostError, HostFuture};
+use crate::model::DiskSpace;
 use entry::Entry;
 
 /// The hardware of this machine.
@@ -58,6 +59,15 @@ impl Hardware for LinuxHardware {
                 system: system::system(top, system_type),
             })
             .await
+        })
+    }
+
+    fn disk_space(&self, path: PathBuf) -> HostFuture<'_, DiskSpace> {
+        Box::pin(async move {
+            let doing = format!("measure {}", path.display());
+            let measured = self.read(move |_| rustix::fs::statvfs(&path)).await?;
+            let stat = measured.map_err(|cause| HostError::passing(doing, "Unreadable", cause))?;
+            Ok(DiskSpace { available_bytes: stat.f_bavail * stat.f_frsize, total_bytes: stat.f_blocks * stat.f_frsize })
         })
     }
 

@@ -1,0 +1,24 @@
+//! The measurements of this member.
+
+use crate::client::der_of;
+use crate::model::{HealthSample, Timestamp};
+use crate::service::access::caller::Validity;
+use crate::service::access::credentials::Pair;
+use crate::service::server::Server;
+
+/// Measures now.
+pub async fn measure(server: &Server) -> HealthSample {
+    // The database may have a disk of its own.
+    let disk = server.host.hardware.disk_space(server.host.dirs.state.join("database")).await;
+    let (own, presented) = (server.credentials.server(), server.credentials.presented());
+    HealthSample {
+        clock: server.replica.machine_time(),
+        disk: disk.inspect_err(|error| tracing::debug!(%error, "the free space is unknown")).ok(),
+        member_certificate_until: valid_until(own),
+        cluster_certificate_until: valid_until(&presented).filter(|_| presented.certificate != own.certificate),
+    }
+}
+
+fn valid_until(pair: &Pair) -> Option<Timestamp> {
+    der_of(&pair.certificate).map(|der| Validity::of(&der).until)
+}
