@@ -4,6 +4,7 @@ mod apply;
 mod arguments;
 mod command;
 mod duration;
+mod editor;
 mod exit;
 mod failure;
 mod follow;

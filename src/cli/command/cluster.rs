@@ -1,5 +1,8 @@
 //! `seedbed cluster`: the members, as in LXD's client.
 
+mod member;
+mod member_info;
+
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
@@ -36,6 +39,8 @@ enum ClusterVerb {
         /// The member
         member: String,
     },
+    #[command(flatten)]
+    Member(member::MemberVerb),
     /// Print a token with which a new member joins
     Add {
         /// The name that the new member gets
@@ -87,6 +92,7 @@ enum ClusterVerb {
 /// An error of the daemon.
 pub async fn run(args: &ClusterArgs, session: &Session) -> Result<Exit, Failure> {
     match &args.verb {
+        ClusterVerb::Member(verb) => return member::run(verb, session).await,
         ClusterVerb::List => list(session).await?,
         ClusterVerb::Show { member } => show(member, session).await?,
         ClusterVerb::Add { member } => add(member, session).await?,

@@ -55,6 +55,8 @@ pub async fn replace(
     body: Bytes,
 ) -> ApiResult {
     caller.trusted()?;
+    let is_conditional = method == Method::PUT && headers.contains_key("if-match");
+    let has_read = is_conditional && parse::<serde_json::Value>(&body).is_ok_and(|it| it.get("roles").is_some());
     commit_changes(&server, &caller.audit(), || {
         let object = server.replica.member(&name)?;
         let groups = Groups::read(&server.replica)?;
@@ -64,7 +66,7 @@ pub async fn replace(
             Method::PATCH => patched(&now, &body)?,
             _ => parse(&body)?,
         };
-        check_roles(&server.replica, &object, &new, method == Method::PUT && headers.contains_key("if-match"))?;
+        check_roles(&server.replica, &object, &new, has_read)?;
         let (own, (mut expect, mut changes)) = groups.assign(&object, new.groups)?;
         let spec = with_changes(&object, ClusterMemberPut { groups: own, ..new })?;
         if spec != object.spec {
