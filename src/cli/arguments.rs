@@ -14,7 +14,7 @@ use super::command::{
 use super::exit::Exit;
 use super::remote::RemoteArgs;
 use super::sandbox;
-use super::screen::{Colour, Format};
+use super::screen::{Colour, Format, ListOptions, with_list_options};
 use crate::kinds::storage_pool::StoragePool;
 use crate::kinds::{Kind, Resource as _};
 
@@ -51,6 +51,9 @@ pub struct Global {
     /// Leave out everything but data and errors
     #[arg(short, long, global = true)]
     pub quiet: bool,
+    /// The options of a list, if the command is one and has any.
+    #[arg(skip)]
+    pub list: Option<&'static ListOptions>,
 }
 
 /// The commands that do not belong to a resource kind.
@@ -180,10 +183,12 @@ pub enum CommandLine {
 
 /// The whole command line, with a noun for each resource kind. Volumes have theirs below that of their pools.
 pub fn command() -> Command {
-    noun::nouns(Cli::command()).mut_subcommands(|noun| match noun.get_name() == StoragePool::WORDS.noun {
-        true => noun.subcommand(volume::grammar()),
-        false => noun,
-    })
+    let program =
+        noun::nouns(Cli::command()).mut_subcommands(|noun| match noun.get_name() == StoragePool::WORDS.noun {
+            true => noun.subcommand(volume::grammar()),
+            false => noun,
+        });
+    with_list_options(program)
 }
 
 /// Parses a command line.
@@ -192,7 +197,9 @@ pub fn command() -> Command {
 /// Help, the version, or a usage error.
 pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Global, CommandLine), clap::Error> {
     let matches = command().try_get_matches_from(arguments)?;
-    let global = Global::from_arg_matches(&matches)?;
+    // They last as long as the process, so that a `Screen` can be copied.
+    let list = ListOptions::of(&matches).map(|list| &*Box::leak(Box::new(list)));
+    let global = Global { list, ..Global::from_arg_matches(&matches)? };
     if global.remote.remote_url.is_some() {
         refuse_local(&matches)?;
     }

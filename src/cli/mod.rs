@@ -50,13 +50,16 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
         Ok(parsed) => parsed,
         Err(refusal) => return explain(&refusal),
     };
-    let screen = Screen::new(global.format, global.color, global.quiet);
+    let screen = Screen { list: global.list, ..Screen::new(global.format, global.color, global.quiet) };
     let session = match Session::open(&global.state_dir, global.remote.or_environment(), screen) {
         Ok(session) => session,
         Err(failure) => return screen.fail(&failure),
     };
     let ended = runtime(&invocation).and_then(|runtime| runtime.block_on(dispatch(invocation, &session)));
     match ended {
+        Ok(_) if screen.list.is_some_and(|list| !list.is_used()) => {
+            screen.fail(&Failure::usage("--columns, --sort and --filter are for lists, and this is none"))
+        }
         Ok(exit) => session.ended(exit),
         Err(failure) => screen.fail(&failure),
     }

@@ -60,7 +60,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
 
 fn show(report: &DriftReport, screen: Screen) -> Result<(), Failure> {
     let value = serde_json::to_value(report).map_err(|cause| Failure::because("write the report", &cause))?;
-    if report.drift.is_empty() && !screen.format.is_for_programs() {
+    if report.drift.is_empty() && !screen.format.is_for_programs() && screen.list.is_none() {
         return Ok(());
     }
     let moment = Moment::here();

@@ -73,7 +73,11 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
 pub fn show(view: &StatusView, moment: &Moment, session: &Session) -> Result<(), Failure> {
     let screen = session.screen;
     match screen.format {
-        Format::Table | Format::Compact => screen.write(&view.render(screen.data, moment)),
+        _ if screen.list.is_some() => screen.write_table(&view.table(screen.data), &serde_json::Value::Null),
+        Format::Table | Format::Compact => screen.write(&match screen.columns {
+            Some(width) => view.render_in(screen.data, moment, width),
+            None => view.render(screen.data, moment),
+        }),
         Format::Csv => screen.write(&view.table(crate::cli::screen::Palette::plain()).csv()),
         Format::Json | Format::Yaml => screen.write_value(&view.json(moment)),
     }

@@ -5,7 +5,7 @@ use super::palette::{columns, is_painted};
 /// The blanks between two columns.
 pub(super) const GAP: usize = 2;
 
-/// The least width of a column. A table that does not fit then is wider than the terminal.
+/// No column shrinks below this width.
 const COLUMN_MIN: usize = 10;
 
 /// Which columns have content in any row.
@@ -13,16 +13,32 @@ pub(super) fn filled(columns: usize, rows: &[Vec<String>]) -> Vec<bool> {
     (0..columns).map(|column| rows.iter().any(|row| row.get(column).is_some_and(|cell| !cell.is_empty()))).collect()
 }
 
-/// The widths of the columns with which they fit in `width`: the widest columns shrink first.
-pub(super) fn shares(wanted: &[usize], width: usize) -> Vec<usize> {
+/// The width that a cell needs on a terminal of `width`. Names and addresses stay whole, so that they can be copied,
+/// unless they take more than half of it.
+pub(super) fn least(cell: &str, width: usize) -> usize {
+    match is_painted(cell) {
+        true => cell.lines().map(columns).max().unwrap_or(0),
+        false => cell.split_whitespace().map(columns).max().unwrap_or(0).min(width / 2),
+    }
+}
+
+/// The widths of the columns with which they fit in `width`, if there are any: the widest columns shrink first.
+pub(super) fn shares(wanted: &[usize], least: &[usize], width: usize) -> Option<Vec<usize>> {
     let mut shares = wanted.to_vec();
     let gaps = GAP * wanted.len().saturating_sub(1);
     while shares.iter().sum::<usize>() + gaps > width {
-        let widest = shares.iter().copied().max().unwrap_or_default();
-        let Some(at) = shares.iter().rposition(|share| *share == widest && widest > COLUMN_MIN) else { break };
-        shares[at] -= 1;
+        let widest =
+            (0..shares.len()).filter(|at| shares[*at] > least[*at].max(COLUMN_MIN)).max_by_key(|at| shares[*at])?;
+        shares[widest] -= 1;
     }
-    shares
+    Some(shares)
+}
+
+/// Wraps a line of text. All its parts keep its indentation.
+pub fn wrapped(line: &str, width: usize) -> Vec<String> {
+    let text = line.trim_start_matches(' ');
+    let indent = &line[..line.len() - text.len()];
+    wrap(text, width.saturating_sub(indent.len())).split('\n').map(|part| format!("{indent}{part}")).collect()
 }
 
 /// Wraps a cell into lines of at most `width`: between words, and within one only if it is longer than a line.
@@ -64,9 +80,10 @@ mod tests {
 
     #[test]
     fn the_widest_columns_give_way() {
-        assert_eq!(shares(&[5, 60, 8], 40), [5, 23, 8]);
-        assert_eq!(shares(&[5, 6], 40), [5, 6]);
-        assert_eq!(shares(&[30, 30], 12), [10, 10]);
+        assert_eq!(shares(&[5, 60, 8], &[0; 3], 40), Some(vec![5, 23, 8]));
+        assert_eq!(shares(&[5, 6], &[0; 2], 40), Some(vec![5, 6]));
+        assert_eq!(shares(&[30, 30], &[25, 0], 40), Some(vec![25, 13]));
+        assert_eq!(shares(&[30, 30], &[0; 2], 12), None);
     }
 
     #[test]

@@ -2,13 +2,16 @@
 
 mod fit;
 mod format;
+mod list;
 mod palette;
 mod table;
 
 use std::io::{self, ErrorKind, IsTerminal, Write};
 
+pub use fit::wrapped;
 pub use format::Format;
-pub use palette::{Colour, Palette};
+pub use list::{ListOptions, with_list_options};
+pub use palette::{Colour, Palette, clipped};
 pub use table::Table;
 
 use super::exit::Exit;
@@ -31,6 +34,8 @@ pub struct Screen {
     pub width: usize,
     /// The width of the terminal for data; `None` for files and programs, which get whole tables.
     pub columns: Option<usize>,
+    /// The rows and columns of a list that the user has asked for.
+    pub list: Option<&'static ListOptions>,
 }
 
 impl Screen {
@@ -42,8 +47,9 @@ impl Screen {
             talk: Palette::choose(colour, &io::stderr()),
             is_live: io::stderr().is_terminal(),
             is_quiet,
-            width: width(),
+            width: width().max(TEXT_WIDTH_MIN),
             columns: columns(),
+            list: None,
         }
     }
 
@@ -86,11 +92,14 @@ impl Screen {
         self.write_exactly(&format::value(self.format, value)?)
     }
 
-    /// Writes a table, or `value` in a format for programs.
+    /// Writes a table, or `value` in a format for programs, with the [`ListOptions`] of the user. An array must be in
+    /// the order of the rows.
     ///
     /// # Errors
-    /// See [`Screen::write`].
+    /// An unknown column, and see [`Screen::write`].
     pub fn write_table(&self, table: &Table, value: &serde_json::Value) -> Result<(), Failure> {
+        let part = self.list.map(|list| list.apply(table, value)).transpose().map_err(Failure::usage)?;
+        let (table, value) = part.as_ref().map_or((table, value), |(table, value)| (table, value));
         match self.format {
             Format::Table => self.write(&match self.columns {
                 Some(width) => table.fitted(self.data, width),
@@ -131,6 +140,15 @@ impl Screen {
         self.write_exactly("\u{1b}[H\u{1b}[2J")
     }
 
+    /// Draws lines over the whole terminal of standard output. It does not flicker, as it would after clearing.
+    ///
+    /// # Errors
+    /// See [`Screen::write`].
+    pub fn draw(&self, lines: &[String], width: usize) -> Result<(), Failure> {
+        let lines: Vec<String> = lines.iter().map(|line| palette::for_terminal(&clipped(line, width))).collect();
+        self.write_exactly(&format!("\u{1b}[H\u{1b}[K{}", lines.join("\r\n\u{1b}[K")))
+    }
+
     /// Replaces the line of the cursor by a message.
     pub fn print_over(&self, line: &str) {
         let line = format!("\r{}\u{1b}[K", palette::for_terminal(line));
@@ -141,6 +159,9 @@ impl Screen {
 /// The width for messages that do not go to a terminal.
 const PAGE: usize = 100;
 
+/// Text is never laid out for fewer columns.
+const TEXT_WIDTH_MIN: usize = 40;
+
 // Output for programs is not cut to a width.
 fn columns() -> Option<usize> {
     io::stdout().is_terminal().then(width)
@@ -150,6 +171,6 @@ fn width() -> usize {
     let named = std::env::var_os("COLUMNS").and_then(|columns| columns.to_str()?.parse().ok());
     named
         .or_else(|| Some(usize::from(rustix::termios::tcgetwinsize(io::stdout()).ok()?.ws_col)))
-        .filter(|columns| *columns >= 40)
+        .filter(|columns| *columns >= 20)
         .unwrap_or(PAGE)
 }

@@ -35,11 +35,37 @@ pub(super) fn is_painted(text: &str) -> bool {
 
 /// The width of a text on a terminal, without its colours.
 pub(super) fn columns(text: &str) -> usize {
-    let mut parts = text.split(MARK.as_str());
-    let plain = parts.next().map_or(0, |part| part.chars().count());
-    // Each part after a placeholder begins with the rest of an escape sequence.
-    let coloured = parts.map(|part| part.split_once('m').map_or(0, |(_, rest)| rest.chars().count()));
-    plain + coloured.sum::<usize>()
+    runs(text).map(|(_, letters)| letters.chars().count()).sum()
+}
+
+/// A text without its colours.
+pub(super) fn unpainted(text: &str) -> String {
+    runs(text).map(|(_, letters)| letters).collect()
+}
+
+/// A text as one line of at most `width`, with `…` in place of the rest. Colours stay, and end as they did.
+pub fn clipped(text: &str, width: usize) -> String {
+    let text = escaped(text).replace(['\n', '\t'], " ");
+    if columns(&text) <= width {
+        return text;
+    }
+    let (mut line, mut free) = (String::new(), width.saturating_sub(1));
+    for (sequence, letters) in runs(&text) {
+        if !sequence.is_empty() {
+            line.extend([MARK.as_str(), sequence]);
+        }
+        line.extend(letters.chars().take(free));
+        free = free.saturating_sub(letters.chars().count());
+    }
+    line + "…"
+}
+
+/// The runs of a text in one colour, each after the rest of its escape sequence.
+fn runs(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.split(MARK.as_str()).enumerate().map(|(number, part)| match part.find('m') {
+        Some(end) if number > 0 => part.split_at(end + 1),
+        Some(_) | None => ("", part),
+    })
 }
 
 /// When to use colours.

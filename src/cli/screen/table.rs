@@ -25,6 +25,45 @@ impl Table {
         self.rows.push(cells.into_iter().map(|cell| escaped(&cell.into()).into_owned()).collect());
     }
 
+    /// The headers.
+    pub fn headers(&self) -> &[String] {
+        &self.headers
+    }
+
+    /// The cells of each row.
+    pub fn rows(&self) -> &[Vec<String>] {
+        &self.rows
+    }
+
+    /// The headers as they are typed: `used-by`.
+    pub fn column_names(&self) -> Vec<String> {
+        self.headers.iter().map(|header| column_name(header)).collect()
+    }
+
+    /// The number of a column.
+    ///
+    /// # Errors
+    /// That there is none of this name, and which there are.
+    pub fn column(&self, name: &str) -> Result<usize, String> {
+        let (names, wanted) = (self.column_names(), column_name(name));
+        let found = names.iter().position(|known| *known == wanted);
+        found.ok_or_else(|| format!("this list has no column `{name}`, but {}", names.join(", ")))
+    }
+
+    /// The table with these rows, in this order.
+    pub fn with_rows(&self, rows: impl IntoIterator<Item = usize>) -> Self {
+        let rows = rows.into_iter().filter_map(|row| self.rows.get(row).cloned()).collect();
+        Self { headers: self.headers.clone(), rows }
+    }
+
+    /// The table with these columns, in this order.
+    pub fn with_columns(&self, numbers: &[usize]) -> Self {
+        let pick = |cells: &Vec<String>| -> Vec<String> {
+            numbers.iter().map(|column| cells.get(*column).cloned().unwrap_or_default()).collect()
+        };
+        Self { headers: pick(&self.headers), rows: self.rows.iter().map(pick).collect() }
+    }
+
     /// The table with lines around its cells and centred headers.
     pub fn boxed(&self) -> String {
         let widths = self.widths();
@@ -55,6 +94,9 @@ impl Table {
         if self.boxed_width() <= width {
             return self.boxed();
         }
+        if self.rows.is_empty() {
+            return self.aligned_in(palette, width);
+        }
         let filled = self.without_empty_columns();
         if filled.boxed_width() <= width {
             return filled.boxed();
@@ -62,11 +104,38 @@ impl Table {
         filled.aligned_in(palette, width)
     }
 
-    /// The aligned table, with long cells wrapped so that it fits in `width` if possible.
+    /// The aligned table, with long cells wrapped so that it fits in `width`; stacked if that is impossible.
     pub fn aligned_in(&self, palette: Palette, width: usize) -> String {
-        let shares = fit::shares(&self.widths(), width);
+        let Some(shares) = self.shares(width) else { return self.stacked(palette, width) };
         let wrap = |row: &Vec<String>| row.iter().zip(&shares).map(|(cell, share)| fit::wrap(cell, *share)).collect();
         Self { headers: wrap(&self.headers), rows: self.rows.iter().map(wrap).collect() }.aligned(palette)
+    }
+
+    /// Whether the aligned table fits in `width` as it is.
+    pub fn fits(&self, width: usize) -> bool {
+        self.widths().iter().map(|width| width + GAP).sum::<usize>() <= width + GAP
+    }
+
+    /// A block for each row, with a line for each cell that has content.
+    pub fn stacked(&self, palette: Palette, width: usize) -> String {
+        let indent = self.headers.iter().map(|header| columns(header)).max().unwrap_or(0) + GAP;
+        let line = |(header, cell): (&String, &String)| {
+            let cell =
+                fit::wrap(cell, width.saturating_sub(indent)).replace('\n', &format!("\n{}", " ".repeat(indent)));
+            format!("{}{cell}\n", padded(&palette.strong(header), indent))
+        };
+        let block = |row: &Vec<String>| -> String {
+            self.headers.iter().zip(row).filter(|(_, cell)| !cell.is_empty()).map(&line).collect()
+        };
+        self.rows.iter().map(block).collect::<Vec<_>>().join("\n")
+    }
+
+    fn shares(&self, width: usize) -> Option<Vec<usize>> {
+        let least = |column: usize| {
+            let cells = self.rows.iter().chain([&self.headers]).filter_map(|row| row.get(column));
+            cells.map(|cell| fit::least(cell, width)).max().unwrap_or(0)
+        };
+        fit::shares(&self.widths(), &(0..self.headers.len()).map(least).collect::<Vec<_>>(), width)
     }
 
     fn boxed_width(&self) -> usize {
@@ -119,6 +188,10 @@ impl Table {
         };
         self.headers.iter().enumerate().map(|(column, header)| widest(column, header)).collect()
     }
+}
+
+fn column_name(header: &str) -> String {
+    header.trim().to_lowercase().replace([' ', '_'], "-")
 }
 
 // A row with cells of several lines becomes several lines.

@@ -12,23 +12,37 @@ const COLUMNS_MAX: usize = 8;
 impl StatusView {
     /// The table, with long steps, problems and notices below it.
     pub fn render(&self, palette: Palette, moment: &Moment) -> String {
-        let mut text = self.table(palette).aligned(palette);
-        let mut lines: Vec<String> = self.steps.iter().map(progress).collect();
-        lines.extend(self.troubles(moment));
+        above(self.table(palette).aligned(palette), &self.notes(moment))
+    }
+
+    /// The same for a terminal of this width.
+    pub fn render_in(&self, palette: Palette, moment: &Moment, width: usize) -> String {
+        above(self.table_in(palette, width).aligned_in(palette, width), &self.notes(moment))
+    }
+
+    fn notes(&self, moment: &Moment) -> Vec<String> {
+        self.steps.iter().map(progress).chain(self.problems(moment)).collect()
+    }
+
+    /// Problems and notices. Indented lines say what to do about the line above.
+    pub fn problems(&self, moment: &Moment) -> Vec<String> {
+        let mut lines = self.troubles(moment);
         lines.extend(self.notices_at(moment).flat_map(|notice| notice.lines(moment)));
-        if !lines.is_empty() {
-            text.push('\n');
-        }
-        for line in lines {
-            text.push_str(&line);
-            text.push('\n');
-        }
-        text
+        lines
+    }
+
+    /// The table for a terminal of this width: members share one column if theirs do not fit.
+    pub fn table_in(&self, palette: Palette, width: usize) -> Table {
+        let table = self.table(palette);
+        if table.fits(width) || self.members.len() == 1 { table } else { self.layout(palette, false) }
     }
 
     /// One row for each object, one column for each member.
     pub fn table(&self, palette: Palette) -> Table {
-        let is_wide = self.members.len() <= COLUMNS_MAX;
+        self.layout(palette, self.members.len() <= COLUMNS_MAX)
+    }
+
+    fn layout(&self, palette: Palette, is_wide: bool) -> Table {
         let names = self.members.iter().map(|member| member.as_str().to_uppercase());
         let headers = ["OBJECT".to_owned(), "STATUS".to_owned()].into_iter();
         let mut table =
@@ -99,6 +113,10 @@ impl State {
             Self::Unknown => palette.dim(word),
         }
     }
+}
+
+fn above(table: String, notes: &[String]) -> String {
+    if notes.is_empty() { table } else { format!("{table}\n{}\n", notes.join("\n")) }
 }
 
 /// `image/busybox on node2: unpacking the image (45 %)`.

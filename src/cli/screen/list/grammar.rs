@@ -1,0 +1,46 @@
+//! The commands that have the options of lists. They are not global: `delete --filter` must be refused before it acts.
+
+use clap::{Arg, ArgAction, ArgMatches, Command};
+
+const OPTIONS: [&str; 3] = ["columns", "sort", "filter"];
+
+/// Commands of the top level that show a list without being called so.
+const OTHER_LISTS: [&str; 6] = ["doctor", "drift", "explain", "get", "history", "status"];
+
+/// Adds the options to these commands, and to every command that is called `list` or `list-…`.
+pub fn with_list_options(program: Command) -> Command {
+    below(program).mut_subcommands(|command| match OTHER_LISTS.iter().any(|name| *name == command.get_name()) {
+        true => command.args(options()),
+        false => command,
+    })
+}
+
+fn below(parent: Command) -> Command {
+    parent.mut_subcommands(|command| match command.get_name().split('-').next() == Some("list") {
+        true => command.args(options()),
+        false => below(command),
+    })
+}
+
+fn options() -> [Arg; 3] {
+    let [columns, sort, filter] =
+        OPTIONS.map(|name| Arg::new(name).long(name).action(ArgAction::Append).help_heading("Options of lists"));
+    [
+        columns.value_name("COLUMNS").value_delimiter(',').help("Only these columns, as in name,state"),
+        sort.value_name("COLUMNS")
+            .value_delimiter(',')
+            .allow_hyphen_values(true)
+            .help("Sort by these columns; -COLUMN descends"),
+        filter
+            .value_name("FILTER")
+            .help("Only rows with TEXT, or with COLUMN=VALUE (also !=, <, >, <=, >=; * is any text); may be repeated"),
+    ]
+}
+
+/// The values of `--columns`, `--sort` and `--filter`, at whichever level of the command they stand.
+pub fn values(matches: &ArgMatches) -> [Vec<String>; 3] {
+    OPTIONS.map(|name| {
+        let levels = std::iter::successors(Some(matches), |&level| level.subcommand().map(|(_, inner)| inner));
+        levels.filter_map(|level| level.try_get_many::<String>(name).ok().flatten()).flatten().cloned().collect()
+    })
+}
