@@ -6,9 +6,11 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::failure::Failure;
-use super::screen::Screen;
+use super::screen::{Screen, clipped};
 use super::session::{Session, failure};
 use super::status_view::{Row, StatusView};
+use super::terminal;
+use super::time_left::StepTimer;
 use crate::client::Waited;
 use crate::model::{Key, Revision};
 
@@ -23,6 +25,15 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 /// More objects than this are counted instead of named.
 const NAMED_MAX: usize = 50;
+
+/// The time between two questions for the long steps of the members.
+const STEPS_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Without a terminal, the time between two lines about a long step.
+const STEP_LINE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The most lines below the bar.
+const OPEN_LINES_MAX: usize = 12;
 
 /// How a wait ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +79,7 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
     let mut reply = session.client.objects(goal.keys).await.map_err(failure)?;
     let mut progress = Progress::new(session.screen, goal.keys.len());
     let mut blocked_since: Option<Instant> = None;
+    let mut interrupt = std::pin::pin!(tokio::signal::ctrl_c());
     let ended = loop {
         let view = StatusView::of(&reply, goal.keys);
         let is_current = reply.revision >= goal.revision;
@@ -84,12 +96,16 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
             break if blocked_since.is_some() { Ended::Blocked } else { Ended::TimedOut };
         }
         tokio::time::sleep(PAUSE.min(left)).await;
-        let next = session.client.objects_after(goal.keys, reply.revision, POLL_LIMIT.min(left));
+        let revision = reply.revision;
+        let next = async {
+            progress.read_steps(&view, session).await;
+            session.client.objects_after(goal.keys, revision, POLL_LIMIT.min(left)).await
+        };
         tokio::select! {
             next = next => match next.map_err(failure)? {
                 Waited::Changed(news) | Waited::Unchanged(news) => reply.update(news),
             },
-            _ = tokio::signal::ctrl_c() => break Ended::Interrupted,
+            _ = &mut interrupt => break Ended::Interrupted,
         }
     };
     progress.finish(ended);
@@ -103,24 +119,78 @@ struct Progress {
     shown: BTreeSet<Key>,
     shown_tenths: usize,
     total: usize,
+    steps: StepTimer,
+    steps_read: Instant,
+    steps_named: Option<Instant>,
 }
 
 impl Progress {
     fn new(screen: Screen, total: usize) -> Self {
-        Self { screen, bar: None, shown: BTreeSet::new(), shown_tenths: 0, total }
+        Self {
+            screen,
+            bar: None,
+            shown: BTreeSet::new(),
+            shown_tenths: 0,
+            total,
+            steps: StepTimer::default(),
+            steps_read: Instant::now(),
+            steps_named: None,
+        }
+    }
+
+    /// Asks for the long steps when that is due. The wait is right without them, so a failure is none.
+    async fn read_steps(&mut self, view: &StatusView, session: &Session) {
+        if self.screen.is_quiet || self.steps_read.elapsed() < STEPS_INTERVAL || !view.is_in_progress() {
+            return;
+        }
+        let mut steps = session.client.steps().await.unwrap_or_default();
+        steps.retain(|step| view.rows.iter().any(|row| row.key == step.key));
+        self.steps_read = Instant::now();
+        self.steps.observe(steps, self.steps_read);
+        if !self.screen.is_live && self.steps_named.is_none_or(|at| at.elapsed() >= STEP_LINE_INTERVAL) {
+            for step in self.steps.all().filter(|step| step.left_s().is_some()) {
+                self.screen.say(&step.line());
+                self.steps_named = Some(self.steps_read);
+            }
+        }
+    }
+
+    /// The lines below the bar: one for each placement that is not done, long steps first.
+    fn open_lines(&self, view: &StatusView) -> String {
+        let (mut lines, mut others) = (Vec::new(), Vec::new());
+        for row in &view.rows {
+            for (member, cell) in row.open() {
+                match self.steps.of(&row.key, member).filter(|_| cell.state.may_progress()) {
+                    Some(step) => lines.push(step.line()),
+                    None => others.push(format!("{} on {member}: {}  {}", row.key, cell.state.word(), cell.message)),
+                }
+            }
+        }
+        lines.append(&mut others);
+        let room = match terminal::size() {
+            (_, 0) => OPEN_LINES_MAX,
+            (_, height) => OPEN_LINES_MAX.min(usize::from(height / 2)),
+        };
+        if lines.len() > room {
+            let more = lines.split_off(room).len();
+            lines.push(format!("and {more} more"));
+        }
+        lines.iter().map(|line| format!("\n  {}", clipped(line.trim_end(), self.screen.width - 3))).collect()
     }
 
     fn show(&mut self, view: &StatusView) {
         let (placed, placements) = view.placements();
         let objects = view.converged();
         if self.screen.is_live && !self.screen.is_quiet {
-            self.bar.get_or_insert_with(bar);
+            let width = self.screen.width;
+            self.bar.get_or_insert_with(|| bar(width));
         }
         match &self.bar {
             Some(bar) => {
                 bar.set_length(u64::try_from(placements + view.rows.len()).unwrap_or(u64::MAX));
                 bar.set_position(u64::try_from(placed + objects).unwrap_or(u64::MAX));
-                bar.set_message(format!("{objects}/{} objects · {placed}/{placements} placements", view.rows.len()));
+                bar.set_message(self.open_lines(view));
+                bar.set_prefix(format!("{objects}/{} objects · {placed}/{placements} placements", view.rows.len()));
             }
             None if self.total <= NAMED_MAX => self.name(view),
             None => self.count(objects),
@@ -145,16 +215,19 @@ impl Progress {
 
     fn finish(&self, ended: Ended) {
         match &self.bar {
-            Some(bar) if ended == Ended::Converged => bar.finish(),
-            Some(bar) => bar.abandon(),
+            Some(bar) if ended == Ended::Converged => bar.finish_with_message(""),
+            Some(bar) => bar.abandon_with_message(""),
             None => {}
         }
     }
 }
 
-fn bar() -> ProgressBar {
+fn bar(width: usize) -> ProgressBar {
     let bar = ProgressBar::new(1);
-    let style = ProgressStyle::with_template("Applying  {bar:20.cyan/dim} {msg} · {seconds}");
+    let style = ProgressStyle::with_template(match width {
+        ..80 => "{prefix} · {seconds}{msg}",
+        _ => "Applying  {bar:20.cyan/dim} {prefix} · {seconds}{msg}",
+    });
     if let Ok(style) = style {
         let seconds = |state: &indicatif::ProgressState, out: &mut dyn std::fmt::Write| {
             let _ = write!(out, "{:.1} s", state.elapsed().as_secs_f64());

@@ -18,6 +18,7 @@ mod screen;
 mod session;
 mod status_view;
 mod terminal;
+mod time_left;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
