@@ -81,6 +81,8 @@ pub enum Verb {
     Undelete(undelete::UndeleteArgs),
     /// Show the status of every object on every member
     Status(status::StatusArgs),
+    /// Watch objects, members and instances on the whole screen
+    Top,
     /// Show where the cluster differs from its manifests, or a member from the cluster
     Drift(drift::DriftArgs),
     /// Suspend sources and healing for an object for a time

@@ -29,10 +29,11 @@ pub fn size() -> (u16, u16) {
 }
 
 /// A terminal that passes on every key. It is as before when this is dropped.
-struct Raw(Option<Termios>);
+pub struct Raw(Option<Termios>);
 
 impl Raw {
-    fn enter() -> Self {
+    /// Switches the terminal of standard input.
+    pub fn enter() -> Self {
         let before = tcgetattr(io::stdin()).ok();
         if let Some(before) = &before {
             let mut raw = before.clone();
@@ -142,7 +143,7 @@ async fn connect(session: &Session, operation: &Operation, stream: &str) -> Resu
 }
 
 /// What comes from standard input. The thread that reads it ends with the program: nothing can wake it before.
-fn typed() -> mpsc::Receiver<Bytes> {
+pub fn typed() -> mpsc::Receiver<Bytes> {
     let (sender, receiver) = mpsc::channel(4);
     std::thread::spawn(move || {
         let mut chunk = vec![0; CHUNK_BYTES];
@@ -184,7 +185,11 @@ async fn tell(control: &mut Socket, message: &ControlMessage) {
     }
 }
 
-fn on(kind: SignalKind) -> Result<Signal, Failure> {
+/// Listens for a signal.
+///
+/// # Errors
+/// When the system refuses.
+pub fn on(kind: SignalKind) -> Result<Signal, Failure> {
     signal(kind).map_err(|cause| Failure::because("wait for signals", &cause))
 }
 

@@ -46,6 +46,7 @@ pub mod snapshot;
 pub mod source;
 pub mod status;
 pub mod template;
+pub mod top;
 mod total;
 mod trust;
 pub mod undelete;

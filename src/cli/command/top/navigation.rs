@@ -1,0 +1,105 @@
+//! What the user looks at, and how keys change that.
+
+use std::mem::take;
+use std::ops::Range;
+
+use super::keys::KeyPress;
+
+/// A view of the cluster.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Tab {
+    #[default]
+    Objects,
+    Members,
+    Instances,
+    Problems,
+}
+
+/// The tabs from left to right.
+pub const TABS: [Tab; 4] = [Tab::Objects, Tab::Members, Tab::Instances, Tab::Problems];
+
+/// What the screen shows of a tab.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Mode {
+    #[default]
+    List,
+    /// The list, while its filter is typed.
+    Filter,
+    /// All about the selected row.
+    Details,
+    Help,
+}
+
+/// The state of the screen. Moves are collected here and carried out when the rows are known.
+#[derive(Debug, Default)]
+pub struct Navigation {
+    pub tab: Tab,
+    pub mode: Mode,
+    pub filter: String,
+    pub has_quit: bool,
+    /// The name of the selected row: its number changes as rows are sorted anew.
+    selected: Option<String>,
+    moved_rows: isize,
+    moved_lines: isize,
+    first_line: usize,
+    page_lines: isize,
+}
+
+impl Navigation {
+    /// Acts on a key.
+    pub fn press(&mut self, key: KeyPress) {
+        match (self.mode, key) {
+            (Mode::Filter, KeyPress::Letter(letter)) => self.filter.push(letter),
+            (Mode::Filter, KeyPress::Backspace) => _ = self.filter.pop(),
+            (_, KeyPress::Interrupt | KeyPress::Letter('q')) => self.has_quit = true,
+            (Mode::List | Mode::Filter, KeyPress::Escape) => self.open(self.tab as usize),
+            (Mode::List, KeyPress::Enter) if self.tab != Tab::Problems => self.enter(Mode::Details),
+            (_, KeyPress::Enter | KeyPress::Escape) | (Mode::Help, KeyPress::Letter('?')) => self.enter(Mode::List),
+            (_, KeyPress::Letter('?')) => self.enter(Mode::Help),
+            (_, KeyPress::Letter('/')) if self.tab != Tab::Problems => self.enter(Mode::Filter),
+            (_, KeyPress::Letter(digit @ '1'..='4')) => self.open(digit as usize - '1' as usize),
+            (_, KeyPress::Right) => self.open(self.tab as usize + 1),
+            (_, KeyPress::Left) => self.open(self.tab as usize + TABS.len() - 1),
+            (_, KeyPress::Up | KeyPress::Letter('k')) => self.step(-1),
+            (_, KeyPress::Down | KeyPress::Letter('j')) => self.step(1),
+            (_, KeyPress::PageUp) => self.step(-self.page_lines),
+            (_, KeyPress::PageDown) => self.step(self.page_lines),
+            (_, KeyPress::Home) => self.step(isize::MIN),
+            (_, KeyPress::End) => self.step(isize::MAX),
+            (_, KeyPress::Letter(_) | KeyPress::Backspace) => {}
+        }
+    }
+
+    /// The number of the selected one of these rows. Until the user chooses, that is the first, which is the worst.
+    pub fn select(&mut self, names: &[&str]) -> Option<usize> {
+        let found = names.iter().position(|name| Some(*name) == self.selected.as_deref());
+        if found.is_none() && self.selected.take().is_some() && self.mode == Mode::Details {
+            self.enter(Mode::List);
+        }
+        let row = found.unwrap_or(0).saturating_add_signed(take(&mut self.moved_rows)).min(names.len().checked_sub(1)?);
+        self.selected = (row > 0 || self.mode == Mode::Details).then(|| names[row].to_owned());
+        Some(row)
+    }
+
+    /// Which of `count` lines are shown in `room`. The selected one is among them.
+    pub fn window(&mut self, count: usize, room: usize, selected: Option<usize>) -> Range<usize> {
+        let first = self.first_line.saturating_add_signed(take(&mut self.moved_lines));
+        let first = selected.map_or(first, |row| first.min(row).max((row + 1).saturating_sub(room)));
+        (self.first_line, self.page_lines) = (first.min(count.saturating_sub(room)), room.cast_signed());
+        self.first_line..count.min(self.first_line + room)
+    }
+
+    fn open(&mut self, tab: usize) {
+        *self = Self { tab: TABS[tab % TABS.len()], has_quit: self.has_quit, ..Self::default() };
+    }
+
+    fn enter(&mut self, mode: Mode) {
+        (self.mode, self.first_line) = (mode, 0);
+    }
+
+    fn step(&mut self, by: isize) {
+        let is_text = self.tab == Tab::Problems || matches!(self.mode, Mode::Details | Mode::Help);
+        let moved = if is_text { &mut self.moved_lines } else { &mut self.moved_rows };
+        *moved = moved.saturating_add(by);
+    }
+}
