@@ -10,6 +10,7 @@ mod exec;
 mod image;
 mod instance;
 pub mod internal;
+mod logs;
 pub mod multipart;
 mod objects;
 mod operation;
@@ -39,6 +40,7 @@ pub use instance::{
     InstanceSource, InstanceState, InstanceStatePut, InstanceStatus, InstancesPost, InterfaceAddress,
     InterfaceCounters, MemoryUsage, SourceType,
 };
+pub use logs::{LogLevel, LogRecord, MemberLog};
 pub use objects::{Network, Profile, Project, StoragePool};
 pub use operation::{Operation, OperationClass, OperationStatus};
 pub use peer::{

@@ -56,6 +56,8 @@ pub const CLOCK: &str = "/1.0/seedbed/clock";
 pub const MANAGE: &str = "/1.0/seedbed/manage";
 /// The stored objects.
 pub const OBJECTS: &str = "/1.0/seedbed/objects";
+/// The logs of the daemons.
+pub const LOGS: &str = "/1.0/seedbed/logs";
 /// The progress of long steps.
 pub const STEPS: &str = "/1.0/seedbed/steps";
 /// Drift.

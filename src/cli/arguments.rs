@@ -7,9 +7,9 @@ use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Su
 
 use super::command::{
     adopt, apply, audit, backup, cluster, completions, config, confirm, console, copy, daemon, drift, exec, explain,
-    export, file, get, history, hold, image, info, init, launch, list, man, monitor, noun, operation, plan, power,
-    protect, publish, rebuild, schema, snapshot, source, status, template, undelete, validate, volume, waitready,
-    warning, watch, webhook,
+    export, file, get, history, hold, image, info, init, launch, list, logs, man, monitor, noun, operation, plan,
+    power, protect, publish, rebuild, schema, snapshot, source, status, template, undelete, validate, volume,
+    waitready, warning, watch, webhook,
 };
 use super::exit::Exit;
 use super::remote::RemoteArgs;
@@ -83,6 +83,8 @@ pub enum Verb {
     Status(status::StatusArgs),
     /// Watch objects, members and instances on the whole screen
     Top,
+    /// Show the logs of the daemons of all members
+    Logs(logs::LogsArgs),
     /// Show where the cluster differs from its manifests, or a member from the cluster
     Drift(drift::DriftArgs),
     /// Suspend sources and healing for an object for a time

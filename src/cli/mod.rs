@@ -96,6 +96,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Explain(args) => command::explain::run(&args, screen),
             Verb::Status(args) => command::status::run(&args, session).await,
             Verb::Top => command::top::run(session).await,
+            Verb::Logs(args) => command::logs::run(&args, session).await,
             Verb::Drift(args) => command::drift::run(&args, session).await,
             Verb::Hold(args) => command::hold::run(&args, session).await,
             Verb::Audit(args) => command::audit::run(&args, session).await,

@@ -32,6 +32,7 @@ pub(crate) mod roles;
 pub(crate) mod server;
 pub(crate) mod sources;
 pub(crate) mod steps;
+pub(crate) mod telemetry;
 pub(crate) mod transfer;
 pub(crate) mod volumes;
 pub(crate) mod warnings;

@@ -5,6 +5,8 @@ use std::io::IsTerminal;
 use clap::{Args, ValueEnum};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::util::SubscriberInitExt as _;
 
 use super::check;
 use crate::cli::exit::Exit;
@@ -12,6 +14,7 @@ use crate::cli::failure::Failure;
 use crate::cli::session::Session;
 use crate::daemon::{self, DaemonError, DaemonOptions, Failpoint, Failpoints, HostChoice, SourceReading};
 use crate::model::with_causes;
+use crate::service::telemetry::capture::LogCapture;
 use crate::store::Timing;
 
 /// The arguments of `seedbed daemon`.
@@ -128,8 +131,8 @@ fn log(args: &DaemonArgs) -> Result<(), Failure> {
     })?;
     let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
     let set = match args.log_form {
-        LogForm::Text => log.with_ansi(std::io::stderr().is_terminal()).try_init(),
-        LogForm::Json => log.json().try_init(),
+        LogForm::Text => log.with_ansi(std::io::stderr().is_terminal()).finish().with(LogCapture).try_init(),
+        LogForm::Json => log.json().finish().with(LogCapture).try_init(),
     };
-    set.map_err(|cause| Failure::because("start the log", cause.as_ref()))
+    set.map_err(|cause| Failure::because("start the log", &cause))
 }

@@ -29,6 +29,7 @@ pub mod init;
 mod instance_config;
 pub mod launch;
 pub mod list;
+pub mod logs;
 pub mod man;
 pub mod monitor;
 pub mod noun;

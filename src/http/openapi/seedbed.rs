@@ -44,6 +44,13 @@ fn observations() -> Vec<Endpoint> {
     let objects = at("/seedbed/objects");
     let wait =
         [("after", "integer", "Wait for a later revision."), ("timeout_ms", "integer", "For at most this long.")];
+    let records = [
+        ("after", "string", "MEMBER:CURSOR of an earlier response, once for each member."),
+        ("since", "integer", "Only those from this time on, in milliseconds since 1970."),
+        ("level", "string", "Only those that are at least this severe: debug, info, warn or error."),
+        ("text", "string", "Only those that contain this text."),
+        ("limit", "integer", "The newest so many of each member."),
+    ];
     let entries = [
         ("object", "string", "Only those about this key."),
         ("since", "integer", "Only those from this time on, in milliseconds since 1970."),
@@ -57,6 +64,7 @@ fn observations() -> Vec<Endpoint> {
             .returns::<api::ObjectsReply>(),
         objects.post("Show many named objects").query(&wait).takes::<Vec<Key>>().returns::<api::ObjectsReply>(),
         at("/seedbed/drift").post("Look for drift").takes::<api::DriftRequest>().returns::<api::DriftReport>(),
+        at("/seedbed/logs").get("Show the logs of all members").query(&records).returns::<Vec<api::MemberLog>>(),
         at("/seedbed/steps").get("List the long steps under way").returns::<Vec<api::RunningStep>>(),
         at("/seedbed/clock").get("Show the clock of the cluster").returns::<api::ClusterTime>(),
         at("/seedbed/audit").get("List entries of the audit log").query(&entries).returns::<Vec<api::AuditRecord>>(),

@@ -17,7 +17,7 @@ use crate::http::lxd::{
 };
 use crate::http::openapi;
 use crate::http::seedbed::{
-    apply, audit, confirm, drift, history, metrics, ownership, plans, sources, steps, undelete, webhooks,
+    apply, audit, confirm, drift, history, logs, metrics, ownership, plans, sources, steps, undelete, webhooks,
 };
 use crate::service::server::Server;
 
@@ -100,6 +100,7 @@ fn own_routes() -> Router<Arc<Server>> {
         .merge(audit::routes())
         .merge(confirm::routes())
         .merge(drift::routes())
+        .merge(logs::routes())
         .merge(steps::routes())
         .merge(host_check::routes())
         .merge(internal::images::routes())

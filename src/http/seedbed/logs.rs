@@ -1,0 +1,47 @@
+//! `GET /1.0/seedbed/logs`: the newest records of the daemons' logs.
+
+use std::str::FromStr;
+use std::sync::Arc;
+
+use axum::extract::{RawQuery, State};
+use axum::routing::get;
+use axum::{Extension, Router};
+
+use crate::api::{ApiError, LogLevel, paths};
+use crate::http::server::query::RequestQuery;
+use crate::http::server::requests::CollectionRequest;
+use crate::http::server::response::{ApiResponse, ApiResult};
+use crate::model::Timestamp;
+use crate::service::server::Server;
+use crate::service::telemetry::log_buffer::LogFilter;
+use crate::service::telemetry::logs;
+
+/// The route.
+pub fn routes() -> Router<Arc<Server>> {
+    Router::new().route(paths::LOGS, get(list))
+}
+
+/// The logs of all members. Another member only gets that of this one.
+async fn list((State(server), Extension(caller), query): CollectionRequest, RawQuery(raw): RawQuery) -> ApiResult {
+    caller.trusted()?;
+    let own = logs::here(&server, &filter(&query, server.replica.node().name.as_str())?);
+    if caller.member().is_ok() {
+        return ApiResponse::of(&[own]);
+    }
+    ApiResponse::of(&logs::everywhere(&server, &raw.unwrap_or_default(), own).await?)
+}
+
+fn filter<'a>(query: &'a RequestQuery, me: &str) -> Result<LogFilter<'a>, ApiError> {
+    let level = query.value("level").map(|word| serde_json::from_value::<LogLevel>(word.into())).transpose();
+    Ok(LogFilter {
+        after: number("after", query.values("after").find_map(|it| it.strip_prefix(me)?.strip_prefix(':')))?,
+        since: number::<i64>("since", query.value("since"))?.map(Timestamp),
+        level: level.map_err(|cause| ApiError::bad_request(format!("`level` cannot be read: {cause}")))?,
+        text: query.value("text").unwrap_or_default(),
+        limit: number("limit", query.value("limit"))?,
+    })
+}
+
+fn number<T: FromStr>(name: &str, text: Option<&str>) -> Result<Option<T>, ApiError> {
+    text.map(str::parse::<T>).transpose().map_err(|_| ApiError::bad_request(format!("`{name}` needs a whole number")))
+}

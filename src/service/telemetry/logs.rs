@@ -1,0 +1,37 @@
+//! The logs of the members. They are asked of each, and never stored.
+
+use std::time::Duration;
+
+use super::capture::LOG;
+use super::log_buffer::LogFilter;
+use crate::api::{ApiError, MemberLog, paths};
+use crate::model::Timestamp;
+use crate::service::peers::fanout;
+use crate::service::server::Server;
+
+/// The time limit for the response of another member.
+const LIMIT: Duration = Duration::from_secs(5);
+
+/// The log of this member. Its times follow the clock of the cluster, so that the logs of all can be merged.
+pub fn here(server: &Server, filter: &LogFilter<'_>) -> MemberLog {
+    let (replica, member) = (&server.replica, server.replica.node().name.clone());
+    let ahead_ms = replica.now().0 - replica.machine_time().0;
+    let since = filter.since.map(|since| Timestamp(since.0.saturating_sub(ahead_ms)));
+    let mut log = LOG.lock().read(member, &LogFilter { since, ..*filter });
+    log.records.iter_mut().for_each(|record| record.at.0 += ahead_ms);
+    log
+}
+
+/// `own` with the answers of the other members to the same `query`.
+///
+/// # Errors
+/// When the members cannot be read.
+pub async fn everywhere(server: &Server, query: &str, own: MemberLog) -> Result<Vec<MemberLog>, ApiError> {
+    let path = format!("{}?{query}", paths::LOGS);
+    let answers = fanout::get::<Vec<MemberLog>>(server, &path, LIMIT, async { Ok(vec![own]) }).await?;
+    let logs = answers.into_iter().flat_map(|(member, answer)| match answer {
+        Ok(logs) => logs,
+        Err(why) => vec![MemberLog { member, records: Vec::new(), cursor: 0, dropped: 0, error: Some(why) }],
+    });
+    Ok(logs.collect())
+}
