@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::service::Failpoints;
+use crate::service::{Failpoints, TraceExporter};
 use crate::store::Timing;
 
 /// The options of the command line.
@@ -18,6 +18,8 @@ pub struct DaemonOptions {
     pub timing: Timing,
     /// The value of `NOTIFY_SOCKET`: the socket of a service manager that waits for the daemon.
     pub notify_socket: Option<String>,
+    /// Where traces of applies go, if anywhere.
+    pub traces: Option<TraceExporter>,
     /// Which process parses the manifests of sources.
     pub sources: SourceReading,
     /// Where a test crashes this daemon.

@@ -141,6 +141,7 @@ impl Daemon {
             connections: ConnectionLimits::new(limits::files_max()),
             bodies: Bodies::default(),
             passwords: Passwords::default(),
+            traces: options.traces.clone(),
             tally: watch::Sender::new(AttemptMetrics::default()),
             steps: watch::Sender::default(),
             host: Host {

@@ -71,4 +71,5 @@ pub use replica::{CLUSTER_ID, HeardReport, LocalMember, Replica};
 pub use rng::SystemRng;
 pub use server::Server;
 pub use sources::{hand_over, set_source_status, source_status};
+pub use telemetry::traces::TraceExporter;
 pub use webhooks::set_webhook_status;

@@ -20,6 +20,7 @@ use super::operations::{Operations, Subject};
 use super::peers::connections::Peers;
 use super::projects::admission::ProjectAdmission;
 use super::replica::{LocalMember, Replica};
+use super::telemetry::traces::TraceExporter;
 use crate::api::Environment;
 use crate::host::{Host, Locks, StepsUnderWay};
 use crate::model::AttemptMetrics;
@@ -64,6 +65,8 @@ pub struct Server {
     pub bodies: Bodies,
     /// Hashes and compares passwords.
     pub passwords: Passwords,
+    /// Where traces of applies go, if anywhere.
+    pub traces: Option<TraceExporter>,
     /// The metrics of this member's reconciler since the daemon started.
     pub tally: watch::Sender<AttemptMetrics>,
     /// The progress of this member's long steps.

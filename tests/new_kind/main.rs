@@ -190,6 +190,7 @@ fn they_have_commands_and_routes_and_stand_on_the_host() {
         group: None,
         timing: Timing::default(),
         notify_socket: None,
+        traces: None,
         sources: SourceReading::Here,
         crash: Failpoints::default(),
     };

@@ -14,6 +14,7 @@ use crate::cli::failure::Failure;
 use crate::cli::session::Session;
 use crate::daemon::{self, DaemonError, DaemonOptions, Failpoint, Failpoints, HostChoice, SourceReading};
 use crate::model::with_causes;
+use crate::service::TraceExporter;
 use crate::service::telemetry::capture::LogCapture;
 use crate::store::Timing;
 
@@ -32,6 +33,9 @@ pub struct DaemonArgs {
     /// How to log
     #[arg(long, value_enum, default_value_t = LogForm::Text)]
     log_form: LogForm,
+    /// Send traces of applies to this OpenTelemetry collector (OTLP over HTTP), as in `http://localhost:4318`
+    #[arg(long, value_name = "URL", env = "SEEDBED_OTLP_ENDPOINT", hide_env_values = true)]
+    otlp_endpoint: Option<String>,
     /// The user that parses the manifests of sources: one without files and rights [default: seedbed-source
     /// where there is one, or nobody]
     #[arg(long, value_name = "USER")]
@@ -79,12 +83,14 @@ pub async fn run(args: &DaemonArgs, session: &Session) -> Result<Exit, Failure> 
         HostWord::Fake => HostChoice::Fake,
     };
     log(args)?;
+    let traces = args.otlp_endpoint.as_deref().filter(|url| !url.is_empty()).map(TraceExporter::new).transpose();
     let options = DaemonOptions {
         state_dir: session.state_dir.clone(),
         host,
         group: args.group.clone(),
         timing: Timing::default(),
         notify_socket: std::env::var_os("NOTIFY_SOCKET").map(|socket| socket.to_string_lossy().into_owned()),
+        traces: traces.map_err(|why| Failure::usage(format!("--otlp-endpoint cannot be used: {why}")))?,
         sources: SourceReading::Apart {
             user: args.source_user.clone(),
             memory_bytes: args.source_memory_mib.saturating_mul(1 << 20),

@@ -49,6 +49,7 @@ fn options(dir: &std::path::Path) -> DaemonOptions {
         group: None,
         timing: Timing::default(),
         notify_socket: None,
+        traces: None,
         sources: SourceReading::Here,
         crash: Failpoints::default(),
     }

@@ -70,7 +70,10 @@ pub async fn wait(
 }
 
 /// The waited objects at first, then everything that has changed since the last read.
-fn news(store: &Store, waiting: &BTreeSet<Key>, seen: Option<Revision>) -> Result<ChangesSince, StoreError> {
+///
+/// # Errors
+/// When the replica cannot be read.
+pub fn news(store: &Store, waiting: &BTreeSet<Key>, seen: Option<Revision>) -> Result<ChangesSince, StoreError> {
     if let Some(after) = seen.filter(|_| waiting.len() > FEW)
         && let Some(since) = store.changes_since(after)?
     {

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use tokio::time::Instant;
+
 use super::confirm;
 use super::make::{self, PlanOptions};
 use crate::api::ApiError;
@@ -13,6 +15,7 @@ use crate::service::cluster::listen::MovedPorts;
 use crate::service::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
 use crate::service::error::store_failed;
 use crate::service::server::Server;
+use crate::service::telemetry::traces::TracedApply;
 
 /// The caller and the conditions of an apply.
 #[derive(Clone, Copy, Debug)]
@@ -66,8 +69,14 @@ where
     P: Fn() -> Result<(Plan, ClusterState), ApiError> + Send + Sync,
 {
     // Callers that need current data have caught up before they chose what to apply.
-    let mut decision = PlanCommit { server, plan, why, options };
-    let (revision, outcome) = commit(server, Consistency::Local, &mut decision).await?;
+    let (begun, mut decision) = (Instant::now(), PlanCommit { server, plan, why, options, planned: None });
+    let committed = commit(server, Consistency::Local, &mut decision).await;
+    // Sources apply again and again without a change. That is worth no trace.
+    let written = committed.as_ref().map(|(revision, outcome)| revision.map(|it| (it, outcome.keys.as_slice())));
+    if let (Some(traces), Some(outcome)) = (&server.traces, written.transpose()) {
+        traces.record(&server.replica, &TracedApply { by: options.by, begun, planned: decision.planned, outcome });
+    }
+    let (revision, outcome) = committed?;
     Ok(ApplyOutcome { revision, ..outcome })
 }
 
@@ -76,6 +85,8 @@ struct PlanCommit<'a, P> {
     plan: P,
     why: &'a str,
     options: ApplyOptions<'a>,
+    /// When the last plan was ready.
+    planned: Option<Instant>,
 }
 
 impl<P> Decide for PlanCommit<'_, P>
@@ -86,6 +97,7 @@ where
 
     async fn decide(&mut self) -> Result<Decision<ApplyOutcome>, ApiError> {
         let (plan, state) = blocking::plan(&self.plan).await?;
+        self.planned = Some(Instant::now());
         if self.options.expect.is_some_and(|expect| expect != plan.digest) {
             return Err(ApiError::new(412, "the cluster has changed since the plan was made: look at the plan again"));
         }

@@ -21,6 +21,7 @@ use crate::service::events::rfc3339;
 use crate::service::objects::records;
 use crate::service::replica::Replica;
 use crate::service::server::Server;
+use crate::service::telemetry::traces::TracedApply;
 use crate::service::wire::parse;
 
 /// The preconditions for saving a plan with this name, and the removal of expired plans.
@@ -69,6 +70,23 @@ pub async fn usable(server: &Server, name: &str, body: &Bytes) -> Result<(Object
 /// # Errors
 /// 412 when the state has changed since, 409 when the plan was used or deleted just now.
 pub async fn commit(
+    server: &Server,
+    plan: &Plan,
+    record: &Object,
+    saved: SavedPlan,
+    options: ApplyOptions<'_>,
+) -> Result<ApplyReply, ApiError> {
+    let begun = tokio::time::Instant::now();
+    let reply = submit_once(server, plan, record, saved, options).await;
+    if let Some(traces) = &server.traces {
+        let keys: Vec<Key> = plan.changes.iter().map(|change| change.key.clone()).collect();
+        let outcome = reply.as_ref().map(|reply| (reply.revision.unwrap_or_default(), keys.as_slice()));
+        traces.record(&server.replica, &TracedApply { by: options.by, begun, planned: Some(begun), outcome });
+    }
+    reply
+}
+
+async fn submit_once(
     server: &Server,
     plan: &Plan,
     record: &Object,

@@ -3,3 +3,6 @@
 pub mod capture;
 pub mod log_buffer;
 pub mod logs;
+mod otlp;
+mod rollout;
+pub mod traces;
