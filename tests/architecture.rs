@@ -86,7 +86,7 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/cli/sandbox/show.rs", 2, "a word for people"),
     ("src/cli/status_view/render.rs", 1, "a word for people"),
     ("src/host/linux/storage/mod.rs", 1, "a key of pools"),
-    ("src/http/seedbed/metrics/figures.rs", 5, "labels"),
+    ("src/http/seedbed/metrics/figures.rs", 2, "labels"),
     ("src/manifest/lint/references.rs", 1, "a field"),
     ("src/manifest/set/collect.rs", 1, "a field"),
     ("src/manifest/yaml/diagnosis.rs", 1, "a field"),

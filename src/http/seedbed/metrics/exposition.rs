@@ -9,15 +9,15 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::exemplar::Exemplar;
 use prometheus_client::registry::Registry;
 
-use super::figures::{Family, Figures, Snapshot, buckets, families, seconds};
+use super::figures::{Family, Figures, buckets, seconds};
 
 /// The metrics of a member in the exposition format.
 ///
 /// # Errors
 /// None in practice: writing to a string does not fail.
-pub fn text(snapshot: &Snapshot) -> Result<String, fmt::Error> {
+pub fn text(families: Vec<Family>) -> Result<String, fmt::Error> {
     let mut registry = Registry::default();
-    registry.register_collector(Box::new(Families(families(snapshot))));
+    registry.register_collector(Box::new(Families(families)));
     let mut text = String::new();
     encode(&mut text, &registry)?;
     Ok(text)

@@ -34,6 +34,9 @@ pub struct Snapshot {
     pub now: Timestamp,
 }
 
+/// The label with the name of a member.
+pub const MEMBER_LABEL: &str = "member";
+
 /// The labels of a sample.
 pub type Labels = Vec<(&'static str, String)>;
 
@@ -75,7 +78,7 @@ pub fn families(snapshot: &Snapshot) -> Vec<Family> {
 }
 
 fn of_member(snapshot: &Snapshot) -> Vec<Family> {
-    let build = vec![("version", snapshot.version.clone()), ("member", snapshot.member.to_string())];
+    let build = vec![("version", snapshot.version.clone()), (MEMBER_LABEL, snapshot.member.to_string())];
     let one = |name, help, value: u64| gauge(name, help, vec![(Labels::new(), value as f64)]);
     vec![
         gauge("seedbed_build_info", "The program and the member that answers.", vec![(build, 1.0)]),
@@ -98,7 +101,7 @@ fn of_member(snapshot: &Snapshot) -> Vec<Family> {
 
 fn of_cluster(snapshot: &Snapshot) -> Vec<Family> {
     let members = snapshot.state.members();
-    let of = |name: &MemberName| vec![("member", name.to_string())];
+    let of = |name: &MemberName| vec![(MEMBER_LABEL, name.to_string())];
     let reachable =
         members.iter().map(|name| (of(name), f64::from(u8::from(snapshot.liveness.is_reachable(name))))).collect();
     let silent =
@@ -135,7 +138,7 @@ fn of_objects(snapshot: &Snapshot) -> Vec<Family> {
     objects.extend(created.map(|(kind, count)| ((kind.to_string(), Phase::Created.status()), count as f64)));
     let objects = objects.into_iter().map(|((kind, phase), n)| (vec![("kind", kind), ("phase", phase.to_owned())], n));
     let placements = placements.into_iter().map(|((kind, member, state), n)| {
-        (vec![("kind", kind), ("member", member), ("condition", state.to_string())], n)
+        (vec![("kind", kind), (MEMBER_LABEL, member), ("condition", state.to_string())], n)
     });
     vec![
         gauge("seedbed_objects", "Stored objects by kind and phase.", objects.collect()),
@@ -172,7 +175,7 @@ fn condition(key: &Key, member: &MemberName, placement: &Placement) -> Labels {
         ("kind", key.kind.to_string()),
         ("project", key.project.to_string()),
         ("name", key.name.clone()),
-        ("member", member.to_string()),
+        (MEMBER_LABEL, member.to_string()),
         ("type", placement.condition.state.to_string()),
         ("reason", placement.condition.reason.clone()),
     ]
@@ -228,6 +231,14 @@ pub fn seconds(ms: u64) -> f64 {
     ms as f64 / 1_000.0
 }
 
-fn gauge(name: &'static str, help: &'static str, figures: Vec<(Labels, f64)>) -> Family {
+/// A family of gauges.
+pub fn gauge(name: &'static str, help: &'static str, figures: Vec<(Labels, f64)>) -> Family {
     Family { name, help, figures: Figures::Gauge(figures) }
+}
+
+/// A sample for each known value of a label: 1 for those that hold, 0 for the others. An unknown one that holds is added.
+pub fn state_set(of: &Labels, label: &'static str, known: &[&str], holding: &[String]) -> Vec<(Labels, f64)> {
+    let mut values: BTreeMap<String, f64> = known.iter().map(|value| ((*value).to_owned(), 0.0)).collect();
+    values.extend(holding.iter().map(|value| (value.to_lowercase(), 1.0)));
+    values.into_iter().map(|(value, holds)| (of.iter().cloned().chain([(label, value)]).collect(), holds)).collect()
 }

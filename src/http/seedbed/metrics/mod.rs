@@ -3,8 +3,11 @@
 //! They are computed on demand from this member's data, so that a cluster without monitoring has no cost. Ready objects
 //! are only counted; each other one has a sample of its own.
 
+mod activity;
 mod exposition;
 mod figures;
+mod members;
+mod pools;
 #[cfg(test)]
 mod tests;
 
@@ -59,7 +62,11 @@ pub async fn show(
         tally: server.tally.borrow().clone(),
         now: server.replica.now(),
     };
-    let text = text(&snapshot).map_err(|cause| ApiError::failed(format!("cannot write the metrics: {cause}")))?;
+    let mut families = figures::families(&snapshot);
+    families.extend(blocking::apart(|| members::families(&server.replica))?);
+    families.extend(blocking::apart(|| activity::families(&server))?);
+    families.extend(pools::families(&server).await?);
+    let text = text(families).map_err(|cause| ApiError::failed(format!("cannot write the metrics: {cause}")))?;
     let mut response = text.into_response();
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(OPENMETRICS));
     Ok(response)

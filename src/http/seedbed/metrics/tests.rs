@@ -1,7 +1,7 @@
 //! The text that a scrape gives.
 
 use super::exposition::text;
-use super::figures::Snapshot;
+use super::figures::{Snapshot, families};
 use crate::model::{
     Assignment, AttemptMetrics, AttemptResult, ClusterState, Condition, ConditionState, Config, Generation, Key,
     KindName, LastSeen, Liveness, MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy, Revision,
@@ -67,7 +67,7 @@ fn snapshot() -> Snapshot {
 
 #[test]
 fn a_scrape_counts_what_is_well_and_names_what_is_not() {
-    let text = text(&snapshot()).expect("text");
+    let text = text(families(&snapshot())).expect("text");
     let lines: Vec<&str> = text.lines().filter(|line| !line.starts_with("# HELP")).collect();
     insta::assert_snapshot!(lines.join("\n"), @r#"
     # TYPE seedbed_build_info gauge
@@ -124,7 +124,7 @@ fn a_scrape_counts_what_is_well_and_names_what_is_not() {
 
 #[test]
 fn the_text_ends_as_openmetrics_wants_it_and_every_family_is_explained() {
-    let text = text(&snapshot()).expect("text");
+    let text = text(families(&snapshot())).expect("text");
     assert!(text.ends_with("# EOF\n"));
     let explained = text.lines().filter(|line| line.starts_with("# HELP")).count();
     let typed = text.lines().filter(|line| line.starts_with("# TYPE")).count();

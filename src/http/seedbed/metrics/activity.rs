@@ -1,0 +1,51 @@
+//! The metrics of operations, warnings and sources.
+
+use super::figures::{Family, Labels, gauge, state_set};
+use crate::api::{ApiError, OperationClass, WarningStatus};
+use crate::kinds::Resource as _;
+use crate::kinds::source::Source;
+use crate::service::error::store_failed;
+use crate::service::replica::Replica;
+use crate::service::server::Server;
+use crate::service::sources::source_status_now;
+use crate::service::warnings::Warnings;
+
+const SOURCE_STATUSES: [&str; 4] = ["ready", "reconciling", "stalled", "suspended"];
+
+/// The metrics.
+///
+/// # Errors
+/// When the replica cannot be read.
+pub fn families(server: &Server) -> Result<Vec<Family>, ApiError> {
+    Ok(vec![
+        gauge("seedbed_operations", "The operations that run on this member.", operations(server)),
+        gauge("seedbed_warnings", "The warnings that nobody has acknowledged.", warnings(&server.replica)?),
+        gauge("seedbed_source_status", "1 for the status of the source, 0 for all others.", sources(&server.replica)?),
+    ])
+}
+
+fn operations(server: &Server) -> Vec<(Labels, f64)> {
+    let all = server.operations.list(|_| true);
+    let samples = [("task", OperationClass::Task), ("websocket", OperationClass::Websocket)].map(|(word, class)| {
+        let running = all.iter().filter(|it| it.class == class && !it.status_code.is_final());
+        (vec![("class", word.to_owned())], running.count() as f64)
+    });
+    samples.into()
+}
+
+fn warnings(replica: &Replica) -> Result<Vec<(Labels, f64)>, ApiError> {
+    let new: Vec<_> = Warnings::read(replica)?.list().filter(|it| it.status == WarningStatus::New).collect();
+    let samples = ["low", "moderate", "high"].map(|severity| {
+        (vec![("severity", severity.to_owned())], new.iter().filter(|it| it.severity == severity).count() as f64)
+    });
+    Ok(samples.into())
+}
+
+fn sources(replica: &Replica) -> Result<Vec<(Labels, f64)>, ApiError> {
+    let mut samples = Vec::new();
+    for source in replica.store().list(Source::KIND).map_err(store_failed)? {
+        let status = format!("{:?}", source_status_now(replica, &source)?.standing);
+        samples.extend(state_set(&vec![("name", source.key.name)], "status", &SOURCE_STATUSES, &[status]));
+    }
+    Ok(samples)
+}
