@@ -83,6 +83,8 @@ pub enum Verb {
     Status(status::StatusArgs),
     /// Watch objects, members and instances on the whole screen
     Top,
+    /// Show what is missing on this machine and wrong in this cluster, with the command for each
+    Doctor,
     /// Show the logs of the daemons of all members
     Logs(logs::LogsArgs),
     /// Show where the cluster differs from its manifests, or a member from the cluster

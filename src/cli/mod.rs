@@ -97,6 +97,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Status(args) => command::status::run(&args, session).await,
             Verb::Top => command::top::run(session).await,
             Verb::Logs(args) => command::logs::run(&args, session).await,
+            Verb::Doctor => command::doctor::run(session).await,
             Verb::Drift(args) => command::drift::run(&args, session).await,
             Verb::Hold(args) => command::hold::run(&args, session).await,
             Verb::Audit(args) => command::audit::run(&args, session).await,

@@ -10,12 +10,13 @@ use crate::cli::screen::{Screen, Table};
 use crate::host::linux::{Command, Runner, Tools, host};
 
 /// A requirement of the daemon.
-struct Need {
-    what: String,
+pub struct Need {
+    /// What it is needed for.
+    pub what: String,
     /// Whether nothing works without it.
-    is_vital: bool,
+    pub is_vital: bool,
     /// The version that was found, or what is missing.
-    found: Result<String, String>,
+    pub found: Result<String, String>,
 }
 
 /// Shows all requirements. Fails if a vital one is missing.
@@ -23,14 +24,35 @@ struct Need {
 /// # Errors
 /// When standard output cannot be written.
 pub async fn run(state_dir: &Path, screen: Screen) -> Result<Exit, Failure> {
-    let mut needs = vec![root(), directory(state_dir)];
-    needs.extend(pools(state_dir).await);
-    needs.push(program("networks: links", true, "ip", "-V").await);
-    needs.push(program("networks: DHCP and DNS", false, "dnsmasq", "--version").await);
-    needs.push(program("networks: NAT", false, "nft", "--version").await);
+    let mut needs = rights(state_dir);
+    needs.extend(tools(state_dir).await);
     show(&needs, screen)?;
     let is_able = needs.iter().all(|need| need.found.is_ok() || !need.is_vital);
     Ok(if is_able { Exit::Done } else { Exit::Failed })
+}
+
+/// What this user needs to start a daemon.
+pub fn rights(state_dir: &Path) -> Vec<Need> {
+    vec![root(), directory(state_dir)]
+}
+
+/// What a daemon needs of this machine.
+pub async fn tools(state_dir: &Path) -> Vec<Need> {
+    let mut needs = pools(state_dir).await;
+    needs.push(program("networks: links", true, "ip", "-V").await);
+    needs.push(program("networks: DHCP and DNS", false, "dnsmasq", "--version").await);
+    needs.push(program("networks: NAT", false, "nft", "--version").await);
+    needs.push(containers(state_dir).await);
+    needs.push(program("images: squashfs", false, "mksquashfs", "-version").await);
+    needs.push(program("sources: git", false, "git", "--version").await);
+    needs
+}
+
+async fn containers(state_dir: &Path) -> Need {
+    let host = host(state_dir);
+    let engine = host.containers.engine().await.map_err(|error| error.to_string());
+    let found = engine.and_then(|engine| engine.missing.map_or(Ok(engine.version), Err));
+    Need { what: "containers: liblxc".to_owned(), is_vital: false, found }
 }
 
 fn show(needs: &[Need], screen: Screen) -> Result<(), Failure> {
@@ -55,7 +77,11 @@ fn show(needs: &[Need], screen: Screen) -> Result<(), Failure> {
 
 fn root() -> Need {
     let is_root = rustix::process::geteuid().is_root();
-    let found = if is_root { Ok(String::new()) } else { Err("run it as root; --host fake needs none".to_owned()) };
+    let found = if is_root {
+        Ok(String::new())
+    } else {
+        Err("this user is not root; use sudo, or: seedbed daemon --host fake".to_owned())
+    };
     Need { what: "root".to_owned(), is_vital: true, found }
 }
 
@@ -65,7 +91,7 @@ fn directory(state_dir: &Path) -> Need {
     let access = rustix::fs::access(existing, rustix::fs::Access::WRITE_OK);
     let found = match access {
         Ok(()) => Ok(state_dir.display().to_string()),
-        Err(cause) => Err(format!("cannot write to {}: {cause}", existing.display())),
+        Err(cause) => Err(format!("cannot write to {}: {cause}; use sudo, or another --state-dir", existing.display())),
     };
     Need { what: "state directory".to_owned(), is_vital: true, found }
 }

@@ -1,0 +1,140 @@
+//! The checks of a cluster: quorum, members, objects, space, sources.
+
+use futures_util::future::join_all;
+use serde_json::Value;
+
+use super::diagnosis::{Diagnosis, Severity};
+use crate::api::{ClusterMember, ClusterTime, paths};
+use crate::cli::input::plural;
+use crate::cli::status_view::{Moment, Notice, Row, Skew, State, StatusView, spoken};
+use crate::client::{Client, ClientError};
+use crate::model::{MemberName, Outdated, Phase};
+
+/// From this usage on a pool is reported, in percent.
+const POOL_FULL: u64 = 90;
+
+/// Asks the daemon, and judges its answers.
+///
+/// # Errors
+/// An error of the daemon.
+pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
+    let view = StatusView::of(&client.objects(&[]).await?, &[]);
+    // All else would be old, and its remedies need a quorum.
+    if let Some(outdated) = &view.outdated {
+        return Ok(vec![of_outdated(outdated)]);
+    }
+    let moment = Skew::of(client.get::<ClusterTime>(paths::CLOCK).await?.now).moment();
+    let members = client.members().await?;
+    let answers = |member: &&ClusterMember| !view.silent.contains_key(&MemberName(member.server_name.clone()));
+    let voters = members.iter().filter(|member| member.roles.iter().any(|role| role == "database"));
+    let mut all = vec![quorum(voters.clone().filter(answers).count(), voters.count())];
+    all.extend(members.iter().flat_map(|member| of_member(member, &view, &moment)));
+    all.extend(
+        join_all(members.iter().filter(answers).map(|member| space(client, member))).await.into_iter().flatten(),
+    );
+    all.extend(view.rows.iter().flat_map(of_object));
+    all.extend(view.notices.iter().filter(|it| !it.is_over(&moment)).map(|it| of_notice(it, &moment)));
+    let converged = format!("{} of {} converged", view.converged(), view.rows.len());
+    all.push(match view.is_converged() {
+        true => Severity::Ok.of("objects", &converged, ""),
+        false => Severity::Note.of("objects", &converged, "seedbed status --watch"),
+    });
+    Ok(all)
+}
+
+fn of_outdated(outdated: &Outdated) -> Diagnosis {
+    let message = format!("{outdated}, for {}: {}", spoken(outdated.age_ms), outdated.remedy());
+    Severity::Error.of("quorum", &message, "on each of them: seedbed doctor")
+}
+
+fn quorum(answering: usize, voters: usize) -> Diagnosis {
+    let spare = answering.saturating_sub(voters / 2 + 1);
+    let message = format!("{answering} of {} up, {spare} more may fail", plural(voters, "voter"));
+    match spare {
+        1.. => Severity::Ok.of("quorum", &message, ""),
+        0 if answering < voters => {
+            Severity::Warning.of("quorum", &message, "bring the others back: seedbed cluster list")
+        }
+        0 => Severity::Note.of("quorum", &message, "three members survive the loss of one: seedbed cluster add NAME"),
+    }
+}
+
+fn of_member(member: &ClusterMember, view: &StatusView, moment: &Moment) -> Vec<Diagnosis> {
+    let ClusterMember { server_name: name, status, message, conditions, .. } = member;
+    if let Some(heard) = view.silent.get(&MemberName(name.clone())) {
+        let remedy = format!(
+            "on {name}: seedbed doctor\nif it is lost for good, with all that only it has: seedbed cluster remove {name} --force"
+        );
+        return vec![Severity::Error.of(name, &format!("silent for {}", moment.since(*heard)), &remedy)];
+    }
+    let mut all: Vec<_> = conditions.iter().map(|it| Severity::Warning.of(name, &it.message, &it.remedy)).collect();
+    match status.as_str() {
+        "Online" | "Degraded" if !all.is_empty() => {}
+        "Online" => all.push(Severity::Ok.of(name, "online", "")),
+        "Evacuated" => all.push(Severity::Note.of(name, "evacuated", &format!("seedbed cluster restore {name}"))),
+        "Blocked" => all.push(Severity::Error.of(name, message, "seedbed cluster upgrade")),
+        _ => all.push(Severity::Warning.of(name, message, &format!("seedbed cluster show {name}"))),
+    }
+    all
+}
+
+async fn space(client: &Client, member: &ClusterMember) -> Vec<Diagnosis> {
+    let name = &member.server_name;
+    let state: Value = match client.get(&format!("{}/state", paths::member(&MemberName(name.clone())))).await {
+        Ok(state) => state,
+        Err(error) => {
+            let message = format!("the space in its pools is unknown: {error}");
+            return vec![Severity::Warning.of(name, &message, &format!("seedbed logs {name}"))];
+        }
+    };
+    let pools = state["storage_pools"].as_object().into_iter().flatten();
+    pools.filter_map(|(pool, usage)| of_pool(pool, name, &usage["space"])).collect()
+}
+
+fn of_pool(pool: &str, member: &str, space: &Value) -> Option<Diagnosis> {
+    let share = space["used"].as_u64()?.saturating_mul(100).checked_div(space["total"].as_u64()?)?;
+    let remedy = format!("see what it holds: seedbed storage volume list {pool} --filter location={member}");
+    let subject = format!("pool {pool} on {member}");
+    (share >= POOL_FULL).then(|| Severity::Warning.of(&subject, &format!("{share} % full"), &remedy))
+}
+
+fn of_object(row: &Row) -> Vec<Diagnosis> {
+    let (key, details) = (row.key.to_string(), format!("seedbed status {}", row.key));
+    if row.phase == Phase::Pending {
+        return vec![Severity::Warning.of(&key, "defined, but not created", &details)];
+    }
+    let found = row.cells.iter().filter_map(|(member, cell)| {
+        let attempts = format!("seedbed logs {member} --grep {key}");
+        let (severity, remedy) = match cell.state {
+            State::Stalled => (Severity::Error, attempts.as_str()),
+            State::Drifted => (Severity::Warning, "seedbed drift"),
+            State::Stopped | State::Degraded => (Severity::Warning, details.as_str()),
+            State::Reconciling if !cell.message.is_empty() => (Severity::Warning, attempts.as_str()),
+            State::Ready if !cell.message.is_empty() => (Severity::Note, details.as_str()),
+            _ => return None,
+        };
+        let message = if cell.message.is_empty() { cell.state.word() } else { cell.message.as_str() };
+        Some(severity.of(&format!("{key} on {member}"), message, remedy))
+    });
+    found.collect()
+}
+
+fn of_notice(notice: &Notice, moment: &Moment) -> Diagnosis {
+    let mut lines = notice.lines(moment);
+    let remedy = lines.pop().unwrap_or_default();
+    let severity = if matches!(notice, Notice::Hold { .. }) { Severity::Note } else { Severity::Warning };
+    severity.of("notice", &lines.join("\n"), remedy.trim())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pool_is_reported_when_it_is_nearly_full() {
+        let found = |used: u64, total: u64| {
+            of_pool("data", "node1", &serde_json::json!({"used": used, "total": total})).map(|it| it.message)
+        };
+        assert_eq!([found(89, 100), found(0, 0), found(93, 100)], [None, None, Some("93 % full".to_owned())]);
+    }
+}

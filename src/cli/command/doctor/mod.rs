@@ -1,0 +1,83 @@
+//! `seedbed doctor`: what is missing on this machine, what is wrong in this cluster, and what to do about each.
+
+mod cluster;
+mod diagnosis;
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use self::diagnosis::{Diagnosis, Severity};
+use super::check::{self, Need};
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::input::plural;
+use crate::cli::screen::{Format, Screen, Table, wrapped};
+use crate::cli::session::{Session, failure};
+
+/// A daemon that hangs is a finding.
+const ANSWER_LIMIT: Duration = Duration::from_secs(10);
+
+/// The width of the severities on the screen.
+const INDENT: usize = 9;
+
+/// Runs all checks, and changes nothing. It fails on errors and warnings.
+///
+/// # Errors
+/// When standard output cannot be written.
+pub async fn run(session: &Session) -> Result<Exit, Failure> {
+    session.hush();
+    // With `--remote` this machine is no member, and needs nothing.
+    let is_local = session.client.socket().is_some();
+    let tools = if is_local { check::tools(&session.state_dir).await } else { Vec::new() };
+    let mut all: Vec<Diagnosis> = tools.iter().map(of_need).collect();
+    match cluster::examine(&session.client.with_timeout(ANSWER_LIMIT)).await.map_err(failure) {
+        Ok(found) => all.extend(found),
+        Err(Failure { exit, message, hints, .. }) => {
+            all.extend(check::rights(&session.state_dir).iter().filter(|_| is_local).map(of_need));
+            let hint = hints.first().filter(|_| exit != Exit::Timeout);
+            all.push(Severity::Error.of("daemon", &message, hint.map_or("journalctl -u seedbed", String::as_str)));
+        }
+    }
+    // The worst comes last, where it does not scroll away.
+    all.sort_by_key(|it| it.severity);
+    show(&all, session.screen)?;
+    let count = |severity: Severity| all.iter().filter(|it| it.severity == severity).count();
+    let (errors, warnings) = (count(Severity::Error), count(Severity::Warning));
+    if !session.screen.format.is_for_programs() {
+        session.screen.say(&format!("{}, {}", plural(errors, "error"), plural(warnings, "warning")));
+    }
+    Ok(if errors + warnings == 0 { Exit::Done } else { Exit::Failed })
+}
+
+fn of_need(need: &Need) -> Diagnosis {
+    let severity = if need.is_vital { Severity::Error } else { Severity::Note };
+    match &need.found {
+        Ok(version) => Severity::Ok.of(&need.what, version, ""),
+        Err(lack) => {
+            // The errors of the host end with their hint.
+            let (message, remedy) = lack.split_once("; ").unwrap_or((lack.as_str(), ""));
+            severity.of(&need.what, message, remedy)
+        }
+    }
+}
+
+fn show(all: &[Diagnosis], screen: Screen) -> Result<(), Failure> {
+    if screen.format == Format::Table && screen.list.is_none() {
+        return screen.write(&all.iter().map(|it| paragraph(it, screen)).collect::<String>());
+    }
+    let mut table = Table::new(["SEVERITY", "SUBJECT", "MESSAGE", "REMEDY"]);
+    for Diagnosis { severity, subject, message, remedy } in all {
+        table.push([&severity.painted(screen.data, 0), subject, message, remedy]);
+    }
+    screen.write_table(&table, &json!(all))
+}
+
+/// A remedy is not wrapped, so that its command can be copied.
+fn paragraph(diagnosis: &Diagnosis, screen: Screen) -> String {
+    let Diagnosis { severity, subject, message, remedy } = diagnosis;
+    let text = if message.is_empty() { subject.clone() } else { format!("{subject}: {message}") };
+    let mut lines = wrapped(&text, screen.columns.map_or(usize::MAX, |width| width - INDENT));
+    lines.extend(remedy.lines().map(|line| screen.data.hint(&format!("→ {line}"))));
+    format!("{}{}\n", severity.painted(screen.data, INDENT), lines.join(&format!("\n{}", " ".repeat(INDENT))))
+}
