@@ -25,7 +25,7 @@ impl Hardware for FakeHardware {
             memory: MemoryResources { used: USED_BYTES, total: MEMORY_BYTES, ..MemoryResources::default() },
             gpu: Cards::default(),
             network: Cards { cards: vec![network_card()], total: 1 },
-            storage: Disks { disks: vec![disk()], total: 1 },
+            storage: Disks { disks: vec![disk(), small_disk()], total: 2 },
             system: SystemResources {
                 vendor: "Seedbed".to_owned(),
                 product: "fake machine".to_owned(),
@@ -85,4 +85,8 @@ fn disk() -> Disk {
         block_size: 512,
         ..Disk::default()
     }
+}
+
+fn small_disk() -> Disk {
+    Disk { id: "vdb".to_owned(), device: "254:16".to_owned(), size: DISK_BYTES / 5, ..disk() }
 }

@@ -1,6 +1,7 @@
 //! The actuator of storage pools. `steps` decides and is pure; the driver on the host observes and acts.
 
-use super::StoragePoolSpec;
+use super::disk_filter::filter_in;
+use super::{StoragePoolSpec, find_disk};
 use crate::host::{BTRFS_MOUNT_OPTIONS, Host, HostError, PoolAsk, PoolMedium, PoolSeen, PoolStep, StepContext, Unfit};
 use crate::kinds::registry::{Actuator, Intent, Local};
 use crate::model::{ByteSize, Config};
@@ -56,7 +57,10 @@ impl Actuator for PoolActuator {
         step: &PoolStep,
         _: &StepContext,
     ) -> Result<(), HostError> {
-        host.storage.act(&ask(local), step).await
+        match (step, open_filter(local)) {
+            (PoolStep::Make, Some(filter)) => find_disk::make(host, &ask(local), filter).await,
+            _ => host.storage.act(&ask(local), step).await,
+        }
     }
 
     fn occupies(&self, local: &Local<StoragePoolSpec>) -> Vec<String> {
@@ -79,13 +83,19 @@ impl Actuator for PoolActuator {
     }
 }
 
-fn ask(local: &Local<StoragePoolSpec>) -> PoolAsk {
-    PoolAsk {
-        name: local.key.name.clone(),
-        uid: local.uid,
-        driver: local.spec.driver.clone(),
-        config: local.spec.config.overlaid(&local.config),
+/// The pool on the machine. The source of one with a filter is the disk that was found, and none before that.
+pub(super) fn ask(local: &Local<StoragePoolSpec>) -> PoolAsk {
+    let mut config = local.spec.config.overlaid(&local.config);
+    if filter_in(&local.config).is_some() {
+        let found = local.config.value("volatile.initial_source").unwrap_or_default();
+        config.insert("source".to_owned(), found.to_owned());
     }
+    PoolAsk { name: local.key.name.clone(), uid: local.uid, driver: local.spec.driver.clone(), config }
+}
+
+/// The filter of a pool for which the member has not reported a disk yet.
+pub(super) fn open_filter(local: &Local<StoragePoolSpec>) -> Option<&str> {
+    filter_in(&local.config).filter(|_| local.config.value("volatile.initial_source").is_none())
 }
 
 fn present(ask: &PoolAsk, have: Option<&PoolSeen>) -> Result<Vec<PoolStep>, HostError> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::disk_filter::{DiskFilter, filter_in};
 use super::{DRIVERS, StoragePoolSpec};
 use crate::kinds::registry::Problem;
 use crate::kinds::tables::{key_table, value};
@@ -69,6 +70,10 @@ fn driver(driver: &str) -> Option<Problem> {
 }
 
 fn source(spec: &StoragePoolSpec, config: &Config, path: &[&str]) -> Option<Problem> {
+    if let Some(filter) = filter_in(config) {
+        let problem = Problem::at_value("SB026", path, filter_fault(spec, config, filter)?);
+        return Some(problem.helping("a filter finds an empty disk, as in {find: \"size > 10GiB && type == nvme\"}"));
+    }
     let source = config.value("source")?;
     let wants_path = matches!(spec.driver.as_str(), "dir" | "btrfs");
     if wants_path && !source.starts_with('/') {
@@ -80,6 +85,16 @@ fn source(spec: &StoragePoolSpec, config: &Config, path: &[&str]) -> Option<Prob
     }
     let is_dotted = source.starts_with('/') && source.split('/').any(|step| step == "..");
     is_dotted.then(|| Problem::at_value("SB026", path, format!("the source `{source}` leads upwards with `..`")))
+}
+
+fn filter_fault(spec: &StoragePoolSpec, config: &Config, filter: &str) -> Option<String> {
+    if !SMALLEST.iter().any(|(driver, _)| *driver == spec.driver) {
+        return Some(format!("a {} storage pool cannot be made on a disk", spec.driver));
+    }
+    if config.value("source.wipe").and_then(value::read_bool) == Some(true) {
+        return Some("`source.wipe` needs a disk that is named, and no filter".to_owned());
+    }
+    filter.parse::<DiskFilter>().err()
 }
 
 // A ZFS pool on a dataset has the dataset both as its source and as its name. LXD refuses different ones when the pool

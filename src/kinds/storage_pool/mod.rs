@@ -2,6 +2,9 @@
 
 mod actuator;
 mod check;
+mod disk_filter;
+mod find_disk;
+pub mod joining;
 
 use std::collections::BTreeMap;
 
@@ -12,6 +15,8 @@ use super::registry::{
     AnyActuator, Column, Form, Handling, Problem, Prune, Resource, Texts, UnknownFields, Variants, Words, lenient,
 };
 use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
+
+pub use disk_filter::FIND;
 
 /// The kind.
 pub struct StoragePool;
@@ -118,7 +123,8 @@ impl Resource for StoragePool {
     /// Members store the declared source as `volatile.initial_source`. As `source` they store a stable path of the same
     /// device, or the path of a file of their own.
     fn declared_config(&self, name: &str, own: &Config) -> Config {
-        let initial = own.value("volatile.initial_source");
+        // A filter stays the declaration, whichever disk it has found.
+        let initial = own.value("volatile.initial_source").filter(|_| disk_filter::filter_in(own).is_none());
         let own_paths = [format!("/storage-pools/{name}"), format!("/disks/{name}.img")];
         let is_own_path = |source: &str| own_paths.iter().any(|end| source.ends_with(end));
         let source = initial.or_else(|| own.value("source").filter(|source| !is_own_path(source)));

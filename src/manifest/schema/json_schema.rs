@@ -8,7 +8,8 @@ use serde_json::{Map, Value, json};
 
 use super::grammar::{CertificateGrammar, ClusterGrammar};
 use super::section::{self, LEGACY_FIELDS, Section};
-use crate::kinds::Prune;
+use crate::kinds::storage_pool::StoragePool;
+use crate::kinds::{Prune, Resource as _};
 use crate::model::{ApplyMode, PlacementPolicy, Policy};
 
 /// The schema, built once.
@@ -33,6 +34,9 @@ pub fn grammar() -> Value {
     sections.insert("certificates".to_owned(), list_of(closed(plain::<CertificateGrammar>(&mut generator))));
     sections.insert("cluster".to_owned(), cluster(&mut generator));
     sections.values_mut().for_each(loosen);
+    if let Some(pools) = sections.get_mut(StoragePool::WORDS.section) {
+        allow_disk_filter(&mut pools["items"]["properties"]["members"]["additionalProperties"]["properties"]["source"]);
+    }
     let mut schema = json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "Seedbed manifest",
@@ -42,6 +46,15 @@ pub fn grammar() -> Value {
     });
     schema["properties"] = Value::Object(sections);
     schema
+}
+
+/// Lets the source of a pool be `{find: FILTER}`, too.
+pub fn allow_disk_filter(source: &mut Value) {
+    let described = "A filter for the disks of the member, such as `size > 10GiB`. The smallest empty one is taken.";
+    source["type"] = json!(["string", "number", "boolean", "null", "object"]);
+    source["properties"] = json!({ "find": { "type": "string", "description": described } });
+    source["required"] = json!(["find"]);
+    source["additionalProperties"] = json!(false);
 }
 
 fn plain<T: JsonSchema>(generator: &mut SchemaGenerator) -> Value {

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use serde_json::{Map, Value as Json};
 
 use super::object_set::{ObjectSet, Origin, SetObject};
+use crate::kinds::storage_pool::FIND;
 use crate::kinds::tables::value;
 use crate::kinds::{self, Parent};
 use crate::manifest::schema::json_schema::SCHEMA;
@@ -148,7 +149,7 @@ impl<'d> Reader<'_, 'd> {
 
     fn config(&self, node: &YamlNode<'_>, path: impl Fn() -> Vec<String>) -> Config {
         let usable = node.entries().iter().filter(|entry| !self.is_broken(&path, &entry.key));
-        usable.filter_map(|entry| Some((entry.key.to_string(), entry.value.text()?.to_owned()))).collect()
+        usable.filter_map(|entry| Some((entry.key.to_string(), config_value(&entry.value)?))).collect()
     }
 
     fn members(&self, node: &YamlNode<'_>, path: &[String]) -> BTreeMap<MemberName, Config> {
@@ -174,6 +175,14 @@ impl<'d> Reader<'_, 'd> {
         let message = format!("`{}` is a field of LXD's output: it has no effect in a manifest", entry.key);
         let place = self.document.place(entry.key_span, pointer(path));
         Finding::warning("SB105", message).at(place).helping("remove it: strict releases of LXD and Incus refuse it")
+    }
+}
+
+/// A value as it is stored. The only mapping that the schema accepts here is a disk filter.
+fn config_value(node: &YamlNode<'_>) -> Option<String> {
+    match node.text() {
+        Some(text) => Some(text.to_owned()),
+        None => Some(format!("{FIND}{}", node.get("find")?.text()?)),
     }
 }
 

@@ -33,6 +33,10 @@ impl Driver for Dir {
         }
     }
 
+    fn judge(&self, site: Site<'_>, source: &Path) -> Result<(), HostError> {
+        if source == site.mount_point() { Ok(()) } else { must_be_usable(&site, source) }
+    }
+
     async fn make(&self, site: Site<'_>, begun: Option<Record>) -> Result<(), HostError> {
         let path = source(&site);
         let is_own = path == site.mount_point();

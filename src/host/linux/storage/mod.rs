@@ -211,6 +211,9 @@ async fn judge<D: Driver>(driver: D, site: Site<'_>) -> Result<(), HostError> {
     let Some(source) = site.given().map(PathBuf::from) else { return Ok(()) };
     match block::is_device(&source) {
         true => block::must_be_free(&site, &source, None).await.map(|_| ()),
+        false if source.starts_with("/dev") && !source.exists() => {
+            Err(block::no_source(&site, &source.to_string_lossy(), "a device"))
+        }
         false => driver.judge(site, &source),
     }
 }

@@ -12,7 +12,7 @@ mod values;
 
 use serde_json::{Map, Value, json};
 
-use super::json_schema::grammar;
+use super::json_schema::{allow_disk_filter, grammar};
 use super::section::{self, Section};
 use crate::kinds::tables::key_table::{KeyInfo, KeyScope};
 use crate::model::{PlacementPolicy, Spec};
@@ -34,6 +34,9 @@ pub fn schema() -> Value {
     }
     members(&mut schema["properties"]["cluster"], &mut definitions);
     schema["$defs"] = Value::Object(definitions.into_map());
+    for driver in ["btrfs", "lvm", "zfs"] {
+        allow_disk_filter(&mut schema["$defs"][format!("members.storage-{driver}")]["properties"]["source"]);
+    }
     text::tidy(&mut schema);
     schema
 }

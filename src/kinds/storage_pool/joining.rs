@@ -1,0 +1,76 @@
+//! Storage pools on a machine that is about to join a cluster.
+
+use super::actuator::{PoolActuator, ask, open_filter};
+use super::find_disk;
+use crate::host::{
+    Host, HostError, PoolMedium, PoolStep, StepContext, VolumeAsk, VolumeId, VolumeKind, VolumeMedium, VolumeStep,
+};
+use crate::kinds::registry::Local;
+use crate::kinds::registry::actuator::typed;
+use crate::model::{MemberId, Revision, Spec};
+
+/// What stands between the name of a volume that was set aside and the number that makes it unique.
+const ASIDE: &str = ".removed-";
+
+/// What the machine lacks for a pool: the tools of its driver, and a disk for its filter. `taken` has the disks of the
+/// pools before it, and gets its own.
+///
+/// # Errors
+/// When the machine cannot be asked.
+pub async fn lacking(host: &Host, pool: &Local<Spec>, taken: &mut Vec<String>) -> Result<Vec<HostError>, HostError> {
+    let local = typed::<PoolActuator>(pool)?;
+    let (pool, mut lacks) = (ask(&local), Vec::new());
+    // Asking for the drivers runs their tools, and directories need none.
+    if pool.driver == "dir" {
+        return Ok(lacks);
+    }
+    let drivers = host.storage.drivers().await?;
+    if let Some(missing) = drivers.into_iter().find(|it| it.name == pool.driver).and_then(|it| it.missing) {
+        let cause = format!("the driver {} needs {missing}", pool.driver);
+        lacks.push(HostError::lasting(format!("make storage pool `{}`", pool.name), "MissingTool", cause));
+    }
+    if let Some(filter) = open_filter(&local)
+        && !matches!(host.storage.look(&pool).await, Ok(Some(_)))
+    {
+        let found = find_disk::find(host, &pool, filter, taken).await;
+        match found {
+            Ok(path) => taken.push(path),
+            Err(error) => lacks.push(error),
+        }
+    }
+    Ok(lacks)
+}
+
+/// Renames the volumes that an earlier membership has left in a pool, so that no object takes these old files for its
+/// own. `id` is the identity of the new member. Nothing is deleted.
+///
+/// # Errors
+/// When the pool cannot be mounted, or a volume cannot be renamed.
+pub async fn set_volumes_aside(host: &Host, pool: &Local<Spec>, id: MemberId) -> Result<(), HostError> {
+    let pool = ask(&typed::<PoolActuator>(pool)?);
+    let Some(seen) = host.storage.look(&pool).await?.filter(|seen| seen.medium == PoolMedium::Ours) else {
+        return Ok(());
+    };
+    if !seen.mounted {
+        host.storage.act(&pool, &PoolStep::Mount).await?;
+    }
+    for volume in host.volumes.list(&pool.name).await? {
+        if volume.kind == VolumeKind::Image || is_aside(host, &volume).await? {
+            continue;
+        }
+        let aside = of_nobody(VolumeId { name: format!("{}{ASIDE}{id}", volume.name), ..volume.clone() });
+        host.volumes.act(&aside, &VolumeStep::Rename { from: volume.name }, &StepContext::detached()).await?;
+        tracing::warn!(volume = %aside.id, "a volume of an earlier membership is kept under this name");
+    }
+    Ok(())
+}
+
+async fn is_aside(host: &Host, volume: &VolumeId) -> Result<bool, HostError> {
+    let seen = host.volumes.look(&of_nobody(volume.clone())).await?;
+    Ok(volume.name.contains(ASIDE) && seen.is_some_and(|seen| seen.medium == VolumeMedium::Ours))
+}
+
+/// No object has the uid 0.
+fn of_nobody(id: VolumeId) -> VolumeAsk {
+    VolumeAsk { id, uid: Revision(0), size: None }
+}
