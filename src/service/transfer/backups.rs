@@ -107,7 +107,8 @@ impl NewBackup {
 /// When they cannot be read.
 pub async fn list(server: &Server, object: &Object) -> Result<Vec<BackupRecord>, ApiError> {
     let mut own = all(server).await?;
-    own.retain(|record| record.of == object.key && record.uid == object.uid);
+    // The member may have had another name when the backup of a volume was made.
+    own.retain(|record| record.of.unlocated() == object.key.unlocated() && record.uid == object.uid);
     own.sort_by_key(|record| record.created_at);
     Ok(own)
 }
