@@ -1,7 +1,9 @@
 //! Log entries: how they are stamped and submitted.
 
+use std::collections::BTreeSet;
+
 use crate::api::ApiError;
-use crate::model::{Change, Command, Expect, FailedPrecondition, Reply, Revision, Write};
+use crate::model::{Change, Command, Expect, FailedPrecondition, Key, PlacementPolicy, Reply, Revision, Write};
 use crate::plan::lxd::Stamp;
 use crate::service::error::store_failed;
 use crate::service::peers::request_origin;
@@ -35,6 +37,7 @@ pub fn entry(replica: &Replica, by: &str, (expect, changes): Changes) -> Write {
 /// # Errors
 /// When the cluster takes no writes, and when a project forbids the entry.
 pub async fn submit(server: &Server, mut write: Write) -> Result<Submitted, ApiError> {
+    refer_to_members(&server.replica, &mut write)?;
     let _turn = server.admission.admit(&server.replica.store(), &mut write).await?;
     let command = request_origin::with_origin(Command::Write(write));
     match server.replica.store().submit(command).await.map_err(store_failed)? {
@@ -42,6 +45,24 @@ pub async fn submit(server: &Server, mut write: Write) -> Result<Submitted, ApiE
         Reply::Refused { faults } => Ok(Submitted::Refused(faults)),
         Reply::Nothing => Err(ApiError::failed("the log took no command")),
     }
+}
+
+/// Marks the members that get an instance or a volume, so that a removal or a rename that has not seen it is refused.
+fn refer_to_members(replica: &Replica, write: &mut Write) -> Result<(), ApiError> {
+    let (store, mut members) = (replica.store(), BTreeSet::new());
+    for change in &write.changes {
+        if let Change::Put(put) = change
+            && matches!(put.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed)
+        {
+            let before = store.get(&put.key).map_err(store_failed)?.map(|it| it.member_configs()).unwrap_or_default();
+            members.extend(put.placements.keys().filter(|name| !before.contains_key(*name)).map(Key::member));
+        }
+    }
+    for key in members {
+        let record = store.get(&key).map_err(store_failed)?;
+        write.expect.extend(record.map(|record| Expect::unchanged(&record).referring()));
+    }
+    Ok(())
 }
 
 /// Submits changes once, for loops that read the state again by themselves.
