@@ -16,6 +16,9 @@ pub struct Cluster {
     pub enabled: bool,
     /// The member-specific keys that a joining member may set.
     pub member_config: Vec<MemberConfigKey>,
+    /// On a server that was removed from its cluster by force: what has happened, and how it joins again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub removal: Option<String>,
 }
 
 /// `PUT /1.0/cluster`: bootstrap, join or leave, in LXD's form.

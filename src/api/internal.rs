@@ -17,6 +17,8 @@ pub const HEALTH: &str = "/internal/health";
 pub const JOIN_CHALLENGE: &str = "/internal/cluster/challenge";
 /// The mutual authentication of a joiner and the cluster.
 pub const JOIN_HELLO: &str = "/internal/cluster/join/hello";
+/// What a join request would lead to. It changes nothing.
+pub const JOIN_PREVIEW: &str = "/internal/cluster/join/preview";
 /// The join request, which returns an offer.
 pub const JOIN_OFFER: &str = "/internal/cluster/join";
 /// The commit of a join.

@@ -10,6 +10,7 @@ mod exec;
 mod image;
 mod instance;
 pub mod internal;
+pub mod joining;
 mod logs;
 pub mod multipart;
 mod objects;

@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 use super::sources::Loader;
 use super::{events, images, liveness, renew, shared_certificate, sources, webhooks};
 use crate::host::Clock;
+use crate::kinds::member::id_of;
 use crate::model::{Key, MemberName, Object};
 use crate::reconcile::{Activity, run_leader, run_member};
 use crate::service::SystemRng;
@@ -80,7 +81,7 @@ impl Loops {
     }
 }
 
-/// Applies the stored state to this daemon itself: its trusted certificates and its ports.
+/// Applies the stored state to this daemon itself: its trusted certificates, its name and its ports.
 async fn follow(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
     let mut trusted = changes_of_trust(&node.store);
     let mut configured = node.store.changes(&[Key::server().kind.as_str()]);
@@ -89,6 +90,7 @@ async fn follow(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Re
         trusted.look();
         configured.look();
         server.trust.refresh(&node.store);
+        notice_rename(&server);
         // The configuration is read while no change of the ports is running: an older one would move the ports back.
         let turn = server.ports.lock().await;
         match node.store.get(&Key::server()) {
@@ -108,6 +110,21 @@ async fn follow(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Re
             _ = stop.changed() => return,
         }
     }
+}
+
+/// Has the daemon look for its new name when the record under its present one is not its own.
+fn notice_rename(server: &Server) {
+    let node = server.replica.node();
+    if matches!(node.store.get(&Key::member(&node.name)), Ok(Some(record)) if id_of(&record) == node.id) {
+        return;
+    }
+    let lifecycle = Arc::clone(&server.lifecycle);
+    // In a task of its own, because it ends this loop.
+    tokio::spawn(async move {
+        if let Err(error) = lifecycle.follow_rename().await {
+            tracing::warn!(error = %error.message, "cannot follow a rename of this member");
+        }
+    });
 }
 
 /// Opens the configured ports. False when the configuration has no keys of this member yet: while a cluster is being

@@ -25,6 +25,7 @@ mod webhooks;
 
 pub use crate::service::{Failpoint, Failpoints};
 pub use error::DaemonError;
+pub use listen::with_port;
 pub use options::{DaemonOptions, HostChoice, SourceReading};
 pub use run::{Daemon, run};
 

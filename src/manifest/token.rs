@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use super::lint::placeholder::is_placeholder;
 use super::set::cluster::Section;
+use crate::kinds::token::admits;
 use crate::model::{Finding, Secret, Timestamp};
 
 /// The content of a token, as LXD, Incus and Seedbed write it.
@@ -34,7 +35,7 @@ pub(super) fn check(section: &Section<'_>, now: Option<Timestamp>) -> Vec<Findin
         return vec![finding.helping("copy it whole, in one line: it is one word of base64")];
     };
     let mut findings = Vec::new();
-    let name = section.cluster.server_name.as_ref().filter(|name| name.as_str() != token.server_name);
+    let name = section.cluster.server_name.as_ref().filter(|name| !admits(&token.server_name, name.as_str()));
     if let Some(name) = name {
         let message = format!("the token was made for `{}`, and `server_name` is `{name}`", token.server_name);
         let finding = at(message).with(section.place(&["server_name"]), "the name here");

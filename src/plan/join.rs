@@ -10,6 +10,7 @@ use super::change::FieldChange;
 use super::context::Mode;
 use super::diff::fields;
 use super::diff::placement::DeclaredConfigs;
+use crate::kinds::records::vacancy::Vacancy;
 use crate::kinds::server::TRUST_PASSWORD;
 use crate::kinds::{self, effective_key};
 use crate::model::{
@@ -109,9 +110,8 @@ fn declares(spec: &Spec, path: &str) -> bool {
 pub fn admit(member: &MemberName, desired: &Desired, state: &ClusterState) -> Result<Admission, Vec<Finding>> {
     let mut admission = Admission::default();
     let mut findings = Vec::new();
-    for object in state.objects.values().filter(|object| is_everywhere(object)) {
+    for (object, own) in placements(member, desired, state) {
         let declared = desired.objects.get(&object.key);
-        let own = own_keys(member, object, declared);
         findings.extend(wrong_keys(member, object, &own, declared));
         let mut placements = object.member_configs();
         placements.insert(member.clone(), own);
@@ -127,20 +127,32 @@ pub fn admit(member: &MemberName, desired: &Desired, state: &ClusterState) -> Re
             placements,
         }));
     }
+    for (expect, change) in super::membership::inherit(member, state) {
+        admission.expect.push(expect);
+        admission.changes.push(change);
+    }
     if findings.is_empty() { Ok(admission) } else { Err(findings) }
+}
+
+/// The objects that all members have, each with the keys that a joining member gets for it.
+pub fn placements<'a>(member: &MemberName, desired: &Desired, state: &'a ClusterState) -> Vec<(&'a Object, Config)> {
+    let vacancy = Vacancy::find(member, state).unwrap_or_default();
+    let everywhere = state.objects.values().filter(|object| is_everywhere(object));
+    everywhere.map(|object| (object, own_keys(member, object, &vacancy, desired.objects.get(&object.key)))).collect()
 }
 
 fn is_everywhere(object: &Object) -> bool {
     object.placement_policy == PlacementPolicy::Everywhere && !matches!(object.phase, Phase::Pending | Phase::Deleting)
 }
 
-fn own_keys(member: &MemberName, object: &Object, declared: Option<&Declared>) -> Config {
-    let remembered = DeclaredConfigs::read(object.applied.as_ref()).own(member);
+fn own_keys(member: &MemberName, object: &Object, vacancy: &Vacancy, declared: Option<&Declared>) -> Config {
+    let remembered = DeclaredConfigs::read(object.applied.as_ref()).own(member).overlaid(&vacancy.keys_of(object));
     let Some(declared) = declared else { return remembered };
     remembered.overlaid(&declared.own(member)).overlaid(&declared.here)
 }
 
-fn wrong_keys(member: &MemberName, object: &Object, own: &Config, declared: Option<&Declared>) -> Vec<Finding> {
+/// What is wrong with the keys that a joining member would get for an object.
+pub fn wrong_keys(member: &MemberName, object: &Object, own: &Config, declared: Option<&Declared>) -> Vec<Finding> {
     let Some(kind) = kinds::of(&object.key) else { return Vec::new() };
     let members = BTreeMap::from([(member.clone(), own.clone())]);
     let problems = kinds::check(kind, &object.key, &object.spec, &members, &Config::default());

@@ -22,6 +22,7 @@
 //! - [`projects`]: the limits and restrictions of a project, over all that is in it
 //! - `copies`: the members that keep an object which one of them has already
 //! - [`join`]: the declarations of a joining member and the placements that it gets
+//! - [`membership`]: a new name for a member, and the place of a dead one
 //! - `resume_pending`: creates that were waiting for an offline member
 //! - [`export`]: from the stored state to a manifest
 //! - [`read_set`]: the part of the state that each of these reads
@@ -37,6 +38,7 @@ mod export;
 mod impact;
 pub mod join;
 pub mod lxd;
+pub mod membership;
 pub mod projects;
 pub mod read_set;
 mod render;

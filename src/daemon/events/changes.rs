@@ -15,8 +15,10 @@ const BATCH: usize = 500;
 pub async fn tell_changes(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
     let mut applied = node.store.applied();
     let mut sent = *applied.borrow_and_update();
-    loop {
+    while !*stop.borrow() {
         tokio::select! {
+            // The entry that renames this member also ends this loop.
+            biased;
             changed = applied.changed() => if changed.is_err() { return },
             _ = stop.changed() => return,
         }

@@ -41,6 +41,7 @@ pub async fn bootstrap(
     match outcome {
         Ok(revision) => {
             server.credentials.set_cluster(Some(shared));
+            super::removal_notice::clear(&daemon.dir)?;
             let keys: Vec<Key> = plan.changes.into_iter().map(|change| change.key).collect();
             service::settle(&server.replica.store(), &keys, limit(timeout_ms)).await?;
             Ok(InitReply {
@@ -83,7 +84,8 @@ fn naming(
         config: part.declared.config.clone(),
         ..initial_records::member(node.id, server.credentials.server())
     };
-    let mut changes = Vec::new();
+    let (mut expect, mut changes) = crate::plan::membership::rename_in_records(&node.name, &part.name, state);
+    expect.extend([records::unchanged(old), records::unchanged(membership)]);
     if part.name != node.name {
         changes.push(Change::Forget { key: old.key.clone() });
         changes.push(Change::RenameMember { from: node.name.clone(), to: part.name.clone() });
@@ -96,7 +98,7 @@ fn naming(
         at: server.replica.now(),
         by: by.to_owned(),
         origin: None,
-        expect: vec![records::unchanged(old), records::unchanged(membership)],
+        expect,
         changes,
     })
 }
@@ -149,7 +151,8 @@ async fn commit(
 /// out: the plan was made after that change.
 fn in_one_entry(naming: Write, plan: &Plan) -> Command {
     let Write { request, at, by, origin, mut expect, mut changes } = naming;
-    let named = |key: &Key| key.kind.as_str() == Key::MEMBER || *key == Key::membership();
+    let changed: Vec<Key> = expect.iter().map(|it| it.key.clone()).collect();
+    let named = |key: &Key| key.kind.as_str() == Key::MEMBER || key.location.is_some() || changed.contains(key);
     if let Command::Write(planned) = plan.write(request.clone(), at, by.clone()) {
         expect.extend(planned.expect.into_iter().filter(|it: &Expect| !named(&it.key)));
         changes.extend(planned.changes);

@@ -131,6 +131,7 @@ async fn move_in(daemon: &DaemonContext, server: &Arc<Server>, prepared: &Prepar
     server.crash.at(Failpoint::Decided);
     daemon.dir.finish().map_err(failed)?;
     server.crash.at(Failpoint::Moved);
+    super::removal_notice::clear(&daemon.dir)?;
     let owner = &prepared.owner;
     let store = daemon.open_store(&daemon.dir.database(), owner).await.map_err(store_failed)?;
     let mut applied = store.applied();

@@ -11,15 +11,16 @@ use super::super::machine;
 use super::super::state_dir::DatabaseOwner;
 use super::apply::limit;
 use super::failed;
-use super::in_doubt;
 use super::join_client::{self, JoinClient};
 use super::join_journal::{Contacts, Prepared};
 use super::part::{Endpoints, Part};
+use super::{in_doubt, leftovers, preflight};
+use crate::api::joining::{JoinPlacement, JoinPreflight, JoinPreview};
 use crate::api::{ApiError, InitOutcome, InitReply, JoinCommit, JoinEnd, JoinOffer, JoinRequest, JoinUndo, internal};
 use crate::daemon::context::DaemonContext;
 use crate::kinds::server::TRUST_PASSWORD;
 use crate::kinds::{self, Export, records};
-use crate::model::{Desired, Key, MemberName, Object, Phase, PlacementPhase, ReadSet, Revision};
+use crate::model::{Desired, Finding, Key, MemberName, Object, Phase, PlacementPhase, ReadSet, Revision};
 use crate::service::{Failpoint, Server, store_failed};
 
 const COMMIT_LIMIT: Duration = Duration::from_secs(50);
@@ -38,25 +39,16 @@ pub async fn join(
     desired: Desired,
     timeout_ms: Option<u64>,
 ) -> Result<InitReply, ApiError> {
-    refuse_if_not_empty(server)?;
-    let identity = server.credentials.identity()?;
-    let contact = join_client::reach(
-        endpoints,
-        (&part.name, &server.passwords),
-        &identity,
-        &server.credentials.server().certificate,
-    )
-    .await?;
-    let request = request(server, part, desired, &contact);
-    let own = request.desired.objects.get(&Key::server()).map(|server| server.of(&part.name)).unwrap_or_default();
-    server.lifecycle.listen(&own).await?;
-    let outcome = match contact.ask(&request).await {
-        Ok(offer) => enter(daemon, server, &contact, request, offer).await,
+    let (contact, request, preview) = examine(server, part, endpoints, desired).await?;
+    let JoinPreview { preflight: JoinPreflight { findings, .. }, placements } = preview;
+    let offer = if findings.is_empty() { contact.ask(&request).await } else { Err(preflight::refusal(findings)) };
+    let outcome = match offer {
+        Ok(offer) => enter(daemon, server, &contact, request, offer, &placements).await,
         Err(error) => Err(error),
     };
     if let Err(error) = outcome {
         if server.undecided.borrow().is_none() {
-            server.lifecycle.listen(&service::configuration(&server.replica, &server.replica.node().name)?).await?;
+            listen_as_before(server).await?;
         }
         return Err(error);
     }
@@ -64,6 +56,44 @@ pub async fn join(
     settle(server, "has joined", limit(timeout_ms)).await?;
     let revision = Some(*server.replica.store().applied().borrow());
     Ok(InitReply { outcome: InitOutcome::Joined, server_name: part.name.clone(), revision })
+}
+
+/// The preflight check alone.
+pub async fn dry_run(
+    server: &Server,
+    part: &Part,
+    endpoints: &Endpoints,
+    desired: Desired,
+) -> Result<JoinPreflight, ApiError> {
+    let (_, _, preview) = examine(server, part, endpoints, desired).await?;
+    listen_as_before(server).await?;
+    Ok(preview.preflight)
+}
+
+/// Finds all that prevents the join, there and here. The port is tried by opening it, and stays open.
+async fn examine(
+    server: &Server,
+    part: &Part,
+    endpoints: &Endpoints,
+    desired: Desired,
+) -> Result<(JoinClient, JoinRequest, JoinPreview), ApiError> {
+    refuse_if_not_empty(server)?;
+    let (identity, certificate) = (server.credentials.identity()?, &server.credentials.server().certificate);
+    let contact = join_client::reach(endpoints, (&part.name, &server.passwords), &identity, certificate).await?;
+    let request = request(server, part, desired, &contact);
+    let mut preview: JoinPreview =
+        contact.client.post(internal::JOIN_PREVIEW, &request).await.map_err(join_client::refused)?;
+    let lacking = preflight::check(&server.host, &part.name, &preview.placements).await;
+    preview.preflight.findings.extend(lacking);
+    let own = request.desired.objects.get(&Key::server()).map(|server| server.of(&part.name)).unwrap_or_default();
+    if let Err(error) = server.lifecycle.listen(&own).await {
+        preview.preflight.findings.push(Finding::error(preflight::LACKS, error.message));
+    }
+    Ok((contact, request, preview))
+}
+
+async fn listen_as_before(server: &Server) -> Result<(), ApiError> {
+    server.lifecycle.listen(&service::configuration(&server.replica, &server.replica.node().name)?).await
 }
 
 fn request(server: &Server, part: &Part, mut desired: Desired, contact: &JoinClient) -> JoinRequest {
@@ -113,11 +143,12 @@ async fn enter(
     contact: &JoinClient,
     request: JoinRequest,
     offer: JoinOffer,
+    placements: &[JoinPlacement],
 ) -> Result<(), ApiError> {
     server.crash.at(Failpoint::Offered);
     let prepared = prepared(&request, offer);
     let undo = JoinUndo { id: prepared.owner.id, server_name: prepared.contacts.name.clone() };
-    if let Err(error) = follow(daemon, server, &prepared).await {
+    if let Err(error) = follow(daemon, server, &prepared, placements).await {
         let client = contact.client.with_timeout(UNDO_LIMIT);
         if let Err(undone) = client.post::<JoinEnd>(internal::JOIN_UNDO, &undo).await {
             tracing::warn!(error = %undone, "the cluster could not be told that the join failed; it forgets by itself");
@@ -162,7 +193,14 @@ fn prepared(request: &JoinRequest, offer: JoinOffer) -> Prepared {
 }
 
 /// Records that the join may be committed from now on, and opens the store that answers as the new member.
-async fn follow(daemon: &DaemonContext, server: &Arc<Server>, prepared: &Prepared) -> Result<(), ApiError> {
+async fn follow(
+    daemon: &DaemonContext,
+    server: &Arc<Server>,
+    prepared: &Prepared,
+    placements: &[JoinPlacement],
+) -> Result<(), ApiError> {
+    let cleared = leftovers::set_aside(&server.host, &prepared.contacts.name, prepared.owner.id, placements).await;
+    cleared.map_err(service::machine::failed)?;
     daemon.dir.prepare(prepared).map_err(failed)?;
     server.crash.at(Failpoint::Prepared);
     in_doubt::stand_by(daemon, server, prepared).await?;

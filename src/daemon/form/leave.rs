@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::failed;
+use super::{failed, removal_notice};
 use crate::api::ApiError;
 use crate::daemon::context::DaemonContext;
 use crate::host::{ContainerAsk, ContainerStep, Containers, Power};
@@ -45,8 +45,12 @@ async fn stand_alone(daemon: &DaemonContext, server: &Arc<Server>, why: LeaveRea
     server.lifecycle.listen(&Config::default()).await?;
     node.store.shutdown().await;
     match why {
-        LeaveReason::Requested | LeaveReason::Removed => daemon.dir.drop_database().map_err(failed)?,
+        LeaveReason::Requested | LeaveReason::Removed => {
+            removal_notice::clear(&daemon.dir)?;
+            daemon.dir.drop_database().map_err(failed)?;
+        }
         LeaveReason::RemovedWhileOffline => {
+            removal_notice::write(&daemon.dir, &node.name)?;
             let kept = daemon.dir.set_database_aside().map_err(failed)?;
             tracing::error!(member = %node.name, kept, "this member is standalone now; its old database is kept");
         }
@@ -63,7 +67,7 @@ async fn stand_alone(daemon: &DaemonContext, server: &Arc<Server>, why: LeaveRea
 }
 
 /// Stops the containers of a removed member: the cluster may run them elsewhere by now. Their files stay.
-async fn stop_all(containers: &dyn Containers) {
+pub async fn stop_all(containers: &dyn Containers) {
     let stop = |container: ContainerAsk| async move {
         tracing::warn!(container = container.name, "it is stopped, because its member was removed; its files stay");
         if containers.act(&container, &ContainerStep::Stop { within: STOP_MAX }).await.is_err()

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Weak};
 
+use crate::api::joining::JoinPreflight;
 use crate::api::{ApiError, ClusterPut, InitReply, InitRequest};
 use crate::daemon::context::{DaemonContext, api_error};
 use crate::daemon::{certificate, initial_records, tls};
@@ -33,6 +34,18 @@ impl ClusterLifecycle for Lifecycle {
 
     fn put<'a>(&'a self, request: ClusterPut, by: &'a str) -> LifecycleFuture<'a, InitReply> {
         Box::pin(async move { super::put(&self.daemon, &self.server()?, request, by).await })
+    }
+
+    fn preflight(&self, request: InitRequest) -> LifecycleFuture<'_, JoinPreflight> {
+        Box::pin(async move { super::check_join(&self.daemon, &self.server()?, request).await })
+    }
+
+    fn follow_rename(&self) -> LifecycleFuture<'_, ()> {
+        Box::pin(async move { super::rename::follow(&self.daemon, &self.server()?).await })
+    }
+
+    fn removal(&self) -> Result<Option<String>, ApiError> {
+        super::removal_notice::read(&self.daemon.dir)
     }
 
     fn resume(&self) -> LifecycleFuture<'_, ()> {

@@ -8,12 +8,18 @@ mod join;
 mod join_client;
 pub mod join_journal;
 mod leave;
+mod leftovers;
 mod lifecycle;
 mod part;
+mod preflight;
+mod removal_notice;
+mod rename;
+mod second_cluster;
 
 use std::sync::Arc;
 
 use super::context::{DaemonContext, api_error};
+use crate::api::joining::JoinPreflight;
 use crate::api::{ApiError, ClusterPut, ClusterSection, InitOutcome, InitReply, InitRequest};
 use crate::model::{Config, Declared, Desired, Key};
 use crate::service::{self, Server};
@@ -22,7 +28,7 @@ pub use in_doubt::{resume, stand_by, waits_for};
 pub use leave::leave;
 pub use lifecycle::Lifecycle;
 
-use part::{Ask, Part};
+use part::{Ask, ClusterIdentity, Part};
 
 /// Carries out a preseed, completely or not at all.
 pub async fn init(
@@ -40,10 +46,6 @@ pub async fn init(
         return Ok(InitReply { outcome, server_name: server.replica.node().name.clone(), revision });
     };
     part.write_into(&mut desired);
-    for entry in &part.member_config {
-        let key = Key::new(&entry.entity, &entry.name);
-        desired.objects.entry(key).or_insert_with(nothing).here.insert(entry.key.clone(), entry.value.clone());
-    }
     if server.replica.is_clustered()? {
         return again(server, &part, desired, by, timeout_ms).await;
     }
@@ -58,13 +60,52 @@ pub async fn init(
         }
         ask @ (Ask::Bootstrap | Ask::Join(_)) => ask,
     };
+    if !new_cluster && !matches!(ask, Ask::Join(_)) {
+        refuse_second_cluster(daemon, &part).await?;
+    }
     match ask {
         Ask::Bootstrap | Ask::Found(_) => bootstrap::bootstrap(daemon, server, &part, desired, by, timeout_ms).await,
         Ask::Join(endpoints) => join::join(daemon, server, &part, &endpoints, desired, timeout_ms).await,
     }
 }
 
-/// The same for the request of LXD's API.
+async fn refuse_second_cluster(daemon: &DaemonContext, part: &Part) -> Result<(), ApiError> {
+    if let Some(notice) = removal_notice::read(&daemon.dir)? {
+        return Err(ApiError::conflict(format!("no second cluster is formed without --new-cluster: {notice}")));
+    }
+    // The first member of a list has asked the others.
+    if matches!(part.ask, Ask::Bootstrap) { second_cluster::refuse_if_called(part).await } else { Ok(()) }
+}
+
+/// Checks the join that a preseed asks for, without changing anything.
+async fn check_join(
+    daemon: &DaemonContext,
+    server: &Arc<Server>,
+    request: InitRequest,
+) -> Result<JoinPreflight, ApiError> {
+    let _one_at_a_time = daemon.busy.lock().await;
+    if server.replica.is_clustered()? {
+        return Err(ApiError::conflict("This server is already clustered"));
+    }
+    let InitRequest { mut desired, cluster, .. } = request;
+    let no_join = || ApiError::bad_request("the request names no cluster to join");
+    let part = part::read(&cluster.ok_or_else(no_join)?, &desired)?;
+    let Ask::Join(endpoints) = &part.ask else { return Err(no_join()) };
+    part.write_into(&mut desired);
+    join::dry_run(server, &part, endpoints, desired).await
+}
+
+/// Whether a token has neither the certificate of this member's cluster nor the address of a member. Either may have
+/// changed since this member joined with it.
+fn is_for_another_cluster(server: &Server, ask: &Ask) -> Result<bool, ApiError> {
+    let Ask::Join(endpoints) = ask else { return Ok(false) };
+    let ClusterIdentity::Fingerprint(fingerprint) = &endpoints.known else { return Ok(false) };
+    let members = server.replica.members()?;
+    let is_known = members.iter().any(|member| endpoints.addresses.iter().any(|it| it == member.spec.text("address")));
+    Ok(!is_known && *fingerprint != server.credentials.fingerprint()?)
+}
+
+/// Carries out the request of LXD's API.
 pub async fn put(
     daemon: &DaemonContext,
     server: &Arc<Server>,
@@ -88,7 +129,14 @@ pub async fn put(
         member_config: request.member_config,
         ..ClusterSection::default()
     };
-    init(daemon, server, InitRequest { desired, cluster: Some(section), ..InitRequest::default() }, by).await
+    // Whoever enables clustering asks for a new cluster in so many words.
+    init(
+        daemon,
+        server,
+        InitRequest { desired, cluster: Some(section), new_cluster: true, ..InitRequest::default() },
+        by,
+    )
+    .await
 }
 
 fn nothing() -> Declared {
@@ -117,6 +165,9 @@ async fn again(
     let address = record.spec.text("address");
     if part.address != address {
         differences.push(format!("the file puts this member at {}, the cluster knows it at {address}", part.address));
+    }
+    if is_for_another_cluster(server, &part.ask)? {
+        differences.push("the token is that of another cluster".to_owned());
     }
     if !differences.is_empty() {
         let text = differences.join("; ");

@@ -1,11 +1,9 @@
 //! The part of a `cluster` section that concerns the member that reads it.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-
 use super::super::listen::with_port;
 use crate::api::{ApiError, ClusterSection, DeclaredMember, JoinToken, MemberConfigKey};
 use crate::kinds::server::TRUST_PASSWORD;
+use crate::kinds::token::{admits, is_pattern};
 use crate::model::{Desired, Key, MemberName, Secret, is_wildcard, split_address};
 use crate::service::{CLUSTER_ADDRESS, HTTPS_ADDRESS};
 
@@ -82,7 +80,7 @@ pub enum Credential {
 }
 
 impl Part {
-    /// Writes the member's own addresses into the desired state: they are part of its configuration.
+    /// Writes the member's own addresses and keys into the desired state.
     pub fn write_into(&self, desired: &mut Desired) {
         let server = desired.objects.entry(Key::server()).or_default();
         let mut own = server.of(&self.name);
@@ -91,6 +89,10 @@ impl Part {
         own.insert(CLUSTER_ADDRESS.to_owned(), self.address.clone());
         server.members.remove(&self.name);
         server.here = own;
+        for entry in &self.member_config {
+            let declared = desired.objects.entry(Key::new(&entry.entity, &entry.name)).or_default();
+            declared.here.insert(entry.key.clone(), entry.value.clone());
+        }
     }
 }
 
@@ -102,11 +104,6 @@ pub fn set_password(desired: &mut Desired, password: &Secret) {
         config.insert(TRUST_PASSWORD.to_owned(), password.reveal().to_owned());
         server.spec.set_config(&config);
     }
-}
-
-fn decode(text: &str) -> Option<JoinToken> {
-    let bytes = STANDARD.decode(text.trim()).ok()?;
-    serde_json::from_slice::<JoinToken>(&bytes).ok().filter(|token| !token.secret.is_empty())
 }
 
 /// This member's part.
@@ -121,12 +118,15 @@ pub fn read(section: &ClusterSection, desired: &Desired) -> Result<Part, ApiErro
     }
     let token = match section.cluster_token.reveal() {
         // LXD's preseed takes a token for the password, too.
-        "" => decode(section.cluster_password.reveal()),
-        text => Some(decode(text).ok_or_else(|| ApiError::bad_request("Invalid cluster join token: copy it whole"))?),
+        "" => JoinToken::decode(section.cluster_password.reveal()),
+        text => Some(
+            JoinToken::decode(text)
+                .ok_or_else(|| ApiError::bad_request("Invalid cluster join token: copy it whole"))?,
+        ),
     };
     if let Some(token) = &token
         && !section.server_name.is_empty()
-        && token.server_name != section.server_name
+        && !admits(&token.server_name, &section.server_name)
     {
         let (made_for, name) = (&token.server_name, &section.server_name);
         return Err(ApiError::bad_request(format!(
@@ -134,7 +134,8 @@ pub fn read(section: &ClusterSection, desired: &Desired) -> Result<Part, ApiErro
              with `seedbed cluster add {name}`, or leave cluster.server_name out"
         )));
     }
-    let given = token.as_ref().map_or(section.server_name.as_str(), |token| token.server_name.as_str());
+    let named = token.as_ref().filter(|token| !is_pattern(&token.server_name));
+    let given = named.map_or(section.server_name.as_str(), |token| token.server_name.as_str());
     let configured = configured_address(section, desired, given);
     let (name, declared) = find(section, given, configured.as_deref())?;
     let address = address(section, &declared, configured.as_deref())?;
@@ -178,7 +179,7 @@ fn find(
             Err(ApiError::bad_request("ServerName is required when enabling clustering: add cluster.server_name"))
         }
         [] => Err(ApiError::bad_request(
-            "no address in cluster.members owner to this machine: add cluster.server_name, or correct the addresses",
+            "no address in cluster.members belongs to this machine: add cluster.server_name, or correct the addresses",
         )),
         several => {
             let names: Vec<&str> = several.iter().map(|declared| declared.name.as_str()).collect();

@@ -89,6 +89,7 @@ async fn tokens_have_a_limit_and_expired_ones_go() {
             operation: name.to_owned(),
             member: MemberName::from(name),
             client: None,
+            further_uses: 0,
             secret_hash: "0".repeat(64),
             created_at: Timestamp(0),
             expires_at,

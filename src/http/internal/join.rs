@@ -1,4 +1,4 @@
-//! The routes of a join, in the order in which a joiner uses them: challenge, hello, offer and commit; and undo.
+//! The routes of a join, in the order in which a joiner uses them: challenge, hello, preview, offer and commit; and undo.
 
 use std::sync::Arc;
 
@@ -13,15 +13,14 @@ use crate::api::{
 };
 use crate::client::fingerprint;
 use crate::http::server::response::{ApiResponse, ApiResult, relayed};
-use crate::model::{Key, MemberId, Object, Phase, Secret};
+use crate::model::{MemberId, Object, Secret};
 use crate::service::access::caller::Caller;
 use crate::service::access::password;
-use crate::service::cluster::admission;
 use crate::service::cluster::join::{
-    add_pending_member, check_proof, follow_and_commit, joiner_fingerprint, member_fingerprint, offer_of,
-    remove_earlier, stored_password, undo_failed_join, undo_unless_committed,
+    Authorized, add_pending_member, authorize, check_proof, follow_and_commit, joiner_fingerprint, member_fingerprint,
+    offer_of, remove_earlier, stored_password, undo_failed_join, undo_unless_committed,
 };
-use crate::service::error::store_failed;
+use crate::service::cluster::{admission, agreement, joining};
 use crate::service::failpoints::Failpoint;
 use crate::service::peers::forward;
 use crate::service::server::Server;
@@ -64,6 +63,22 @@ pub async fn hello(State(server): State<Arc<Server>>, Extension(caller): Extensi
     ApiResponse::of(&JoinWelcome { proof })
 }
 
+/// `POST /internal/cluster/join/preview`: what the request would lead to.
+pub async fn preview(
+    State(server): State<Arc<Server>>,
+    Extension(caller): Extension<Caller>,
+    body: Bytes,
+) -> Result<Response, ApiError> {
+    let request: JoinRequest = parse(&body)?;
+    let joiner = joiner_fingerprint(&caller, &request)?;
+    if let Some(answer) = forward::to_leader(&server, Method::POST, internal::JOIN_PREVIEW, &joiner, body).await? {
+        return Ok(relayed(answer));
+    }
+    authorize(&server, &request, &joiner)?;
+    admission::check(&server, &request)?;
+    Ok(ApiResponse::of(&joining::preview::preview(&server.replica, &request)?)?.into_response())
+}
+
 /// `POST /internal/cluster/join`: checks the request, stores the pending member, and responds with the offer.
 pub async fn offer(
     State(server): State<Arc<Server>>,
@@ -75,20 +90,13 @@ pub async fn offer(
     if let Some(answer) = forward::to_leader(&server, Method::POST, internal::JOIN_OFFER, &joiner, body).await? {
         return Ok(relayed(answer));
     }
-    if !server.replica.is_clustered()? {
-        return Err(ApiError::bad_request("Clustering isn't enabled"));
-    }
-    let earlier = server.replica.store().get(&Key::member(&request.server_name)).map_err(store_failed)?;
-    let earlier = earlier.filter(|record| admission::is_same_machine(&request, record));
-    // See `hello`: the certificate of a member is its proof.
-    if earlier.as_ref().is_none_or(|record| record.phase != Phase::Created) {
-        check_proof(&server, &request.server_name, &request.proof, &joiner)?;
-    }
+    let Authorized { earlier, token } = authorize(&server, &request, &joiner)?;
     admission::check(&server, &request)?;
+    agreement::check(&server.replica, &request.desired, agreement::CANNOT_JOIN)?;
     if let Some(earlier) = earlier {
         remove_earlier(&server, &caller, &earlier).await?;
     }
-    let record = add_pending_member(&server, &request, &joiner).await?;
+    let record = add_pending_member(&server, &request, &joiner, token).await?;
     server.trust.refresh(&server.replica.store());
     let id = MemberId(record.uid.0);
     server.crash.at(Failpoint::Recorded);

@@ -58,8 +58,10 @@ pub async fn reset(State(server): State<Arc<Server>>, Extension(caller): Extensi
     if id != server.replica.node().id {
         return Err(ApiError::new(421, format!("member {id} is not here: its address belongs to another one now")));
     }
+    // Every member holds at least its configuration, and a forced removal has nothing taken down.
+    let why = if held.is_empty() { LeaveReason::RemovedWhileOffline } else { LeaveReason::Removed };
     let troubles = take_down(&server, held).await;
-    if let Err(error) = server.lifecycle.leave(LeaveReason::Removed, &caller.audit()).await {
+    if let Err(error) = server.lifecycle.leave(why, &caller.audit()).await {
         tracing::error!(error = %error.message, "cannot run without a cluster after the removal; restart the daemon");
         return Err(error);
     }

@@ -28,7 +28,8 @@ pub async fn show(State(server): State<Arc<Server>>, Extension(caller): Extensio
 fn shown(server: &Server) -> Result<Cluster, ApiError> {
     let enabled = server.replica.is_clustered()?;
     let server_name = if enabled { server.replica.node().name.0.clone() } else { String::new() };
-    Ok(Cluster { server_name, enabled, member_config: member_config(&server.replica)? })
+    let removal = if enabled { None } else { server.lifecycle.removal()? };
+    Ok(Cluster { server_name, enabled, removal, member_config: member_config(&server.replica)? })
 }
 
 /// `PUT /1.0/cluster`: bootstraps or joins as an operation; leaves synchronously.

@@ -8,6 +8,7 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method};
 use axum::response::{IntoResponse, Response};
 
+use crate::api::joining::ClusterMemberPost;
 use crate::api::{ApiError, ClusterMemberPut, paths};
 use crate::http::server::query::RequestQuery;
 use crate::http::server::requests::CollectionRequest;
@@ -15,6 +16,7 @@ use crate::http::server::response::{ApiResponse, ApiResult, relayed, url};
 use crate::model::MemberName;
 use crate::service::access::caller::Caller;
 use crate::service::cluster::groups::Groups;
+use crate::service::cluster::joining;
 use crate::service::cluster::lifecycle::LeaveReason;
 use crate::service::cluster::members::{COLLECTION, View, check_roles, editable, with_changes};
 use crate::service::cluster::removal;
@@ -79,20 +81,20 @@ pub async fn replace(
     ApiResponse::done()
 }
 
-/// `POST /1.0/cluster/members/X`: renames a member, which is not supported.
+/// `POST /1.0/cluster/members/X`: renames a member.
 pub async fn rename(
     State(server): State<Arc<Server>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<MemberName>,
-) -> ApiResult {
+    body: Bytes,
+) -> Result<Response, ApiError> {
     caller.trusted()?;
-    server.replica.member(&name)?;
-    Err(ApiError::new(
-        501,
-        format!(
-            "member {name} keeps its name: remove it and let it join under the new one (seedbed cluster remove {name})"
-        ),
-    ))
+    let (request, by): (ClusterMemberPost, _) = (parse(&body)?, caller.audit());
+    if let Some(answer) = forward::to_leader(&server, Method::POST, &paths::member(&name), &by, body).await? {
+        return Ok(relayed(answer));
+    }
+    joining::rename::rename(&server, &by, &name, &request.server_name).await?;
+    Ok(ApiResponse::done()?.into_response())
 }
 
 /// `DELETE /1.0/cluster/members/X[?force=1]`.
@@ -106,6 +108,9 @@ pub async fn remove(
     let force = if query.is_set("force") { removal::Force::Yes } else { removal::Force::No };
     let suffix = if query.is_set("force") { "?force=1" } else { "" };
     let path = format!("{}{suffix}", paths::member(&name));
+    if joining::replace::give_up(&server, &caller.audit(), &name).await? {
+        return Ok(ApiResponse::done()?.into_response());
+    }
     records::not_protected(&server.replica.member(&name)?)?;
     server.replica.require_current().await?;
     let is_me = name == server.replica.node().name;
@@ -114,6 +119,10 @@ pub async fn remove(
             // The last member leaves by itself, because no other member can remove it.
             server.lifecycle.leave(LeaveReason::Requested, &caller.audit()).await?;
             return Ok(ApiResponse::done()?.into_response());
+        }
+        // A refusal must not cost an election.
+        if force == removal::Force::No {
+            removal::refuse_if_in_use(&server.replica.store(), &name)?;
         }
         removal::hand_over(&server.replica).await?;
     }

@@ -15,6 +15,11 @@ fn changes() -> Vec<Endpoint> {
     let within = [("confirm_ms", "integer", "Revert it unless it is confirmed within this time.")];
     vec![
         at("/seedbed/init").post("Form or join a cluster").takes::<api::InitRequest>().returns::<api::InitReply>(),
+        at("/seedbed/init/preflight")
+            .post("Check a join")
+            .takes::<api::InitRequest>()
+            .returns::<api::joining::JoinPreflight>(),
+        at("/seedbed/init/choices").get("Show addresses and storage drivers").returns::<api::joining::InitChoices>(),
         at("/seedbed/plan").post("Plan a desired state").takes::<api::PlanRequest>().returns::<Fields>(),
         at("/seedbed/apply")
             .post("Apply a desired state")

@@ -5,6 +5,7 @@ pub mod audit;
 pub mod confirm;
 pub mod drift;
 pub mod history;
+pub mod init;
 pub mod logs;
 pub mod metrics;
 pub mod ownership;

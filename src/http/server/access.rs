@@ -88,7 +88,7 @@ fn limit(server: &Server, caller: &Caller, request: &Request) -> Result<BodyLimi
         Caller::Stranger { certificate } if is_open(method, path) => {
             server.strangers.count()?;
             // A join request contains a manifest and may be large.
-            if path != internal::JOIN_OFFER {
+            if !matches!(path, internal::JOIN_OFFER | internal::JOIN_PREVIEW) {
                 return Ok(BodyLimit {
                     bytes_max: STRANGER_BYTES_MAX,
                     time_max: Some(STRANGER_TIME_MAX),

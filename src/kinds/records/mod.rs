@@ -3,6 +3,7 @@
 pub mod confirmation;
 pub mod history;
 pub mod saved_plan;
+pub mod vacancy;
 pub mod warning_marks;
 
 use super::source::SourceStatus;
@@ -25,12 +26,13 @@ pub struct SystemRecord {
 }
 
 /// All kinds of system records.
-pub static SYSTEM_RECORDS: [SystemRecord; 9] = [
+pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     // The member list, see `Key::membership`.
     SystemRecord { kind: "cluster", is_sealed: false, is_aside: false },
     SystemRecord { kind: SourceStatus::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: WebhookStatus::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: WarningMarks::KIND, is_sealed: false, is_aside: false },
+    SystemRecord { kind: vacancy::Vacancy::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: SavedPlan::KIND, is_sealed: true, is_aside: false },
     SystemRecord { kind: PendingConfirmation::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: AppliedObjects::KIND, is_sealed: true, is_aside: true },

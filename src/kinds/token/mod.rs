@@ -1,4 +1,4 @@
-//! Tokens: each admits one member or one client, once, before it expires. Only a hash of the secret is stored.
+//! Tokens: each admits one client, or a number of members, before it expires. Only a hash of the secret is stored.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,13 +16,16 @@ pub struct Token;
 pub struct TokenSpec {
     /// The id of the operation that represents the token in LXD's API.
     pub operation: String,
-    /// The member that may join with the token; empty in the token of a client.
+    /// The member that may join with the token, or a pattern as in [`admits`]; empty in the token of a client.
     pub member: MemberName,
     /// The client that becomes trusted with the token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<InvitedClient>,
     /// SHA-256 of the secret, in hexadecimal. The secret is long and random, so no slower hash is needed.
     pub secret_hash: String,
+    /// How many members may join with it after the next one.
+    #[serde(default)]
+    pub further_uses: u32,
     /// When it was created.
     pub created_at: Timestamp,
     /// When it expires.
@@ -45,6 +48,16 @@ pub struct InvitedClient {
     pub restricted: bool,
     /// Its projects.
     pub projects: Vec<String>,
+}
+
+/// Whether a token is for every name that begins like this one: `web-*`, or `*` for any.
+pub fn is_pattern(made_for: &str) -> bool {
+    made_for.ends_with('*')
+}
+
+/// Whether a token that was made for a name or a pattern admits a member of this name.
+pub fn admits(made_for: &str, name: &str) -> bool {
+    made_for.strip_suffix('*').map_or(made_for == name, |prefix| name.starts_with(prefix))
 }
 
 impl Resource for Token {

@@ -46,6 +46,7 @@ pub async fn issue(server: &Server, caller: &Caller, request: CertificateAdd) ->
         operation: uuid::Uuid::new_v4().to_string(),
         member: "".into(),
         client: Some(InvitedClient { name, restricted, projects }),
+        further_uses: 0,
         secret_hash: tokens::hash(&secret),
         created_at: now,
         expires_at: Timestamp(now.0.saturating_add(expiry_ms)),

@@ -15,7 +15,8 @@ use crate::api::{ApiError, internal, paths};
 use crate::service::peers::request_origin;
 
 /// The requests of a join.
-const JOIN: [&str; 4] = [internal::JOIN_HELLO, internal::JOIN_OFFER, internal::JOIN_COMMIT, internal::JOIN_UNDO];
+const JOIN: [&str; 5] =
+    [internal::JOIN_HELLO, internal::JOIN_PREVIEW, internal::JOIN_OFFER, internal::JOIN_COMMIT, internal::JOIN_UNDO];
 
 /// How long a joiner that has shown a password or a token may take to send its join request.
 const PROVEN: Duration = Duration::from_secs(120);

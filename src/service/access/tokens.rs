@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 use super::secrets::is_same;
 use crate::api::{ApiError, Operation, OperationClass, OperationStatus};
 use crate::kinds::tables::value::read_expiry_ms;
-use crate::kinds::token::{Token, TokenSpec};
+use crate::kinds::token::{Token, TokenSpec, admits};
 use crate::kinds::{self, Resource as _};
 use crate::model::{Change, Key, MemberName, Object};
 use crate::service::cluster::configuration::configuration;
@@ -122,7 +122,7 @@ pub fn find(replica: &Replica, member: &MemberName, secret: &str) -> Result<Obje
         if spec.client.is_some() || !is_same(spec.secret_hash.as_bytes(), wanted.as_bytes()) {
             continue;
         }
-        if spec.member != *member {
+        if !admits(spec.member.as_str(), member.as_str()) {
             let text = format!("the token is for a member named {}, not {member}", spec.member);
             return Err(ApiError::forbidden_because(text));
         }
@@ -136,6 +136,25 @@ pub fn find(replica: &Replica, member: &MemberName, secret: &str) -> Result<Obje
     Err(ApiError::forbidden_because(text))
 }
 
+/// The changes that take one use of the token of this operation.
+///
+/// # Errors
+/// 403 when it is gone.
+pub fn consume(replica: &Replica, operation: &str) -> Result<Changes, ApiError> {
+    let all = replica.store().list(KIND).map_err(store_failed)?;
+    let Some(token) = all.iter().find(|token| token.spec.text("operation") == operation) else {
+        return Err(ApiError::forbidden_because("the token was used up or revoked during this join"));
+    };
+    let spec: TokenSpec = records::typed(token)?;
+    let change = match spec.further_uses.checked_sub(1) {
+        Some(further_uses) => {
+            records::record(token.key.clone(), records::spec_of(&TokenSpec { further_uses, ..spec })?)
+        }
+        None => Change::Forget { key: token.key.clone() },
+    };
+    Ok((vec![records::unchanged(token)], vec![change]))
+}
+
 pub fn check_name(replica: &Replica, name: &MemberName) -> Result<(), ApiError> {
     if !replica.is_clustered()? {
         return Err(ApiError::bad_request("Clustering isn't enabled"));
@@ -143,7 +162,9 @@ pub fn check_name(replica: &Replica, name: &MemberName) -> Result<(), ApiError> 
     if name.as_str().is_empty() {
         return Err(ApiError::bad_request("ServerName must be provided"));
     }
-    if let Some(fault) = kinds::tables::value::member_name_fault(name.as_str()) {
+    // A pattern is valid when it admits a valid name.
+    let example = name.as_str().strip_suffix('*').map_or_else(|| name.0.clone(), |prefix| format!("{prefix}a"));
+    if let Some(fault) = kinds::tables::value::member_name_fault(&example) {
         return Err(ApiError::bad_request(format!("`{name}` cannot name a member: {fault}")));
     }
     if replica.store().get(&Key::member(name)).map_err(store_failed)?.is_some() {
@@ -162,7 +183,10 @@ fn metadata(server: &Server, spec: &TokenSpec, secret: &str) -> Result<Map<Strin
     });
     match &spec.client {
         Some(client) => text["request"] = json!(client),
-        None => text["serverName"] = json!(spec.member),
+        None => {
+            text["serverName"] = json!(spec.member);
+            text["uses"] = json!(spec.further_uses.saturating_add(1));
+        }
     }
     match text {
         Value::Object(map) => Ok(map),

@@ -1,8 +1,10 @@
 //! Admission: the checks of a join request, and the log entry that makes the joiner a member.
 
-use crate::api::{ApiError, JoinProof, JoinRequest};
+use crate::api::{ApiError, JoinRequest};
 use crate::kinds::member::{Member, id_of};
-use crate::model::{Change, Key, Level, MemberId, Object, PartialState, Phase, Revision};
+use crate::kinds::records::vacancy::Vacancy;
+use crate::kinds::tables::value::member_name_fault;
+use crate::model::{Key, Level, MemberId, Object, PartialState, Phase, Revision};
 use crate::plan::{self, read_set};
 use crate::service::access::tokens;
 use crate::service::commit::{Changes, commit_changes};
@@ -14,6 +16,10 @@ use crate::service::server::Server;
 
 /// The level of commands that this program speaks. LXD calls it the schema version.
 pub const SCHEMA: u64 = Level::NEWEST.0;
+
+/// The field of a pending member's record with the operation of its token. The joiner could leave the token out of its
+/// request to commit, and use it again.
+pub const JOIN_TOKEN: &str = "join_token";
 
 /// Refuses a join request that cannot succeed.
 pub fn check(server: &Server, request: &JoinRequest) -> Result<(), ApiError> {
@@ -37,11 +43,10 @@ pub fn check(server: &Server, request: &JoinRequest) -> Result<(), ApiError> {
     for member in server.replica.store().list(Key::MEMBER).map_err(store_failed)? {
         check_name_and_address(request, &member)?;
     }
-    super::agreement::check(
-        &server.replica,
-        &request.desired,
-        "this member cannot join: its file and the cluster differ",
-    )
+    match member_name_fault(request.server_name.as_str()) {
+        Some(fault) => Err(ApiError::bad_request(format!("`{}` cannot name a member: {fault}", request.server_name))),
+        None => Ok(()),
+    }
 }
 
 fn check_name_and_address(request: &JoinRequest, member: &Object) -> Result<(), ApiError> {
@@ -54,7 +59,8 @@ fn check_name_and_address(request: &JoinRequest, member: &Object) -> Result<(), 
         let name = &request.server_name;
         return Err(ApiError::conflict(format!(
             "The cluster already has a member with name: {name}. If that is this machine, and it has lost its state: \
-             seedbed cluster remove {name} --force there, then let it join again"
+             seedbed cluster replace {name} there (or, to drop what it had, seedbed cluster remove {name} --force), \
+             then let it join again"
         )));
     }
     if member.spec.text("address") == request.address {
@@ -88,7 +94,7 @@ pub fn record(request: &JoinRequest, id: MemberId) -> Member {
 }
 
 /// Commits a join in one entry: the member's record, its placements of all objects that every member has, and the
-/// removal of its token.
+/// use of its token.
 pub async fn commit(server: &Server, request: &JoinRequest, id: MemberId, by: &str) -> Result<Revision, ApiError> {
     let revision = commit_changes(server, by, || entry(&server.replica, request, id)).await?;
     server.members_changed.notify_one();
@@ -99,7 +105,7 @@ fn entry(replica: &Replica, request: &JoinRequest, id: MemberId) -> Result<Chang
     let name = Key::member(&request.server_name);
     let extent = |_: &PartialState| {
         let mut extent = read_set::of_admission();
-        extent.keys.extend([name.clone(), Key::membership()]);
+        extent.keys.extend([name.clone(), Key::membership(), Vacancy::key(&request.server_name)]);
         extent
     };
     let state = replica.store().part(&extent).map_err(store_failed)?;
@@ -110,8 +116,10 @@ fn entry(replica: &Replica, request: &JoinRequest, id: MemberId) -> Result<Chang
     }
     let membership = state.get(&Key::membership()).ok_or_else(gone)?;
     let mut expect = vec![records::unchanged(member), records::unchanged(membership)];
+    let mut spec = records::spec_of(&record(request, id))?;
+    Vacancy::find(&request.server_name, &state).unwrap_or_default().pass_settings_to(&mut spec);
     let mut changes = vec![
-        records::record(member.key.clone(), records::spec_of(&record(request, id))?),
+        records::record(member.key.clone(), spec),
         records::revised(membership, membership.spec.clone(), Default::default()),
     ];
     let admission = plan::join::admit(&request.server_name, &request.desired, &state).map_err(|findings| {
@@ -119,10 +127,10 @@ fn entry(replica: &Replica, request: &JoinRequest, id: MemberId) -> Result<Chang
     })?;
     expect.extend(admission.expect);
     changes.extend(admission.changes);
-    if let JoinProof::Token(secret) = &request.proof {
-        let token = tokens::find(replica, &request.server_name, secret.reveal())?;
-        expect.push(records::unchanged(&token));
-        changes.push(Change::Forget { key: token.key });
+    if let Some(token) = Some(member.spec.text(JOIN_TOKEN)).filter(|token| !token.is_empty()) {
+        let (expected, consumed) = tokens::consume(replica, token)?;
+        expect.extend(expected);
+        changes.extend(consumed);
     }
     Ok((expect, changes))
 }

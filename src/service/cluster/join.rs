@@ -86,6 +86,33 @@ pub fn check_proof(server: &Server, name: &MemberName, proof: &JoinProof, joiner
     }
 }
 
+/// What lets a machine join.
+pub struct Authorized {
+    /// The record that an earlier join of the same machine has left.
+    pub earlier: Option<Object>,
+    /// The operation of the token that the join uses.
+    pub token: Option<String>,
+}
+
+/// Checks the proof of a join request. The certificate of a member is a proof, too: its token is used up.
+///
+/// # Errors
+/// 403 with the reason.
+pub fn authorize(server: &Server, request: &JoinRequest, joiner: &str) -> Result<Authorized, ApiError> {
+    if !server.replica.is_clustered()? {
+        return Err(ApiError::bad_request("Clustering isn't enabled"));
+    }
+    let name = &request.server_name;
+    let earlier = server.replica.store().get(&Key::member(name)).map_err(store_failed)?;
+    let earlier = earlier.filter(|record| admission::is_same_machine(request, record));
+    let token = match &request.proof {
+        _ if earlier.as_ref().is_some_and(|record| record.phase == Phase::Created) => None,
+        JoinProof::Token(secret) => Some(tokens::find(&server.replica, name, secret.reveal())?),
+        JoinProof::Password(_) => check_proof(server, name, &request.proof, joiner).map(|()| None)?,
+    };
+    Ok(Authorized { earlier, token: token.map(|token| token.spec.text("operation").to_owned()) })
+}
+
 /// The fingerprint of a member's own certificate.
 pub fn member_fingerprint(store: &Store, name: &MemberName) -> Result<String, ApiError> {
     let record = store.get(&Key::member(name)).map_err(store_failed)?.ok_or_else(ApiError::forbidden)?;
@@ -103,13 +130,22 @@ pub async fn remove_earlier(server: &Server, caller: &Caller, earlier: &Object) 
 }
 
 /// Stores the record of the new member. It is pending until the join is committed.
-pub async fn add_pending_member(server: &Server, request: &JoinRequest, joiner: &str) -> Result<Object, ApiError> {
+pub async fn add_pending_member(
+    server: &Server,
+    request: &JoinRequest,
+    joiner: &str,
+    token: Option<String>,
+) -> Result<Object, ApiError> {
     let key = Key::member(&request.server_name);
+    let mut spec = records::spec_of(&admission::record(request, MemberId(0)))?;
+    if let Some(token) = token {
+        spec.0.insert(admission::JOIN_TOKEN.to_owned(), token.into());
+    }
     let put = Put {
         key: key.clone(),
         placement_policy: PlacementPolicy::Record,
         stage: Stage::Define,
-        spec: records::spec_of(&admission::record(request, MemberId(0)))?,
+        spec,
         applied: None,
         management: None,
         references: Default::default(),

@@ -3,6 +3,7 @@
 use std::future::Future;
 use std::pin::Pin;
 
+use crate::api::joining::JoinPreflight;
 use crate::api::{ApiError, ClusterPut, InitReply, InitRequest};
 use crate::model::Config;
 use crate::service::access::credentials::Pair;
@@ -17,7 +18,7 @@ pub enum LeaveReason {
     Requested,
     /// The leader has removed it, and it was online.
     Removed,
-    /// The leader has removed it while it was offline. Its database is kept as a backup.
+    /// The leader has removed it by force, or while it was offline. Its database is kept as a backup.
     RemovedWhileOffline,
 }
 
@@ -28,6 +29,18 @@ pub trait ClusterLifecycle: Send + Sync + 'static {
 
     /// Bootstraps or joins as LXD's `PUT /1.0/cluster` does.
     fn put<'a>(&'a self, request: ClusterPut, by: &'a str) -> LifecycleFuture<'a, InitReply>;
+
+    /// Checks the join that a preseed asks for, without changing anything.
+    fn preflight(&self, request: InitRequest) -> LifecycleFuture<'_, JoinPreflight>;
+
+    /// Goes on under the name that the store has for this member.
+    fn follow_rename(&self) -> LifecycleFuture<'_, ()>;
+
+    /// The notice that a forced removal has left on this server.
+    ///
+    /// # Errors
+    /// When it cannot be read.
+    fn removal(&self) -> Result<Option<String>, ApiError>;
 
     /// Waits until the outcome of an interrupted join is known, and continues accordingly.
     fn resume(&self) -> LifecycleFuture<'_, ()>;

@@ -8,6 +8,7 @@ pub mod departure;
 pub mod freshness;
 pub mod groups;
 pub mod join;
+pub mod joining;
 pub mod lifecycle;
 pub mod listen;
 pub mod members;

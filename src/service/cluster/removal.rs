@@ -67,7 +67,7 @@ pub async fn remove(server: &Server, caller: &Caller, name: &MemberName, force: 
     match force {
         Force::No => forget(server, caller, &record).await?,
         // The member still has the private key of the shared certificate.
-        Force::Yes => forget_and_renew_certificate(server, caller, &record).await?,
+        Force::Yes => forget_and_renew_certificate(server, caller, &record, Vec::new()).await?,
     }
     if is_reachable && let Err(error) = reset(client, id_of(&record), held).await {
         tracing::warn!(member = %name, error = %error.message, "the removed member must be reset by hand");
@@ -92,13 +92,18 @@ pub async fn forget(server: &Server, caller: &Caller, record: &Object) -> Result
     Ok(())
 }
 
-/// The same for a member that is lost. The same entry gives the cluster a new certificate.
-async fn forget_and_renew_certificate(server: &Server, caller: &Caller, record: &Object) -> Result<(), ApiError> {
+/// The same for a member that is lost. The same entry gives the cluster a new certificate, and has the `further` changes.
+pub async fn forget_and_renew_certificate(
+    server: &Server,
+    caller: &Caller,
+    record: &Object,
+    further: Vec<Change>,
+) -> Result<(), ApiError> {
     let store = server.replica.store();
     let (membership, pair) = (membership::record(&store)?, server.lifecycle.new_pair()?);
     server.credentials.set_next(pair.clone());
     let (spec, also) = shared_certificate::renewal(&store, &membership, &pair)?;
-    commit(server, caller, record, (&membership, spec), also).await?;
+    commit(server, caller, record, (&membership, spec), [also, further].concat()).await?;
     leave_raft_group(server, record).await;
     server.lifecycle.adopt(pair)
 }
@@ -204,7 +209,8 @@ async fn commit(
     also: Vec<Change>,
 ) -> Result<(), ApiError> {
     let member = MemberName(record.key.name.clone());
-    let expect = vec![records::unchanged(record), records::unchanged(membership)];
+    // The member must not have got an instance or a volume since it was checked.
+    let expect = vec![records::unchanged(record).unreferred_since(Some(record)), records::unchanged(membership)];
     let mut changes = vec![
         Change::ForgetMember { member },
         Change::Forget { key: record.key.clone() },
@@ -215,7 +221,7 @@ async fn commit(
 }
 
 /// Refuses to remove a member that holds objects which only some members have: they would be lost.
-fn refuse_if_in_use(store: &Store, name: &MemberName) -> Result<(), ApiError> {
+pub fn refuse_if_in_use(store: &Store, name: &MemberName) -> Result<(), ApiError> {
     let state = store.part(&|_| placed()).map_err(store_failed)?;
     let elsewhere =
         |object: &Object| object.assigned().any(|(other, it)| other != name && it.has_made(object.generation));

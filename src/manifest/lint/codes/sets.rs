@@ -141,6 +141,11 @@ pub(super) const OF_SETS: &[Rule] = &[
         "The file of a joining member may repeat the cluster's configuration, but must not differ from it: correct the file, or remove these sections.",
     ),
     rule(
+        "SB141",
+        "something that a joining machine lacks",
+        "Every member has all storage pools and networks. The machine lacks a tool, a disk, a directory, an interface or its port: provide it, or give this member other keys.",
+    ),
+    rule(
         "SB142",
         "an extension that a server lacks",
         "The key, driver or type needs an extension of LXD's API that a queried server does not have. LXD and Incus refuse it; an older member stores it without an effect.",

@@ -1,0 +1,32 @@
+//! A member that was renamed goes on under its new name.
+
+use std::sync::Arc;
+
+use super::failed;
+use crate::api::ApiError;
+use crate::daemon::context::{DaemonContext, name_of};
+use crate::service::{LocalMember, Server, store_failed};
+
+/// Takes the name that the store has for this member, and starts the loops again with it.
+pub async fn follow(daemon: &DaemonContext, server: &Arc<Server>) -> Result<(), ApiError> {
+    let _one_at_a_time = daemon.busy.lock().await;
+    let node = server.replica.node();
+    let Some(name) = name_of(&node.store, node.id).map_err(store_failed)?.filter(|name| *name != node.name) else {
+        return Ok(());
+    };
+    tracing::info!(from = %node.name, to = %name, "this member was renamed");
+    server.replica.node.send_replace(Arc::new(LocalMember {
+        store: node.store.clone(),
+        name: name.clone(),
+        id: node.id,
+    }));
+    let is_running = daemon.loops.lock().await.is_some();
+    if is_running {
+        daemon.restart_loops(server).await;
+    }
+    // After a crash before this, the next start finds the new name in the store again.
+    let database = daemon.dir.database();
+    let Some(mut owner) = daemon.dir.owner(&database).map_err(failed)? else { return Ok(()) };
+    owner.name = Some(name);
+    daemon.dir.set_owner(&database, &owner).map_err(failed)
+}

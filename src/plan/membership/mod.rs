@@ -1,0 +1,8 @@
+//! Entries that change who a member is: another name for a machine, or another machine for a name.
+
+mod put;
+mod rename;
+mod replace;
+
+pub use rename::{rename, rename_in_records};
+pub use replace::{inherit, vacancy_of};

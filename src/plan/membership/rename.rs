@@ -1,0 +1,112 @@
+//! The entry that renames a member everywhere.
+
+use serde_json::Value;
+
+use super::put::as_stored;
+use crate::kinds::Resource as _;
+use crate::kinds::cluster_group::ClusterGroup;
+use crate::kinds::hold::{self, Hold};
+use crate::kinds::records::confirmation::PendingConfirmation;
+use crate::kinds::records::vacancy::Vacancy;
+use crate::kinds::source::Source;
+use crate::model::{Change, ClusterState, Expect, Key, MemberName, Object, Phase, Put};
+use crate::plan::diff::placement::DeclaredConfigs;
+
+/// The preconditions and changes that give the member with this record another name.
+///
+/// # Errors
+/// Why it cannot have the name, or not now.
+pub fn rename(record: &Object, to: &MemberName, state: &ClusterState) -> Result<(Vec<Expect>, Vec<Change>), String> {
+    let from = MemberName(record.key.name.clone());
+    check(&from, to, state)?;
+    let (mut expect, mut changes) = rename_in_records(&from, to, state);
+    expect.push(Expect::unchanged(record).unreferred_since(Some(record)));
+    expect.extend([Key::member(to), PendingConfirmation::key()].map(Expect::absent));
+    changes.extend(rekeyed(record, Put { key: Key::member(to), ..as_stored(record) }));
+    // New generations refuse the writes that were decided with the old name, and would place objects on it again.
+    let is_placed =
+        |object: &Object| object.phase != Phase::Deleting && object.assigned().any(|(name, _)| *name == from);
+    for object in state.objects.values().filter(|object| is_placed(object) || object.key == Key::membership()) {
+        expect.push(Expect::unchanged(object));
+        changes.push(Change::Put(redeclared(object, &from, to)));
+    }
+    changes.push(Change::RenameMember { from, to: to.clone() });
+    Ok((expect, changes))
+}
+
+fn check(from: &MemberName, to: &MemberName, state: &ClusterState) -> Result<(), String> {
+    if state.get(&Key::member(to)).is_some() {
+        return Err(format!("The cluster already has a member with name: {to}"));
+    }
+    if state.get(&Vacancy::key(to)).is_some() {
+        return Err(format!("{to} is kept for a replacement: to give that up, run `seedbed cluster remove {to}`"));
+    }
+    if state.get(&PendingConfirmation::key()).is_some() {
+        return Err("an apply may still be taken back: run `seedbed confirm` first".to_owned());
+    }
+    for object in state.objects.values() {
+        let key = &object.key;
+        if object.placements.contains_key(to) {
+            return Err(format!("{key} was lost with an earlier member named {to}: delete it, or place it anew first"));
+        }
+        if object.is_moving() && object.placements.contains_key(from) {
+            return Err(format!("{key} is moving: try again when it has arrived"));
+        }
+    }
+    Ok(())
+}
+
+/// The object with what was last declared for the member under its new name.
+fn redeclared(object: &Object, from: &MemberName, to: &MemberName) -> Put {
+    let mut declared = DeclaredConfigs::read(object.applied.as_ref());
+    for configs in [&mut declared.members, &mut declared.here] {
+        if let Some(config) = configs.remove(from) {
+            configs.insert(to.clone(), config);
+        }
+    }
+    let mut applied = object.applied.clone();
+    applied.iter_mut().for_each(|applied| declared.write(applied));
+    Put { applied, ..as_stored(object) }
+}
+
+/// Renames a member in the records that mention it: groups, sources, and holds on its volumes.
+pub fn rename_in_records(from: &MemberName, to: &MemberName, state: &ClusterState) -> (Vec<Expect>, Vec<Change>) {
+    let (mut expect, mut changes) = (Vec::new(), Vec::new());
+    for object in state.objects.values() {
+        if let Some(put) = with_new_name(object, from, to).filter(|put| put.spec != object.spec) {
+            expect.push(Expect::unchanged(object));
+            changes.extend(rekeyed(object, put));
+        }
+    }
+    (expect, changes)
+}
+
+fn with_new_name(object: &Object, from: &MemberName, to: &MemberName) -> Option<Put> {
+    let rename = |name: &mut Value| {
+        if name.as_str() == Some(from.as_str()) {
+            *name = Value::from(to.as_str());
+        }
+    };
+    let mut put = as_stored(object);
+    match object.key.kind.as_str() {
+        ClusterGroup::KIND => put.spec.0.get_mut("members")?.as_array_mut()?.iter_mut().for_each(rename),
+        Source::KIND => rename(put.spec.0.get_mut("member")?),
+        _ => {
+            let held = hold::target(&object.key, &object.spec).filter(|held| held.location.as_ref() == Some(from))?;
+            let held = held.located(to);
+            put.key = Hold::key(&hold::name_of(&held));
+            put.spec.0.insert("key".to_owned(), Value::from(held.to_string()));
+        }
+    }
+    put.references = crate::kinds::references(&put.key, &put.spec);
+    Some(put)
+}
+
+/// The changes for a put of a record that may have another key. The record keeps its owner and its protection.
+fn rekeyed(object: &Object, put: Put) -> Vec<Change> {
+    if put.key == object.key {
+        return vec![Change::Put(put)];
+    }
+    let put = Put { applied: object.applied.clone(), management: Some(object.management.clone()), ..put };
+    vec![Change::Forget { key: object.key.clone() }, Change::Put(put)]
+}

@@ -1,0 +1,47 @@
+//! What a dead member leaves to its replacement.
+
+use super::put::as_stored;
+use crate::kinds::member::Members;
+use crate::kinds::records::vacancy::Vacancy;
+use crate::kinds::{self, Resource as _};
+use crate::model::{Change, ClusterState, Config, Expect, Key, MemberName, Object, PlacementPolicy};
+
+/// The place of the member with this record.
+pub fn vacancy_of(record: &Object, state: &ClusterState) -> Vacancy {
+    let mut settings = record.spec.clone();
+    settings.0.retain(|field, _| field != "address" && Members::HANDLING.declared_fields.contains(&field.as_str()));
+    let everywhere = state.objects.values().filter(|object| object.placement_policy == PlacementPolicy::Everywhere);
+    let keys = everywhere.filter_map(|object| Some((object.key.to_string(), portable_keys(object, &record.key.name)?)));
+    Vacancy { settings, keys: keys.collect() }
+}
+
+/// The keys of a member that may fit another machine, too.
+fn portable_keys(object: &Object, member: &str) -> Option<Config> {
+    let mut keys = kinds::of(&object.key)?.declared_config(&object.key.name, &object.placements.get(member)?.config);
+    // The consent to wipe was given for another disk.
+    keys.remove("source.wipe");
+    if object.key == Key::server() {
+        keys.retain(|key, _| !key.ends_with("_address"));
+    }
+    Some(keys)
+}
+
+/// The part of a join that fills a vacancy: what was lost with the dead member is made anew, without its data.
+pub fn inherit(member: &MemberName, state: &ClusterState) -> Vec<(Expect, Change)> {
+    let Some(vacancy) = state.get(&Vacancy::key(member)) else { return Vec::new() };
+    let mut changes = vec![(Expect::unchanged(vacancy), Change::Forget { key: vacancy.key.clone() })];
+    for object in state.objects.values().filter(|object| was_lost_with(object, member)) {
+        let Some(kind) = kinds::of(&object.key) else { continue };
+        let mut put = as_stored(object);
+        put.spec.0.retain(|field, _| !kind.handling().of_data.contains(&field.as_str()));
+        put.placements.insert(member.clone(), Config::default());
+        changes.push((Expect::unchanged(object), Change::Put(put)));
+    }
+    changes
+}
+
+/// What was only moving there still has its data on another member.
+fn was_lost_with(object: &Object, member: &MemberName) -> bool {
+    let is_single = matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed);
+    is_single && object.is_lost() && !object.is_moving() && object.placements.contains_key(member)
+}

@@ -1,0 +1,60 @@
+//! Renames a member. One entry does it; the member follows when it has applied that.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use crate::api::{ApiError, Cluster, internal, paths};
+use crate::kinds::tables::value::member_name_fault;
+use crate::model::{LivenessReport, MemberName};
+use crate::plan::membership;
+use crate::service::commit::commit_changes;
+use crate::service::error::store_failed;
+use crate::service::peers::fanout;
+use crate::service::server::Server;
+
+/// How long the response waits for the members to use the new name. They do so in any case.
+const FOLLOW_LIMIT: Duration = Duration::from_secs(15);
+const ASK_LIMIT: Duration = Duration::from_secs(2);
+const ASK_EVERY: Duration = Duration::from_millis(50);
+
+/// Renames a member that is online; on the leader only.
+///
+/// # Errors
+/// Why it cannot have that name, or not now.
+pub async fn rename(server: &Server, by: &str, from: &MemberName, to: &MemberName) -> Result<(), ApiError> {
+    let replica = &server.replica;
+    if !replica.is_clustered()? {
+        return Err(ApiError::bad_request("Clustering isn't enabled"));
+    }
+    if let Some(fault) = member_name_fault(to.as_str()) {
+        return Err(ApiError::bad_request(format!("`{to}` cannot name a member: {fault}")));
+    }
+    commit_changes(server, by, || {
+        // The record is read first: what is placed on the member after that fails its precondition.
+        let record = replica.member(from)?;
+        if *from != replica.node().name && !replica.liveness().is_reachable(from) {
+            return Err(ApiError::unavailable(format!("member {from} is offline: rename it when it is back")));
+        }
+        let state = replica.store().state().map_err(store_failed)?;
+        membership::rename(&record, to, &state)
+            .map_err(|why| ApiError::conflict(format!("{why}; {from} keeps its name")))
+    })
+    .await?;
+    server.members_changed.notify_one();
+    let deadline = Instant::now() + FOLLOW_LIMIT;
+    while !is_in_use(server, to).await? && Instant::now() < deadline {
+        sleep(ASK_EVERY).await;
+    }
+    Ok(())
+}
+
+/// Whether the member answers to its new name, and all that are online know it to be online.
+async fn is_in_use(server: &Server, name: &MemberName) -> Result<bool, ApiError> {
+    let here = Cluster { server_name: server.replica.node().name.0.clone(), ..Cluster::default() };
+    let names = fanout::get(server, paths::CLUSTER, ASK_LIMIT, std::future::ready(Ok(here))).await?;
+    let here: LivenessReport = server.replica.liveness_report.borrow().report.clone();
+    let reports = fanout::get(server, internal::LIVENESS, ASK_LIMIT, std::future::ready(Ok(here))).await?;
+    Ok(names.into_iter().flat_map(|(_, answer)| answer).any(|cluster| cluster.server_name == name.as_str())
+        && reports.into_iter().flat_map(|(_, answer)| answer).all(|report| report.members.contains_key(name)))
+}
