@@ -157,7 +157,7 @@ pub enum Verb {
     Config(config::ConfigArgs),
     /// Manage the images that instances are made from
     Image(image::ImageArgs),
-    /// Form a cluster, join one, or apply, as a manifest says
+    /// Set this server up, form a cluster or join one: by questions, or as a manifest says
     Init(init::InitArgs),
     /// Run the daemon of this machine
     Daemon(daemon::DaemonArgs),

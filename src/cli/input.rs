@@ -86,7 +86,21 @@ impl Input {
     /// # Errors
     /// The findings, when an error is among them.
     pub fn read_valid(paths: &[String], layers: &LayerArgs, screen: Screen) -> Result<Self, Failure> {
-        let mut input = Self::read(paths, layers)?;
+        Self::valid(Self::read(paths, layers)?, paths, screen)
+    }
+
+    /// The same for a manifest that is in no file.
+    ///
+    /// # Errors
+    /// The findings, when an error is among them.
+    pub fn of_source(source: Source, screen: Screen) -> Result<Self, Failure> {
+        let (paths, layers) = ([source.path.clone()], [vec![source]]);
+        let loaded = manifest::load_layers(&Layers { layers: &layers, variables: None }, &Options::default());
+        let reading = Reading { layers: vec![1], ..Reading::default() };
+        Self::valid(Self { sources: layers.concat(), loaded, reading }, &paths, screen)
+    }
+
+    fn valid(mut input: Self, paths: &[String], screen: Screen) -> Result<Self, Failure> {
         input.loaded.findings.retain(|finding| !FOR_FILES_ALONE.contains(&finding.code.as_str()));
         let findings = &input.loaded.findings;
         if !findings.is_empty() && (!screen.is_quiet || !input.loaded.is_usable()) {

@@ -3,6 +3,9 @@
 mod member;
 mod member_info;
 
+mod join;
+mod joining;
+
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
@@ -41,11 +44,8 @@ enum ClusterVerb {
     },
     #[command(flatten)]
     Member(member::MemberVerb),
-    /// Print a token with which a new member joins
-    Add {
-        /// The name that the new member gets
-        member: String,
-    },
+    #[command(flatten)]
+    Joining(joining::JoiningVerb),
     /// Remove a member; its objects leave it first
     #[command(visible_alias = "rm")]
     Remove {
@@ -95,7 +95,7 @@ pub async fn run(args: &ClusterArgs, session: &Session) -> Result<Exit, Failure>
         ClusterVerb::Member(verb) => return member::run(verb, session).await,
         ClusterVerb::List => list(session).await?,
         ClusterVerb::Show { member } => show(member, session).await?,
-        ClusterVerb::Add { member } => add(member, session).await?,
+        ClusterVerb::Joining(verb) => return joining::run(verb, session).await,
         ClusterVerb::Remove { member, force, yes } => return remove(member, *force, *yes, session).await,
         ClusterVerb::ListTokens => list_tokens(session).await?,
         ClusterVerb::RevokeToken { member } => revoke(member, session).await?,
@@ -145,23 +145,16 @@ pub async fn show(member: &str, session: &Session) -> Result<(), Failure> {
 }
 
 async fn clustered(session: &Session) -> Result<(), Failure> {
-    if session.client.cluster().await.map_err(failure)?.enabled {
+    let cluster = session.client.cluster().await.map_err(failure)?;
+    if cluster.enabled {
         return Ok(());
+    }
+    if let Some(notice) = cluster.removal {
+        let alone = Failure::new(Exit::Failed, "this daemon is not part of a cluster any more");
+        return Err(notice.lines().fold(alone, Failure::detail));
     }
     Err(Failure::new(Exit::Failed, "this daemon is not part of a cluster")
         .hint("form one: seedbed cluster enable NAME, or seedbed init --preseed FILE"))
-}
-
-async fn add(member: &str, session: &Session) -> Result<(), Failure> {
-    clustered(session).await?;
-    let operation: Operation =
-        session.client.post(paths::MEMBERS, &json!({ "server_name": member })).await.map_err(failure)?;
-    let token = token(&operation)?;
-    if session.screen.format.is_for_programs() {
-        return session.screen.write_value(&json!({ "server_name": member, "token": token }));
-    }
-    session.screen.say(&format!("Member {member} join token:"));
-    session.screen.write(&format!("{token}\n"))
 }
 
 /// The join token of an operation, encoded as text.
@@ -236,9 +229,10 @@ fn is_sure(member: &str) -> bool {
 /// An error of the daemon, or that it is not in a cluster.
 pub async fn list_tokens(session: &Session) -> Result<(), Failure> {
     let tokens = tokens(session).await?;
-    let mut table = Table::new(["NAME", "EXPIRES AT"]);
+    let mut table = Table::new(["NAME", "USES LEFT", "EXPIRES AT"]);
     for operation in &tokens {
-        table.push([metadata(operation, "serverName"), metadata(operation, "expiresAt")]);
+        let uses = operation.metadata.as_ref().and_then(|metadata| metadata.get("uses")?.as_u64()).unwrap_or(1);
+        table.push([metadata(operation, "serverName"), uses.to_string(), metadata(operation, "expiresAt")]);
     }
     session.screen.write_table(&table, &json!(tokens))
 }

@@ -1,5 +1,14 @@
-//! `seedbed init --preseed`: forms a cluster, joins one, or only applies, as the file says.
+//! `seedbed init`: forms a cluster, joins one, or only applies, as a manifest says. Questions and options are ways to
+//! write that manifest.
 
+mod auto;
+mod draft;
+pub mod join_questions;
+pub mod machine;
+mod prompt;
+mod questions;
+
+use std::io::IsTerminal as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -21,20 +30,28 @@ use crate::model::millis;
 #[derive(Args, Debug)]
 pub struct InitArgs {
     /// Read a manifest in preseed form instead of asking questions
-    #[arg(long)]
+    #[arg(long, group = "mode")]
     preseed: bool,
+    /// Ask nothing: add the storage pool and the bridge that the default profile lacks, and what the options say
+    #[arg(long, group = "mode")]
+    auto: bool,
+    /// The same without options: a dir storage pool and a bridge
+    #[arg(long, group = "mode")]
+    minimal: bool,
     /// Print the stored state as a manifest: the same as seedbed export
-    #[arg(long, conflicts_with = "preseed")]
+    #[arg(long, group = "mode")]
     dump: bool,
     /// The manifest; standard input when it is left out
     #[arg(value_name = "FILE")]
     file: Option<String>,
-    /// Form the cluster even if some of its members do not answer: only if it was never formed before
-    #[arg(long, requires = "preseed")]
+    /// Form the cluster without making sure that it does not exist: only if it was never formed before
+    #[arg(long, conflicts_with_all = ["auto", "minimal", "dump"])]
     new_cluster: bool,
     /// How long to wait for all members
     #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
     timeout: Duration,
+    #[command(flatten)]
+    options: auto::AutoArgs,
 }
 
 /// Sends the manifest to this machine's daemon, which takes its own part from it.
@@ -42,15 +59,22 @@ pub struct InitArgs {
 /// # Errors
 /// Findings in the manifest, or an error of the daemon.
 pub async fn run(args: &InitArgs, session: &Session) -> Result<Exit, Failure> {
+    if args.options.is_given() && !args.auto {
+        return Err(Failure::usage("the options for the network and the storage need --auto"));
+    }
+    if args.file.is_some() && !args.preseed {
+        return Err(Failure::usage("a file needs --preseed").hint("seedbed init --preseed FILE"));
+    }
     if args.dump {
         return export::run(&export::ExportArgs::default(), session).await;
     }
-    if !args.preseed {
-        return Err(Failure::usage("init asks no questions: it reads a manifest")
-            .hint("seedbed init --preseed FILE, or seedbed init --preseed < FILE"));
-    }
-    let path = args.file.clone().unwrap_or_else(|| Source::STDIN.to_owned());
-    let input = Input::read_valid(&[path], &LayerArgs::default(), session.screen)?;
+    let input = if args.preseed {
+        let path = args.file.clone().unwrap_or_else(|| Source::STDIN.to_owned());
+        Input::read_valid(&[path], &LayerArgs::default(), session.screen)?
+    } else {
+        let Some(text) = compose(args, session).await? else { return Ok(Exit::Done) };
+        Input::of_source(Source::new("answers.yaml", text), session.screen)?
+    };
     let Input { sources, loaded, .. } = input;
     let cluster = loaded.cluster.map(section).transpose()?;
     let timeout_ms = Some(millis(args.timeout));
@@ -59,6 +83,36 @@ pub async fn run(args: &InitArgs, session: &Session) -> Result<Exit, Failure> {
     let reply = session.client.init(&request).await.map_err(|error| failure_in(error, &sources))?;
     session.screen.say(&outcome_line(&reply));
     Ok(Exit::Done)
+}
+
+/// Writes a manifest from answers or options, and shows it. `None` when nothing is to be applied.
+async fn compose(args: &InitArgs, session: &Session) -> Result<Option<String>, Failure> {
+    let asks = !args.auto && !args.minimal;
+    if asks && !std::io::stdin().is_terminal() {
+        return Err(Failure::usage("init asks its questions at a terminal, and standard input is none")
+            .hint("seedbed init --preseed FILE, or seedbed init --auto"));
+    }
+    if asks && session.remote.remote_url.is_some() {
+        return Err(Failure::usage("init checks its answers on the machine that it runs on")
+            .hint("run it there, without --remote"));
+    }
+    let machine = machine::Machine::read(session).await?;
+    let draft = if asks { questions::ask(&machine, session).await? } else { args.options.draft(&machine)? };
+    let text = draft.text();
+    if text.is_empty() {
+        session.screen.say("Nothing to do.");
+        return Ok(None);
+    }
+    if session.screen.format.is_for_programs() {
+        session.screen.write_value(&serde_json::json!({ "manifest": draft.shown() }))?;
+    } else {
+        session.screen.write(&format!("\n{}\n", draft.shown()))?;
+    }
+    if asks && !questions::conclude(prompt::Prompt(session.screen), &text)? {
+        session.screen.say("Nothing was changed.");
+        return Ok(None);
+    }
+    Ok(Some(text))
 }
 
 /// The outcome in one line.

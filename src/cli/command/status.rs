@@ -35,6 +35,9 @@ const PROGRESS_LIMIT: Duration = Duration::from_secs(1);
 /// # Errors
 /// An error of the daemon.
 pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> {
+    if let Some(notice) = session.client.cluster().await.ok().and_then(|cluster| cluster.removal) {
+        session.screen.say(&session.screen.talk.warning(&format!("! {}", notice.replace('\n', "\n  "))));
+    }
     if !args.watch {
         return once(&args.keys, session).await;
     }

@@ -101,7 +101,7 @@ impl Running {
             server_address: self.member.address.to_string(),
             ..section
         };
-        let request = InitRequest { cluster: Some(cluster), ..InitRequest::default() };
+        let request = InitRequest { cluster: Some(cluster), new_cluster: true, ..InitRequest::default() };
         self.session.client.with_timeout(JOIN_LIMIT).init(&request).await.map_err(|cause| {
             let failed = failure(cause);
             process::log_tail(&self.member).into_iter().fold(failed, Failure::detail)
