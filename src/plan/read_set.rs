@@ -35,6 +35,11 @@ pub fn of_plan(desired: &Desired, mode: Mode, claim: &Claim, known: &PartialStat
     reads.kinds.insert(Key::MEMBER.into());
     reads.kinds.insert(Hold::KIND.into());
     reads.keys.insert(Key::membership());
+    // The rest is most of the work, and would have to be done again once the declared objects are read.
+    if known.read_set.is_empty() {
+        reads.kinds.extend(desired.objects.keys().any(projects::is_shared).then(|| Project::KIND.into()));
+        return reads;
+    }
     for (key, declared) in expand(desired, &known.state, mode) {
         add_object(&mut reads, &key);
         let stored = known.state.get(&key);

@@ -90,9 +90,14 @@ fn project_of(key: &Key) -> Option<ProjectName> {
     kinds::project_of(key).or_else(|| (kinds::of(key)?.scope() != Scope::Cluster).then(|| key.project.clone()))
 }
 
-/// Whether instances of other projects may have this object as their profile.
+/// Whether this is a profile that the instances of other projects can name.
+pub fn is_shared(key: &Key) -> bool {
+    key.kind.as_str() == Profile::KIND && key.project.is_default()
+}
+
+/// Whether they may have it already.
 fn may_be_inherited(key: &Key, state: &ClusterState) -> bool {
-    key.kind.as_str() == Profile::KIND && key.project.is_default() && state.get(key).is_some()
+    is_shared(key) && state.get(key).is_some()
 }
 
 /// The projects whose rules apply to an object.
@@ -111,5 +116,7 @@ fn governing(key: &Key, spec: &Spec, state: &ClusterState) -> Vec<ProjectName> {
 }
 
 fn has_rules(project: &Spec) -> bool {
-    project.config_entries().any(|(name, _)| name.starts_with("limits.")) || is_restricted(&project.config())
+    let is_rule =
+        |name: &str| name.starts_with("limits.") || (name == "restricted" && is_restricted(&project.config()));
+    project.config_entries().any(|(name, _)| is_rule(name))
 }

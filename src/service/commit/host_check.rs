@@ -58,13 +58,10 @@ pub async fn check(server: &Server, changes: &[Change]) -> Result<(), ApiError> 
 
 fn candidate(server: &Server, change: &Change) -> Option<Candidate> {
     let Change::Put(Put { key, placement_policy, stage, spec, placements, .. }) = change else { return None };
-    let kind = kinds::of(key)?;
+    let kind = kinds::of(key).filter(|_| *stage == Stage::Live && *placement_policy != PlacementPolicy::Record)?;
     let stored = server.replica.store().get(key).ok().flatten();
     let is_new = stored.as_ref().is_none_or(|stored| stored.phase == Phase::Pending);
-    if *stage != Stage::Live
-        || *placement_policy == PlacementPolicy::Record
-        || !kind.needs_preflight(spec, placements, is_new)
-    {
+    if !kind.needs_preflight(spec, placements, is_new) {
         return None;
     }
     // An object that is new has no identity yet: nothing on any host is its own.
