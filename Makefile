@@ -4,7 +4,7 @@
 
 # Debian packages that the daemon, its tests and its build use at run time.
 PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-certificates libxml2-utils faketime \
-    attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools
+    attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools tmux openssl
 
 # A shell that has not been restarted since rustup ran does not know cargo; one that is not root's does not know `ip`.
 export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin
@@ -56,6 +56,12 @@ soak: packages toolchain
 CHAOS_SECONDS ?= 1800
 chaos: packages toolchain
 	SEEDBED_CHAOS_SEED=$${SEEDBED_CHAOS_SEED:-$$(date +%s)} SEEDBED_CHAOS_SECONDS=$(CHAOS_SECONDS) cargo test --test cluster whatever_happens_nothing -- --nocapture
+
+# promtool checks examples/monitoring, and Prometheus answers each panel of the dashboard from a cluster.
+.PHONY: monitoring
+monitoring: PACKAGES += prometheus
+monitoring: packages toolchain
+	cargo test --test cluster monitoring::examples -- --ignored
 
 # Debian 12 with systemd boots, pulled from a simplestreams server of the tests. Its root is built once, in about a minute.
 .PHONY: debian
