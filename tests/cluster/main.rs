@@ -35,6 +35,7 @@ mod soak;
 mod source_reader;
 mod sources;
 mod strangers;
+mod terminal;
 mod transfer;
 mod volumes;
 mod waves;

@@ -2,7 +2,9 @@
 
 mod audit;
 mod drift;
+mod examples;
 mod holds;
+mod traces;
 
 use crate::lab::{Node, with_three};
 

@@ -3,8 +3,9 @@
 mod debian;
 mod hostile;
 mod manifests;
+mod progress;
 mod pulls;
-mod server;
+pub mod server;
 mod templates;
 
 use std::collections::BTreeSet;

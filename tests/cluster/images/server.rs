@@ -39,6 +39,8 @@ pub struct Content {
     /// How often the download of a root has begun.
     pub n_downloads: usize,
     pub is_down: bool,
+    /// While this is set, files come at 10 kB a second.
+    pub is_slow: bool,
 }
 
 pub fn digest(bytes: &[u8]) -> String {
@@ -96,7 +98,8 @@ impl ImageServer {
     }
 }
 
-fn listen(space: &str) -> TcpListener {
+/// Listens on port 443 of a namespace, without blocking.
+pub fn listen(space: &str) -> TcpListener {
     let space = File::open(format!("/run/netns/{space}")).expect("the namespace");
     let listener = thread::spawn(move || {
         move_into_link_name_space(space.as_fd(), None).expect("entered");
@@ -120,10 +123,17 @@ fn serve(mut stream: TcpStream, config: Arc<ServerConfig>, content: &Mutex<Conte
     let request = head(&mut stream)?;
     let (status, size, body) = content.lock().answer(&request);
     stream.write_all(format!("HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: {size}\r\n\r\n").as_bytes())?;
-    stream.write_all(&body).and_then(|()| stream.flush())
+    let mut rest = body.as_slice();
+    while rest.len() > 1_000 && content.lock().is_slow {
+        stream.write_all(&rest[..1_000])?;
+        rest = &rest[1_000..];
+        thread::sleep(Duration::from_millis(100));
+    }
+    stream.write_all(rest).and_then(|()| stream.flush())
 }
 
-fn head(stream: &mut impl Read) -> io::Result<String> {
+/// Reads the head of a request.
+pub fn head(stream: &mut impl Read) -> io::Result<String> {
     let (mut text, mut byte) = (String::new(), [0]);
     while !text.ends_with("\r\n\r\n") {
         stream.read_exact(&mut byte)?;
