@@ -25,7 +25,7 @@ pub async fn reach(
     identity: &Identity,
     certificate: &str,
 ) -> Result<JoinClient, ApiError> {
-    let mut reasons = Vec::new();
+    let mut errors: Vec<ApiError> = Vec::new();
     for address in &endpoints.addresses {
         match connect(endpoints, address, (name, passwords), (identity, certificate)).await {
             Ok(contact) => return Ok(contact),
@@ -34,10 +34,14 @@ pub async fn reach(
                 let ApiError { message, .. } = &error;
                 return Err(ApiError { message: format!("{message}{}", founder(endpoints)), ..error });
             }
-            Err(error) => reasons.push(error.message),
+            Err(error) => errors.push(error),
         }
     }
-    let reasons = reasons.join("; ");
+    // A member that refuses the password or the token speaks for the cluster: to wait for the others would not help.
+    if let Some(refusal) = errors.iter().find(|error| error.status == 403) {
+        return Err(refusal.clone());
+    }
+    let reasons = errors.into_iter().map(|error| error.message).collect::<Vec<_>>().join("; ");
     let text =
         format!("no member of the cluster accepts this one: {reasons}; nothing was changed{}", founder(endpoints));
     Err(ApiError::unavailable(text))
