@@ -17,6 +17,7 @@ mod idle;
 mod images;
 mod impossible;
 mod instances;
+mod joining;
 mod joins;
 mod lab;
 mod leftovers;

@@ -1,0 +1,92 @@
+//! Members that leave, die, are replaced, and come back.
+
+use super::{FIRST, form, furnish, get, run, says, take_token, wait_alone, wait_said, with_machines};
+use crate::book::Page;
+use crate::lab::exists;
+use crate::lxc::ok;
+
+#[test]
+fn the_first_leader_leaves_once_it_holds_nothing() {
+    with_machines(3, |lab| {
+        lab.start_imagined();
+        form(lab, 3);
+        furnish(lab);
+        let (one, two, three) = (&lab.nodes[0], &lab.nodes[1], &lab.nodes[2]);
+        run(one, "launch busybox c1 --target node1");
+        run(one, "storage volume create data home --target node1");
+        run(one, "image delete busybox");
+        Page::section("docs/operating/joining.md", "Leaving").run_rest(lab);
+        wait_alone(one);
+        assert!(get(one, "cluster")["removal"].is_null());
+        two.wait_members(2, "Online");
+        ok(lab, two, "cluster remove node3 --force --yes");
+        wait_alone(three);
+        assert!(exists(three, "database.removed"), "force keeps the data of a member that answers, too");
+    });
+}
+
+#[test]
+fn a_replacement_gets_the_name_the_settings_the_keys_and_the_objects_of_a_dead_member() {
+    with_machines(4, |lab| {
+        lab.start_imagined();
+        form(lab, 3);
+        furnish(lab);
+        for line in [
+            "launch busybox c1 --target node3",
+            "snapshot c1 s1",
+            "storage volume create data home --target node3",
+            "storage create fast btrfs source=/dev/vdc --target node3",
+            "storage create fast btrfs",
+            "cluster set node3 user.rack=7",
+            "cluster group create ssd",
+            "cluster group assign node3 ssd",
+        ] {
+            run(&lab.nodes[0], line);
+        }
+        says(&lab.nodes[0], "cluster replace node3 --yes", 5, "is online");
+        lab.nodes[2].kill9();
+        let (one, new) = (&lab.nodes[0], &lab.nodes[3]);
+        wait_said(&lab.nodes[1], "cluster replace node3 --yes", "join token");
+        let mut page = Page::section("docs/operating/joining.md", "Replacing a dead member");
+        take_token(&mut page, lab, "seedbed cluster replace");
+        page.run_rest(lab);
+        one.wait_members(3, "Online");
+        let member = get(one, "cluster/members/node3");
+        assert_eq!(member["url"], "https://10.93.0.4:8443");
+        assert!(member["config"]["user.rack"] == "7" && member["groups"][0] == "ssd", "{member}");
+        assert_eq!(get(new, "storage-pools/fast?target=node3")["config"]["source"], "/dev/vdc");
+        assert!(ok(lab, new, "list --format csv --columns nsSL").contains("c1,RUNNING,0,node3"));
+        run(new, "status storage-volume/data/custom/home@node3");
+        says(one, "cluster replace node3 --yes", 5, "is online");
+    });
+}
+
+#[test]
+fn a_removed_member_is_told_so_and_never_runs_an_old_root_after_it_has_joined_again() {
+    with_machines(3, |lab| {
+        lab.start_all();
+        form(lab, 3);
+        furnish(lab);
+        run(&lab.nodes[0], "launch busybox c1 --target node3");
+        ok(lab, &lab.nodes[0], "exec c1 -- sh -c 'echo outdated > /root/old'");
+        lab.nodes[2].kill9();
+        let mut page = Page::section("docs/operating/joining.md", "When a removed member comes back");
+        page.run(&lab.nodes[0], "seedbed cluster remove");
+        lab.nodes[2].start();
+        let (one, three) = (&lab.nodes[0], &lab.nodes[2]);
+        wait_alone(three);
+        wait_said(three, "status", "node3 was removed from its cluster");
+        let alone = lab.write("alone.yaml", &FIRST.replace("0.1", "0.3"));
+        says(three, &format!("init --preseed {alone}"), 5, "no second cluster");
+        take_token(&mut page, lab, "seedbed cluster add");
+        page.run_rest(lab);
+        one.wait_members(3, "Online");
+        let anew = "instances: [{name: c1, image: busybox, state: running, members: {node3: {}}}]";
+        run(one, &format!("apply {}", lab.write("anew.yaml", anew)));
+        assert_eq!(run(one, "exec c1 -- ls /root"), "");
+        let kept =
+            format!("cat {}/storage-pools/data/containers/c1.removed-*/rootfs/root/old", three.state_dir.display());
+        assert_eq!(three.shell(&kept), "outdated\n");
+        assert!(exists(three, "database.removed") && !exists(three, "removed.txt"));
+    });
+}
