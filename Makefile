@@ -5,6 +5,8 @@
 # Debian packages that the daemon, its tests and its build use at run time.
 PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-certificates libxml2-utils faketime \
     attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools tmux openssl
+# What the commands of the book use besides.
+PACKAGES += curl git openssh-client
 
 # A shell that has not been restarted since rustup ran does not know cargo; one that is not root's does not know `ip`.
 export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin
@@ -70,6 +72,12 @@ debian: packages toolchain
 	test -f target/debian-12.squashfs || tests/cluster/images/debian-root target/debian-12.squashfs
 	cargo test --test cluster images::debian -- --ignored
 
+# The play of examples/ansible forms a cluster.
+.PHONY: ansible
+ansible: PACKAGES += ansible-core
+ansible: packages toolchain
+	cargo test --test cluster book::examples::the_play -- --ignored
+
 # Asks a real LXD 5.0.2 and Incus 6.0.4, where they are installed, about every key with good and bad values, writes what
 # they say into tests/oracle and holds the key table to it. About twenty minutes; SEEDBED_ORACLE=lxd-5.0.2 asks one of them.
 oracle: packages toolchain
@@ -115,6 +123,8 @@ fuzz: packages toolchain
 	        target/fuzz/corpus/$$target tests/fuzz/corpus/$$target -- -max_total_time=$(FUZZ_SECONDS) \
 	        -timeout=10 -rss_limit_mb=1024 -max_len=16384 -dict=tests/fuzz/words.dict -print_final_stats=1 || exit 1; \
 	done
+
+include packaging/targets.mk
 
 packages:
 	@command -v dpkg-query >/dev/null || { echo "Not a Debian system: see to it that these are there: $(PACKAGES)"; exit 0; }; \

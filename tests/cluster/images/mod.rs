@@ -3,6 +3,7 @@
 mod debian;
 mod hostile;
 mod manifests;
+mod package;
 mod progress;
 mod pulls;
 pub mod server;

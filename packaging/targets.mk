@@ -1,0 +1,60 @@
+# What is shipped: docs/installing.md. PROGRAM=FILE takes a program that is built already.
+
+PREFIX ?= /usr/local
+PROGRAM ?= target/release/seedbed
+BUILT := $(if $(filter file,$(origin PROGRAM)),release)
+STATIC_TARGET ?= x86_64-unknown-linux-musl
+DEB_VERSION := 3.8.0
+DEB := target/debian/seedbed.deb
+STAGE := target/stage
+
+.PHONY: release install uninstall sbom deb deb-test static reproducible
+
+release: toolchain
+	packaging/release
+
+install: $(BUILT)
+	packaging/install "$(PROGRAM)" "$(PREFIX)" "$(DESTDIR)"
+	@echo "To run it as a service: systemd-sysusers && systemctl enable --now seedbed"
+
+uninstall:
+	cd "$(DESTDIR)$(PREFIX)" && rm -rf bin/seedbed lib/systemd/system/seedbed.service \
+	    lib/sysusers.d/seedbed.conf lib/tmpfiles.d/seedbed.conf share/seedbed share/man/man1/seedbed.1 share/man/man1/seedbed-*.1 \
+	    share/bash-completion/completions/seedbed share/fish/vendor_completions.d/seedbed.fish share/zsh/*/_seedbed
+
+sbom: toolchain
+	mkdir -p target
+	packaging/sbom > target/seedbed.cdx.json
+
+# The files have the time of the newest commit, so that one program always gives the same package.
+deb: PACKAGES := dpkg-dev python3
+deb: packages sbom $(BUILT)
+	@cargo deb --version 2>/dev/null | grep -qF $(DEB_VERSION) || { \
+	    echo "Installing cargo-deb $(DEB_VERSION)"; \
+	    cargo install --quiet --locked --debug --force --version $(DEB_VERSION) cargo-deb; \
+	}
+	rm -rf $(STAGE)
+	packaging/install "$(PROGRAM)" /usr $(STAGE)
+	strip $(STAGE)/usr/bin/seedbed
+	gzip -9 --no-name $(STAGE)/usr/share/man/man1/*
+	SOURCE_DATE_EPOCH=$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct || date +%s)} \
+	    cargo deb --package seedbed --no-build --no-strip --compress-system $(DEB_OPTIONS) --output $(DEB)
+
+# Boots a Debian 12 that has only what the package depends on, and installs, uses, upgrades and removes it there. Needs root.
+deb-test: PACKAGES += mmdebstrap
+deb-test: packages
+	$(MAKE) deb
+	tests/cluster/images/debian-root target/debian-clean.squashfs \
+	    "$$(dpkg-deb --field $(DEB) Depends | sed -E 's/ [(|][^,]*//g; s/ //g'),apt"
+	cargo test --test cluster images::package -- --ignored
+
+# One file that runs in any image of a pipeline.
+static: PACKAGES := musl-tools
+static: packages toolchain
+	rustup target add $(STATIC_TARGET)
+	packaging/release --target $(STATIC_TARGET)
+	! readelf --program-headers target/$(STATIC_TARGET)/release/seedbed | grep INTERP
+	target/$(STATIC_TARGET)/release/seedbed validate examples/three-members.yaml
+
+reproducible: toolchain
+	packaging/reproduce
