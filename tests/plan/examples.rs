@@ -15,7 +15,7 @@ fn examples() -> Vec<(String, Loaded)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples");
     let mut paths: Vec<_> =
         fs::read_dir(folder).expect("the folder").map(|entry| entry.expect("a file").path()).collect();
-    paths.retain(|path| path.extension().is_none_or(|extension| extension != "sh"));
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "yaml"));
     paths.sort();
     let load = |path: &std::path::PathBuf| {
         let name = path.file_name().expect("a name").to_string_lossy().into_owned();

@@ -1,0 +1,53 @@
+# Checks every change. On main it saves a plan, and applies exactly that one when a person has approved.
+# Make two environments for the branch main only, each with the secret CLIENT_KEY: `plan`, and `production` with required
+# reviewers. Their runners must reach the cluster. Where the cluster follows the repository, keep only the first job.
+name: manifests
+on:
+  pull_request:
+  push: {branches: [main]}
+permissions: {contents: read}
+env:
+  PROGRAM_URL: ${{ vars.PROGRAM_URL }}
+  PROGRAM_SHA256: ${{ vars.PROGRAM_SHA256 }}
+  CLUSTER_URL: ${{ vars.CLUSTER_URL }}
+  CLUSTER_CERT: ${{ vars.CLUSTER_CERT }}
+  CLIENT_CERT: ${{ vars.CLIENT_CERT }}
+jobs:
+  validate:
+    runs-on: ubuntu-latest
+    permissions: {contents: read, security-events: write}
+    steps:
+    - uses: actions/checkout@v4
+    - run: ci/install-seedbed "$RUNNER_TEMP/bin" && echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
+    - run: >-
+        seedbed validate --strict base --overlay sites/production
+        --report github --report sarif=seedbed.sarif --summary "$GITHUB_STEP_SUMMARY"
+    - run: seedbed validate --strict base --overlay sites/staging --report github
+    - uses: github/codeql-action/upload-sarif@v3
+      if: always() && hashFiles('seedbed.sarif') != ''
+      with: {sarif_file: seedbed.sarif}
+  plan:
+    if: github.event_name == 'push'
+    needs: validate
+    runs-on: ubuntu-latest
+    environment: plan
+    steps:
+    - uses: actions/checkout@v4
+    - run: ci/install-seedbed "$RUNNER_TEMP/bin" && echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
+    # Exit code 2 says that there are changes.
+    - run: ci/remote plan base --overlay sites/production --canary --out site.plan --expires 24h || [ $? = 2 ]
+      env: {CLIENT_KEY: "${{ secrets.CLIENT_KEY }}"}
+    - uses: actions/upload-artifact@v4
+      with: {name: plan, path: site.plan}
+  apply:
+    needs: plan
+    runs-on: ubuntu-latest
+    environment: production
+    concurrency: production
+    steps:
+    - uses: actions/checkout@v4
+    - uses: actions/download-artifact@v4
+      with: {name: plan}
+    - run: ci/install-seedbed "$RUNNER_TEMP/bin" && echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
+    - run: ci/remote apply site.plan
+      env: {CLIENT_KEY: "${{ secrets.CLIENT_KEY }}"}

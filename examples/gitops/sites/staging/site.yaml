@@ -1,0 +1,3 @@
+profiles:
+- name: web
+  config: {environment.LOG_LEVEL: debug}
