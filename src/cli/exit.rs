@@ -66,11 +66,11 @@ mod tests {
     }
 
     #[test]
-    fn the_readme_has_the_same_table() {
-        let readme = include_str!("../../README.md").replace('`', "");
+    fn the_book_has_the_same_table() {
+        let page = include_str!("../../docs/errors.md").replace('`', "");
         for (exit, meaning) in Exit::TABLE {
             let row = format!("| {} | {meaning} |\n", exit.code());
-            assert!(readme.contains(&row), "not in the README: {row}");
+            assert!(page.contains(&row), "not in the book: {row}");
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use crate::book::Page;
 use crate::instances::lacking;
 use crate::lab::can_run;
 use crate::skip::skip;
@@ -24,6 +25,10 @@ fn the_demo_ends_with_a_container_or_says_what_is_missing() {
         let ended = sandbox.env("TMPDIR", dir.path()).output().expect("it runs");
         let said = String::from_utf8_lossy(&ended.stderr);
         assert!(ended.status.success() && expected.iter().all(|text| said.contains(text)), "{said}");
+        if host == "linux" {
+            let screen = format!("{}{said}", String::from_utf8_lossy(&ended.stdout));
+            Page::section("README.md", "Two commands").check_screen(&screen);
+        }
         assert_eq!(std::fs::read_dir(dir.path()).expect("a directory").count(), 1, "only the image is left");
     }
 }

@@ -74,48 +74,6 @@ fn the_first_of_a_list_is_the_one_that_is_written_first() {
     });
 }
 
-/// The first page of the README is what most people ever read: it works as it is typed.
-#[test]
-fn the_first_manifest_of_the_readme_forms_its_cluster_as_it_is_typed() {
-    with(&["10.55.60.171", "10.55.60.155"], |lab| {
-        let (manifest, typed) = first_page();
-        lab.write("site.yaml", &manifest);
-        lab.start_imagined();
-        for line in &typed {
-            assert!(line.starts_with("seedbed "), "{line}");
-            let arguments: Vec<&str> = line.split_whitespace().skip(1).collect();
-            // On each machine, in the order of the list; everything after that from any of them.
-            let count = if arguments.first() == Some(&"init") { lab.nodes.len() } else { 1 };
-            for node in &lab.nodes[..count] {
-                let out = node.run_in(lab.dir.path(), &arguments);
-                let talk = String::from_utf8_lossy(&out.stderr);
-                assert_eq!(out.status.code(), Some(0), "{}: {line}\n{talk}", node.name);
-            }
-        }
-        lab.nodes[1].wait_members(2, "Online");
-        for node in &lab.nodes {
-            let pool = node.get(&format!("/1.0/storage-pools/data?target={}", node.name)).expect("the pool");
-            assert_eq!((&pool["status"], &pool["driver"]), (&"Created".into(), &"zfs".into()));
-        }
-        assert_eq!(lab.nodes[0].get("/1.0").expect("the server")["config"]["core.trust_password"], true);
-    });
-}
-
-/// The manifest, and what is typed after the daemons run.
-fn first_page() -> (String, Vec<String>) {
-    let readme = include_str!("../../README.md");
-    let page = readme.split_once("## A first manifest").expect("the heading").1;
-    let page = page.split_once("LXD's own way works too").expect("the end of the page").0;
-    let block = |fence: &str| -> Vec<String> {
-        page.split(fence).skip(1).map(|rest| rest.split("```").next().unwrap_or_default().to_owned()).collect()
-    };
-    let typed = block("```console\n").concat();
-    let typed = typed.lines().filter_map(|line| line.strip_prefix("# seedbed "));
-    let typed = typed.map(|line| line.split("  #").next().unwrap_or_default().trim());
-    let ends = |line: &&str| !line.contains('&') && !line.contains("--watch");
-    (block("```yaml\n").concat(), typed.filter(ends).map(|line| format!("seedbed {line}")).collect())
-}
-
 fn is_clustered(lab: &Lab, node: usize) -> bool {
     lab.nodes[node].get("/1.0/cluster").expect("the cluster")["enabled"] == true
 }

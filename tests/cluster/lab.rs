@@ -324,7 +324,7 @@ impl Node {
         command.env("SEEDBED_DIR", &self.state_dir).stdin(Stdio::null()).output().expect("run a command")
     }
 
-    /// Types a whole line there, as it stands in the README: with quotes, comments and redirections.
+    /// Types a whole line there, as it stands in the book: with quotes, comments and redirections.
     pub fn type_in(&self, dir: &Path, line: &str) -> Output {
         let programs = Path::new(PROGRAM).parent().expect("its directory").to_string_lossy();
         let line = format!("PATH='{programs}':$PATH\n{line}");
@@ -333,6 +333,8 @@ impl Node {
             .args(["netns", "exec", &self.space, "sh", "-c", &line])
             .current_dir(dir)
             .env("SEEDBED_DIR", &self.state_dir)
+            .env("LXD_DIR", &self.state_dir)
+            .env("LXD_CONF", self.state_dir.with_file_name("lxc"))
             .stdin(Stdio::null())
             .output()
             .expect("run a line")

@@ -28,7 +28,6 @@ mod objects;
 mod outages;
 mod ownership;
 mod plans;
-mod readme;
 mod seed_files;
 #[path = "../../src/host/skip.rs"]
 mod skip;

@@ -9,7 +9,6 @@
 mod corpus;
 mod emit;
 mod fuzz_corpus;
-mod readme;
 mod reports;
 mod schemas;
 

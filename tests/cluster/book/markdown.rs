@@ -13,6 +13,14 @@ pub struct Block {
     pub text: String,
 }
 
+impl Block {
+    /// The name of the YAML file that the comment in its first line starts with.
+    pub fn file_name(&self) -> Option<&str> {
+        let name = self.text.strip_prefix("# ")?.split([' ', '\n', ':', ';', ',']).next()?;
+        (name.ends_with(".yaml") || name.ends_with(".yml")).then_some(name)
+    }
+}
+
 /// The top of the repository.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))

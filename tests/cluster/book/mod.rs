@@ -18,8 +18,13 @@
 //! A [`Page`] that is dropped with commands left fails its test. Write its path and heading as literals: the rule that
 //! every block is run looks for them in the file of the test.
 
+mod chapters;
+mod examples;
 mod markdown;
 mod page;
+mod remote;
+mod rules;
+mod setup;
 mod step;
 
 pub use page::Page;

@@ -1,6 +1,7 @@
 //! The commands of a page, which a test types one after the other.
 
 use std::collections::VecDeque;
+use std::fs;
 
 use super::markdown::{self, Block};
 use super::step::Step;
@@ -38,6 +39,24 @@ impl Page {
         let first = format!("# {name}\n");
         let found = self.blocks.iter().find(|block| block.text.starts_with(&first));
         found.unwrap_or_else(|| panic!("{} shows no file {name}", self.path)).text.clone()
+    }
+
+    /// Writes the YAML files that the page shows, and lets the usual state directory stand for the first machine's.
+    pub fn prepare(&mut self, lab: &Lab) {
+        for block in &self.blocks {
+            let Some(name) = block.file_name() else { continue };
+            let path = lab.dir.path().join(name.trim_start_matches('/'));
+            fs::create_dir_all(path.parent().expect("a directory")).expect("directories");
+            fs::write(path, &block.text).expect("a file");
+        }
+        self.replace("/var/lib/seedbed", &lab.nodes[0].state_dir.to_string_lossy());
+    }
+
+    /// Fails unless `output` has every line of the first `text` block.
+    pub fn check_screen(&self, output: &str) {
+        let screen = self.blocks.iter().find(|block| block.language == "text").expect("a screen");
+        let shown = screen.text.lines().map(str::to_owned).collect();
+        Step { machine: None, line: self.path.clone(), code: 0, shown }.check_text(output);
     }
 
     /// Puts what this run has, such as a token or a path, in the place of the page's word, in commands and outputs.

@@ -1,6 +1,7 @@
 //! Images that clients have pulled, and what becomes of them over time.
 
 use super::{PATIENCE, with_site};
+use crate::book::Page;
 use crate::lab::{exists, wait_for};
 
 #[test]
@@ -88,5 +89,16 @@ fn replicas_are_restored_when_a_member_leaves() {
         site.ok(0, "lxc cluster remove node3 --force --yes", "removed");
         wait_for("a new replica", PATIENCE, || exists(&site.lab.nodes[1], &file));
         site.lab.nodes[0].wait_status("/1.0/remote-images/base", "Created");
+    });
+}
+
+#[test]
+fn the_page_on_images_works_as_it_is_typed() {
+    with_site(2, "fake", |site| {
+        site.publish("debian/12", "20260101");
+        site.publish("24.04", "20260101");
+        let mut page = Page::read("docs/images.md");
+        page.replace("lxc ", &format!("sh {} lxc ", site.server.trusting));
+        page.run_rest(site.lab);
     });
 }

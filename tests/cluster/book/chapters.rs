@@ -1,0 +1,145 @@
+//! The README, and the chapters that need nothing special. Runbooks are typed beside the tests of their topics.
+
+use std::time::Duration;
+
+use super::page::Page;
+use super::setup::{repository, with_cluster, with_container, with_daemons};
+use crate::instances::equip;
+use crate::lab::{Lab, wait_for, with};
+
+/// Writes the files that a page shows, and types all of it.
+fn follow(lab: &Lab, mut page: Page) {
+    page.prepare(lab);
+    page.run_rest(lab);
+}
+
+#[test]
+fn the_readme_works_as_it_is_typed() {
+    with(&["10.55.60.171", "10.55.60.155"], |lab| {
+        lab.start_imagined();
+        let mut page = Page::read("README.md");
+        page.prepare(lab);
+        page.replace("https://git.example.org/ops/site.git", &repository(lab, "site"));
+        page.run_rest(lab);
+        lab.nodes[1].wait_members(2, "Online");
+        for node in &lab.nodes {
+            let pool = node.get(&format!("/1.0/storage-pools/data?target={}", node.name)).expect("the pool");
+            assert_eq!((&pool["status"], &pool["driver"]), (&"Created".into(), &"zfs".into()));
+        }
+        assert_eq!(lab.nodes[0].get("/1.0").expect("the server")["config"]["core.trust_password"], true);
+    });
+}
+
+#[test]
+fn a_first_cluster_is_formed() {
+    with_daemons(3, "fake", |lab| follow(lab, Page::read("docs/first-cluster.md")));
+}
+
+#[test]
+fn manifests_are_explained_and_laid_over_each_other() {
+    with_cluster(1, "fake", |lab| follow(lab, Page::read("docs/manifests.md")));
+}
+
+#[test]
+fn plans_are_saved_rolled_back_confirmed_and_rolled_out() {
+    with_cluster(3, "linux", |lab| {
+        let mut page = Page::read("docs/plans.md");
+        page.prepare(lab);
+        page.run(&lab.nodes[0], "seedbed apply");
+        let applies = lab.nodes[0].get("/1.0/seedbed/history").expect("the history");
+        for word in ["show", "--revision"] {
+            page.replace(&format!("{word} 14"), &format!("{word} {}", applies[0]["revision"]));
+        }
+        page.run_rest(lab);
+    });
+}
+
+#[test]
+fn a_pipeline_validates_plans_and_applies_over_https() {
+    with_cluster(1, "fake", |lab| {
+        let mut page = Page::read("docs/ci.md");
+        page.prepare(lab);
+        page.run_until(lab, "export ");
+        let exports = page.take("export ").line;
+        page.replace("seedbed --remote", &format!("{exports} SEEDBED_DIR=/nowhere; seedbed --remote"));
+        page.run_rest(lab);
+        assert_eq!(lab.nodes[0].get("/1.0/profiles/web").expect("applied")["config"]["limits.cpu"], "2");
+    });
+}
+
+#[test]
+fn the_cluster_follows_the_example_repository() {
+    with_cluster(1, "fake", |lab| {
+        let mut page = Page::read("docs/gitops.md");
+        page.replace("https://git.example.org/ops/base.git", &repository(lab, "examples/gitops"));
+        follow(lab, page);
+        let web = lab.nodes[0].get("/1.0/profiles/web").expect("applied");
+        assert_eq!(web["config"]["limits.cpu"], "1");
+        assert_eq!(web["config"]["environment.LOG_LEVEL"], "debug");
+    });
+}
+
+#[test]
+fn drift_is_shown_and_others_are_told() {
+    with_cluster(1, "fake", |lab| {
+        follow(lab, Page::read("docs/drift.md"));
+        follow(lab, Page::read("docs/webhooks.md"));
+    });
+}
+
+#[test]
+fn errors_are_as_the_book_shows_them() {
+    with_cluster(3, "fake", |lab| {
+        let one = &lab.nodes[0];
+        one.run_ok(&["network", "create", "br9", "ipv4.address=none", "ipv6.address=none"]);
+        wait_for("three voters", Duration::from_secs(30), || {
+            (1..=3).all(|number| {
+                let member = one.get(&format!("/1.0/cluster/members/node{number}")).unwrap_or_default();
+                member["roles"].as_array().is_some_and(|roles| roles.iter().any(|role| role == "database"))
+            })
+        });
+        lab.cable(3, "down");
+        wait_for("the silence of node3", Duration::from_secs(30), || {
+            String::from_utf8_lossy(&one.run(&["status"]).stdout).contains("node3 has been silent")
+        });
+        follow(lab, Page::read("docs/errors.md"));
+    });
+}
+
+#[test]
+fn clients_and_files_of_lxd_are_taken() {
+    with_cluster(1, "fake", |lab| {
+        follow(lab, Page::read("docs/lxd-and-incus.md"));
+        let mut page = Page::read("docs/access.md");
+        page.run_until(lab, "seedbed config trust add");
+        let token = page.run(&lab.nodes[0], "seedbed config trust add");
+        page.replace("TOKEN", token.trim());
+        page.run_rest(lab);
+    });
+}
+
+#[test]
+fn a_first_container_is_used() {
+    with_cluster(2, "linux", |lab| {
+        equip(lab);
+        follow(lab, Page::read("docs/instances.md"));
+    });
+}
+
+#[test]
+fn devices_are_added() {
+    with_container(1, "fake", |lab| follow(lab, Page::read("docs/devices.md")));
+}
+
+#[test]
+fn instances_and_volumes_are_configured() {
+    with_container(1, "fake", |lab| {
+        follow(lab, Page::read("docs/api.md"));
+        follow(lab, Page::read("docs/workloads.md"));
+    });
+}
+
+#[test]
+fn instances_and_volumes_are_moved_copied_and_exported() {
+    with_container(3, "linux", |lab| follow(lab, Page::read("docs/transfer.md")));
+}
