@@ -222,7 +222,7 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Global, C
 }
 
 /// Commands that work on the files or processes of this machine. With `--remote` they would act on the wrong one.
-const LOCAL_COMMANDS: &[&str] = &["daemon", "init", "sandbox"];
+const LOCAL_COMMANDS: &[&str] = &["cluster join", "daemon", "init", "sandbox", "shutdown"];
 
 fn refuse_local(matches: &ArgMatches) -> Result<(), clap::Error> {
     let (mut words, mut rest) = (Vec::new(), matches);

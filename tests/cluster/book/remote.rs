@@ -22,6 +22,7 @@ fn a_remote_command_needs_trust_on_both_sides_and_never_falls_back_to_the_socket
             let said = sh(one, &format!("{} profile create web || echo exit $?", good.replace(right, wrong)));
             assert!(said.contains(reason) && said.ends_with(&format!("exit {code}\n")), "{wrong}: {said}");
         }
+        assert!(sh(one, &format!("{good} shutdown || echo exit $?")).ends_with("exit 64\n"));
         assert!(one.get("/1.0/profiles/web").is_none());
         assert_eq!(sh(one, &format!("{good} --state-dir /nowhere exec c1 -- hostname")), "c1\n");
     });
