@@ -54,8 +54,8 @@ pub(super) fn placed(
             // The member may have removed it already, or it is a new member under the name of a lost one: the object is
             // created again.
             Some(old) if old.assignment != Assignment::Assigned => {
-                let (assignment, realised) = (Assignment::Assigned, Generation(0));
-                Placement { config: config.clone(), assignment, realised, condition, ..old }
+                let (assignment, phase, realised) = (Assignment::Assigned, PlacementPhase::Pending, Generation(0));
+                Placement { config: config.clone(), assignment, phase, realised, condition, ..old }
             }
             // The member has not reported yet: the store has set the condition, and now replaces it.
             Some(old) if old.observed == Generation(0) => Placement { config: config.clone(), condition, ..old },
