@@ -117,11 +117,9 @@ impl ApiRequest<'_> {
         refers_to.iter().for_each(|key| preconditions.refer(key));
         for change in &changes {
             preconditions.change(change);
-            match change {
-                Change::Put(put) if put.placement_policy == PlacementPolicy::Everywhere => {
-                    preconditions.unchanged(&Key::membership())
-                }
-                _ => {}
+            // A member that it is placed on may leave before the entry arrives.
+            if matches!(change, Change::Put(put) if put.placement_policy != PlacementPolicy::Record) {
+                preconditions.unchanged(&Key::membership());
             }
         }
         let Stamp { request, at, by } = self.stamp.clone();
