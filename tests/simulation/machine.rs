@@ -16,6 +16,7 @@ use seedbed::kinds::{self, ActOutcome, Intent, Local, Work};
 use seedbed::model::{Generation, Key, MemberName, Object, Timestamp};
 
 use crate::faults::Foreign;
+use crate::neighbours::Neighbours;
 use crate::slow;
 
 /// One machine. It outlives crashes of the member that runs on it.
@@ -24,6 +25,8 @@ pub struct Machine {
     pub fake: FakeHost,
     /// What fails on it.
     pub weather: Weather,
+    /// Where it gets images and volumes from.
+    pub neighbours: Arc<Neighbours>,
     /// What belongs to somebody else.
     pub foreign: Option<Foreign>,
     /// What somebody has changed by hand: a pass may have looked at it before.
@@ -110,6 +113,7 @@ impl Machine {
         Self {
             fake: FakeHost::new(),
             weather: Weather::default(),
+            neighbours: Arc::default(),
             foreign: None,
             disturbed: BTreeSet::new(),
             rebooted_at: None,
@@ -118,7 +122,8 @@ impl Machine {
 
     /// The machine as the member's loop uses it.
     pub fn host(&self, covets: bool) -> Host {
-        slow::host(&self.fake.host(), &self.weather, covets)
+        let (image_source, volume_peers) = (Arc::clone(&self.neighbours), Arc::clone(&self.neighbours));
+        slow::host(&Host { image_source, volume_peers, ..self.fake.host() }, &self.weather, covets)
     }
 
     /// Whether what was said of an object at this time must still be true.

@@ -13,6 +13,7 @@ mod invariants;
 mod log;
 mod machine;
 mod member;
+mod neighbours;
 mod people;
 mod raft;
 mod slow;

@@ -228,11 +228,11 @@ impl People {
         self.write(at, expects, vec![forget, delete, members_changed()])
     }
 
-    fn write(&mut self, at: Timestamp, expect: Vec<Expect>, changes: Vec<Change>) -> Command {
+    pub fn write(&mut self, at: Timestamp, expect: Vec<Expect>, changes: Vec<Change>) -> Command {
         Command::Write(Write { request: self.request(), at, by: "people".to_owned(), origin: None, expect, changes })
     }
 
-    fn stamp(&mut self, known: &Known<'_>) -> Stamp {
+    pub fn stamp(&mut self, known: &Known<'_>) -> Stamp {
         Stamp { request: self.request(), at: known.at, by: "people".to_owned() }
     }
 
@@ -311,13 +311,13 @@ fn record(key: &Key, spec: Value) -> Change {
     Change::Put(Put { key, placement_policy, stage, spec, applied: None, management: None, references, placements })
 }
 
-fn spec_of(value: Value) -> Spec {
+pub fn spec_of(value: Value) -> Spec {
     match value {
         Value::Object(map) => Spec(map),
         other => panic!("a spec is an object, not {other}"),
     }
 }
 
-fn expect(state: &ClusterState, key: &Key) -> Expect {
+pub fn expect(state: &ClusterState, key: &Key) -> Expect {
     Expect::at(key.clone(), state.get(key).map(Object::version))
 }

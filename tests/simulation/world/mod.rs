@@ -1,5 +1,7 @@
 //! The simulated cluster: one log, members that lag behind it, messages that are lost, and a clock that jumps.
 
+mod workloads;
+
 use std::collections::BTreeMap;
 
 use seedbed::kinds::Rng;
@@ -43,9 +45,8 @@ pub struct World {
 }
 
 impl World {
-    /// Runs one seed to its end: steps with faults, then rest.
-    pub fn run(seed: u64, bug: &'static Bug) -> Result<Tally, Violation> {
-        let mut world = Self {
+    fn new(seed: u64, bug: &'static Bug) -> Self {
+        Self {
             log: Log::default(),
             members: BTreeMap::new(),
             now: Timestamp(1_000_000),
@@ -59,7 +60,12 @@ impl World {
             n_joined: 0,
             n_torn: 0,
             seed,
-        };
+        }
+    }
+
+    /// Runs one seed to its end: steps with faults, then rest.
+    pub fn run(seed: u64, bug: &'static Bug) -> Result<Tally, Violation> {
+        let mut world = Self::new(seed, bug);
         world.live()?;
         Ok(Tally::of(&world.log, world.n_torn + world.members.values().map(|member| member.n_torn).sum::<u64>()))
     }
