@@ -45,7 +45,7 @@ const SNAPSHOT_RETRY: Duration = Duration::from_millis(200);
 /// The replicated state of the cluster on one member. Cloning is cheap.
 #[derive(Clone)]
 pub struct Store {
-    inner: Arc<Inner>,
+    pub(super) inner: Arc<Inner>,
 }
 
 impl Store {

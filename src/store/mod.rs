@@ -20,6 +20,7 @@ mod lock;
 mod log;
 mod machine;
 mod options;
+mod recovery;
 mod submit;
 mod tasks;
 
@@ -37,9 +38,11 @@ pub use machine::memory_state::MemoryState;
 pub use machine::state_view::View;
 pub use machine::{AuditAsk, Changes, ChangesSince, Incoming};
 pub use options::{Peer, StoreOptions, Timing};
+pub use raft::epoch::Epoch;
 pub use raft::leadership::{Leadership, PeerStatus, Role};
 pub use raft::stopping::StoppingMembers;
 pub use raft::transport::{BoxFuture, Rpc, Transport, TransportError};
+pub use recovery::DatabaseCopy;
 
 mod raft;
 mod read_index;

@@ -3,6 +3,7 @@
 //! Appends, votes, truncations and purges go through one queue, so that their order on disk is the order in which
 //! openraft asked for them. The worker commits whatever has queued up as one transaction: a group commit.
 
+pub mod offline;
 mod recent;
 mod writer;
 
@@ -16,7 +17,7 @@ use bytes::Bytes;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use rusqlite::{Connection, OptionalExtension};
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 
 use self::recent::Recent;
 use self::writer::{Op, Writer};
@@ -25,8 +26,9 @@ use super::disk::{self, Format};
 use super::error::StoreError;
 use super::failure::Failure;
 use super::raft::codec;
+use super::raft::epoch::Epoch;
 use super::raft::types::{Config, Entry, LogId, Vote};
-use crate::model::MemberId;
+use crate::model::{MemberId, Term};
 
 /// The name of the file.
 pub(super) const FILE: &str = "raft-log.db";
@@ -64,6 +66,7 @@ struct Shared {
     /// Idle connections; `None` once the log is closed.
     readers: Mutex<Option<Vec<Connection>>>,
     io: BlockingIo,
+    superseded: Notify,
 }
 
 impl LogStore {
@@ -80,7 +83,7 @@ impl LogStore {
         let writer = Writer::new(connection, path.clone(), failure, Box::new(flushed));
         let writer = WorkerHandle::start(&io, "raft-log", writer).map_err(disk::disk("start the writer of", &path))?;
         let readers = Mutex::new(Some(Vec::new()));
-        Ok(Self { shared: Arc::new(Shared { path, recent, writer, readers, io }) })
+        Ok(Self { shared: Arc::new(Shared { path, recent, writer, readers, io, superseded: Notify::new() }) })
     }
 
     /// The index of the last entry; 0 in an empty log.
@@ -91,6 +94,16 @@ impl LogStore {
     /// The last vote of this member.
     pub(super) fn vote(&self) -> Option<Vote> {
         self.shared.recent.lock().vote
+    }
+
+    /// The epoch of the last vote. A member that joins has none yet.
+    pub(super) fn epoch(&self) -> Option<Epoch> {
+        self.vote().map(|vote| vote.leader_id.term).filter(|term| *term > 0).map(|term| Epoch::of(Term(term)))
+    }
+
+    /// Notified when a member of a later epoch calls.
+    pub(super) fn superseded(&self) -> &Notify {
+        &self.shared.superseded
     }
 
     /// The id of one entry; `None` where it was purged or is not appended yet.

@@ -99,7 +99,7 @@ impl Applier {
         Ok(())
     }
 
-    fn commit(&mut self, entries: &[Entry]) -> Result<Vec<Reply>, String> {
+    pub(super) fn commit(&mut self, entries: &[Entry]) -> Result<Vec<Reply>, String> {
         let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return Ok(Vec::new()) };
         let text = |error: rusqlite::Error| error.to_string();
         let behavior = TransactionBehavior::Immediate;

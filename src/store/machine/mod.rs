@@ -6,6 +6,7 @@ pub mod audit;
 mod chain;
 mod changes;
 pub mod memory_state;
+pub mod offline;
 mod placements;
 mod reads;
 mod receipts;

@@ -77,12 +77,18 @@ pub(super) fn oldest_kept(index: u64) -> u64 {
 /// Removes expired entries from the file, with their receipts and audit entries, when the batch from `first` to `last`
 /// has passed a step.
 pub(super) fn sweep(connection: &Connection, first: u64, last: u64) -> rusqlite::Result<()> {
-    if oldest_kept(last) > oldest_kept(first.saturating_sub(1)) {
+    if oldest_kept(last) > oldest_kept(first.saturating_sub(1)) && !is_skipped(connection, oldest_kept(last))? {
         chain::drop_before(connection, oldest_kept(last))?;
         let sql = "DELETE FROM entries WHERE idx < ?1";
         connection.prepare_cached(sql)?.execute([oldest_kept(last).cast_signed()])?;
     }
     Ok(())
+}
+
+/// Whether a recovery has skipped the entries before `index`. The audit log from before it is not that old, and stays.
+fn is_skipped(connection: &Connection, index: u64) -> rusqlite::Result<bool> {
+    let mut near = connection.prepare_cached("SELECT 1 FROM entries WHERE idx >= ?1 AND idx < ?2")?;
+    Ok(!near.exists([index.saturating_sub(KEPT).cast_signed(), index.cast_signed()])?)
 }
 
 /// The digest of a request id.

@@ -29,15 +29,20 @@ const DRAFT: &str = "snapshot.tmp";
 pub(super) fn build(dir: &Path) -> Result<Snapshot, StoreError> {
     let (live, draft) = (dir.join(FILE), dir.join(DRAFT));
     remove_if_there(&draft)?;
-    let connection = disk::open_reader(&live)?;
-    // The connection only reads the database; VACUUM INTO writes another file.
-    let copy = connection
-        .execute_batch("PRAGMA query_only = OFF;")
-        .and_then(|()| connection.execute("VACUUM INTO ?1", [draft.to_string_lossy()]));
-    copy.map_err(|error| disk::refused("copy", &live, error))?;
+    copy(&live, &draft)?;
     let meta = read_meta(&draft)?;
     let file = place(dir, &draft, meta.last_log_id).map_err(failed("keep", &draft))?;
     Ok(Snapshot { meta, snapshot: file })
+}
+
+/// Copies a state into a new file, as it is at one moment.
+pub(super) fn copy(from: &Path, to: &Path) -> Result<(), StoreError> {
+    let connection = disk::open_reader(from)?;
+    // The connection only reads the database; VACUUM INTO writes another file.
+    let copied = connection
+        .execute_batch("PRAGMA query_only = OFF;")
+        .and_then(|()| connection.execute("VACUUM INTO ?1", [to.to_string_lossy()]));
+    copied.map(drop).map_err(|error| disk::refused("copy", from, error))
 }
 
 /// Gives a finished file its final name, and removes older snapshots. A file that already has its name is kept.
@@ -166,7 +171,7 @@ fn move_file(from: &Path, to: &Path) -> io::Result<()> {
     }
 }
 
-fn read_meta(file: &Path) -> Result<SnapshotMeta, StoreError> {
+pub(super) fn read_meta(file: &Path) -> Result<SnapshotMeta, StoreError> {
     let connection = disk::open_reader(file)?;
     let fail = |error| disk::refused("read", file, error);
     let (last_log_id, _) = rows::applied(&connection).map_err(fail)?;

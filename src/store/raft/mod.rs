@@ -2,6 +2,7 @@
 
 pub mod codec;
 pub mod config;
+pub mod epoch;
 pub mod heartbeat;
 pub mod leadership;
 pub mod log_match;

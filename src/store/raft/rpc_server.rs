@@ -5,11 +5,13 @@ use std::path::Path;
 
 use bytes::Bytes;
 use openraft::error::{Infallible, RaftError};
-use openraft::raft::AppendEntriesRequest;
+use openraft::raft::{AppendEntriesRequest, VoteRequest};
 
+use super::epoch::Epoch;
 use super::transport::Rpc;
 use super::types::{Config, LogId, Snapshot, SnapshotMeta, Vote};
 use super::wire::{self, SnapshotHead};
+use crate::model::Term;
 use crate::store::error::StoreError;
 use crate::store::inner::Inner;
 use crate::store::log::LogStore;
@@ -27,14 +29,15 @@ pub async fn answer(store: &Inner, rpc: Rpc, body: &Bytes) -> Result<Bytes, Stor
     match rpc {
         Rpc::Append => {
             let request = wire::read_append(rest)?;
+            check_epoch(store, request.vote)?;
             check_applied(store, &request).await?;
             let committed = freshness::committed(&request);
             let answer = store.raft.append_entries(request).await.map_err(fatal)?;
             freshness::heard(store, committed, &answer);
             wire::answer(&answer)
         }
-        Rpc::Vote => wire::answer(&store.raft.vote(wire::read(&rest)?).await.map_err(fatal)?),
-        Rpc::PreVote => wire::answer(&store.raft.pre_vote(wire::read(&rest)?).await.map_err(fatal)?),
+        Rpc::Vote => wire::answer(&store.raft.vote(vote_request(store, &rest)?).await.map_err(fatal)?),
+        Rpc::PreVote => wire::answer(&store.raft.pre_vote(vote_request(store, &rest)?).await.map_err(fatal)?),
         Rpc::TransferLeader => {
             let answer = store.raft.handle_transfer_leader(wire::read(&rest)?).await;
             wire::answer(&answer.map_err(|error| store.failure.error(error))?)
@@ -43,6 +46,25 @@ pub async fn answer(store: &Inner, rpc: Rpc, body: &Bytes) -> Result<Bytes, Stor
         Rpc::Barrier => wire::answer(&read_index::lead(store).await),
         Rpc::Snapshot => Err(wire::message("a snapshot comes with a file")),
     }
+}
+
+fn vote_request(store: &Inner, body: &[u8]) -> Result<VoteRequest<Config>, StoreError> {
+    let request: VoteRequest<Config> = wire::read(body)?;
+    check_epoch(store, request.vote)?;
+    Ok(request)
+}
+
+/// Refuses a caller of another epoch.
+fn check_epoch(store: &Inner, vote: Vote) -> Result<(), StoreError> {
+    let theirs = Epoch::of(Term(vote.leader_id.term));
+    let Some(own) = store.log.epoch().filter(|own| *own != theirs) else { return Ok(()) };
+    if theirs > own {
+        store.log.superseded().notify_one();
+    }
+    Err(StoreError::Membership {
+        doing: format!("answer member {}", vote.leader_id.node_id),
+        detail: "one of the two has not followed the last recovery of the cluster yet".to_owned(),
+    })
 }
 
 /// Stops the store when it has applied an entry that differs from the committed one of the leader.
@@ -94,6 +116,7 @@ fn apart(own: LogId, theirs: LogId, vote: Vote) -> String {
 pub async fn receive_snapshot(store: &Inner, header: &Bytes, file: Incoming) -> Result<Bytes, StoreError> {
     let SnapshotHead { vote, meta, sha256 } = wire::read(&wire::open(header, store.me.id)?)?;
     store.check_open()?;
+    check_epoch(store, vote)?;
     let path = file.path().to_owned();
     let checked = store.io.run(move || {
         check(&path, &sha256, &meta)?;

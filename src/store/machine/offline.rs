@@ -1,0 +1,89 @@
+//! The file of a state without a running store.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use rusqlite::Connection;
+
+use super::applier::Applier;
+use super::audit::{self, Changed};
+use super::{FILE, FORMAT, Watches, chain, check_level, rows, snapshot};
+use crate::model::{ClusterState, Command, Key, Level, Write};
+use crate::store::disk;
+use crate::store::error::StoreError;
+use crate::store::failure::Failure;
+use crate::store::raft::types::{Entry, LogId, StoredMembership};
+
+/// Copies the state in `from`, which may be in use, and returns its last entry.
+pub fn copy(from: &Path, to: &Path) -> Result<Option<LogId>, StoreError> {
+    let (live, copy) = (from.join(FILE), to.join(FILE));
+    snapshot::copy(&live, &copy)?;
+    Ok(snapshot::read_meta(&copy)?.last_log_id)
+}
+
+/// The same for a store that may have crashed: a power cut can leave its state behind its snapshot.
+pub fn copy_newest(from: &Path, to: &Path) -> Result<Option<LogId>, StoreError> {
+    let newest = snapshot::newest(from)?;
+    let last = snapshot::read_meta(&from.join(FILE))?.last_log_id;
+    match newest.filter(|newest| newest.meta.last_log_id > last) {
+        Some(newest) => snapshot::copy(&newest.snapshot, &to.join(FILE)).map(|()| newest.meta.last_log_id),
+        None => copy(from, to),
+    }
+}
+
+/// Applies entries.
+pub fn replay(dir: &Path, entries: &[Entry], speaks: Level) -> Result<(), StoreError> {
+    let path = dir.join(FILE);
+    let connection = disk::open_writer(&path, &FORMAT)?;
+    let mut applier = Applier::new(connection, path.clone(), speaks, Failure::default(), Watches::default())?;
+    applier.commit(entries).map(drop).map_err(|detail| StoreError::Damaged { path, detail })
+}
+
+/// Checks every page and index, and reads all objects, the Raft group and the last entry.
+pub fn read(dir: &Path, speaks: Level) -> Result<(ClusterState, StoredMembership, LogId), StoreError> {
+    let path = dir.join(FILE);
+    let fail = |error| disk::refused("read", &path, error);
+    let connection = disk::open_writer(&path, &FORMAT)?;
+    let verdict: String = connection.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0)).map_err(fail)?;
+    if verdict != "ok" {
+        return Err(StoreError::Damaged { path: path.clone(), detail: verdict });
+    }
+    check_level(&connection, &path, speaks)?;
+    let (last, revision) = rows::applied(&connection).map_err(fail)?;
+    let objects = rows::all(&connection).map_err(fail)?.into_iter().map(|it| (it.key.clone(), it)).collect();
+    let group = rows::membership(&connection).map_err(fail)?;
+    Ok((ClusterState { revision, objects }, group, last.ok_or(StoreError::NotFormed)?))
+}
+
+/// Replaces the Raft group.
+pub fn set_group(dir: &Path, group: &StoredMembership) -> Result<(), StoreError> {
+    change(dir, |connection| rows::put_membership(connection, group))
+}
+
+/// Turns the state `old` into `new`, as the entry `id`. The audit log has it with the author and the time of `write`.
+pub fn rewrite(dir: &Path, old: &ClusterState, new: &ClusterState, id: LogId, write: Write) -> Result<(), StoreError> {
+    let keys: BTreeSet<&Key> = old.objects.keys().chain(new.objects.keys()).collect();
+    let differing = keys.into_iter().filter(|key| old.get(key) != new.get(key));
+    let changed: Changed = differing.map(|key| (key.clone(), new.get(key).cloned())).collect();
+    let audited = audit::entry(old, &Command::Write(write), &changed);
+    change(dir, |connection| {
+        for (key, object) in &changed {
+            rows::put(connection, key, old.get(key), object.as_ref())?;
+        }
+        let head = chain::head(connection)?;
+        let link = audited.map(|entry| chain::link(&head, new.revision, &entry)).transpose();
+        let (text, hash) = link.map_err(|error| rusqlite::Error::ToSqlConversionFailure(Box::new(error)))?.unzip();
+        let [index, term, leader] = [id.index, id.leader_id.term, id.leader_id.node_id].map(u64::cast_signed);
+        let sql = "INSERT INTO entries (idx, term, leader, revision, audit, hash) VALUES (?1, ?2, ?3, ?1, ?4, ?5)";
+        connection.execute(sql, (index, term, leader, text, hash)).map(drop)
+    })
+}
+
+fn change(dir: &Path, work: impl FnOnce(&Connection) -> rusqlite::Result<()>) -> Result<(), StoreError> {
+    let path = dir.join(FILE);
+    let fail = |error| disk::refused("write", &path, error);
+    let mut connection = disk::open_writer(&path, &FORMAT)?;
+    let transaction = connection.transaction().map_err(fail)?;
+    work(&transaction).map_err(fail)?;
+    transaction.commit().map_err(fail)
+}
