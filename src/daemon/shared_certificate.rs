@@ -20,11 +20,12 @@ pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::R
     let mut lacks_since = None;
     loop {
         changes.look();
-        let has_it = follow_shared_certificate(&server).await.unwrap_or_else(|error| {
+        let found = follow_shared_certificate(&server).await.inspect_err(|error| {
             tracing::error!(error = %error.message, "cannot take the cluster's certificate; trying again");
-            false
         });
-        if has_it {
+        let has_it = matches!(found, Ok(true));
+        // One that this member cannot store is not lost.
+        if has_it || found.is_err() {
             lacks_since = None;
         } else if lacks_since.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
             replace(&server, &node).await;

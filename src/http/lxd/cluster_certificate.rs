@@ -11,7 +11,8 @@ use crate::api::{ApiError, ClusterCertificatePut, SharedPair};
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::model::{MemberName, Object};
 use crate::service::access::caller::Caller;
-use crate::service::cluster::shared_certificate::{fingerprint_of, lagging, renew, requested_pair, wanted};
+use crate::service::cluster::certificate_update::update;
+use crate::service::cluster::shared_certificate::{fingerprint_of, requested_pair, wanted};
 use crate::service::server::Server;
 use crate::service::wire::parse;
 
@@ -32,9 +33,8 @@ pub async fn replace(
     };
     // The work continues when the caller closes its connection.
     let work = tokio::spawn(async move {
-        renew(&server, &caller.audit(), pair.clone()).await?;
-        let lagging = lagging(&server).await?;
-        ApiResponse::of(&json!({"fingerprint": fingerprint_of(&pair.certificate)?, "late": lagging}))
+        let late = update(&server, &caller.audit(), pair.clone()).await?;
+        ApiResponse::of(&json!({"fingerprint": fingerprint_of(&pair.certificate)?, "late": late}))
     });
     work.await.unwrap_or_else(|_| Err(ApiError::unavailable("the daemon is shutting down")))
 }

@@ -2,6 +2,7 @@
 
 pub mod admission;
 pub mod agreement;
+pub mod certificate_update;
 pub mod configuration;
 pub mod configure;
 pub mod departure;

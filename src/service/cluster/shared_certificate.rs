@@ -4,17 +4,16 @@
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
-use tokio::time::{Instant, sleep};
 
 use super::membership;
 use crate::api::{ApiError, ClusterCertificatePut, SharedPair, internal};
-use crate::client::fingerprint;
+use crate::client::{der_of, fingerprint};
 use crate::kinds::Resource as _;
 use crate::kinds::certificate::Certificate;
 use crate::kinds::token::Token;
-use crate::model::{Change, Key, MemberName, Object, Spec};
+use crate::model::{Change, Key, Object, Spec};
+use crate::service::access::caller::Validity;
 use crate::service::access::credentials::Pair;
 use crate::service::access::trust::CLUSTER_CERTIFICATE;
 use crate::service::commit::commit_changes;
@@ -25,11 +24,6 @@ use crate::service::server::Server;
 use crate::store::Store;
 
 const ASK_LIMIT: Duration = Duration::from_secs(2);
-
-/// How long to wait for members to take a new certificate. Offline members take it when they are back.
-const FOLLOW_LIMIT: Duration = Duration::from_secs(10);
-
-const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// Fetches the pair of the certificate in the log from another member, and uses it. Returns whether this member uses it
 /// now.
@@ -90,6 +84,9 @@ pub fn requested_pair(server: &Server, request: ClusterCertificatePut) -> Result
     }
     let pair = Pair { certificate, key };
     server.lifecycle.check_pair(&pair)?;
+    if !der_of(&pair.certificate).is_some_and(|der| Validity::of(&der).holds(server.replica.now())) {
+        return Err(ApiError::bad_request("the certificate cannot be used: it has expired, or is not valid yet"));
+    }
     let own = fingerprint_of(&pair.certificate)?;
     let who = [("member", Key::MEMBER), ("client", Certificate::KIND)];
     for (word, kind) in who {
@@ -121,26 +118,6 @@ async fn fetch_from(server: &Server, member: Object) -> Option<SharedPair> {
     let client = server.peers.client(member.spec.text("address"), Channel::Calls).ok()?;
     let answer = client.with_timeout(ASK_LIMIT).get::<SharedPair>(internal::SHARED_CERTIFICATE).await;
     answer.inspect_err(|error| tracing::debug!(member = %member.key.name, %error, "gives no certificate")).ok()
-}
-
-/// Waits until all online members use the new certificate, and returns those that do not in time.
-pub async fn lagging(server: &Server) -> Result<Vec<MemberName>, ApiError> {
-    let (me, deadline) = (server.replica.node().name.clone(), Instant::now() + FOLLOW_LIMIT);
-    let liveness = server.replica.liveness();
-    let mut others = server.replica.members()?;
-    others
-        .retain(|member| member.key.name != me.as_str() && liveness.is_reachable(&MemberName(member.key.name.clone())));
-    loop {
-        let held = join_all(others.iter().map(|member| fetch_from(server, member.clone()))).await;
-        let lagging: Vec<MemberName> = (others.iter().zip(held))
-            .filter(|(_, held)| held.is_none())
-            .map(|(member, _)| MemberName(member.key.name.clone()))
-            .collect();
-        if lagging.is_empty() || Instant::now() > deadline {
-            return Ok(lagging);
-        }
-        sleep(LOOK_EVERY).await;
-    }
 }
 
 pub fn fingerprint_of(certificate: &str) -> Result<String, ApiError> {

@@ -1,0 +1,63 @@
+//! `update-certificate`: replaces the shared certificate, and takes that back unless every member that is online answers
+//! with the new one. Members know each other by their own certificates, so none is ever cut off by this one.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::shared_certificate::{renew, wanted};
+use crate::api::ApiError;
+use crate::client::{der_of, fetch_certificate};
+use crate::model::{MemberName, Object};
+use crate::service::access::credentials::Pair;
+use crate::service::server::Server;
+
+const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+/// How long members may take to answer with a new certificate.
+const FOLLOW_LIMIT: Duration = Duration::from_secs(10);
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+
+/// Replaces it, and returns the members that are offline: they take it when they are back.
+///
+/// # Errors
+/// When it cannot be committed, and when it was taken back.
+pub async fn update(server: &Server, by: &str, pair: Pair) -> Result<Vec<MemberName>, ApiError> {
+    let (before, certificate) = (Pair::clone(&server.credentials.presented()), pair.certificate.clone());
+    let outcome = match renew(server, by, pair).await {
+        Ok(()) => confirm(server, &certificate).await,
+        Err(error) => Err(error),
+    };
+    let is_stored = wanted(&server.replica.store())? == Some(certificate);
+    match outcome {
+        Err(error) if is_stored => {
+            renew(server, by, before).await?;
+            Err(ApiError::conflict(format!("{}. The cluster has its old certificate again", error.message)))
+        }
+        outcome => outcome,
+    }
+}
+
+/// Connects to the other members anew, as a client does, until all that are online answer with the certificate.
+async fn confirm(server: &Server, certificate: &str) -> Result<Vec<MemberName>, ApiError> {
+    let (me, deadline) = (server.replica.node().name.clone(), Instant::now() + FOLLOW_LIMIT);
+    let mut late = server.replica.members()?;
+    late.retain(|member| member.key.name != me.as_str());
+    loop {
+        let asked: Vec<_> = late.into_iter().map(|member| unless_it_presents(member, certificate)).collect();
+        late = join_all(asked).await.into_iter().flatten().collect();
+        let names: Vec<MemberName> = late.iter().map(|member| MemberName(member.key.name.clone())).collect();
+        let liveness = server.replica.liveness();
+        let Some(failing) = names.iter().find(|name| liveness.is_reachable(name)).cloned() else { return Ok(names) };
+        if Instant::now() > deadline {
+            return Err(ApiError::failed(format!("{failing} does not answer with the new certificate: see its log")));
+        }
+        sleep(LOOK_EVERY).await;
+    }
+}
+
+async fn unless_it_presents(member: Object, certificate: &str) -> Option<Object> {
+    let presented = timeout(CONNECT_LIMIT, fetch_certificate(member.spec.text("address"))).await;
+    let has_it = matches!(presented, Ok(Ok(presented)) if der_of(&presented) == der_of(certificate));
+    (!has_it).then_some(member)
+}
