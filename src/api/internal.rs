@@ -39,6 +39,10 @@ pub const SHUTDOWN: &str = "/internal/shutdown";
 /// The certificate that all members share, with its key.
 pub const SHARED_CERTIFICATE: &str = "/internal/cluster/certificate";
 
+/// The epoch of a member. The id of the cluster follows.
+pub const EPOCH: &str = "/internal/cluster/epoch/";
+/// The new address of the calling member.
+pub const ADDRESS: &str = "/internal/cluster/address";
 /// The events of a member.
 pub const EVENTS: &str = "/internal/events";
 /// Checks a removal on a member's host.

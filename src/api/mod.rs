@@ -26,7 +26,9 @@ mod warning;
 mod websocket;
 
 pub use audit::{AuditOfMember, AuditRecord, AuditVerdict};
-pub use backup::{Backup, BackupsPost, PublishPost, PublishSource};
+pub use backup::{
+    Backup, BackupsPost, EpochStatus, MemberAddressPut, PublishPost, PublishSource, RecoveryReport, RestoreOptions,
+};
 pub use cluster::{
     Certificate, CertificateAdd, CertificateToken, Cluster, ClusterCertificatePut, ClusterGroup, ClusterGroupPut,
     ClusterMember, ClusterMemberPut, ClusterPut, JoinToken, MemberConfigKey,

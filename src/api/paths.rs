@@ -58,6 +58,8 @@ pub const MANAGE: &str = "/1.0/seedbed/manage";
 pub const OBJECTS: &str = "/1.0/seedbed/objects";
 /// The logs of the daemons.
 pub const LOGS: &str = "/1.0/seedbed/logs";
+/// The database as a backup.
+pub const DATABASE: &str = "/1.0/seedbed/database";
 /// The progress of long steps.
 pub const STEPS: &str = "/1.0/seedbed/steps";
 /// Drift.

@@ -139,7 +139,7 @@ pub enum Verb {
     Snapshot(snapshot::SnapshotArgs),
     /// Give a stopped instance a new root from an image
     Rebuild(rebuild::RebuildArgs),
-    /// Bring back a snapshot of an instance
+    /// Bring back a snapshot of an instance, or a backup of the database
     Restore(snapshot::RestoreArgs),
     /// Copy an instance or a snapshot to a new instance
     Copy(copy::CopyArgs),
@@ -147,7 +147,7 @@ pub enum Verb {
     Move(copy::MoveArgs),
     /// Give an instance or a snapshot another name
     Rename(copy::RenameArgs),
-    /// Write an instance to a file, or make one of a file
+    /// Back up the database or an instance, or make an instance of a backup
     Backup(backup::BackupArgs),
     /// Make an image of an instance or a snapshot
     Publish(publish::PublishArgs),

@@ -84,6 +84,9 @@ impl DaemonContext {
 
     /// Starts the loops of the current store, after ending those of the one before.
     pub async fn restart_loops(&self, server: &Arc<Server>) {
+        if self.dir.is_for_inspection() {
+            return;
+        }
         let mut loops = self.loops.lock().await;
         if let Some(old) = loops.take() {
             old.end().await;

@@ -14,6 +14,7 @@ mod notify;
 mod options;
 mod peer_runtime;
 mod ports;
+pub mod recovery;
 mod renew;
 mod run;
 mod shared_certificate;

@@ -21,13 +21,14 @@ use super::ports::Ports;
 use super::sources::Loader;
 use super::state_dir::StateDir;
 use super::transport::HttpsTransport;
-use super::{certificate, initial_records, machine, notify};
+use super::{certificate, initial_records, machine, notify, recovery};
 use crate::host::fake::FakeHost;
 use crate::host::linux::{self, SystemClock, limits};
 use crate::host::{ClusterClock, Host, Locks};
 use crate::http::{router, serve_unix};
 use crate::model::AttemptMetrics;
 use crate::service::access::password::Passwords;
+use crate::service::recovery::kept_snapshots::KeptSnapshots;
 use crate::service::roles::shutdown::announce_stop;
 use crate::service::transfer::peers::MemberVolumes;
 use crate::service::{
@@ -103,11 +104,11 @@ impl Daemon {
     pub async fn start(options: DaemonOptions) -> Result<Self, DaemonError> {
         let dir = StateDir::open(&options.state_dir)?;
         let loader = Arc::new(Loader::new(&options.sources, &options.state_dir)?);
-        let host = host(&options);
+        let host = host(&options, &dir);
         let clock = Arc::new(ClusterClock::new(Arc::clone(&host.clock)));
         let credentials = Arc::new(credentials(&dir)?);
         let trust = Arc::new(Trust::default());
-        let peers = Arc::new(Peers::new(Arc::clone(&credentials), Arc::clone(&trust)));
+        let peers = Arc::new(Peers::new(Arc::clone(&credentials), Arc::clone(&trust), dir.is_for_inspection()));
         let daemon = Arc::new(DaemonContext {
             dir,
             timing: options.timing.clone(),
@@ -149,25 +150,33 @@ impl Daemon {
                 after_step: options.crash.after_step(&options.state_dir),
                 image_catalog: Arc::new(ClusterImages::new(server.clone())),
                 volume_peers: Arc::new(MemberVolumes(server.clone())),
+                volumes: Arc::new(KeptSnapshots { volumes: Arc::clone(&host.volumes), server: server.clone() }),
                 ..host
             },
             environment: machine::environment(),
             crash: options.crash,
+            recovery: Arc::new(recovery::Control { daemon: Arc::clone(&daemon), server: server.clone() }),
             lifecycle: Arc::new(Lifecycle::new(lifecycle, server.clone())),
         });
+        Self::serve(daemon, server, options.group.as_deref()).await
+    }
+
+    async fn serve(daemon: Arc<DaemonContext>, server: Arc<Server>, group: Option<&str>) -> Result<Self, DaemonError> {
         let router = daemon.ports.router.get_or_init(|| router(&server)).clone();
         let socket = daemon.dir.socket();
-        let listener = listen_unix(&socket, options.group.as_deref())?;
+        let listener = listen_unix(&socket, group)?;
         server.trust.refresh(&server.replica.store());
         let (stop, stopped) = watch::channel(false);
         match daemon.dir.prepared()? {
             None => {
+                recovery::begin(&daemon, &server).await?;
                 forget_left_cluster(&daemon, &server)?;
                 open_ports(&daemon, &server).await?;
                 daemon.restart_loops(&server).await;
             }
             Some(prepared) => wait_for_the_cluster(&daemon, &server, &prepared).await?,
         }
+        recovery::spawn_tasks(Arc::clone(&daemon), Arc::clone(&server), stopped.clone());
         tokio::spawn(serve_unix(Arc::clone(&server), router, listener, stopped));
         tracing::info!(member = %server.replica.node().name, socket = %socket.display(), "ready");
         Ok(Self { server, daemon, stop, socket })
@@ -217,10 +226,10 @@ impl Drop for Daemon {
     }
 }
 
-fn host(options: &DaemonOptions) -> Host {
+fn host(options: &DaemonOptions, dir: &StateDir) -> Host {
     match options.host {
-        HostChoice::Linux => linux::host(&options.state_dir),
-        HostChoice::Fake => FakeHost::kept_in(&options.state_dir).host_with(Arc::new(SystemClock)),
+        HostChoice::Linux if !dir.is_for_inspection() => linux::host(&options.state_dir),
+        HostChoice::Linux | HostChoice::Fake => FakeHost::kept_in(&options.state_dir).host_with(Arc::new(SystemClock)),
     }
 }
 

@@ -68,6 +68,7 @@ impl StateDir {
         }
         let dir = Self { path: path.to_owned(), lock: Mutex::new(Some(lock)), pairs: Mutex::default() };
         dir.finish()?;
+        dir.finish_recovery()?;
         ["server", "cluster"].iter().try_for_each(|name| dir.finish_pair(name))?;
         Ok(dir)
     }

@@ -34,7 +34,7 @@ impl HttpsTransport {
         limit: Duration,
     ) -> Result<Bytes, TransportError> {
         let failed = |detail: String| TransportError::Failed(detail);
-        let client = self.peers.client(&to.address, line).map_err(|error| failed(error.message))?;
+        let client = self.peers.client(&self.peers.address_of(&to), line).map_err(|error| failed(error.message))?;
         let request = request.map_err(|cause| failed(cause.to_string()))?;
         match client.with_timeout(limit).exchange(request).await {
             Ok(answer) if answer.status.is_success() => Ok(answer.body),

@@ -26,6 +26,7 @@ pub(crate) mod ownership;
 pub(crate) mod peers;
 pub(crate) mod plans;
 pub(crate) mod projects;
+pub(crate) mod recovery;
 pub(crate) mod replica;
 pub(crate) mod rng;
 pub(crate) mod roles;

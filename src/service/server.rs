@@ -19,6 +19,7 @@ use super::operations::handle::Cancel;
 use super::operations::{Operations, Subject};
 use super::peers::connections::Peers;
 use super::projects::admission::ProjectAdmission;
+use super::recovery::control::RecoveryControl;
 use super::replica::{LocalMember, Replica};
 use super::telemetry::traces::TraceExporter;
 use crate::api::Environment;
@@ -79,6 +80,8 @@ pub struct Server {
     pub crash: Failpoints,
     /// Forms, joins and leaves clusters.
     pub lifecycle: Arc<dyn ClusterLifecycle>,
+    /// Backs up and restores the database, and changes the address of this member.
+    pub recovery: Arc<dyn RecoveryControl>,
 }
 
 impl Server {

@@ -1,10 +1,12 @@
 //! The types of LXD's API that turn instances and volumes into files: backups, and images of instances.
 
+mod database;
 mod publish;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use database::{EpochStatus, MemberAddressPut, RecoveryReport, RestoreOptions};
 pub use publish::{PublishPost, PublishSource};
 
 /// A backup that waits on a member.

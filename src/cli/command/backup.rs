@@ -9,6 +9,7 @@ use hyper::{Method, Request};
 use serde_json::{Value, json};
 use tokio::fs::{File, OpenOptions};
 
+use super::database::backup::{self as database, DatabaseVerb};
 use crate::api::{BackupsPost, paths};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
@@ -28,6 +29,8 @@ pub struct BackupArgs {
 
 #[derive(Subcommand, Debug)]
 enum BackupVerb {
+    #[command(flatten)]
+    Database(DatabaseVerb),
     /// Write an instance with its snapshots to a file
     Export {
         /// The instance
@@ -80,6 +83,7 @@ pub struct FromFile {
 /// An error of the daemon, or of the file.
 pub async fn run(args: &BackupArgs, session: &Session) -> Result<Exit, Failure> {
     match &args.verb {
+        BackupVerb::Database(verb) => return database::run(verb, session).await,
         BackupVerb::Export { name, to, place } => to.export(|below| place.one(name, below, &[]), session).await?,
         BackupVerb::Import { from, storage, target, place } => {
             let query = Vec::from_iter(target.iter().map(|target| format!("target={}", paths::escape(target))));

@@ -2,6 +2,7 @@
 
 mod member;
 mod member_info;
+mod recovery;
 
 mod join;
 mod joining;
@@ -76,6 +77,8 @@ enum ClusterVerb {
         /// Its private key as PEM
         key: Option<PathBuf>,
     },
+    #[command(flatten)]
+    Recovery(recovery::RecoveryVerb),
     /// Manage the groups of members
     #[command(subcommand)]
     Group(GroupVerb),
@@ -102,6 +105,7 @@ pub async fn run(args: &ClusterArgs, session: &Session) -> Result<Exit, Failure>
         ClusterVerb::UpdateCertificate { certificate, key } => {
             return update_certificate(certificate.as_deref(), key.as_deref(), session).await;
         }
+        ClusterVerb::Recovery(verb) => return recovery::run(verb, session).await,
         ClusterVerb::Group(verb) => cluster_group::run(verb, session).await?,
         ClusterVerb::Enable { member } => enable(member, session).await?,
     }
@@ -281,11 +285,10 @@ async fn update_certificate(
     let fingerprint = answer["fingerprint"].as_str().unwrap_or_default();
     session.screen.say(&format!("The cluster's certificate is {fingerprint} now"));
     let late: Vec<&str> = answer["late"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    if late.is_empty() {
-        return Ok(Exit::Done);
+    for member in late {
+        session.screen.say(&format!("{member} is offline, and takes it when it is back"));
     }
-    session.screen.say(&format!("{} will use it later", late.join(", ")));
-    Ok(Exit::NotConverged)
+    Ok(Exit::Done)
 }
 
 async fn enable(member: &str, session: &Session) -> Result<(), Failure> {

@@ -15,6 +15,7 @@ pub mod confirm;
 pub mod console;
 pub mod copy;
 pub mod daemon;
+pub mod database;
 pub mod doctor;
 pub mod drift;
 pub mod exec;

@@ -4,6 +4,7 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
+use super::database::restore::DatabaseRestore;
 use crate::api::paths;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
@@ -28,9 +29,13 @@ pub struct SnapshotArgs {
 #[derive(Args, Debug)]
 pub struct RestoreArgs {
     /// The instance
-    name: String,
+    #[arg(required_unless_present = "database")]
+    name: Option<String>,
     /// The snapshot that comes back
-    snapshot: String,
+    #[arg(required_unless_present = "database")]
+    snapshot: Option<String>,
+    #[command(flatten)]
+    whole: DatabaseRestore,
     #[command(flatten)]
     place: InProject,
 }
@@ -60,7 +65,11 @@ pub async fn run(args: &SnapshotArgs, session: &Session) -> Result<Exit, Failure
 /// # Errors
 /// When there is no such snapshot, and why it cannot come back.
 pub async fn restore(args: &RestoreArgs, session: &Session) -> Result<Exit, Failure> {
-    let RestoreArgs { name, snapshot, place } = args;
+    let RestoreArgs { name, snapshot, whole, place } = args;
+    if let Some(file) = &whole.database {
+        return whole.run(file, session).await;
+    }
+    let (name, snapshot) = (name.as_deref().unwrap_or_default(), snapshot.as_deref().unwrap_or_default());
     let body = json!({ "restore": snapshot });
     operate(session, (Method::PUT, &place.one(name, "", &[])), &body, &format!("Restoring {name}")).await?;
     session.screen.say(&format!("{name} is as it was in {snapshot}"));

@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 use crate::api::joining::JoinPreflight;
 use crate::api::{ApiError, ClusterPut, InitReply, InitRequest};
 use crate::daemon::context::{DaemonContext, api_error};
-use crate::daemon::{certificate, initial_records, tls};
+use crate::daemon::{certificate, initial_records, recovery, tls};
 use crate::model::Config;
 use crate::service::{ClusterLifecycle, LeaveReason, LifecycleFuture, Pair, Server};
 
@@ -77,6 +77,9 @@ impl ClusterLifecycle for Lifecycle {
     }
 
     fn listen<'a>(&'a self, own: &'a Config) -> LifecycleFuture<'a, ()> {
-        Box::pin(async move { self.daemon.ports.set(&self.server()?, own).await })
+        Box::pin(async move {
+            let server = self.server()?;
+            self.daemon.ports.set(&server, &recovery::listen_keys_now(&server, own)).await
+        })
     }
 }

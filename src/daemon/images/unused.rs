@@ -9,6 +9,7 @@ use tokio::time::{sleep, timeout};
 use crate::kinds::Resource as _;
 use crate::kinds::image::Image;
 use crate::service::images::files::remove_all_unused;
+use crate::service::recovery::kept_images::kept_images;
 use crate::service::{LocalMember, Server};
 
 /// The longest wait for a leader. What is removed must not belong to an image that this member has not heard of.
@@ -35,7 +36,10 @@ async fn tidy(server: &Server, node: &LocalMember) -> bool {
     if !matches!(timeout(CURRENT_MAX, node.store.barrier()).await, Ok(Ok(_))) {
         return false;
     }
-    let removed = remove_all_unused(&server.host, &node.store, &node.name).await;
+    let removed = match kept_images(server).await {
+        Ok(kept) => remove_all_unused(&server.host, &node.store, &node.name, &kept).await,
+        Err(error) => Err(error),
+    };
     if let Err(error) = &removed {
         tracing::warn!(error = %error.message, "files of images that nobody needs are left; they are removed later");
     }

@@ -28,6 +28,20 @@ fn changes() -> Vec<Endpoint> {
             .returns::<api::ApplyReply>(),
         at("/seedbed/manage").post("Change owners and protection").takes::<api::ManageRequest>().done(),
         at("/seedbed/undelete").post("Cancel removals").takes::<api::UndeleteRequest>().done(),
+        at("/seedbed/database").get("Back up the database, with its secrets").media("application/octet-stream"),
+        at("/seedbed/database")
+            .put("Restore the database, or say what that would lose")
+            .query(&[
+                ("confirm", "boolean", "Do it."),
+                ("as", "string", "The member whose place a new machine takes."),
+                ("address", "string", "The address of that machine."),
+            ])
+            .takes_bytes()
+            .returns::<api::RecoveryReport>(),
+        at("/cluster/members/{member}/address")
+            .put("Move a member to another address")
+            .takes::<api::MemberAddressPut>()
+            .done(),
         plans.get("List the saved plans").returns::<Vec<Fields>>(),
         plans.post("Make and save a plan").takes::<api::SavePlanRequest>().returns::<Fields>(),
         plan.get("Show a saved plan").returns::<Fields>(),

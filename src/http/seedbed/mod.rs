@@ -10,6 +10,7 @@ pub mod logs;
 pub mod metrics;
 pub mod ownership;
 pub mod plans;
+pub mod recovery;
 pub mod sources;
 pub mod steps;
 pub mod undelete;

@@ -54,6 +54,9 @@ async fn admit(server: &Arc<Server>, request: Request, next: Next) -> Result<Res
     refuse_foreign_page(&request)?;
     refuse_while_joining(server, &caller, &request)?;
     let only_reads = request.method() == Method::GET || request.uri().path() == paths::OBJECTS;
+    if server.peers.is_isolated && !only_reads && request.uri().path() != paths::PLAN {
+        return Err(ApiError::conflict("this is a copy of a backup, made for inspection: it can only be read"));
+    }
     if request.body().is_end_stream() {
         return while_trusted(server, &caller, only_reads, next.run(request)).await;
     }

@@ -17,7 +17,8 @@ use crate::http::lxd::{
 };
 use crate::http::openapi;
 use crate::http::seedbed::{
-    apply, audit, confirm, drift, history, logs, metrics, ownership, plans, sources, steps, undelete, webhooks,
+    apply, audit, confirm, drift, history, logs, metrics, ownership, plans, recovery, sources, steps, undelete,
+    webhooks,
 };
 use crate::service::server::Server;
 
@@ -101,6 +102,7 @@ fn own_routes() -> Router<Arc<Server>> {
         .merge(confirm::routes())
         .merge(drift::routes())
         .merge(logs::routes())
+        .merge(recovery::routes())
         .merge(steps::routes())
         .merge(host_check::routes())
         .merge(internal::images::routes())

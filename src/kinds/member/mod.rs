@@ -163,7 +163,7 @@ impl Resource for Members {
         let text = format!("the address of a member cannot be changed from `{}` to `{}`", old.address, new.address);
         vec![
             Problem::at_value("SB061", &["address"], text)
-                .helping("remove the member and let it join with its new address: seedbed cluster remove NAME"),
+                .helping("move the member first: seedbed cluster renumber NAME=ADDRESS"),
         ]
     }
 }

@@ -13,6 +13,9 @@ use history::{ApplyRecord, PriorObjects};
 use saved_plan::SavedPlan;
 use warning_marks::WarningMarks;
 
+/// The kind of the records in which members list the images that a recovery has forgotten.
+pub const KEPT_IMAGES: &str = "kept-images";
+
 /// A kind of system record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SystemRecord {
@@ -31,6 +34,7 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: "cluster", is_sealed: false, is_aside: false },
     SystemRecord { kind: SourceStatus::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: WebhookStatus::KIND, is_sealed: false, is_aside: false },
+    SystemRecord { kind: KEPT_IMAGES, is_sealed: false, is_aside: true },
     SystemRecord { kind: WarningMarks::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: vacancy::Vacancy::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: SavedPlan::KIND, is_sealed: true, is_aside: false },

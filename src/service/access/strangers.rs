@@ -53,6 +53,7 @@ pub fn is_open(method: &Method, path: &str) -> bool {
         Method::GET | Method::HEAD => {
             matches!(path, "/" | paths::SERVER | internal::JOIN_CHALLENGE)
                 || path.starts_with(internal::MEMBER_STANDING)
+                || path.starts_with(internal::EPOCH)
         }
         Method::POST => path == paths::CERTIFICATES || JOIN.contains(&path),
         _ => false,

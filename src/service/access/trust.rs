@@ -16,10 +16,11 @@ use crate::api::PeerInfo;
 use crate::client::{ClientError, der_of, fingerprint};
 use crate::kinds::Resource as _;
 use crate::kinds::certificate::Certificate;
+use crate::kinds::member::id_of;
 use crate::kinds::source::Source;
-use crate::model::{Key, MemberName, Object, Phase, Revision, Timestamp, is_sha256_hex};
+use crate::model::{Key, MemberId, MemberName, Object, Phase, Revision, Timestamp, is_sha256_hex};
 use crate::service::replica::Replica;
-use crate::store::{Changes, Store, StoreError};
+use crate::store::{Changes, Peer, Store, StoreError};
 
 /// The field of the member list's record that holds the cluster's certificate, as PEM.
 pub const CLUSTER_CERTIFICATE: &str = "certificate";
@@ -48,6 +49,8 @@ struct Certificates {
     holders: HashMap<String, Holder>,
     /// The certificates of members as PEM, by address.
     addresses: HashMap<String, String>,
+    /// The addresses of members.
+    by_id: HashMap<MemberId, String>,
 }
 
 #[derive(Clone, PartialEq)]
@@ -160,6 +163,11 @@ impl Trust {
         known.stored.addresses.get(address).or_else(|| known.offered.addresses.get(address)).cloned()
     }
 
+    /// The address in the record of a member, when Raft has another one for it.
+    pub fn moved_to(&self, peer: &Peer) -> Option<String> {
+        self.known().stored.by_id.get(&peer.id).filter(|it| !it.is_empty() && **it != peer.address).cloned()
+    }
+
     /// Reads the trusted certificates from the store.
     pub fn refresh(&self, store: &Store) {
         // The revision is read first, so that a change during the read causes another one.
@@ -252,6 +260,7 @@ impl Certificates {
         match fingerprint(certificate) {
             Ok(id) => {
                 self.holders.insert(id, holder);
+                self.by_id.insert(id_of(member), member.spec.text("address").to_owned());
                 self.addresses.insert(member.spec.text("address").to_owned(), certificate.to_owned());
             }
             Err(error) => tracing::debug!(member = %member.key.name, %error, "a member without a certificate"),

@@ -31,14 +31,20 @@ pub async fn read(host: &Host, image: &Fingerprint, part: ImagePart) -> Result<B
 }
 
 /// Removes the files of all images that no project has any more. `store` must be current: what it does not know of is
-/// removed.
+/// removed, unless it is `kept`.
 ///
 /// # Errors
 /// When the store cannot be read, or a file cannot be removed.
-pub async fn remove_all_unused(host: &Host, store: &Store, me: &MemberName) -> Result<(), ApiError> {
+pub async fn remove_all_unused(
+    host: &Host,
+    store: &Store,
+    me: &MemberName,
+    kept: &BTreeSet<Fingerprint>,
+) -> Result<(), ApiError> {
     let mut held: BTreeSet<Fingerprint> =
         host.images.list().await.map_err(failed)?.into_iter().map(|files| files.fingerprint).collect();
     held.extend(unpacked(host, store, me).await?.iter().filter_map(|volume| volume.name.parse().ok()));
+    held.retain(|image| !kept.contains(image));
     for image in held.iter().filter(|image| !is_used(store, image).unwrap_or(true)) {
         let _turn = host.image_locks.hold(image.as_str()).await;
         remove_unused(host, store, me, image).await?;

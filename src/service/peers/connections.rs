@@ -7,12 +7,15 @@ use std::sync::Arc;
 use hyper::body::Incoming;
 use hyper::header::{HeaderValue, InvalidHeaderValue};
 use parking_lot::Mutex;
+use tokio::sync::watch;
 
+use super::address_change::AddressChange;
 use super::{headers, request_origin};
 use crate::api::ApiError;
 use crate::client::{Body, Client, ClientError};
 use crate::service::access::credentials::Credentials;
 use crate::service::access::trust::Trust;
+use crate::store::Peer;
 
 /// The header with the original caller of a forwarded request.
 pub const ON_BEHALF: &str = "x-seedbed-on-behalf-of";
@@ -47,6 +50,10 @@ pub struct Peers {
     credentials: Arc<Credentials>,
     trust: Arc<Trust>,
     clients: Mutex<HashMap<(String, Channel), PinnedClient>>,
+    /// Members that are called at another address than that in their record.
+    pub address_changes: watch::Sender<Vec<AddressChange>>,
+    /// Whether this daemon serves a copy for inspection, which never calls the real members.
+    pub is_isolated: bool,
 }
 
 /// A client and the certificate that it requires.
@@ -57,8 +64,19 @@ struct PinnedClient {
 
 impl Peers {
     /// No connections yet.
-    pub fn new(credentials: Arc<Credentials>, trust: Arc<Trust>) -> Self {
-        Self { credentials, trust, clients: Mutex::new(HashMap::new()) }
+    pub fn new(credentials: Arc<Credentials>, trust: Arc<Trust>, is_isolated: bool) -> Self {
+        Self {
+            credentials,
+            trust,
+            clients: Mutex::new(HashMap::new()),
+            address_changes: watch::Sender::default(),
+            is_isolated,
+        }
+    }
+
+    /// The address of a member of the Raft group. A new one is in its record first, and reaches Raft later.
+    pub fn address_of(&self, peer: &Peer) -> String {
+        self.trust.moved_to(peer).unwrap_or_else(|| peer.address.clone())
     }
 
     /// The client for the member at an address. The member must present its own certificate, because removed members
@@ -67,8 +85,13 @@ impl Peers {
     /// # Errors
     /// 503 when no member with this address is known.
     pub fn client(&self, address: &str, channel: Channel) -> Result<Client, ApiError> {
+        if self.is_isolated {
+            return Err(ApiError::unavailable("this is a copy of a backup: it does not call the members"));
+        }
         let unknown = || ApiError::unavailable(format!("no member is known here at {address} yet; try again"));
         let certificate = self.trust.certificate_at(address).ok_or_else(unknown)?;
+        let moved = self.address_changes.borrow().iter().find(|it| it.is_of(&certificate, address)).cloned();
+        let address = moved.as_ref().map_or(address, |moved| moved.to.as_str());
         let mut clients = self.clients.lock();
         let key = (address.to_owned(), channel);
         if let Some(known) = clients.get(&key).filter(|known| known.certificate == certificate) {

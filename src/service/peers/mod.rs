@@ -1,5 +1,6 @@
 //! Communication with the other members.
 
+pub mod address_change;
 pub mod connections;
 pub mod fanout;
 pub mod forward;

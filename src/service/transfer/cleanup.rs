@@ -18,6 +18,7 @@ use crate::kinds::storage_volume::StorageVolume;
 use crate::model::{Generation, Object};
 use crate::service::error::store_failed;
 use crate::service::machine::failed;
+use crate::service::recovery::lost_revisions::LostRevisions;
 use crate::service::server::Server;
 
 const EVERY: Duration = Duration::from_secs(60);
@@ -48,12 +49,13 @@ async fn remove_unused(server: &Server) -> Result<(), ApiError> {
     }
     let store = server.replica.store();
     store.barrier().await.map_err(store_failed)?;
+    let lost = LostRevisions::read(&store).map_err(store_failed)?;
     for record in backups::all(server).await? {
         // The key of a volume changes when its member is renamed, which may happen at this moment.
         let is_owner = |object: &Object| object.uid == record.uid && object.key.unlocated() == record.of.unlocated();
         let has_owner = store.get(&record.of).map_err(store_failed)?.as_ref().is_some_and(is_owner)
             || store.list(StorageVolume::KIND).map_err(store_failed)?.iter().any(is_owner);
-        if has_owner && record.expires_at.is_none_or(|at| at > server.replica.now()) {
+        if (has_owner || lost.contains(record.uid)) && record.expires_at.is_none_or(|at| at > server.replica.now()) {
             unused.remove(record.file.as_str());
         }
     }

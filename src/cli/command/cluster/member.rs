@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Map, Value, json};
 
-use super::member_info;
+use super::{member_info, recovery};
 use crate::api::{ClusterMemberPut, paths};
 use crate::cli::command::noun::pairs;
 use crate::cli::editor::edited;
@@ -25,9 +25,15 @@ pub enum MemberVerb {
         member: String,
     },
     /// Edit the settings of a member as YAML, in an editor or from standard input
+    ///
+    /// Without a member, on one whose daemon is stopped: edit the addresses of all members.
     Edit {
         /// The member
-        member: String,
+        #[arg(id = "whose", value_name = "MEMBER")]
+        member: Option<String>,
+        /// Without a member: do not ask for confirmation
+        #[arg(long, conflicts_with = "whose")]
+        yes: bool,
     },
     /// Set description, failure_domain, scheduler.instance or user.* of a member
     Set {
@@ -82,7 +88,8 @@ pub struct RoleArgs {
 pub async fn run(verb: &MemberVerb, session: &Session) -> Result<Exit, Failure> {
     match verb {
         MemberVerb::Info { member } => return member_info::run(member, session).await,
-        MemberVerb::Edit { member } => edit(member, session).await?,
+        MemberVerb::Edit { member: None, yes } => recovery::edit(*yes, session)?,
+        MemberVerb::Edit { member: Some(member), .. } => edit(member, session).await?,
         MemberVerb::Set { member, pairs: words } => set(member, pairs(words)?, session).await?,
         MemberVerb::Get(MemberKeyArgs { member, key }) => {
             let value = Settings::read(member, session).await?.get(key);

@@ -28,6 +28,7 @@ use crate::service::access::caller::Caller;
 use crate::service::blocking;
 use crate::service::error::store_failed;
 use crate::service::server::Server;
+use crate::store::Epoch;
 
 /// The content type of OpenMetrics 1.0.
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -57,7 +58,7 @@ pub async fn show(
         liveness: server.replica.liveness(),
         outdated_ms: outdated.as_ref().map(|outdated| outdated.age_ms),
         is_leader: leadership.is_me && outdated.is_none(),
-        term: leadership.term.0,
+        term: Epoch::elections(leadership.term),
         last_log_index: node.store.last_log_index(),
         tally: server.tally.borrow().clone(),
         now: server.replica.now(),

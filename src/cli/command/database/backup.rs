@@ -1,0 +1,109 @@
+//! `seedbed backup database|verify|list`.
+
+use std::path::{Path, PathBuf};
+
+use clap::Subcommand;
+use hyper::Request;
+use serde_json::json;
+use tokio::fs::{File, OpenOptions};
+
+use super::consent::{local_dir, refused};
+use crate::api::paths;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::screen::Table;
+use crate::cli::session::{Session, failure};
+use crate::client::{BodyReader, body};
+use crate::daemon::recovery::{BackupInfo, stored_backups, verify_backup};
+use crate::model::MemberName;
+
+// A docstring here would replace the help of `seedbed backup`.
+#[derive(Subcommand, Debug)]
+pub enum DatabaseVerb {
+    /// Write the database of the cluster to a file, while the cluster runs
+    ///
+    /// The file has all objects with their secrets, but not the files of instances, volumes and images. To bring it back:
+    /// seedbed restore --database FILE
+    Database {
+        /// The file, which must not exist
+        file: PathBuf,
+    },
+    /// Check a backup of the database; needs no daemon
+    Verify {
+        /// The file
+        file: PathBuf,
+    },
+    /// List and check the backups of the database that this member has made by itself
+    #[command(visible_alias = "ls")]
+    List,
+}
+
+/// Runs it.
+///
+/// # Errors
+/// An error of the daemon or of the file, and a backup that cannot be used.
+pub async fn run(verb: &DatabaseVerb, session: &Session) -> Result<Exit, Failure> {
+    match verb {
+        DatabaseVerb::Database { file } => {
+            show(file, &create(file, session).await?, session)?;
+            session.screen.say("It has the secrets of the cluster: encrypt it before it leaves this machine.");
+        }
+        DatabaseVerb::Verify { file } => show(file, &verify_backup(file).map_err(refused)?, session)?,
+        DatabaseVerb::List => return list(session),
+    }
+    Ok(Exit::Done)
+}
+
+async fn create(path: &Path, session: &Session) -> Result<BackupInfo, Failure> {
+    // Warns when the member has no leader, and its state is old.
+    session.client.cluster().await.map_err(failure)?;
+    let opened = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path).await;
+    let file = opened.map_err(|cause| Failure::because(format!("create {}", path.display()), &cause))?;
+    let made = download(file, session).await.and_then(|()| verify_backup(path).map_err(refused));
+    if made.is_err() {
+        let _gone_or_left = std::fs::remove_file(path);
+    }
+    made
+}
+
+async fn download(mut file: File, session: &Session) -> Result<(), Failure> {
+    let request = Request::get(paths::DATABASE).body(body(bytes::Bytes::new()));
+    let request = request.map_err(|cause| Failure::because("ask for the backup", &cause))?;
+    let mut bytes = BodyReader::new(session.client.download(request).await.map_err(failure)?.into_body());
+    let copied = tokio::io::copy(&mut bytes, &mut file).await;
+    copied.and(file.sync_all().await).map_err(|cause| Failure::because("write the backup", &cause))
+}
+
+fn show(file: &Path, info: &BackupInfo, session: &Session) -> Result<(), Failure> {
+    if session.screen.format.is_for_programs() {
+        return session.screen.write_value(&json!(info));
+    }
+    let BackupInfo { revision, created_at, members, .. } = info;
+    let members = members.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ");
+    session
+        .screen
+        .write(&format!("{} is intact: revision {revision} of {members}, made {created_at}\n", file.display()))
+}
+
+fn list(session: &Session) -> Result<Exit, Failure> {
+    let (mut table, mut all, mut exit) = (Table::new(["FILE", "MADE", "REVISION", "STATE"]), Vec::new(), Exit::Done);
+    for file in stored_backups(local_dir(session)?).map_err(refused)? {
+        let name = file.display().to_string();
+        match verify_backup(&file) {
+            Ok(info) => {
+                all.push(json!({"file": name, "backup": info}));
+                table.push([name, info.created_at, info.revision.to_string(), "intact".to_owned()]);
+            }
+            Err(error) => {
+                all.push(json!({"file": name, "error": error.message}));
+                table.push([name, String::new(), String::new(), error.message]);
+                exit = Exit::Failed;
+            }
+        }
+    }
+    session.screen.write_table(&table, &json!(all))?;
+    if all.is_empty() {
+        session.screen.say("To get one each day: seedbed config set backups.database.schedule=@daily");
+    }
+    Ok(exit)
+}

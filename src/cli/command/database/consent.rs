@@ -1,0 +1,81 @@
+//! What the commands of a recovery share: each says what may be lost, and asks before it acts.
+
+use std::io::IsTerminal as _;
+use std::path::Path;
+
+use serde_json::json;
+
+use crate::api::{ApiError, RecoveryReport};
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::session::{Session, failure};
+use crate::client::ClientError;
+use crate::daemon::recovery::{PreparedRecovery, StoppedMember};
+
+/// The state directory, for a command that works on its files.
+///
+/// # Errors
+/// With `--remote`: the user means another machine.
+pub fn local_dir(session: &Session) -> Result<&Path, Failure> {
+    match session.client.socket() {
+        Some(_) => Ok(&session.state_dir),
+        None => Err(Failure::usage("this command works on the files of a member: run it there, without --remote")),
+    }
+}
+
+/// A failure in the state directory, as if a daemon had answered with it.
+pub fn refused(error: ApiError) -> Failure {
+    failure(ClientError::Api { status: error.status, message: error.message, findings: error.findings })
+}
+
+/// Prints what a recovery will do.
+///
+/// # Errors
+/// Those of the output.
+pub fn show(report: &RecoveryReport, session: &Session) -> Result<(), Failure> {
+    if session.screen.format.is_for_programs() {
+        return session.screen.write_value(&json!(report));
+    }
+    let RecoveryReport { member, revision, losses, effects } = report;
+    session.screen.write(&format!(
+        "The cluster goes on from revision {revision}. {member} votes alone until others follow.\n\n\
+         What may be lost:\n  - {}\n\nWhat else happens:\n  - {}\n\n",
+        losses.join("\n  - "),
+        effects.join("\n  - ")
+    ))
+}
+
+/// Goes on with `--yes`, or when a person says so.
+///
+/// # Errors
+/// Otherwise.
+pub fn ask(yes: bool, session: &Session) -> Result<(), Failure> {
+    let mut answer = String::new();
+    if !yes && std::io::stdin().is_terminal() {
+        session.screen.print_talk("Do you want to go on? (yes/no): ");
+        std::io::stdin().read_line(&mut answer).map_err(|cause| Failure::because("read the answer", &cause))?;
+    }
+    if yes || answer.trim() == "yes" {
+        return Ok(());
+    }
+    Err(Failure::new(Exit::Refused, "this was not confirmed")
+        .untouched("Nothing was changed.")
+        .hint("to go on, add --yes"))
+}
+
+/// Shows a recovery of a stopped member, asks, and carries it out.
+///
+/// # Errors
+/// When it is not confirmed, and those of the disk.
+pub fn carry_out(
+    member: &StoppedMember,
+    prepared: PreparedRecovery,
+    yes: bool,
+    session: &Session,
+) -> Result<(), Failure> {
+    show(&prepared.report, session)?;
+    ask(yes, session)?;
+    member.recover(prepared).map_err(refused)?;
+    session.screen.say("Done. Start the daemon of this member first, then the others. Do not repeat this on them.");
+    Ok(())
+}

@@ -1,0 +1,83 @@
+//! `seedbed restore --database`: through the daemon if it runs, and otherwise in its state directory.
+
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use hyper::Request;
+use hyper::header::CONTENT_TYPE;
+
+use super::consent::{ask, carry_out, local_dir, refused, show};
+use crate::api::{RecoveryReport, RestoreOptions, paths};
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::session::{Session, failure};
+use crate::client::reader_body;
+use crate::daemon::recovery::StoppedMember;
+use crate::model::MemberName;
+
+const RESTORE_LIMIT: Duration = Duration::from_secs(600);
+
+/// The options of `seedbed restore` for the database.
+#[derive(Args, Debug)]
+#[group(conflicts_with_all = ["name", "snapshot"])]
+pub struct DatabaseRestore {
+    /// Take the whole cluster back to this backup of its database; on one member, running or stopped
+    #[arg(long, value_name = "FILE")]
+    pub database: Option<PathBuf>,
+    /// With --database on a new machine: the member whose place it takes
+    #[arg(long = "as", value_name = "MEMBER", requires = "database")]
+    place_of: Option<String>,
+    /// With --database on a new machine: its address
+    #[arg(long, value_name = "HOST:PORT", requires = "database")]
+    address: Option<String>,
+    /// With --database: only make a copy to look at, in a new --state-dir; its daemon acts on nothing
+    #[arg(long, requires = "database", conflicts_with_all = ["place_of", "address"])]
+    inspect: bool,
+    /// With --database: do not ask for confirmation
+    #[arg(long, requires = "database")]
+    yes: bool,
+}
+
+impl DatabaseRestore {
+    /// Restores the backup in `file`.
+    ///
+    /// # Errors
+    /// When the backup cannot be used here, and when the restore is not confirmed.
+    pub async fn run(&self, file: &Path, session: &Session) -> Result<Exit, Failure> {
+        if self.inspect {
+            let dir = local_dir(session)?;
+            let info = StoppedMember::inspect(dir, file).map_err(refused)?;
+            session.screen.say(&format!(
+                "{0} has the cluster as of {1}, to be read only. Serve it: seedbed daemon --host fake --state-dir {0}",
+                dir.display(),
+                info.created_at
+            ));
+        } else if session.client.socket().is_some_and(|socket| UnixStream::connect(socket).is_err()) {
+            let member = StoppedMember::open_or_create(&session.state_dir).map_err(refused)?;
+            let options =
+                RestoreOptions { member: self.place_of.clone().map(MemberName), address: self.address.clone() };
+            let prepared = member.prepare_restore(file, &options).await.map_err(refused)?;
+            carry_out(&member, prepared, self.yes, session)?;
+        } else {
+            show(&self.send(file, "confirm=false", session).await?, session)?;
+            ask(self.yes, session)?;
+            self.send(file, "confirm=true", session).await?;
+            session.screen.say("The database is restored. See the others follow: seedbed cluster list");
+        }
+        Ok(Exit::Done)
+    }
+
+    async fn send(&self, file: &Path, query: &str, session: &Session) -> Result<RecoveryReport, Failure> {
+        let bytes = tokio::fs::File::open(file).await;
+        let bytes = bytes.map_err(|cause| Failure::because(format!("read {}", file.display()), &cause))?;
+        let [member, address] =
+            [&self.place_of, &self.address].map(|it| paths::escape(it.as_deref().unwrap_or_default()));
+        let request = Request::put(format!("{}?{query}&as={member}&address={address}", paths::DATABASE))
+            .header(CONTENT_TYPE, "application/octet-stream")
+            .body(reader_body(bytes))
+            .map_err(|cause| Failure::because("send the backup", &cause))?;
+        session.client.with_timeout(RESTORE_LIMIT).upload(request).await.map_err(failure)?.metadata().map_err(failure)
+    }
+}

@@ -1,0 +1,100 @@
+//! Finds out that the cluster was recovered or restored without this member, and follows.
+//!
+//! A member asks the others before it opens its ports, so that old members which come back together elect nobody. It asks
+//! again when one of a later epoch calls, and as long as some are silent: the later epoch may have dropped this member.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+
+use super::install::Staged;
+use super::scratch::Scratch;
+use super::survey::{Answer, survey};
+use super::{archive, switch};
+use crate::api::{ApiError, paths};
+use crate::client::{BodyReader, Client, body};
+use crate::daemon::context::DaemonContext;
+use crate::kinds::member::id_of;
+use crate::model::{MemberName, Object};
+use crate::service::recovery::rewrite::{members, name_of};
+use crate::service::{Channel, LeaveReason, Server, unreachable};
+use crate::store::{Epoch, apart};
+
+/// A member that is switched off delays the start of the others by this time.
+const ASK_LIMIT: Duration = Duration::from_secs(2);
+const LOOK_EVERY: Duration = Duration::from_secs(3);
+const PAUSE: Duration = Duration::from_millis(500);
+const FETCH_LIMIT: Duration = Duration::from_secs(300);
+
+/// Runs for ever.
+pub async fn run(daemon: &DaemonContext, server: &Arc<Server>) {
+    loop {
+        let store = server.replica.store();
+        let was_called = timeout(LOOK_EVERY, store.superseded()).await.is_ok();
+        if (was_called || misses_somebody(server))
+            && let Err(error) = look(daemon, server).await
+        {
+            tracing::error!(error = %error.message, "cannot follow the recovered cluster; trying again");
+            sleep(LOOK_EVERY).await;
+        }
+        if was_called {
+            sleep(PAUSE).await;
+        }
+    }
+}
+
+fn misses_somebody(server: &Server) -> bool {
+    let is_paused = server.undecided.borrow().is_some();
+    is_paused
+        || server.replica.outdated().is_some()
+        || server.replica.liveness().members.values().any(|it| !it.reachable)
+}
+
+/// Follows the latest epoch, if another member is in a later one.
+///
+/// # Errors
+/// When there is one, and this member is not in it yet. It stays paused then.
+pub async fn look(daemon: &DaemonContext, server: &Arc<Server>) -> Result<(), ApiError> {
+    let Ok(cluster) = server.replica.cluster_id() else { return Ok(()) };
+    let answers = survey(others(server), &cluster, ASK_LIMIT).await;
+    let is_later = |epoch: u64| Epoch(epoch) > server.replica.store().epoch();
+    let latest = answers.into_iter().max_by_key(|answer| answer.status.epoch);
+    let Some(Answer { member, client, status }) = latest.filter(|it| is_later(it.status.epoch)) else { return Ok(()) };
+    if !status.is_member {
+        tracing::error!(told_by = %member, "the cluster was recovered, and this is no member of it any more: it leaves");
+        return server.lifecycle.leave(LeaveReason::RemovedWhileOffline, "daemon").await;
+    }
+    let _one_at_a_time = daemon.busy.lock().await;
+    if !is_later(status.epoch) || server.replica.cluster_id()? != cluster {
+        return Ok(());
+    }
+    tracing::warn!(told_by = %member, "the cluster was recovered or restored: this member sets its database aside, and follows");
+    switch::pause(daemon, server).await;
+    let fetched = timeout(FETCH_LIMIT, fetch(daemon, server, &client)).await;
+    let staged = fetched.map_err(|_| ApiError::unavailable(format!("{member} does not send its database")))??;
+    switch::replace(daemon, server, staged).await?;
+    switch::resume(daemon, server).await
+}
+
+/// The other members.
+pub fn others(server: &Server) -> Vec<(MemberName, Client)> {
+    let (me, all) = (server.replica.node().id, server.replica.members().unwrap_or_default());
+    let client = |it: &Object| Some((name_of(it), server.peers.client(it.spec.text("address"), Channel::Calls).ok()?));
+    all.iter().filter(|member| id_of(member) != me).filter_map(client).collect()
+}
+
+async fn fetch(daemon: &DaemonContext, server: &Server, from: &Client) -> Result<Staged, ApiError> {
+    let request = hyper::Request::get(paths::DATABASE).body(body(bytes::Bytes::new()));
+    let request = request.map_err(|cause| ApiError::failed(cause.to_string()))?;
+    let answer = from.download(request).await.map_err(unreachable)?;
+    let (download, scratch) = (Scratch::beside(&daemon.dir)?, Scratch::beside(&daemon.dir)?);
+    let file = archive::receive(Box::pin(BodyReader::new(answer.into_body())), &download).await?;
+    apart(|| {
+        let (_, copy) = archive::unpack(&file, &scratch)?;
+        let own = server.credentials.server().certificate.as_str();
+        let me = members(copy.state()).into_iter().find(|member| member.spec.text("certificate") == own);
+        let me = me.ok_or_else(|| ApiError::unavailable("the recovered database does not list this member"))?;
+        Staged::new(&daemon.dir, scratch, &copy, me)
+    })
+}

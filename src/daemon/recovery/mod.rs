@@ -1,0 +1,24 @@
+//! Backups and recoveries of the database, and new addresses of members.
+//!
+//! A restore and a recovery from quorum loss are one thing: a member makes a new database of an old state (`prepare`), in
+//! a new [epoch](crate::store::Epoch) in which it votes alone, and puts it in place of its own (`install`). The others
+//! find out, and take a copy of it (`follow`). New addresses need no epoch, and lose nothing (`renumber`).
+
+mod addresses;
+mod archive;
+mod control;
+mod follow;
+mod install;
+mod prepare;
+mod renumber;
+mod schedule;
+mod scratch;
+mod stopped;
+mod survey;
+mod switch;
+
+pub(super) use addresses::listen_keys_now;
+pub use archive::BackupInfo;
+pub(super) use control::{Control, begin, spawn_tasks};
+pub use prepare::PreparedRecovery;
+pub use stopped::{DatabaseListing, DatabaseMember, StoppedMember, list_database, stored_backups, verify_backup};

@@ -1,0 +1,203 @@
+//! Moves a member to another address. It notes the address in a file, listens there, and tells the others, who call it
+//! there from then on. With a quorum it commits the address, and the leader passes it on to Raft. `seedbed cluster edit`
+//! only writes the file, so the same loop finishes that, and whatever a crash has interrupted.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use serde_json::Value;
+use tokio::time::{sleep, timeout};
+
+use super::{addresses, follow};
+use crate::api::{ApiError, EpochStatus, MemberAddressPut, internal};
+use crate::client::Client;
+use crate::daemon::state_dir::StateDir;
+use crate::kinds::member::id_of;
+use crate::model::{Config, Key, MemberName, Object, address_covers};
+use crate::service::commit::commit_changes;
+use crate::service::objects::records;
+use crate::service::peers::address_change::AddressChange;
+use crate::service::recovery::control::Run;
+use crate::service::{CLUSTER_ADDRESS, HTTPS_ADDRESS, Server, configuration, store_failed, unreachable};
+use crate::store::Peer;
+
+const PROBE_LIMIT: Duration = Duration::from_secs(4);
+const TELL_LIMIT: Duration = Duration::from_secs(6);
+const FINISH_LIMIT: Duration = Duration::from_secs(15);
+const AGAIN: Duration = Duration::from_millis(500);
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+
+/// Moves this member, if all members that are online reach it at the new address.
+pub async fn renumber(dir: &StateDir, server: &Server, address: &str, by: &str) -> Result<(), ApiError> {
+    if !server.replica.is_clustered()? {
+        return Err(ApiError::bad_request("this server is in no cluster: set core.https_address instead"));
+    }
+    server.replica.require_current().await?;
+    let turn = server.ports.lock().await;
+    let name = server.replica.node().name.clone();
+    let (me, to) = checked(server, &name, address)?;
+    if let Some(change) = addresses::own_change(server) {
+        return Err(ApiError::conflict(format!("{name} is still moving to {}: try again when it has", change.to)));
+    }
+    if me.spec.text("address") == to {
+        return Ok(());
+    }
+    let own = configuration(&server.replica, &name)?;
+    if let Err(error) = begin(dir, server, &me, &own, &to).await {
+        server.lifecycle.listen(&own).await?;
+        return Err(error);
+    }
+    tell(online(server), &to, Run::Real).await;
+    let unfinished = |why: &str| {
+        ApiError::unavailable(format!("{name} listens on {to}, and stores that by itself when it can: {why}"))
+    };
+    commit(server, &to, by).await.map_err(|error| unfinished(&error.message))?;
+    drop(turn);
+    timeout(FINISH_LIMIT, finished(server, &to)).await.map_err(|_| unfinished("the leader is slow"))
+}
+
+/// Tries the new address beside the old one, and then leaves the old one.
+async fn begin(dir: &StateDir, server: &Server, me: &Object, own: &Config, to: &str) -> Result<(), ApiError> {
+    let from = me.spec.text("address");
+    let covers = |address: &str| own.value(HTTPS_ADDRESS).is_some_and(|https| address_covers(https, address));
+    if !covers(to) {
+        let spare = if covers(from) { CLUSTER_ADDRESS } else { HTTPS_ADDRESS };
+        server.lifecycle.listen(&own.overlaid(&Config::from([(spare, to)]))).await?;
+    }
+    let refusals = tell(online(server), to, Run::Dry).await;
+    if !refusals.is_empty() {
+        return Err(ApiError::conflict(format!("{} stays at {from}: {}", me.key.name, refusals.join("; "))));
+    }
+    server.lifecycle.listen(&addresses::moved(own, from, to)).await?;
+    edit(dir, server, |changes| addresses::set(changes, me, to))
+}
+
+async fn finished(server: &Server, to: &str) {
+    let store = server.replica.store();
+    while addresses::own_change(server).is_some() || store.peers().iter().all(|it| it.peer.address != to) {
+        sleep(LOOK_EVERY).await;
+    }
+}
+
+/// Checks that another member answers at its new address, and calls it there from now on.
+pub async fn redirect(
+    dir: &StateDir,
+    server: &Server,
+    name: &MemberName,
+    address: &str,
+    run: Run,
+) -> Result<(), ApiError> {
+    let (member, to) = checked(server, name, address)?;
+    let client = Client::to_member(&to, member.spec.text("certificate"), &server.credentials.identity()?);
+    let client = client.map_err(unreachable)?.with_timeout(PROBE_LIMIT);
+    let path = format!("{}{}", internal::EPOCH, server.replica.cluster_id()?);
+    client.get::<EpochStatus>(&path).await.map_err(unreachable)?;
+    match run {
+        Run::Dry => Ok(()),
+        Run::Real => edit(dir, server, |changes| addresses::set(changes, &member, &to)),
+    }
+}
+
+/// Finishes changes of addresses, for ever.
+pub async fn run(dir: &StateDir, server: &Server) {
+    let (mut nodes, mut changes) = (server.replica.node.subscribe(), server.peers.address_changes.subscribe());
+    loop {
+        let store = server.replica.store();
+        let (mut records, mut leadership) = (store.changes(&[Key::MEMBER]), store.leadership());
+        records.look();
+        let is_done = finish(dir, server)
+            .await
+            .inspect_err(|error| tracing::debug!(%error, "an address is not stored yet"))
+            .is_ok();
+        tokio::select! {
+            Ok(_) = records.changed() => {}
+            Ok(()) = leadership.changed() => {}
+            _ = nodes.changed() => {}
+            _ = changes.changed() => {}
+            () = sleep(AGAIN), if !is_done => {}
+        }
+    }
+}
+
+async fn finish(dir: &StateDir, server: &Server) -> Result<(), ApiError> {
+    if addresses::own_change(server).is_some() {
+        // A request that is under way commits in the name of its caller.
+        drop(server.ports.lock().await);
+    }
+    forget_stored(dir, server).await?;
+    if let Some(change) = addresses::own_change(server) {
+        tell(follow::others(server), &change.to, Run::Real).await;
+        commit(server, &change.to, "daemon").await?;
+    }
+    let store = server.replica.store();
+    let leads = store.leadership().borrow().is_me;
+    for member in if leads { server.replica.members()? } else { Vec::new() } {
+        let peer = Peer { id: id_of(&member), address: member.spec.text("address").to_owned() };
+        if !peer.address.is_empty() && store.peers().iter().any(|it| it.peer.id == peer.id && it.peer != peer) {
+            store.set_address(peer).await.map_err(store_failed)?;
+        }
+    }
+    Ok(())
+}
+
+/// Drops the changes that the database has by now.
+pub async fn forget_stored(dir: &StateDir, server: &Server) -> Result<(), ApiError> {
+    let is_done = server.peers.address_changes.borrow().is_empty();
+    if is_done {
+        return Ok(());
+    }
+    let members = server.replica.members()?;
+    // A power cut must not take the database back once the file is gone.
+    server.replica.store().sync().await.map_err(store_failed)?;
+    server.trust.refresh(&server.replica.store());
+    edit(dir, server, |changes| changes.retain(|it| members.iter().any(|member| addresses::concerns(it, member))))
+}
+
+fn edit(dir: &StateDir, server: &Server, change: impl FnOnce(&mut Vec<AddressChange>)) -> Result<(), ApiError> {
+    let mut written = Ok(());
+    server.peers.address_changes.send_if_modified(|changes| {
+        let mut new = changes.clone();
+        change(&mut new);
+        if new == *changes {
+            return false;
+        }
+        written = addresses::write(dir, &new).map(|()| *changes = new);
+        written.is_ok()
+    });
+    written
+}
+
+fn checked(server: &Server, name: &MemberName, address: &str) -> Result<(Object, String), ApiError> {
+    let (member, all) = (server.replica.member(name)?, server.replica.members()?);
+    let address = addresses::checked(address, &member, &all.iter().collect::<Vec<_>>())?;
+    Ok((member, address))
+}
+
+async fn commit(server: &Server, to: &str, by: &str) -> Result<(), ApiError> {
+    let node = server.replica.node();
+    let committed = commit_changes(server, by, || {
+        let (me, to) = checked(server, &node.name, to)?;
+        let config = node.store.get(&Key::server()).map_err(store_failed)?;
+        let expect = config.iter().chain([&me]).map(records::unchanged).collect();
+        Ok((expect, addresses::changes(&me, config.as_ref(), &to)))
+    });
+    committed.await.map(drop)
+}
+
+fn online(server: &Server) -> Vec<(MemberName, Client)> {
+    let liveness = server.replica.liveness();
+    follow::others(server).into_iter().filter(|(name, _)| liveness.is_reachable(name)).collect()
+}
+
+/// Tells members the new address, and returns why some do not take it.
+async fn tell(members: Vec<(MemberName, Client)>, address: &str, run: Run) -> Vec<String> {
+    let calls: Vec<_> = members.into_iter().map(|(name, client)| tell_one(name, client, address, run)).collect();
+    join_all(calls).await.into_iter().flatten().collect()
+}
+
+async fn tell_one(name: MemberName, client: Client, address: &str, run: Run) -> Option<String> {
+    let path = format!("{}?confirm={}", internal::ADDRESS, run == Run::Real);
+    let put = MemberAddressPut { address: address.to_owned() };
+    let error = client.with_timeout(TELL_LIMIT).put::<Value>(&path, &put).await.err()?;
+    Some(format!("{name} does not reach it at {address} ({error})"))
+}

@@ -1,0 +1,31 @@
+//! Asks other members which epoch they are in.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::api::{EpochStatus, internal, paths};
+use crate::client::Client;
+use crate::model::MemberName;
+
+/// The answer of one member.
+pub struct Answer {
+    /// Its name.
+    pub member: MemberName,
+    /// The connection to it.
+    pub client: Client,
+    /// What it has said.
+    pub status: EpochStatus,
+}
+
+/// The answers that come within `limit`, from those that are in the cluster with this id.
+pub async fn survey(members: Vec<(MemberName, Client)>, cluster: &str, limit: Duration) -> Vec<Answer> {
+    let path = format!("{}{}", internal::EPOCH, paths::escape(cluster));
+    let asked: Vec<_> = members.into_iter().map(|(member, client)| ask(member, client, &path, limit)).collect();
+    join_all(asked).await.into_iter().flatten().collect()
+}
+
+async fn ask(member: MemberName, client: Client, path: &str, limit: Duration) -> Option<Answer> {
+    let status = client.with_timeout(limit).get::<EpochStatus>(path).await.ok()?;
+    Some(Answer { member, client, status })
+}

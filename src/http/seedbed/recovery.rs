@@ -1,0 +1,105 @@
+//! Backups of the database, the epoch of a member, and new addresses.
+
+use std::sync::Arc;
+
+use axum::body::Bytes;
+use axum::extract::{Path, Request, State};
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::{get, put};
+use axum::{Extension, Router};
+
+use crate::api::{ApiError, EpochStatus, MemberAddressPut, RestoreOptions, internal, paths};
+use crate::http::server::forwarding;
+use crate::http::server::query::RequestQuery;
+use crate::http::server::response::{ApiResponse, ApiResult};
+use crate::http::server::streaming::{StreamedBody, body_of, stream_of};
+use crate::model::MemberName;
+use crate::service::access::caller::Caller;
+use crate::service::recovery::control::Run;
+use crate::service::server::Server;
+use crate::service::wire::parse;
+
+/// The routes.
+pub fn routes() -> Router<Arc<Server>> {
+    Router::new()
+        .route(paths::DATABASE, get(backup).put(restore))
+        .route(&format!("{}/{{name}}/address", paths::MEMBERS), put(renumber))
+        .route(internal::ADDRESS, put(redirect))
+        .route(&format!("{}{{cluster}}", internal::EPOCH), get(epoch))
+}
+
+async fn backup(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> Result<Response, ApiError> {
+    caller.trusted()?;
+    tracing::info!(by = %caller.audit(), "a backup of the database is handed out, with its secrets");
+    let bytes = server.recovery.backup().await?;
+    Ok(([(CONTENT_TYPE, "application/octet-stream"), (CACHE_CONTROL, "no-store")], body_of(bytes)).into_response())
+}
+
+async fn restore(
+    State(server): State<Arc<Server>>,
+    Extension(caller): Extension<Caller>,
+    query: RequestQuery,
+    body: StreamedBody,
+) -> ApiResult {
+    caller.trusted()?;
+    let options = RestoreOptions {
+        member: query.value("as").map(MemberName::from),
+        address: query.value("address").map(str::to_owned),
+    };
+    ApiResponse::of(&server.recovery.restore(stream_of(body), options, run(&query), caller.audit()).await?)
+}
+
+async fn renumber(
+    State(server): State<Arc<Server>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    request: Request,
+) -> Result<Response, ApiError> {
+    caller.trusted()?;
+    let member = MemberName(name);
+    if member != server.replica.node().name {
+        return forwarding::to_member(&server, &member, &caller, request).await;
+    }
+    let (_, body) = forwarding::read(request).await?;
+    let MemberAddressPut { address } = parse(&body)?;
+    server.recovery.renumber(address, caller.audit()).await?;
+    Ok(ApiResponse::done()?.into_response())
+}
+
+/// A member names its own new address, never that of another one.
+async fn redirect(
+    State(server): State<Arc<Server>>,
+    Extension(caller): Extension<Caller>,
+    query: RequestQuery,
+    body: Bytes,
+) -> ApiResult {
+    let Caller::Member(member) = caller else { return Err(ApiError::forbidden()) };
+    let MemberAddressPut { address } = parse(&body)?;
+    server.recovery.redirect(member, address, run(&query)).await?;
+    ApiResponse::done()
+}
+
+/// Open to all who know the id of the cluster: members that a recovery has dropped are not trusted.
+async fn epoch(
+    State(server): State<Arc<Server>>,
+    Extension(caller): Extension<Caller>,
+    Path(cluster): Path<String>,
+) -> ApiResult {
+    let store = server.replica.store();
+    if server.replica.cluster_id()? != cluster {
+        return Err(ApiError::forbidden());
+    }
+    let knows_leader = store.leadership().borrow().leader.is_some();
+    ApiResponse::of(&EpochStatus {
+        epoch: store.epoch().0,
+        last_index: store.last_log_index(),
+        has_leader: knows_leader && server.replica.outdated().is_none(),
+        is_member: caller.member().is_ok(),
+    })
+}
+
+/// Nothing changes unless the caller says so: a misspelt parameter must not restore a database.
+fn run(query: &RequestQuery) -> Run {
+    if query.is_set("confirm") { Run::Real } else { Run::Dry }
+}

@@ -1,0 +1,50 @@
+//! Keeps the files of images that a recovery has forgotten: a published image exists nowhere else. They carry no revision,
+//! so each member lists its own once after each recovery. One that is imported again is an image like any other.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::lost_revisions::LostRevisions;
+use crate::api::ApiError;
+use crate::host::Fingerprint;
+use crate::kinds::Resource as _;
+use crate::kinds::image::Image;
+use crate::kinds::records::KEPT_IMAGES;
+use crate::model::{Key, Revision};
+use crate::service::commit::commit_once;
+use crate::service::error::store_failed;
+use crate::service::machine::failed;
+use crate::service::objects::records;
+use crate::service::server::Server;
+
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+struct KeptImages {
+    recovery: Revision,
+    images: BTreeSet<Fingerprint>,
+}
+
+/// The images whose files this member keeps although no project has them.
+///
+/// # Errors
+/// When they cannot be listed, or the list cannot be stored. Nothing may be removed then.
+pub async fn kept_images(server: &Server) -> Result<BTreeSet<Fingerprint>, ApiError> {
+    let node = server.replica.node();
+    let lost = LostRevisions::read(&node.store).map_err(store_failed)?;
+    let Some(recovery) = lost.last_recovery() else { return Ok(BTreeSet::new()) };
+    let key = Key::new(KEPT_IMAGES, &node.id.to_string());
+    let record = node.store.get(&key).map_err(store_failed)?;
+    let stored = record.as_ref().map(records::typed::<KeptImages>).transpose()?.unwrap_or_default();
+    let mut kept = stored.clone();
+    if kept.recovery != recovery {
+        let held = server.host.images.list().await.map_err(failed)?;
+        kept = KeptImages { recovery, images: held.into_iter().map(|files| files.fingerprint).collect() };
+    }
+    let known = node.store.keys(Image::KIND, None).map_err(store_failed)?;
+    kept.images.retain(|image| known.iter().all(|key| key.name != image.as_str()));
+    if kept != stored {
+        let change = records::record(key, records::spec_of(&kept)?);
+        commit_once(server, "daemon", (Vec::new(), vec![change])).await?;
+    }
+    Ok(kept.images)
+}

@@ -1,0 +1,78 @@
+//! Keeps the snapshots that a recovery has forgotten. A member removes every snapshot that it sees and that the database
+//! does not list, so it does not get to see these. They go with their volume.
+
+use std::sync::{Arc, Weak};
+
+use super::lost_revisions::LostRevisions;
+use crate::host::transfer::{VolumeExport, VolumeImport};
+use crate::host::{
+    ByteStream, HostError, HostFuture, StepContext, VolumeAbilities, VolumeAsk, VolumeId, VolumeSeen, VolumeStep,
+    Volumes,
+};
+use crate::model::Revision;
+use crate::service::server::Server;
+use crate::store::StoreError;
+
+/// The volumes of a host without the forgotten snapshots.
+pub struct KeptSnapshots {
+    /// The volumes as they are.
+    pub volumes: Arc<dyn Volumes>,
+    /// The server, which owns this.
+    pub server: Weak<Server>,
+}
+
+impl KeptSnapshots {
+    fn lost(&self) -> Result<LostRevisions, HostError> {
+        let server = self.server.upgrade().ok_or(StoreError::Closed);
+        let lost = server.and_then(|server| LostRevisions::read(&server.replica.store()));
+        lost.map_err(|cause| HostError::passing("list the snapshots", "Unreadable", cause))
+    }
+}
+
+impl Volumes for KeptSnapshots {
+    fn look<'a>(&'a self, volume: &'a VolumeAsk) -> HostFuture<'a, Option<VolumeSeen>> {
+        Box::pin(async move {
+            let mut seen = self.volumes.look(volume).await?;
+            if let Some(seen) = seen.as_mut().filter(|seen| !seen.snapshots.is_empty()) {
+                let lost = self.lost()?;
+                seen.snapshots
+                    .retain(|name| !name.parse::<u64>().is_ok_and(|request| lost.contains(Revision(request))));
+            }
+            Ok(seen)
+        })
+    }
+
+    fn abilities<'a>(&'a self, pool: &'a str) -> HostFuture<'a, VolumeAbilities> {
+        self.volumes.abilities(pool)
+    }
+
+    fn list<'a>(&'a self, pool: &'a str) -> HostFuture<'a, Vec<VolumeId>> {
+        self.volumes.list(pool)
+    }
+
+    fn act<'a>(&'a self, volume: &'a VolumeAsk, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()> {
+        self.volumes.act(volume, step, context)
+    }
+
+    fn wait_until_idle<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, ()> {
+        self.volumes.wait_until_idle(volume)
+    }
+
+    fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream> {
+        self.volumes.export(volume, export)
+    }
+
+    fn import<'a>(
+        &'a self,
+        volume: &'a VolumeAsk,
+        import: VolumeImport,
+        archive: ByteStream,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        self.volumes.import(volume, import, archive, context)
+    }
+
+    fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
+        self.volumes.usage(volume)
+    }
+}

@@ -1,0 +1,37 @@
+//! What a restore does to the objects of a cluster, in sentences. Pure.
+
+use crate::kinds;
+use crate::model::{ClusterState, Object};
+
+/// A sentence names at most so many objects.
+const NAMED_MAX: usize = 20;
+
+/// How `restored` differs from `present`.
+pub fn differences(present: &ClusterState, restored: &ClusterState) -> Vec<String> {
+    let is_changed = |now: &Object| same(restored, now).is_some_and(|then| then.spec != now.spec);
+    let has_moved = |now: &Object| {
+        let then = same(restored, now).filter(|then| then.placement_policy.copies_min() == 1);
+        then.is_some_and(|then| then.member_configs().into_keys().ne(now.member_configs().into_keys()))
+    };
+    let sentences = [
+        sentence("Forgotten", present, |now| same(restored, now).is_none()),
+        sentence("Set back", present, is_changed),
+        sentence("Looked for on the member that they have left", present, has_moved),
+        sentence("Back again, but not files that were deleted", restored, |then| same(present, then).is_none()),
+    ];
+    sentences.into_iter().flatten().collect()
+}
+
+fn same<'a>(state: &'a ClusterState, object: &Object) -> Option<&'a Object> {
+    state.get(&object.key).filter(|it| it.uid == object.uid)
+}
+
+fn sentence(what: &str, state: &ClusterState, is_meant: impl Fn(&Object) -> bool) -> Option<String> {
+    let meant = state.objects.values().filter(|object| kinds::of(&object.key).is_some() && is_meant(object));
+    let mut names: Vec<String> = meant.map(|object| object.key.to_string()).collect();
+    if names.len() > NAMED_MAX {
+        let more = names.split_off(NAMED_MAX).len();
+        names.push(format!("and {more} more"));
+    }
+    (!names.is_empty()).then(|| format!("{what}: {}.", names.join(", ")))
+}
