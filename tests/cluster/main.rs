@@ -28,6 +28,7 @@ mod objects;
 mod outages;
 mod ownership;
 mod plans;
+mod recovery;
 mod seed_files;
 #[path = "../../src/host/skip.rs"]
 mod skip;

@@ -1,0 +1,57 @@
+//! Recoveries from the loss of the quorum, and the return of members that were taken for lost.
+
+use super::{PATIENCE, create, has, lacks, ok, says, start, wait_whole, with_cluster};
+use crate::book::Page;
+use crate::lab::{Node, exists, wait_for};
+
+const RECOVER: &str = "seedbed cluster recover-from-quorum-loss --yes";
+
+#[test]
+fn one_member_goes_on_and_the_lost_majority_follows_when_it_is_back() {
+    with_cluster(|lab| {
+        says(&lab.nodes[0], RECOVER, 5, "stop its daemon first");
+        lab.nodes[0].kill9();
+        create(&lab.nodes[1], "unseen");
+        says(&lab.nodes[0], "seedbed cluster recover-from-quorum-loss", 5, "the quorum is not lost");
+        lab.nodes[1..].iter_mut().for_each(Node::kill9);
+        Page::section("docs/operating/recovery.md", "When the quorum is lost").run_rest(lab);
+        start(&mut lab.nodes[..1]);
+        create(&lab.nodes[0], "recovered");
+        start(&mut lab.nodes[1..]);
+        wait_for("all to follow", PATIENCE, || lab.nodes.iter().all(|node| has(node, "recovered")));
+        wait_whole(&lab.nodes, "again");
+        assert!(lab.nodes.iter().all(|node| has(node, "before") && lacks(node, "unseen")));
+        ok(&lab.nodes[1], "grep -q unseen node2/database-backups/replaced-*.tar && seedbed audit verify");
+        lab.nodes[0].kill9();
+        create(&lab.nodes[1], "without-the-first");
+    });
+}
+
+#[test]
+fn a_majority_that_was_removed_while_it_was_cut_off_ends_its_own_cluster() {
+    with_cluster(|lab| {
+        lab.nodes[0].kill9();
+        let routes = |verb: &str| format!("ip route {verb} prohibit 10.93.0.2/31");
+        ok(&lab.nodes[0], &format!("{} && {RECOVER}", routes("add")));
+        start(&mut lab.nodes[..1]);
+        create(&lab.nodes[0], "recovered");
+        ok(&lab.nodes[0], "seedbed cluster remove node2 --force --yes && seedbed cluster remove node3 --force --yes");
+        create(&lab.nodes[1], "astray");
+        ok(&lab.nodes[0], &routes("del"));
+        for node in &lab.nodes[1..] {
+            wait_for("it to leave", PATIENCE, || node.get("/1.0/cluster").is_some_and(|it| it["enabled"] == false));
+            assert!(exists(node, "database.removed"));
+        }
+        assert!(has(&lab.nodes[0], "recovered") && lacks(&lab.nodes[0], "astray"));
+    });
+}
+
+#[test]
+fn a_recovery_on_every_member_makes_one_cluster() {
+    with_cluster(|lab| {
+        lab.nodes.iter_mut().for_each(Node::kill9);
+        lab.nodes.iter().for_each(|node| ok(node, RECOVER));
+        start(&mut lab.nodes);
+        wait_whole(&lab.nodes, "one");
+    });
+}

@@ -1,0 +1,103 @@
+//! Restores onto the same members and onto new machines.
+
+use super::{PATIENCE, create, form, has, lacks, ok, says, start, wait_whole, with_cluster};
+use crate::book::Page;
+use crate::instances::{equip, lacking};
+use crate::lab::{wait_for, with, with_three};
+use crate::skip::skip;
+
+#[test]
+fn a_restore_deletes_nothing_that_is_newer_and_can_be_undone() {
+    if let Some(program) = lacking(&["lxc-start", "busybox"]) {
+        return skip(&format!("{program} is needed (Debian packages lxc and busybox-static)"));
+    }
+    with_three(|lab| {
+        lab.form();
+        let (image, node) = (equip(lab), &lab.nodes[0]);
+        ok(node, "chmod 711 . && seedbed storage volume create data older --target node1");
+        ok(node, "seedbed backup database cluster.tar");
+        ok(
+            node,
+            &format!("seedbed image import {image} --alias busybox && seedbed launch busybox newer --target node1"),
+        );
+        ok(
+            node,
+            "seedbed storage volume snapshot data older s1 && seedbed storage volume create data young --target node1",
+        );
+        wait_whole(&lab.nodes, "later");
+        let files = || {
+            node.shell(&format!(
+                "cd {}; find images storage-pools/data/c* -maxdepth 2 | sort",
+                node.state_dir.display()
+            ))
+        };
+        let pid = || node.get("/1.0/instances/newer/state").map(|state| state["pid"].clone());
+        let (files_before, pid_before) = (files(), pid().expect("it runs"));
+        assert!(files_before.contains("custom-snapshots/default_older/"), "{files_before}");
+
+        Page::section("docs/operating/backup.md", "Restoring onto the same members").run_rest(lab);
+        wait_for("all to follow", PATIENCE, || lab.nodes.iter().all(|node| lacks(node, "later")));
+        wait_whole(&lab.nodes, "restored");
+        // Once it has answered these, the member has looked at the volume and at its images.
+        ok(node, "seedbed storage volume set data older user.seen=yes");
+        wait_for("its list of images", PATIENCE, || {
+            node.get("/1.0/seedbed/objects").is_some_and(|all| all.to_string().contains("kept-images"))
+        });
+        ok(node, "seedbed audit verify");
+        assert_eq!((files(), pid()), (files_before.clone(), None));
+
+        ok(node, "seedbed restore --database node1/database-backups/replaced-*.tar --yes");
+        wait_for("all to follow", PATIENCE, || lab.nodes.iter().all(|node| has(node, "later")));
+        assert_eq!((files(), pid()), (files_before, Some(pid_before)));
+    });
+}
+
+#[test]
+fn a_stopped_member_without_a_database_restores_the_cluster() {
+    with_cluster(|lab| {
+        ok(&lab.nodes[0], "seedbed backup database cluster.tar");
+        create(&lab.nodes[0], "later");
+        lab.nodes.iter_mut().for_each(|node| node.kill9());
+        says(
+            &lab.nodes[0],
+            "rm -r node1/database && seedbed restore --database cluster.tar --yes",
+            0,
+            "node2 does not answer",
+        );
+        // In the wrong order: the others have a leader of their own when they hear of it.
+        start(&mut lab.nodes[1..]);
+        create(&lab.nodes[1], "astray");
+        start(&mut lab.nodes[..1]);
+        wait_for("all to follow", PATIENCE, || lab.nodes.iter().all(|node| lacks(node, "later")));
+        wait_whole(&lab.nodes, "restored");
+        assert!(lab.nodes.iter().all(|node| has(node, "before") && lacks(node, "astray")));
+    });
+}
+
+#[test]
+fn new_machines_with_other_addresses_take_the_places_of_all_members() {
+    with(&["10.93.0.1", "10.93.0.2", "10.93.0.3", "10.93.0.4", "10.93.0.5"], |lab| {
+        form(lab);
+        lab.nodes[0].run_ok(&["apply", &lab.write("site.yaml", "storage_pools: [{name: data, driver: dir}]\n")]);
+        ok(&lab.nodes[0], "seedbed backup database cluster.tar");
+        let restore = "seedbed restore --database cluster.tar --yes";
+        says(&lab.nodes[3], &format!("{restore} --as node1 --address 10.93.0.4"), 5, "there would be two clusters");
+        lab.nodes[..3].iter_mut().for_each(|node| node.kill9());
+        let [.., first, second] = lab.nodes.as_slice() else { panic!("five machines") };
+        says(first, restore, 1, "say with --as");
+        says(first, &format!("{restore} --as node1"), 1, "no address of this machine");
+        let mut page = Page::section("docs/operating/backup.md", "Restoring onto new machines");
+        page.run(first, "seedbed restore");
+        wait_for("node2 to be missed", PATIENCE, || {
+            first.request("GET", "/1.0/resources?target=node2", None).1.to_string().contains("offline")
+        });
+        let token = page.run(first, "seedbed cluster replace");
+        page.replace("TOKEN", token.trim());
+        page.run_rest(lab);
+        second.wait_members(2, "Online");
+        wait_for("the pool on both", PATIENCE, || second.run(&["status"]).status.success());
+        says(second, "seedbed cluster show node1", 0, "10.93.0.4:8443");
+        create(second, "after");
+        assert!(has(second, "before") && has(first, "after"));
+    });
+}
