@@ -135,6 +135,7 @@ impl Daemon {
             operations: Operations::new(Arc::clone(&events), clock),
             recordings: Recordings::default(),
             backup_locks: Locks::default(),
+            backup_has_failed: Default::default(),
             ports: Mutex::default(),
             admission: Default::default(),
             events,

@@ -1,6 +1,7 @@
 //! The server: a composition of the parts that requests need. No part refers to the server itself.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, Notify, watch};
@@ -52,6 +53,8 @@ pub struct Server {
     pub recordings: Recordings,
     /// Held by its name while a backup is written or imported on this member.
     pub backup_locks: Locks,
+    /// Whether the last attempt at a scheduled backup of the database has failed.
+    pub backup_has_failed: AtomicBool,
     /// Locked while the ports of this member change, from opening them until their addresses are stored.
     pub ports: Mutex<()>,
     /// Holds entries to the limits and restrictions of projects.

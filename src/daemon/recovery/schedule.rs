@@ -1,6 +1,7 @@
 //! Makes the backups that `backups.database.schedule` asks for. Every member keeps its own, so that any survivor has one.
 
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::sleep;
@@ -30,7 +31,9 @@ pub async fn run(daemon: &DaemonContext, server: &Server) {
     loop {
         let mut configured = server.replica.store().changes(&[Key::server().kind.as_str()]);
         configured.look();
-        if let Err(error) = back_up_if_due(daemon, server).await {
+        let outcome = back_up_if_due(daemon, server).await;
+        server.backup_has_failed.store(outcome.is_err(), Ordering::Relaxed);
+        if let Err(error) = outcome {
             tracing::error!(error = %error.message, "the scheduled backup of the database has failed; trying again in a minute");
         }
         let rest = Duration::from_millis((MINUTE_MS - server.replica.now().0 % MINUTE_MS).unsigned_abs());

@@ -41,6 +41,8 @@ pub enum MemberConditionReason {
     MemberCertificateExpiry,
     /// The certificate that it presents to clients expires soon, or has expired.
     ClusterCertificateExpiry,
+    /// Its scheduled backup of the database is due, and has failed.
+    BackupFailed,
     /// A reason of a newer version.
     #[serde(other)]
     Other,

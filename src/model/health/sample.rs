@@ -24,6 +24,8 @@ pub struct HealthSample {
     pub member_certificate_until: Option<Timestamp>,
     /// When the certificate of its cluster expires.
     pub cluster_certificate_until: Option<Timestamp>,
+    /// Whether its last attempt at a scheduled backup has failed.
+    pub backup_has_failed: bool,
 }
 
 /// The space of a file system.
@@ -59,7 +61,12 @@ impl HealthSample {
             message: format!("the cluster's certificate {expiry}"),
             remedy: "To replace it: seedbed cluster update-certificate".to_owned(),
         });
-        [self.disk_pressure(member), self.clock_skew(member, now), own, shared].into_iter().flatten().collect()
+        let backup = self.backup_has_failed.then(|| MemberCondition {
+            reason: MemberConditionReason::BackupFailed,
+            message: "its scheduled backup of the database fails".to_owned(),
+            remedy: format!("The log of {member} says why. It tries again every minute"),
+        });
+        [self.disk_pressure(member), self.clock_skew(member, now), own, shared, backup].into_iter().flatten().collect()
     }
 
     fn disk_pressure(&self, member: &MemberName) -> Option<MemberCondition> {

@@ -1,5 +1,7 @@
 //! The measurements of this member.
 
+use std::sync::atomic::Ordering;
+
 use crate::client::der_of;
 use crate::model::{HealthSample, Timestamp};
 use crate::service::access::caller::Validity;
@@ -12,6 +14,7 @@ pub async fn measure(server: &Server) -> HealthSample {
     let disk = server.host.hardware.disk_space(server.host.dirs.state.join("database")).await;
     let (own, presented) = (server.credentials.server(), server.credentials.presented());
     HealthSample {
+        backup_has_failed: server.backup_has_failed.load(Ordering::Relaxed),
         clock: server.replica.machine_time(),
         disk: disk.inspect_err(|error| tracing::debug!(%error, "the free space is unknown")).ok(),
         member_certificate_until: valid_until(own),

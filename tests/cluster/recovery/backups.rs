@@ -27,10 +27,14 @@ fn backups_are_private_checked_and_made_by_schedule() {
             node,
             "mkdir node2/database-backups; for n in mine scheduled-1 scheduled-10; do cp cluster.tar node2/database-backups/$n.tar; done",
         );
+        ok(node, "touch node3/database-backups");
         Page::section("docs/operating/backup.md", "On a schedule").run_rest(lab);
-        for node in &lab.nodes {
+        for node in &lab.nodes[..2] {
             wait_for("a scheduled backup", PATIENCE, || node.run_ok(&["backup", "list"]).contains("scheduled-2"));
         }
+        wait_for("the failure of node3", PATIENCE, || {
+            node.get("/1.0/cluster/members/node3").is_some_and(|it| it.to_string().contains("BackupFailed"))
+        });
         wait_for("the oldest to go", PATIENCE, || !exists(&lab.nodes[1], "database-backups/scheduled-1.tar"));
         says(node, "stat -c %a node2/database-backups/mine.tar node1/database-backups", 0, "600\n700");
     });
