@@ -7,6 +7,8 @@ PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-cert
     attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools tmux openssl
 # What the commands of the book use besides.
 PACKAGES += curl git openssh-client
+# Tests delay packets with these.
+PACKAGES += vde-switch vde-wirefilter
 
 # A shell that has not been restarted since rustup ran does not know cargo; one that is not root's does not know `ip`.
 export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin
@@ -54,10 +56,16 @@ soak: packages toolchain
 	SEEDBED_HOSTILE_FULL=1 cargo test --test cli hostile -- --nocapture
 	SEEDBED_SOAK_SEED=$${SEEDBED_SOAK_SEED:-$$(date +%s)} SEEDBED_SOAK_SECONDS=$(SOAK_SECONDS) cargo test --test cluster soak -- --nocapture
 
-# The same faults that `make test` has in 45 seconds, for as long as one likes. SEEDBED_CHAOS_SEED=N repeats a run.
-CHAOS_SECONDS ?= 1800
+# The faults of `make test` drawn by chance, for hours: CHAOS_RUNS times CHAOS_SECONDS on new clusters of 3 and of 5, whose small disks
+# would not hold more. Then five members are restarted in all 120 orders. SEEDBED_CHAOS_SEED=N repeats a run.
+CHAOS_SECONDS ?= 600
+CHAOS_RUNS ?= 12
+chaos: export SEEDBED_CHAOS_SECONDS = $(CHAOS_SECONDS)
 chaos: packages toolchain
-	SEEDBED_CHAOS_SEED=$${SEEDBED_CHAOS_SEED:-$$(date +%s)} SEEDBED_CHAOS_SECONDS=$(CHAOS_SECONDS) cargo test --test cluster whatever_happens_nothing -- --nocapture
+	for run in $$(seq $(CHAOS_RUNS)); do \
+	    SEEDBED_CHAOS_SEED=$${SEEDBED_CHAOS_SEED:-$$(date +%s)} cargo test --test cluster whatever_happens_nothing -- --nocapture || exit 1; \
+	done
+	cargo test --test cluster restarted_in_every_order -- --nocapture
 
 # promtool checks examples/monitoring, and Prometheus answers each panel of the dashboard from a cluster.
 .PHONY: monitoring

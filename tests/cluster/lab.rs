@@ -19,7 +19,7 @@ static COUNTER: AtomicU32 = AtomicU32::new(0);
 
 /// Some machines on one network, each a namespace of its own.
 pub struct Lab {
-    hub: String,
+    pub hub: String,
     pub nodes: Vec<Node>,
     pub dir: TempDir,
 }

@@ -12,6 +12,7 @@ mod exports;
 mod forming;
 mod founding;
 mod freshness;
+mod health;
 mod hundred_objects;
 mod idle;
 mod images;

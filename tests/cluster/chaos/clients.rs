@@ -1,5 +1,6 @@
 //! Clients of a round: each asks any member for anything, and writes down what it was told.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -66,12 +67,47 @@ pub fn make_things(round: &Round<'_>, client: usize, mut dice: Dice) {
         let via = &round.sockets[dice.below(round.sockets.len())];
         let name = format!("made-{}-{client}-{count}", round.number);
         let body = json!({ "name": name });
-        if fate(&exchange(via, "POST", "/1.0/profiles", None, Some(&body), LIMIT)) == Fate::Done {
-            round.history.created(name);
-        }
+        round.history.creation(name, fate(&exchange(via, "POST", "/1.0/profiles", None, Some(&body), LIMIT)));
         count += 1;
         std::thread::sleep(Duration::from_millis(10 + dice.below(30) as u64));
     }
+}
+
+/// The objects of one plan.
+const PARTS: [&str; 3] = ["a", "b", "c"];
+
+/// One client that applies manifests of several objects, and looks for halves of them, until it is told to stop.
+pub fn apply_plans(round: &Round<'_>, mut dice: Dice) {
+    while !round.stop.load(Ordering::Relaxed) {
+        let [via, other] = [(); 2].map(|()| &round.sockets[dice.below(round.sockets.len())]);
+        let plan = NEXT.fetch_add(1, Ordering::Relaxed);
+        let names = PARTS.map(|part| format!("plan-{plan}-{part}"));
+        let body = json!({ "yaml": format!("profiles:\n- name: {}\n", names.join("\n- name: ")) });
+        let answer = exchange(via, "POST", "/1.0/seedbed/apply", None, Some(&body), LIMIT);
+        assert!(!matches!(answer, Ok(Reply { status: 400 | 404 | 422, .. })), "{body} is not taken");
+        names.into_iter().for_each(|name| round.history.creation(name, fate(&answer)));
+        if let Ok(Reply { status: 200, value, .. }) = exchange(other, "GET", "/1.0/profiles", None, None, LIMIT) {
+            assert_eq!(half_applied(&value), None, "a plan is half applied at {}", other.display());
+        }
+        std::thread::sleep(Duration::from_millis(30 + dice.below(60) as u64));
+    }
+}
+
+/// A plan of which this list of profiles has some objects, but not all.
+pub fn half_applied(profiles: &Value) -> Option<&str> {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    for path in profiles.as_array().expect("a list").iter().filter_map(Value::as_str) {
+        if let Some((plan, _)) = path.strip_prefix("/1.0/profiles/plan-").and_then(|rest| rest.split_once('-')) {
+            *counts.entry(plan).or_default() += 1;
+        }
+    }
+    counts.into_iter().find(|(_, count)| *count != PARTS.len()).map(|(plan, _)| plan)
+}
+
+#[test]
+fn half_a_plan_is_found() {
+    let paths = ["plan-1-a", "plan-1-b", "plan-1-c", "plan-2-a"].map(path);
+    assert_eq!(half_applied(&json!(paths)), Some("2"));
 }
 
 /// Reads all registers of a profile as they are now. Planning is what waits until this member has everything.

@@ -78,16 +78,18 @@ fn run(program: &str, arguments: &[&str]) {
     assert!(out.status.success(), "{program} {arguments:?}: {}", String::from_utf8_lossy(&out.stderr));
 }
 
-/// Whether this machine lets us cut the power of a file system; says so when it does not.
+/// Whether this machine lets us cut the power of a file system, and has the other tools; says so when it does not.
 pub fn can_run() -> bool {
     let has = |program: &str| {
         let places = ["/usr/sbin", "/usr/bin", "/sbin", "/bin"];
         places.iter().any(|place| Path::new(place).join(program).exists())
     };
-    let lacking = ["xfs_io", "mkfs.ext4", "mount"].into_iter().find(|program| !has(program));
+    let lacking = ["xfs_io", "mkfs.ext4", "mount", "nft", "faketime", "vde_switch", "wirefilter"]
+        .into_iter()
+        .find(|program| !has(program));
     let lacking = lacking.or_else(|| (!Path::new("/dev/loop-control").exists()).then_some("/dev/loop-control"));
     if let Some(lacking) = lacking {
-        skip(&format!("disks that fail need {lacking}"));
+        skip(&format!("faults on purpose need {lacking}"));
     }
     lacking.is_none()
 }

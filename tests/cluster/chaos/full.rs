@@ -9,8 +9,7 @@ use crate::lab::wait_for;
 
 #[test]
 fn a_member_whose_disk_is_full_ends_and_has_everything_when_it_is_started_again() {
-    with_disks(|lab, disks| {
-        lab.form();
+    with_disks(3, |lab, disks| {
         disks[2].fill();
         let mut made = Vec::new();
         let mut code = None;

@@ -12,6 +12,8 @@ pub struct History {
     registers: Mutex<BTreeMap<String, Vec<Operation>>>,
     /// Names whose creation was acknowledged.
     created: Mutex<Vec<String>>,
+    /// Names whose creation was refused.
+    refused: Mutex<Vec<String>>,
 }
 
 /// What came of a change.
@@ -27,7 +29,12 @@ pub enum Fate {
 
 impl History {
     pub fn new() -> Self {
-        Self { begun: Instant::now(), registers: Mutex::default(), created: Mutex::default() }
+        Self {
+            begun: Instant::now(),
+            registers: Mutex::default(),
+            created: Mutex::default(),
+            refused: Mutex::default(),
+        }
     }
 
     /// The present instant of this history.
@@ -39,6 +46,7 @@ impl History {
     pub fn record(&self, register: &str, who: &str, act: Act, called: u64, fate: Fate) {
         let answered = match fate {
             Fate::Done => Some(self.now()),
+            // Values are never used twice: the checker fails when somebody reads this one all the same.
             Fate::Refused => return,
             Fate::Unknown => None,
         };
@@ -46,9 +54,17 @@ impl History {
         self.registers.lock().expect("the registers").entry(register.to_owned()).or_default().push(operation);
     }
 
-    /// The creation of this name was acknowledged.
-    pub fn created(&self, name: String) {
-        self.created.lock().expect("the names").push(name);
+    /// Remembers what came of the creation of this name.
+    pub fn creation(&self, name: String, fate: Fate) {
+        match fate {
+            Fate::Done => self.created.lock().expect("the names").push(name),
+            Fate::Refused => self.refused.lock().expect("the names").push(name),
+            Fate::Unknown => {}
+        }
+    }
+
+    pub fn all_refused(&self) -> Vec<String> {
+        self.refused.lock().expect("the names").clone()
     }
 
     pub fn all_created(&self) -> Vec<String> {

@@ -1,21 +1,26 @@
 //! Faults on a real cluster while clients use it, with everything checked that they were told.
 //!
-//! Three daemons in network namespaces, each with its state on an ext4 image of its own. In every round clients read and
+//! Three or five voters in network namespaces, each with its state on an ext4 image. In every round clients read and
 //! write registers and make things through all members, something happens to the cluster, and then must hold:
 //!
 //! - every register is linearizable ([`register`]), with `If-Match` as compare-and-set;
-//! - nothing whose creation was acknowledged is missing on any member;
+//! - nothing whose creation was acknowledged is missing on any member, and nothing that was refused is there;
+//! - no member ever shows half of a plan, and the applied entries of a term are those of one leader;
 //! - no member has ended that was not ended, but for one whose disk was full, which ends with an error;
-//! - all members answer and hear each other again, and their audit logs are equal.
+//! - all members answer and hear each other again, their audit logs are equal, and their states byte for byte.
 
 mod clients;
+pub mod clock;
 pub mod dice;
-mod disk;
+pub mod disk;
 mod faults;
 mod full;
 mod history;
+mod network;
 mod register;
+mod replicas;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -26,34 +31,45 @@ pub use self::dice::Dice;
 use self::disk::Disk;
 use self::faults::{Fault, Whom};
 use self::history::History;
-use crate::lab::{Lab, wait_for, with_three};
+use self::replicas::{Replica, term_with_two_leaders};
+use crate::health::members::{self, ADDRESSES};
+use crate::lab::{Lab, wait_for, with};
 use crate::soak::number_of;
 
-/// How long `make test` lets it run.
-const SECONDS: u64 = 50;
-/// What the first rounds have, so that the short run has something of everything.
-const FIRST: [Fault; 6] = [
+/// The rounds of the short run, with three members and with five: together they have every fault.
+const OF_THREE: [Fault; 7] = [
     Fault::StopAndCutPower(Whom::All),
     Fault::Kill(Whom::Leader),
     Fault::CutPower(Whom::Leader),
     Fault::Fill(Whom::Leader),
     Fault::Unplug(Whom::Leader),
     Fault::Freeze(Whom::One(1)),
+    Fault::RestoreFollower,
+];
+const OF_FIVE: [Fault; 6] = [
+    Fault::Kill(Whom::Minority),
+    Fault::BlockOutbound(Whom::Leader),
+    Fault::BlockInbound(Whom::Minority),
+    Fault::LoseAndDelay(Whom::Leader),
+    Fault::JumpClock(Whom::Leader, -86_400),
+    Fault::RestartAll(77),
 ];
 /// The seed when nobody says: the same in every run, so that a change is what makes it fail.
 const SEED: u64 = 2026;
 /// How long all may take to be as they should be after the faults.
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// Runs `test` with three machines whose state lies on disks of their own.
-fn with_disks(test: impl FnOnce(&mut Lab, &mut [Disk])) {
+/// Runs `test` with a cluster of so many voters whose state lies on disks of their own.
+fn with_disks(count: usize, test: impl FnOnce(&mut Lab, &mut [Disk])) {
     if !disk::can_run() {
         return;
     }
-    with_three(|lab| {
+    with(&ADDRESSES[..count], |lab| {
         let root = lab.dir.path().to_owned();
         let mount = |node: &crate::lab::Node| Disk::mounted(root.join(format!("{}.img", node.name)), &node.state_dir);
         let mut disks: Vec<Disk> = lab.nodes.iter().map(mount).collect();
+        lab.nodes.iter_mut().for_each(|node| clock::start(node, &[]));
+        members::form(lab, count);
         test(lab, &mut disks);
         lab.nodes.iter_mut().for_each(|node| node.kill9());
     });
@@ -63,12 +79,12 @@ fn with_disks(test: impl FnOnce(&mut Lab, &mut [Disk])) {
 fn heal(lab: &mut Lab) {
     for node in &mut lab.nodes {
         if !node.is_running() {
-            node.start();
+            clock::start(node, &[]);
         }
     }
     for node in &lab.nodes {
         node.wait_ready();
-        node.wait_members(3, "Online");
+        members::wait_all_heard(node, lab.nodes.len());
     }
 }
 
@@ -96,9 +112,9 @@ fn play(lab: &mut Lab, disks: &mut [Disk], number: usize, fault: Fault, dice: &m
     let (history, stop) = (History::new(), AtomicBool::new(false));
     let sockets = lab.nodes.iter().map(|node| node.state_dir.join("unix.socket")).collect();
     let round = Round { number, sockets, history: &history, stop: &stop };
-    let [before, length, after] = [200 + dice.below(500), 500 + dice.below(2500), 300 + dice.below(700)]
+    let [before, length, after] = [200 + dice.below(500), 1500 + dice.below(1500), 300 + dice.below(700)]
         .map(|milliseconds| Duration::from_millis(milliseconds as u64));
-    let seeds: Vec<u64> = (0..5).map(|_| dice.below(usize::MAX) as u64).collect();
+    let seeds: Vec<u64> = (0..6).map(|_| dice.below(usize::MAX) as u64).collect();
     std::thread::scope(|scope| {
         // Also when something fails: the clients would never end.
         let _stops = StopOnDrop(&stop);
@@ -106,6 +122,7 @@ fn play(lab: &mut Lab, disks: &mut [Disk], number: usize, fault: Fault, dice: &m
             let round = &round;
             scope.spawn(move || match client {
                 0 => clients::make_things(round, client, Dice(seed)),
+                1 => clients::apply_plans(round, Dice(seed)),
                 _ => clients::use_registers(round, client, Dice(seed)),
             });
         }
@@ -140,26 +157,33 @@ fn verify(lab: &Lab, number: usize, fault: Fault, history: &History) {
     let created = history.all_created();
     for node in &lab.nodes {
         let there = node.get("/1.0/profiles").unwrap_or_default();
-        let there: Vec<&str> = there.as_array().into_iter().flatten().filter_map(|path| path.as_str()).collect();
+        assert_eq!(clients::half_applied(&there), None, "round {number}, {fault:?}: half a plan on {}", node.name);
+        let there: BTreeSet<&str> = there.as_array().into_iter().flatten().filter_map(|path| path.as_str()).collect();
         for name in &created {
             let path = format!("/1.0/profiles/{name}");
-            assert!(there.contains(&path.as_str()), "round {number}, {fault:?}: {name} is lost on {}", node.name);
+            assert!(there.contains(path.as_str()), "round {number}, {fault:?}: {name} is lost on {}", node.name);
         }
-        wait_for(&format!("equal audit logs, seen from {}", node.name), PATIENCE, || {
-            node.run(&["audit", "verify"]).status.success()
-        });
+        for name in history.all_refused() {
+            let path = format!("/1.0/profiles/{name}");
+            assert!(!there.contains(path.as_str()), "round {number}, {fault:?}: {name} was refused, and is there");
+        }
     }
+    // The command compares the logs of all members.
+    let node = &lab.nodes[number % lab.nodes.len()];
+    wait_for("equal audit logs", PATIENCE, || node.run(&["audit", "verify"]).status.success());
+    let mut replicas: Vec<Replica> = Vec::new();
+    wait_for(&format!("equal databases after round {number}, {fault:?}"), PATIENCE, || {
+        replicas = lab.nodes.iter().filter_map(Replica::of).collect();
+        replicas.len() == lab.nodes.len() && replicas.iter().all(|replica| replica.rows == replicas[0].rows)
+    });
+    assert!(replicas[0].rows.len() > created.len() && !replicas[0].leaders.is_empty(), "nothing was compared");
+    assert_eq!(term_with_two_leaders(&replicas), None, "round {number}, {fault:?}");
     println!("  {number}: {fault:?}: {operations} operations, {open} open; {} things made", created.len());
 }
 
 #[test]
 fn whatever_happens_nothing_acknowledged_is_lost_and_no_member_dies_of_it() {
-    with_disks(|lab, disks| {
-        let seed = number_of("SEEDBED_CHAOS_SEED").unwrap_or(SEED);
-        let seconds = number_of("SEEDBED_CHAOS_SECONDS").unwrap_or(SECONDS);
-        println!("SEEDBED_CHAOS_SEED={seed}");
-        let mut dice = Dice(seed);
-        lab.form();
+    with_disks(3, |lab, disks| {
         let pool = lab.write("pool.yaml", "storage_pools:\n- {name: young, driver: dir}\n");
         lab.nodes[0].run_ok(&["apply", &pool]);
         // The power goes before anything was written by itself: right after forming, and right after a good stop.
@@ -172,18 +196,41 @@ fn whatever_happens_nothing_acknowledged_is_lost_and_no_member_dies_of_it() {
                     && !node.state_dir.join("storage-pools/young").exists()
             });
         }
-        let end = Instant::now() + Duration::from_secs(seconds);
-        let mut number = 0;
-        while Instant::now() < end {
-            let fault = FIRST.get(number).copied().unwrap_or_else(|| Fault::any(&mut dice));
-            play(lab, disks, number, fault, &mut dice);
-            number += 1;
-        }
-        for node in &mut lab.nodes {
-            node.stop();
-            let log = node.log();
-            let errors: Vec<&str> = log.lines().filter(|line| line.contains("openraft")).collect();
-            assert_eq!(errors, [""; 0], "{}: what ends in good order is no error", node.name);
-        }
+        play_all(lab, disks, &OF_THREE, seconds());
     });
+}
+
+#[test]
+fn whatever_happens_nothing_is_lost_among_five_voters() {
+    with_disks(5, |lab, disks| play_all(lab, disks, &OF_FIVE, seconds()));
+}
+
+#[test]
+fn all_members_are_restarted_in_every_order() {
+    // Five have 120 orders: that is for the long run.
+    let count: usize = if seconds() == 0 { 3 } else { 5 };
+    let faults: Vec<Fault> = (0..(1..=count).product::<usize>()).map(Fault::RestartAll).collect();
+    with_disks(count, |lab, disks| play_all(lab, disks, &faults, 0));
+}
+
+/// How long faults are drawn by chance: `make chaos` says.
+fn seconds() -> u64 {
+    number_of("SEEDBED_CHAOS_SECONDS").unwrap_or(0)
+}
+
+/// Plays the `first` faults, and then any until `seconds` are over.
+fn play_all(lab: &mut Lab, disks: &mut [Disk], first: &[Fault], seconds: u64) {
+    let seed = number_of("SEEDBED_CHAOS_SEED").unwrap_or(SEED);
+    println!("SEEDBED_CHAOS_SEED={seed}");
+    let (mut dice, end) = (Dice(seed), Instant::now() + Duration::from_secs(seconds));
+    for number in (0_usize..).take_while(|number| *number < first.len() || Instant::now() < end) {
+        let fault = first.get(number).copied().unwrap_or_else(|| Fault::any(&mut dice, lab.nodes.len()));
+        play(lab, disks, number, fault, &mut dice);
+    }
+    for node in &mut lab.nodes {
+        node.stop();
+        let log = node.log();
+        let errors: Vec<&str> = log.lines().filter(|line| line.contains("openraft")).collect();
+        assert_eq!(errors, [""; 0], "{}: what ends in good order is no error", node.name);
+    }
 }

@@ -1,0 +1,89 @@
+//! A member that is offline, and one whose log does not fit.
+
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+
+use super::members::{
+    FAKE, PATIENCE, catch_up, copy_database, restore_database, shown, wait_all_heard, wait_role, with_members,
+};
+use crate::book::Page;
+use crate::lab::{Node, wait_for};
+
+#[test]
+fn a_silent_member_is_offline_on_all_others_loses_its_vote_and_catches_up_before_it_serves() {
+    with_members(4, |lab| {
+        let mut page = Page::section("docs/operating/health.md", "A member is offline");
+        page.run(&lab.nodes[0], "seedbed config set");
+        // It does not refuse connections, so a call that tried it would hang.
+        lab.nodes[2].signal("STOP");
+        wait_for("node3 to be offline", PATIENCE, || shown(&lab.nodes[0], "node3")["status"] == "Offline");
+        let since = shown(&lab.nodes[0], "node3")["offline_since"].clone();
+        assert!(since.is_string(), "{since}");
+        for node in [0, 1, 3].map(|number| &lab.nodes[number]) {
+            wait_for("the same time everywhere", PATIENCE, || shown(node, "node3")["offline_since"] == since);
+            wait_role(node, "database", &["node1", "node2", "node4"]);
+            assert_refuses_what_needs_node3(node);
+        }
+        page.run_rest(lab);
+
+        lab.nodes[0].kill9();
+        wait_all_heard(&lab.nodes[1], 2);
+        wait_for("the next leader to keep the time", PATIENCE, || {
+            shown(&lab.nodes[1], "node3")["offline_since"] == since
+        });
+
+        lab.nodes[2].kill9();
+        let (started, mut status) = (Instant::now(), 0);
+        lab.nodes[2].start_with(FAKE);
+        wait_for("the first answer", PATIENCE, || {
+            status = lab.nodes[2].request("GET", "/1.0/profiles/web", None).0;
+            status != 0
+        });
+        // On a busy machine it may hear no leader in time, and then answers with a warning.
+        assert!(status == 200 || started.elapsed() >= Duration::from_secs(2), "it served what it had before: {status}");
+        wait_for("node3 to be online", PATIENCE, || shown(&lab.nodes[1], "node3")["status"] == "Online");
+    });
+}
+
+fn assert_refuses_what_needs_node3(node: &Node) {
+    let pool = json!({"name": "data", "driver": "dir"});
+    for (method, path, body) in [
+        ("GET", "/1.0/resources?target=node3", None),
+        ("GET", "/1.0/cluster/members/node3/state", None),
+        ("POST", "/1.0/storage-pools?everywhere=1", Some(&pool)),
+    ] {
+        let (status, text) = node.request(method, path, body);
+        assert!(
+            status == 503 && text.to_string().contains("seedbed cluster remove node3 --force"),
+            "{path}: {status} {text}"
+        );
+    }
+}
+
+/// A restored member and one that lagged elect a leader that lacks a write. Only the third has it.
+#[test]
+fn a_log_that_cannot_be_healed_is_kept_and_named_with_what_to_do() {
+    with_members(3, |lab| {
+        lab.nodes[2].kill9();
+        lab.nodes[1].kill9();
+        copy_database(&lab.nodes[1]);
+        lab.nodes[1].start_with(FAKE);
+        catch_up(&lab.nodes[1]);
+        lab.nodes[0].run_ok(&["profile", "create", "forgotten"]);
+        lab.nodes[1].kill9();
+        lab.nodes[0].kill9();
+        restore_database(&lab.nodes[1]);
+        lab.nodes[1].start_with(FAKE);
+        lab.nodes[2].start_with(FAKE);
+        catch_up(&lab.nodes[1]);
+        lab.nodes[1].run_ok(&["profile", "create", "instead"]);
+
+        lab.nodes[0].start_with(FAKE);
+        lab.nodes[0].wait_dead();
+        assert!(lab.nodes[0].log().contains("Keep a copy of this state directory"));
+        let node = &lab.nodes[2];
+        wait_for("the condition", PATIENCE, || shown(node, "node1")["conditions"][0]["reason"] == "LogMismatch");
+        Page::section("docs/operating/health.md", "A log that does not fit").run_rest(lab);
+    });
+}
