@@ -7,6 +7,7 @@ mod audit;
 mod cluster;
 mod disk;
 mod golden;
+mod joint;
 mod levels;
 mod log_match;
 mod placements;
