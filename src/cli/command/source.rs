@@ -163,6 +163,9 @@ struct Limits {
     /// With --canary: stop the rollout when more than this many members have failed
     #[arg(long, value_name = "N")]
     max_failures: Option<u32>,
+    /// Apply only at these times, in UTC, as in 'sat,sun 02:00-04:00'; may be given several times; '' for always
+    #[arg(long = "window", value_name = "WINDOW")]
+    windows: Vec<String>,
 }
 
 impl Limits {
@@ -172,7 +175,9 @@ impl Limits {
         let heal = self.heal.as_ref().map(|word| ("heal".to_owned(), json!(word == "on")));
         let canary = self.canary.as_ref().map(|waves| ("canary".to_owned(), json!(waves)));
         let failures = self.max_failures.map(|max| ("max_failures".to_owned(), json!(max)));
-        [prune, max, heal, canary, failures].into_iter().flatten().collect()
+        let named: Vec<&String> = self.windows.iter().filter(|window| !window.is_empty()).collect();
+        let windows = (!self.windows.is_empty()).then(|| ("windows".to_owned(), json!(named)));
+        [prune, max, heal, canary, failures, windows].into_iter().flatten().collect()
     }
 }
 
@@ -297,7 +302,7 @@ async fn sync(name: &str, limit: Duration, session: &Session) -> Result<Exit, Fa
             });
         }
         lost(name, &status)?;
-        if status.standing == SourceState::Suspended {
+        if status.reason == Reason::Suspended {
             return Err(Failure::new(Exit::Refused, format!("source {name} is suspended"))
                 .hint(format!("end it first: seedbed source resume {name}")));
         }

@@ -166,6 +166,7 @@ impl Reader {
             };
             failures = if is_done { 0 } else { failures + 1 };
             let wait = if is_done { interval } else { RETRY.saturating_mul(1 << failures.min(10)).min(interval) };
+            let wait = self.until_window().filter(|_| is_done).map_or(wait, |left| left.max(RETRY).min(wait));
             tokio::select! {
                 () = sleep(wait) => {}
                 changed = self.asked.changed() => if changed.is_err() { return },
@@ -240,6 +241,9 @@ impl Reader {
     /// Whether the current set has to be applied again: objects may be free to be changed or pruned now, or others have
     /// changed objects that are healed.
     async fn needs_round(&mut self) -> bool {
+        if let Some(left) = self.until_window() {
+            return left.is_zero();
+        }
         if is_open(&self.status) {
             return true;
         }
@@ -258,6 +262,13 @@ impl Reader {
                 false
             }
         }
+    }
+
+    /// How long the last set still has to wait for a maintenance window; `None` when it waits for none.
+    fn until_window(&self) -> Option<Duration> {
+        let now = self.server.replica.now();
+        let left_ms = self.spec.closed_until(now).map_or(0, |opening| opening.since_ms(now));
+        (self.status.reason == Reason::OutsideWindow).then(|| Duration::from_millis(left_ms))
     }
 
     /// Restores the status of the set that was evaluated last, because that set is back.

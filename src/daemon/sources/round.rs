@@ -10,7 +10,7 @@ use crate::kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use crate::model::{Claim, Desired, Finding, Generation, MemberName, Origin, Timestamp};
 use crate::plan::{HELD, NOT_PRUNED};
 use crate::service::peers::request_origin;
-use crate::service::{Server, hand_over};
+use crate::service::{Server, hand_over, rfc3339};
 use crate::watch::handed::Answer;
 use crate::watch::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, Tree, Verdict, resolve_secrets};
 
@@ -54,6 +54,12 @@ impl Round<'_> {
             let message = format!("{} has keys that name no member", shown(&digest, commit));
             let status = status.standing(SourceState::Stalled, Reason::Invalid, &message, now);
             return (Verdict::Bad, with_findings(status, findings));
+        }
+        if let Some(opening) = self.spec.closed_until(now) {
+            let message = format!("{} waits for the window at {}", shown(&digest, commit), rfc3339(opening));
+            let status = status.standing(SourceState::Suspended, Reason::OutsideWindow, &message, now);
+            // Not `Later`, which would parse it again and again: the reader asks for a round when the window opens.
+            return (Verdict::Bad, with_findings(status, found));
         }
         let (source, prune, heal) = (Some(self.name.to_owned()), self.spec.deletes_max(), Some(self.spec.heal()));
         let claim = Claim { source, prune, heal, canary: self.spec.canary(), ..Claim::default() };

@@ -3,6 +3,7 @@
 mod address;
 mod status;
 mod trust;
+mod window;
 
 use std::collections::BTreeMap;
 
@@ -12,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::registry::{Handling, Need, Problem, Resource, UnknownFields, Words, lenient};
 use super::tables::{key_table, value};
 use crate::model::{Canary, Config, Heal, Key, MemberName, PlacementPolicy, Spec, Timestamp, millis, read_duration};
+use window::Window;
 
 pub use status::{Condition, Reason, SourceState, SourceStatus};
 
@@ -92,6 +94,10 @@ pub struct SourceSpec {
     /// With `canary`: how many members may fail before the rollout pauses; 0 when it is left out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_failures: Option<u32>,
+    /// The maintenance windows in UTC, such as `sat,sun 02:00-04:00` or `22:00-05:00`. At other times manifests are read
+    /// and checked, but not applied. Without any, they are applied at once.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
+    pub windows: Vec<String>,
     /// Applies nothing before this time, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suspended_until: Option<Timestamp>,
@@ -123,6 +129,12 @@ impl SourceSpec {
     pub fn canary(&self) -> Option<Canary> {
         let max_failures = self.max_failures.and_then(|max| usize::try_from(max).ok()).unwrap_or(0);
         (!self.canary.is_empty()).then(|| Canary { waves: self.canary.clone(), max_failures })
+    }
+
+    /// When the next maintenance window opens; `None` while the source may apply.
+    pub fn closed_until(&self, now: Timestamp) -> Option<Timestamp> {
+        let openings = self.windows.iter().filter_map(|text| Window::read(text)?.opening(now));
+        openings.min().filter(|opening| *opening > now)
     }
 
     /// The polling interval in milliseconds.
@@ -172,6 +184,7 @@ impl Resource for Source {
         }
         problems.extend(layer_problems(&spec.layers));
         problems.extend(secret_problems(spec));
+        problems.extend(window_problems(&spec.windows));
         problems.extend(variable_problems(spec.variables.iter().flatten()));
         if !spec.interval.is_empty() && read_duration(&spec.interval).is_none() {
             let text = format!("`{}` is no interval: write 30s, 5m or 1h", spec.interval);
@@ -192,6 +205,14 @@ impl Resource for Source {
         let member = Some(&spec.member).filter(|member| !member.is_empty());
         member.map(|member| Need::if_managed(Key::new(Key::MEMBER, member), &["member"])).into_iter().collect()
     }
+}
+
+fn window_problems(windows: &[String]) -> Vec<Problem> {
+    let problem = |(index, window): (usize, &String)| {
+        let text = format!("`{window}` is no window: write 22:00-05:00 or mon-wed,sat 02:00-04:00, in UTC");
+        Problem::at_value("SB020", &["windows", &index.to_string()], text)
+    };
+    windows.iter().enumerate().filter(|(_, window)| Window::read(window).is_none()).map(problem).collect()
 }
 
 fn layer_problems(layers: &[String]) -> Vec<Problem> {

@@ -83,6 +83,8 @@ pub enum Reason {
     ApplyFailed,
     /// The source was suspended.
     Suspended,
+    /// The set waits for a maintenance window.
+    OutsideWindow,
     /// The reading member has left the cluster or is offline.
     ReaderLost,
 }

@@ -61,6 +61,9 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
         let signers = spec.verify.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('#')).count();
         lines.push(format!("  only commits of {signers} signer(s)"));
     }
+    if !spec.windows.is_empty() {
+        lines.push(format!("  applies only within {} (UTC)", spec.windows.join(" or ")));
+    }
     lines.extend(given(&spec));
     lines.extend(owned(name, session).await?);
     if let Some(max) = spec.deletes_max() {
