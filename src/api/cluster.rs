@@ -68,7 +68,7 @@ pub struct ClusterMember {
     pub url: String,
     /// Whether it votes or stands by.
     pub database: bool,
-    /// `Online`, `Offline`, `Evacuated` or `Blocked`.
+    /// `Online`, `Offline`, `Evacuating`, `Evacuated`, `Restoring` or `Blocked`.
     pub status: String,
     /// Details of the status.
     pub message: String,

@@ -12,6 +12,7 @@ mod instance;
 pub mod internal;
 pub mod joining;
 mod logs;
+pub mod maintenance;
 pub mod multipart;
 mod objects;
 mod operation;

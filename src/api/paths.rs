@@ -60,6 +60,10 @@ pub const OBJECTS: &str = "/1.0/seedbed/objects";
 pub const LOGS: &str = "/1.0/seedbed/logs";
 /// The database as a backup.
 pub const DATABASE: &str = "/1.0/seedbed/database";
+/// Who runs what, and the rolling restart.
+pub const UPGRADE: &str = "/1.0/seedbed/upgrade";
+/// Raises the level of the cluster.
+pub const FINALIZE: &str = "/1.0/seedbed/upgrade/finalize";
 /// The progress of long steps.
 pub const STEPS: &str = "/1.0/seedbed/steps";
 /// Drift.

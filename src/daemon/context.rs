@@ -13,8 +13,8 @@ use super::sources::Loader;
 use super::state_dir::{DatabaseOwner, StateDir};
 use crate::api::ApiError;
 use crate::kinds::member::id_of;
-use crate::model::{Config, Key, Level, MemberId, MemberName, Object, with_causes};
-use crate::service::{LocalMember, Pair, Server};
+use crate::model::{Config, Key, MemberId, MemberName, Object, with_causes};
+use crate::service::{LocalMember, Pair, Release, Server};
 use crate::store::{BlockingIo, Peer, Store, StoreError, StoreOptions, Timing, Transport};
 
 /// The parts of the daemon that outlive its store.
@@ -73,7 +73,7 @@ impl DaemonContext {
         let options = StoreOptions {
             dir: dir.to_owned(),
             me,
-            level: Level::NEWEST,
+            level: Release::running().level,
             timing: self.timing.clone(),
             io: BlockingIo::Threads,
         };

@@ -14,7 +14,7 @@ use crate::model::{
     Change, Command, Config, Expect, Key, MemberId, MemberName, PlacementPolicy, ProjectName, Put, Spec, Stage,
     Timestamp, Write,
 };
-use crate::service::{CLUSTER_CERTIFICATE, CLUSTER_ID, EXTENSIONS, Pair, SCHEMA};
+use crate::service::{CLUSTER_CERTIFICATE, CLUSTER_ID, EXTENSIONS, Pair, Release};
 use crate::store::{Store, StoreError};
 
 /// Writes the initial records, unless they exist.
@@ -68,8 +68,8 @@ pub fn member(id: MemberId, server: &Pair) -> Member {
         id,
         certificate: server.certificate.clone(),
         architecture: std::env::consts::ARCH.to_owned(),
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-        schema: SCHEMA,
+        version: Release::running().version.clone(),
+        schema: Release::running().level.0,
         api_extensions: EXTENSIONS.count,
         extensions_digest: EXTENSIONS.digest.clone(),
         ..Member::default()

@@ -17,6 +17,7 @@ use crate::reconcile::{Activity, run_leader, run_member};
 use crate::service::SystemRng;
 use crate::service::health::monitor;
 use crate::service::instances::{ephemeral, expiry, schedule};
+use crate::service::maintenance::evacuator;
 use crate::service::roles::shutdown::announce_start;
 use crate::service::transfer::cleanup;
 use crate::service::{HTTPS_ADDRESS, LocalMember, Server, changes_of_trust};
@@ -57,6 +58,7 @@ impl Loops {
         tasks.spawn(events::tell_changes(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(events::follow_members(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(cleanup::run(Arc::clone(server), stopped.clone()));
+        tasks.spawn(evacuator::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(ephemeral::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(schedule::run(Arc::clone(server), stopped.clone()));
         tasks.spawn(expiry::run(Arc::clone(server), Arc::clone(node), stopped.clone()));

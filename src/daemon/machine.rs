@@ -35,7 +35,7 @@ pub fn environment() -> Environment {
         // Each member subscribes to the events of every other one.
         server_event_mode: "full-mesh".to_owned(),
         server_pid: std::process::id(),
-        server_version: env!("CARGO_PKG_VERSION").to_owned(),
+        server_version: crate::service::Release::running().version.clone(),
         ..Environment::default()
     }
 }

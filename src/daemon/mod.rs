@@ -16,6 +16,7 @@ mod peer_runtime;
 mod ports;
 pub mod recovery;
 mod renew;
+mod restart;
 mod run;
 mod shared_certificate;
 mod sources;

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use crate::kinds::member::id_of;
 use crate::model::{Key, Object, Phase, Spec};
 use crate::service::objects::records;
-use crate::service::{EXTENSIONS, LocalMember, SCHEMA, Server, commit_once};
+use crate::service::{EXTENSIONS, LocalMember, Release, Server, commit_once};
 
 /// The pause before a retry. A cluster without a leader accepts no write, so there is no hurry.
 const AGAIN: Duration = Duration::from_secs(5);
@@ -19,9 +19,11 @@ pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::R
     let mut applied = node.store.applied();
     loop {
         applied.borrow_and_update();
+        // After a downgrade, an old copy may lack the entry in which the newer program has named itself.
+        let is_fresh = server.replica.outdated().is_none();
         match own(&node) {
-            Some(record) if is_current(&record.spec) => return,
-            Some(record) if renewed(&server, &record).await => return,
+            Some(record) if is_current(&record.spec) && is_fresh => return,
+            Some(record) if !is_current(&record.spec) && renewed(&server, &record).await => return,
             Some(_) | None => {}
         }
         tokio::select! {
@@ -39,16 +41,13 @@ fn own(node: &LocalMember) -> Option<Object> {
 }
 
 fn is_current(spec: &Spec) -> bool {
-    spec.text("version") == env!("CARGO_PKG_VERSION")
-        && spec.text("extensions_digest") == EXTENSIONS.digest
-        && spec.0.get("schema").and_then(serde_json::Value::as_u64) == Some(SCHEMA)
+    Release::of(spec) == *Release::running() && spec.text("extensions_digest") == EXTENSIONS.digest
 }
 
 async fn renewed(server: &Server, record: &Object) -> bool {
     let mut spec = record.spec.clone();
-    spec.0.insert("version".to_owned(), env!("CARGO_PKG_VERSION").into());
     // The leader passes this on to Raft: see `reconcile::levels`.
-    spec.0.insert("schema".to_owned(), SCHEMA.into());
+    Release::running().write(&mut spec);
     spec.0.insert("api_extensions".to_owned(), EXTENSIONS.count.into());
     spec.0.insert("extensions_digest".to_owned(), EXTENSIONS.digest.clone().into());
     let change = records::revised(record, spec, Default::default());
@@ -65,6 +64,7 @@ async fn renewed(server: &Server, record: &Object) -> bool {
 mod tests {
     use super::*;
     use crate::model::Spec;
+    use crate::service::SCHEMA;
 
     #[test]
     fn a_record_of_another_version_or_level_or_without_its_extensions_is_not_current() {

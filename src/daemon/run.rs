@@ -18,6 +18,7 @@ use super::images::{ClusterImages, OtherMembers};
 use super::options::{DaemonOptions, HostChoice};
 use super::peer_runtime::PeerRuntime;
 use super::ports::Ports;
+use super::restart::{program, turn};
 use super::sources::Loader;
 use super::state_dir::StateDir;
 use super::transport::HttpsTransport;
@@ -69,6 +70,11 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
         _ = terminate.recv() => Ok(()),
         () = daemon.server().shutdown_requested.notified() => Ok(()),
         _ = interrupt.recv() => Ok(()),
+        () = turn::until_restart(daemon.server()) => {
+            tracing::info!("restarting as the installed program");
+            daemon.stop().await;
+            return Err(program::execute());
+        }
         why = store_stopped(daemon.server()) => Err(DaemonError::Stopped(why)),
     };
     tracing::info!("stopping");

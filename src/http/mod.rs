@@ -5,6 +5,7 @@
 
 mod internal;
 mod lxd;
+mod maintenance;
 mod openapi;
 mod seedbed;
 mod server;

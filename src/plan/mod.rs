@@ -19,6 +19,7 @@
 //! - `rollout`: the waves in which members take up the changes, and their progress
 //! - `rollback`: the history of applies and the plans that revert them
 //! - [`lxd`]: requests of LXD's API, with LXD's rules and messages
+//! - [`maintenance`]: the steps of evacuations and rolling restarts
 //! - [`projects`]: the limits and restrictions of a project, over all that is in it
 //! - `copies`: the members that keep an object which one of them has already
 //! - [`join`]: the declarations of a joining member and the placements that it gets
@@ -38,6 +39,7 @@ mod export;
 mod impact;
 pub mod join;
 pub mod lxd;
+pub mod maintenance;
 pub mod membership;
 pub mod projects;
 pub mod read_set;

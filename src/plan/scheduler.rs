@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::kinds::cluster_group::{ClusterGroup, naming};
 use crate::kinds::member::{Member, Scheduling};
+use crate::kinds::records::maintenance::Evacuation;
 use crate::kinds::{Requirements, Resource as _};
 use crate::model::{Assignment, ClusterState, Key, KindName, Liveness, MemberName, Object, PlacementPolicy, ReadSet};
 
@@ -49,6 +50,8 @@ pub struct Candidate {
     pub scheduling: Scheduling,
     /// Whether it answers.
     pub is_reachable: bool,
+    /// Whether it is evacuated, or being so, and the kind is one that an evacuation moves.
+    pub is_evacuated: bool,
     /// The number of its objects of the kind, including those of this plan.
     pub load: usize,
 }
@@ -73,6 +76,7 @@ impl Load {
 pub fn candidates(kind: &KindName, cluster: Cluster<'_>, load: &Load) -> Vec<Candidate> {
     let stored = stored_load(kind, cluster.state);
     let groups: Vec<&Object> = cluster.state.of_kind(ClusterGroup::KIND).collect();
+    let moves = crate::kinds::find(kind.as_str()).is_some_and(|kind| kind.placement_policy() == PlacementPolicy::One);
     let candidate = |name: &MemberName| {
         let record = cluster.state.get(&Key::member(name)).and_then(|record| record.spec.read::<Member>().ok());
         let record = record.unwrap_or_default();
@@ -82,6 +86,7 @@ pub fn candidates(kind: &KindName, cluster: Cluster<'_>, load: &Load) -> Vec<Can
             groups: record.groups_or_default().into_iter().chain(naming(groups.iter().copied(), name)).collect(),
             architecture: record.architecture,
             is_reachable: name == cluster.here || cluster.liveness.is_reachable(name),
+            is_evacuated: moves && Evacuation::of(cluster.state, name).is_some_and(|it| it.is_cordoned()),
             load: stored.get(name).copied().unwrap_or_default() + load.of(kind, name),
         }
     };
@@ -90,6 +95,9 @@ pub fn candidates(kind: &KindName, cluster: Cluster<'_>, load: &Load) -> Vec<Can
 
 /// Adds the objects that [`candidates`] looks at to a read set: all of the kind, and the members with their groups.
 pub fn read(extent: &mut ReadSet, kind: &KindName, policy: PlacementPolicy, stored: Option<&Object>) {
+    if policy == PlacementPolicy::One {
+        extent.kinds.insert(Evacuation::KIND.into());
+    }
     let is_settled = stored.is_some_and(|object| object.assigned().count() >= policy.copies_min());
     if policy.is_chosen() && policy != PlacementPolicy::Fixed && !is_settled {
         extent.kinds.extend([kind.clone(), Key::MEMBER.into(), ClusterGroup::KIND.into()]);
@@ -118,6 +126,10 @@ pub fn choose(request: &Request<'_>, candidates: &[Candidate]) -> Result<BTreeSe
         let is_too_many = !matches!(request.policy, PlacementPolicy::Replicas(_)) && named.len() > copies_min;
         if is_too_many {
             return Err(format!("it can be on one member only, not on {}", list(named)));
+        }
+        let is_new = |member: &MemberName| request.stored.is_none_or(|stored| !stored.placements.contains_key(member));
+        if let Some(it) = candidates.iter().find(|it| it.is_evacuated && named.contains(&it.name) && is_new(&it.name)) {
+            return Err(format!("{0} is evacuated (to end that: seedbed cluster restore {0})", it.name));
         }
         let mut named_ones = candidates.iter().filter(|candidate| named.contains(&candidate.name));
         let unfit = named_ones.find_map(|it| Some(format!("{} {}", it.name, misfit(it, &request.requirements)?)));
@@ -148,6 +160,9 @@ fn refusal(candidate: &Candidate, requirements: &Requirements) -> Option<String>
     let Candidate { groups, scheduling, is_reachable, .. } = candidate;
     if !is_reachable {
         return Some("does not answer".to_owned());
+    }
+    if candidate.is_evacuated {
+        return Some("is evacuated".to_owned());
     }
     if let Some(misfit) = misfit(candidate, requirements) {
         return Some(misfit);
@@ -195,6 +210,7 @@ mod tests {
             groups: BTreeSet::from(["default".to_owned()]),
             scheduling: Scheduling::All,
             is_reachable: true,
+            is_evacuated: false,
             load,
         }
     }

@@ -1,10 +1,12 @@
 //! Keeps the level of the Raft group up to date: the lowest that a member speaks. Members store the version of their
 //! program in their records, and the leader passes its level on to Raft. When the last member is upgraded, the group
-//! switches to the new level by itself.
+//! switches to the new level by itself, unless `cluster.upgrade` is `manual`: then it waits until that is finalized.
 
 use std::collections::BTreeMap;
 
+use super::leader_duty::server_config;
 use crate::kinds::member::id_of;
+use crate::kinds::records::maintenance::Finalization;
 use crate::model::{Key, Level, MemberId, Object, Phase, Revision};
 use crate::store::{Store, StoreError};
 
@@ -22,11 +24,16 @@ impl Levels {
         // The revision is read first, so that a change during the read causes another one.
         let revision = store.changes(&[Key::MEMBER]).look();
         self.update(revision, || store.list(Key::MEMBER))?;
-        for peer in store.peers() {
+        let mut peers = store.peers();
+        // A member that has gone back comes first: raising another one before could switch the level over its head.
+        peers.sort_by_key(|peer| self.spoken.get(&peer.peer.id).copied());
+        for peer in peers {
             let id = peer.peer.id;
-            if let Some(level) = self.spoken.get(&id).filter(|level| **level != peer.level) {
+            let Some(spoken) = self.spoken.get(&id).copied().filter(|level| *level != peer.level) else { continue };
+            let level = level_max(store)?.map_or(spoken, |max| spoken.min(max));
+            if level != peer.level {
                 tracing::info!(member = %id, from = %peer.level, to = %level, "the member speaks another level");
-                store.set_level(id, *level).await?;
+                store.set_level(id, level).await?;
             }
         }
         Ok(())
@@ -43,6 +50,15 @@ impl Levels {
         }
         Ok(())
     }
+}
+
+/// The highest level that the group may switch to; `None` when it does so by itself.
+fn level_max(store: &Store) -> Result<Option<Level>, StoreError> {
+    if !Finalization::is_manual(&server_config(store)?) {
+        return Ok(None);
+    }
+    let finalized = store.get(&Finalization::key())?.and_then(|record| record.spec.read::<Finalization>().ok());
+    Ok(Some(finalized.unwrap_or_default().level.max(store.level())))
 }
 
 /// The field is read by its name, because a newer version may have added others to the record.

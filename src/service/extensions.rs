@@ -8,9 +8,8 @@ use crate::api;
 use crate::kinds::tables::extension;
 
 /// Extensions with features besides configuration keys that this server does not have.
-const UNSERVED: [&str; 8] = [
+const UNSERVED: [&str; 7] = [
     "cluster_links_public",
-    "clustering_evacuation",
     "clustering_groups_vm_cpu_definition",
     "instance_placement_groups",
     "migration_stateful",
@@ -65,6 +64,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ("clustering_config", "src/daemon/tests/extensions.rs", "members_have_what_people_choose_and_what_they_are"),
     ("clustering_description", "src/daemon/tests/extensions.rs", "members_have_what_people_choose_and_what_they_are"),
     ("clustering_edit_roles", "src/daemon/tests/extensions.rs", "members_have_what_people_choose_and_what_they_are"),
+    ("clustering_evacuation", "tests/cluster/maintenance/evacuation.rs", "real_containers_leave_and_come_back"),
     (
         "clustering_failure_domains",
         "src/daemon/tests/extensions.rs",

@@ -33,7 +33,7 @@ pub fn keys() -> Vec<(&'static str, String)> {
             let name: Option<&'static str> = key_table::entities().find(|entity| *entity == name);
             name.into_iter().flat_map(key_table::keys_of).map(|row| format!("volume.{}", row.key))
         });
-        let own = key_table::keys_of(entity).map(|row| row.key.to_owned());
+        let own = key_table::keys_of(entity).filter(|row| row.dialect != "seedbed").map(|row| row.key.to_owned());
         keys.extend(own.chain(volumes).filter(|key| is_asked(entity, key)).map(|key| (entity, key)));
     }
     keys

@@ -1,11 +1,13 @@
 //! `seedbed cluster`: the members, as in LXD's client.
 
+mod maintenance;
 mod member;
 mod member_info;
 mod recovery;
 
 mod join;
 mod joining;
+mod upgrade;
 
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
@@ -79,6 +81,8 @@ enum ClusterVerb {
     },
     #[command(flatten)]
     Recovery(recovery::RecoveryVerb),
+    #[command(flatten)]
+    Maintenance(maintenance::MaintenanceVerb),
     /// Manage the groups of members
     #[command(subcommand)]
     Group(GroupVerb),
@@ -106,6 +110,7 @@ pub async fn run(args: &ClusterArgs, session: &Session) -> Result<Exit, Failure>
             return update_certificate(certificate.as_deref(), key.as_deref(), session).await;
         }
         ClusterVerb::Recovery(verb) => return recovery::run(verb, session).await,
+        ClusterVerb::Maintenance(verb) => return maintenance::run(verb, session).await,
         ClusterVerb::Group(verb) => cluster_group::run(verb, session).await?,
         ClusterVerb::Enable { member } => enable(member, session).await?,
     }

@@ -14,6 +14,7 @@ use crate::cli::failure::Failure;
 use crate::cli::session::Session;
 use crate::daemon::{self, DaemonError, DaemonOptions, Failpoint, Failpoints, HostChoice, SourceReading};
 use crate::model::with_causes;
+use crate::service::Release;
 use crate::service::TraceExporter;
 use crate::service::telemetry::capture::LogCapture;
 use crate::store::Timing;
@@ -46,6 +47,9 @@ pub struct DaemonArgs {
     /// For tests: ends the process at this instant, as kill -9 does
     #[arg(long, hide = true, value_name = "INSTANT")]
     crash_at: Option<Failpoint>,
+    /// For the daemon that is about to restart: only print the version and the levels of this program
+    #[arg(long, hide = true)]
+    release: bool,
     /// Only show which features this machine supports, and what is missing
     #[arg(long)]
     check: bool,
@@ -74,6 +78,9 @@ enum LogForm {
 /// # Errors
 /// Why it cannot start.
 pub async fn run(args: &DaemonArgs, session: &Session) -> Result<Exit, Failure> {
+    if args.release {
+        return session.screen.write(&format!("{}\n", serde_json::json!(Release::running()))).map(|()| Exit::Done);
+    }
     if args.check {
         return check::run(&session.state_dir, session.screen).await;
     }

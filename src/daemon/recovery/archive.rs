@@ -117,7 +117,7 @@ pub fn unpack(file: &Path, scratch: &Scratch) -> Result<(BackupInfo, DatabaseCop
     if DatabaseCopy::digest(scratch.path()).map_err(store_failed)? != info.sha256 {
         return Err(unusable("it is damaged: its checksum is wrong"));
     }
-    match DatabaseCopy::open(scratch.path(), crate::model::Level::NEWEST) {
+    match DatabaseCopy::open(scratch.path(), crate::service::Release::running().level) {
         Ok(copy) => Ok((info, copy)),
         Err(StoreError::Damaged { detail, .. }) => Err(unusable(&format!("it is damaged: {detail}"))),
         Err(error) => Err(unusable(&store_failed(error).message)),

@@ -84,6 +84,11 @@ fn members() -> Vec<Endpoint> {
         members.post("Make a join token").takes::<api::joining::JoinTokenPost>().operation(),
         member.post("Rename a member").takes::<api::joining::ClusterMemberPost>().done(),
         member.delete("Remove a member").query(&[("force", "boolean", "Even if it does not answer.")]).done(),
+        member
+            .join("state")
+            .post("Evacuate or restore a member")
+            .takes::<api::maintenance::ClusterMemberStatePost>()
+            .operation(),
         member.join("state").get("Show the load of a member").returns::<Fields>(),
         groups.get("List the groups").lists::<api::ClusterGroup>().query(&[FILTER]),
         groups.post("Create a group").takes::<api::ClusterGroup>().created(),

@@ -2,11 +2,12 @@
 
 use super::endpoint::{Endpoint, Fields, at};
 use crate::api;
+use crate::api::maintenance::{UpgradePost, UpgradeStatus};
 use crate::model::Key;
 
 /// All of them.
 pub fn endpoints() -> Vec<Endpoint> {
-    [changes(), observations()].concat()
+    [changes(), upgrades(), observations()].concat()
 }
 
 fn changes() -> Vec<Endpoint> {
@@ -56,6 +57,16 @@ fn changes() -> Vec<Endpoint> {
         at("/sources/{source}/suspend").post("Suspend a source `until` a time").takes::<Fields>().done(),
         at("/sources/{source}/resume").post("Resume a source").done(),
         at("/webhooks/{webhook}/test").post("Send a test message").done(),
+    ]
+}
+
+fn upgrades() -> Vec<Endpoint> {
+    let upgrade = at("/seedbed/upgrade");
+    vec![
+        upgrade.get("Show what the members run").returns::<UpgradeStatus>(),
+        upgrade.post("Begin a rolling restart").takes::<UpgradePost>().returns::<UpgradeStatus>(),
+        upgrade.delete("Cancel the rolling restart").returns::<UpgradeStatus>(),
+        upgrade.join("finalize").post("Raise the level of the cluster").returns::<UpgradeStatus>(),
     ]
 }
 

@@ -15,6 +15,7 @@ use crate::http::lxd::{
     certificate_names, certificates, cluster, cluster_certificate, cluster_groups, empty_collections, events, images,
     instances, machine, members, objects, operations, resources, root, tokens, volumes, warnings,
 };
+use crate::http::maintenance::{self, blocked};
 use crate::http::openapi;
 use crate::http::seedbed::{
     apply, audit, confirm, drift, history, logs, metrics, ownership, plans, recovery, sources, steps, undelete,
@@ -35,6 +36,7 @@ pub fn router(server: &Arc<Server>) -> Router {
         .route("/1.0/projects/{name}/state", get(objects::project_state))
         .merge(warnings::routes())
         .merge(resources::routes())
+        .merge(maintenance::routes())
         .merge(images::routes())
         .merge(instances::routes())
         .merge(volumes::routes())
@@ -50,6 +52,7 @@ pub fn router(server: &Arc<Server>) -> Router {
         // `access::control` has applied the limits for bodies.
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(Arc::clone(server), current_reads::catch_up))
+        .layer(from_fn_with_state(Arc::clone(server), blocked::refuse))
         .layer(from_fn(uncancelled::run_to_end))
         .layer(from_fn_with_state(Arc::clone(server), authorization::authorize))
         .layer(from_fn_with_state(Arc::clone(server), access::control))

@@ -28,6 +28,7 @@ mod ask;
 mod autostart;
 mod check;
 mod complete;
+mod evacuation;
 mod expand;
 mod host_paths;
 mod moving;
@@ -61,6 +62,7 @@ use crate::host::transfer::Transfer;
 use crate::model::{ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec};
 
 pub use actuator::written_root;
+pub use evacuation::EvacuationPolicy;
 pub use expand::{Expanded, expand, expand_with};
 pub use names::machine_name;
 pub use origin::{Origin, OtherInstance};

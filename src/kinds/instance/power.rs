@@ -71,6 +71,16 @@ pub fn is_up(instance: &Object) -> bool {
     last.any(|last| ![OFF, ENDED].contains(&last))
 }
 
+/// The power that an instance has, or is about to get.
+pub fn wanted(instance: &Object) -> PowerState {
+    let is_over = instance.assigned().any(|(_, placement)| placement.config.value(LAST_POWER) == Some(ENDED));
+    match PowerState::ALL.into_iter().find(|state| state.word() == instance.spec.text("state")) {
+        Some(state) if !is_over => state,
+        None if is_up(instance) => PowerState::Running,
+        Some(_) | None => PowerState::Stopped,
+    }
+}
+
 /// Whether an instance has ended for good: by itself, or because somebody has stopped it. `own` has what its member remembers.
 pub fn has_ended(spec: &Spec, own: &Config) -> bool {
     let stop = spec.0.get("stop").and_then(|stop| StopRequest::deserialize(stop).ok());

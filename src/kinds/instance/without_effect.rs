@@ -16,9 +16,11 @@ const TOLD_MAX: usize = 100;
 const OF_INSTANCES: &[&str] = &[
     "boot.autostart",
     "boot.autostart.",
+    "boot.host_shutdown_timeout",
     "cloud-init.network-config",
     "cloud-init.user-data",
     "cloud-init.vendor-data",
+    "cluster.evacuate",
     "environment.",
     "image.",
     "limits.cpu",

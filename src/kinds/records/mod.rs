@@ -2,6 +2,7 @@
 
 pub mod confirmation;
 pub mod history;
+pub mod maintenance;
 pub mod saved_plan;
 pub mod vacancy;
 pub mod warning_marks;
@@ -10,6 +11,7 @@ use super::source::SourceStatus;
 use super::webhook::WebhookStatus;
 use confirmation::{AppliedObjects, PendingConfirmation};
 use history::{ApplyRecord, PriorObjects};
+use maintenance::{Evacuation, Finalization, RollingRestart};
 use saved_plan::SavedPlan;
 use warning_marks::WarningMarks;
 
@@ -33,6 +35,9 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     // The member list, see `Key::membership`.
     SystemRecord { kind: "cluster", is_sealed: false, is_aside: false },
     SystemRecord { kind: SourceStatus::KIND, is_sealed: false, is_aside: false },
+    SystemRecord { kind: Evacuation::KIND, is_sealed: false, is_aside: false },
+    SystemRecord { kind: RollingRestart::KIND, is_sealed: false, is_aside: false },
+    SystemRecord { kind: Finalization::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: WebhookStatus::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: KEPT_IMAGES, is_sealed: false, is_aside: true },
     SystemRecord { kind: WarningMarks::KIND, is_sealed: false, is_aside: false },

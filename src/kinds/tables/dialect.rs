@@ -127,6 +127,7 @@ pub fn gap_of_key(entity: &str, key: &str) -> Option<Gap> {
     match info.dialect {
         "lxd" => gap.lacks[incus] = true,
         "incus" => (gap.lacks[lxd50], gap.lacks[lxd]) = (true, true),
+        "seedbed" => gap.lacks = [true; 3],
         // A row in `dialects.tsv` overrides this: it lists the products that still have the key.
         "old" if gap.removed == [false; 3] => (gap.removed[lxd], gap.removed[incus]) = (true, true),
         _ => {}

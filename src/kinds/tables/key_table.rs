@@ -20,7 +20,7 @@ pub struct KeyInfo {
     pub scope: KeyScope,
     /// The default value in words; empty when there is none.
     pub default: &'static str,
-    /// The products that have the key: `lxd`, `incus`, `both`, or `old` for keys that both have removed.
+    /// The products that have the key: `lxd`, `incus`, `both`, `seedbed`, or `old` for keys that both have removed.
     pub dialect: &'static str,
     /// Whether the value can change after the creation of the object.
     pub edit: Edit,

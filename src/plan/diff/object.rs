@@ -13,6 +13,7 @@ use crate::model::{
 };
 use crate::plan::change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
 use crate::plan::context::{Mode, PlanInput};
+use crate::plan::maintenance::held;
 use crate::plan::rules::constraints::refuse;
 use crate::plan::rules::grant;
 use crate::plan::rules::ownership::{self, Ownership};
@@ -50,6 +51,9 @@ pub fn change(
     }
     if let Some(outcome) = excluded(key, declared, stored)? {
         return Ok(outcome);
+    }
+    if let Some(note) = stored.and_then(|stored| held::note(stored, declared, input.state)) {
+        return Ok(Outcome::Noted(note));
     }
     if let Some(note) = awaited_member(kind, key, declared, input) {
         return Ok(Outcome::Noted(note));

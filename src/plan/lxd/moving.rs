@@ -26,7 +26,8 @@ pub fn move_instance(request: &ApiRequest<'_>, target: &MemberName) -> Result<Co
     let placing = scheduler::Request {
         policy: kind.placement_policy(),
         named: group.is_none().then(|| target.clone()).into_iter().collect(),
-        stored: None,
+        // A member that still has it takes it back, even if it is evacuated.
+        stored: group.is_none().then_some(stored),
         requirements: Requirements { group, ..kind.requirements(request.key, &spec, request.state) },
     };
     let mut members = request.members();

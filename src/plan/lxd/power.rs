@@ -3,18 +3,27 @@
 
 use super::{ApiRequest, Refusal, guard};
 use crate::kinds::instance::{LAST_POWER, PowerState, StopRequest, with_power};
+use crate::kinds::records::maintenance::Evacuation;
 use crate::model::{Change, Command, Management, Stage};
 
 /// Asks for a state of power. The entry is never empty: what was asked for before may have ended by itself since, and is then
 /// to be done again.
 ///
 /// # Errors
-/// When there is no such instance, when its member does not answer, or has left the cluster with it.
+/// When there is no such instance, when its member does not answer, is evacuated, or has left the cluster with it.
 pub fn set_power(request: &ApiRequest<'_>, state: PowerState, stop: Option<StopRequest>) -> Result<Command, Refusal> {
     let (kind, stored) = guard::at_its_member(request)?;
     if stored.is_moving() && state != PowerState::Stopped {
         let text = format!("{} is moving, and does not run until only one member has it", request.key);
         return Err(Refusal::new(409, text).hinting("see what it waits for: seedbed status"));
+    }
+    if state != PowerState::Stopped
+        && let Some((member, _)) = stored.assigned().next()
+        && Evacuation::of(request.state, member).is_some_and(|it| it.is_cordoned())
+        && !Evacuation::all(request.state).iter().any(|it| it.is_relocating(stored))
+    {
+        let hint = format!("move it, or: seedbed cluster restore {member}");
+        return Err(Refusal::new(409, "Cluster member is evacuated").hinting(hint));
     }
     let mut placements = stored.member_configs();
     placements.values_mut().for_each(|own| drop(own.remove(LAST_POWER)));

@@ -12,6 +12,7 @@ use crate::model::{
 };
 use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
+use crate::service::maintenance::status::Maintenance;
 use crate::service::objects::records;
 use crate::service::replica::Replica;
 use crate::service::roles::assignment::RoleAssignment;
@@ -76,6 +77,7 @@ pub struct View {
     conditions: MemberConditions,
     silent_since: BTreeMap<MemberName, Timestamp>,
     groups: Groups,
+    maintenance: Maintenance,
     me: MemberName,
     offline_after_ms: u64,
 }
@@ -100,6 +102,7 @@ impl View {
             conditions: replica.machine_conditions(),
             silent_since,
             groups: Groups::read(replica)?,
+            maintenance: Maintenance::read(replica)?,
             me: node.name.clone(),
             offline_after_ms,
         })
@@ -112,6 +115,8 @@ impl View {
         let database = !roles.is_empty();
         roles.extend(record.roles.iter().cloned());
         let (status, message) = self.status(&MemberName(object.key.name.clone()));
+        let is_well = status == "Online" && self.outdated.is_none();
+        let (status, message) = self.maintenance.status(object).filter(|_| is_well).unwrap_or((status, message));
         Ok(ClusterMember {
             server_name: object.key.name.clone(),
             url: if record.address.is_empty() { String::new() } else { format!("https://{}", record.address) },

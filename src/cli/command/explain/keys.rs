@@ -135,6 +135,7 @@ fn dialect_words(dialect: &'static str) -> &'static str {
         "both" => "LXD and Incus",
         "lxd" => "LXD",
         "incus" => "Incus",
+        "seedbed" => "Seedbed",
         _ => "old releases",
     }
 }

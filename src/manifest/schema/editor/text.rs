@@ -27,6 +27,7 @@ pub fn describe(known: &Known) -> String {
     match info.dialect {
         "lxd" => text.push_str(" LXD only."),
         "incus" => text.push_str(" Incus only."),
+        "seedbed" => text.push_str(" Seedbed only."),
         _ => {}
     }
     text

@@ -1,0 +1,164 @@
+//! `seedbed cluster upgrade`: who runs what, and rolling restarts.
+
+use std::time::{Duration, Instant};
+
+use clap::{ArgGroup, Args};
+use serde_json::json;
+
+use crate::api::maintenance::{MemberRelease, RestartStatus, UpgradePost, UpgradeStatus};
+use crate::api::paths;
+use crate::cli::duration;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::screen::{Format, Table};
+use crate::cli::session::{Session, failure};
+use crate::model::Level;
+
+/// How often the progress is read.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How long the daemon of this machine may be away for its own restart.
+const RESTART_LIMIT: Duration = Duration::from_secs(120);
+
+/// The arguments of `seedbed cluster upgrade`.
+#[derive(Args, Debug)]
+#[command(group(ArgGroup::new("restart").args(["members", "all"]).conflicts_with_all(["cancel", "finalize"])))]
+pub struct UpgradeArgs {
+    /// The members to restart, in this order
+    members: Vec<String>,
+    /// Restart all members, the leader last
+    #[arg(long)]
+    all: bool,
+    /// Leave instances where they are: containers run on while their daemon restarts
+    #[arg(long, requires = "restart")]
+    no_evacuate: bool,
+    /// Even if the cluster has no quorum while a member restarts
+    #[arg(long, requires = "restart")]
+    force: bool,
+    /// How long to watch; the cluster goes on afterwards
+    #[arg(long, value_parser = duration::parse, value_name = "TIME", requires = "restart")]
+    timeout: Option<Duration>,
+    /// Restart no further member, and restore the one that was evacuated
+    #[arg(long, conflicts_with = "finalize")]
+    cancel: bool,
+    /// Raise the level now, with cluster.upgrade=manual; older versions cannot run afterwards
+    #[arg(long)]
+    finalize: bool,
+}
+
+/// Runs it.
+///
+/// # Errors
+/// An error of the daemon, and why a rolling restart has not come to its end.
+pub async fn run(args: &UpgradeArgs, session: &Session) -> Result<Exit, Failure> {
+    let status: UpgradeStatus = if args.cancel {
+        let status = session.client.delete(paths::UPGRADE).await.map_err(failure)?;
+        session.screen.say("The rolling restart is cancelled. A member that it has evacuated is being restored.");
+        status
+    } else if args.finalize {
+        session.client.post(paths::FINALIZE, &json!({})).await.map_err(failure)?
+    } else if args.all || !args.members.is_empty() {
+        let members = args.members.iter().map(|name| name.as_str().into()).collect();
+        let post = UpgradePost { members, no_evacuate: args.no_evacuate, force: args.force };
+        let begun = session.client.post(paths::UPGRADE, &post).await.map_err(failure)?;
+        follow(begun, args.timeout, session).await?
+    } else {
+        session.client.get(paths::UPGRADE).await.map_err(failure)?
+    };
+    show(&status, session).map(|()| Exit::Done)
+}
+
+/// Prints the progress until the end, also across the restart of the daemon that is asked.
+async fn follow(
+    mut status: UpgradeStatus,
+    limit: Option<Duration>,
+    session: &Session,
+) -> Result<UpgradeStatus, Failure> {
+    session.hush();
+    let (begun, mut answered, mut said) = (Instant::now(), Instant::now(), String::new());
+    loop {
+        match &status.restart {
+            Some(RestartStatus::Running(progress)) if *progress == said => {}
+            Some(RestartStatus::Running(progress)) => {
+                session.screen.say(progress);
+                said.clone_from(progress);
+            }
+            Some(RestartStatus::Failed(error)) => {
+                return Err(Failure::new(Exit::Failed, error.as_str())
+                    .hint("mend that and ask again, or give up: seedbed cluster upgrade --cancel"));
+            }
+            Some(RestartStatus::Cancelled) => {
+                return Err(Failure::new(Exit::Failed, "the rolling restart was cancelled"));
+            }
+            Some(RestartStatus::Done) | None => return Ok(status),
+        }
+        if limit.is_some_and(|limit| begun.elapsed() >= limit) {
+            return Err(Failure::new(Exit::Timeout, "the rolling restart is not over yet")
+                .hint("it goes on; to see how far it is: seedbed cluster upgrade"));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+        match session.client.get::<UpgradeStatus>(paths::UPGRADE).await {
+            Ok(now) if session.outdated().is_none() => (status, answered) = (now, Instant::now()),
+            Ok(_) | Err(_) if answered.elapsed() < RESTART_LIMIT => {}
+            Ok(_) => {
+                return Err(Failure::new(Exit::NotConverged, "this member has no leader")
+                    .hint("the rolling restart goes on when it has; see seedbed cluster list"));
+            }
+            Err(error) => return Err(failure(error)),
+        }
+    }
+}
+
+fn show(status: &UpgradeStatus, session: &Session) -> Result<(), Failure> {
+    let Some(newest) = status.members.iter().max_by_key(|member| rank(member)) else { return Ok(()) };
+    let mut table = Table::new(["MEMBER", "RUNS", "LEVEL", "STATE"]);
+    for member in &status.members {
+        let state = format!("{}{}", if member.online { "" } else { "offline; " }, state(member, newest, status));
+        table.push([member.name.to_string(), member.version.clone(), status.level.to_string(), state]);
+    }
+    if session.screen.format != Format::Table {
+        return session.screen.write_table(&table, &json!(status));
+    }
+    session.screen.write(&table.aligned(session.screen.data))?;
+    match &status.restart {
+        Some(RestartStatus::Running(progress)) => session.screen.say(&format!("Rolling restart: {progress}")),
+        Some(RestartStatus::Failed(error)) => {
+            session.screen.say(&format!("The last rolling restart has failed: {error}"))
+        }
+        Some(RestartStatus::Cancelled | RestartStatus::Done) | None => {}
+    }
+    if let Some(advice) = way_back(status).filter(|_| newest.level > status.level) {
+        session.screen.say(&format!("Going back is open until the level is raised ({advice})."));
+    }
+    Ok(())
+}
+
+/// Orders releases: a pre-release comes before its version.
+fn rank(member: &MemberRelease) -> (Level, Vec<u64>, bool) {
+    let numbers = member.version.split(['-', '+']).next().unwrap_or_default().split('.');
+    (member.level, numbers.filter_map(|number| number.parse().ok()).collect(), !member.version.contains('-'))
+}
+
+fn state(member: &MemberRelease, newest: &MemberRelease, status: &UpgradeStatus) -> String {
+    if rank(member) < rank(newest) {
+        return format!("to upgrade: install {} there, then: seedbed cluster upgrade {}", newest.version, member.name);
+    }
+    if member.level <= status.level {
+        return "up to date".to_owned();
+    }
+    let word = if member.blocked { "blocked" } else { "waits" };
+    let when = if status.manual { "it is finalized" } else { "all have it" };
+    format!("{word}: level {} begins when {when}", member.level)
+}
+
+/// What raises the level; `None` when that is happening already.
+fn way_back(status: &UpgradeStatus) -> Option<String> {
+    let lagging = status.members.iter().filter(|member| member.level <= status.level);
+    let lagging: Vec<&str> = lagging.map(|member| member.name.as_str()).collect();
+    let follow = match lagging.len() {
+        _ if status.manual => return Some("once all have it: seedbed cluster upgrade --finalize".to_owned()),
+        0 => return None,
+        1 => "follows",
+        _ => "follow",
+    };
+    Some(format!("by itself when {} {follow}; to decide yourself: cluster.upgrade=manual", lagging.join(", ")))
+}

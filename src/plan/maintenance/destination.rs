@@ -1,0 +1,77 @@
+//! Where an instance goes when its member is evacuated or restored.
+
+use super::situation::Situation;
+use crate::kinds::Kind;
+use crate::kinds::instance::{EvacuationPolicy, Instance};
+use crate::kinds::records::maintenance::Evacuation;
+use crate::model::{MemberName, Object, PlacementPolicy};
+use crate::plan::scheduler::{self, Cluster, Load, Request};
+
+/// What becomes of an instance.
+pub enum Destination {
+    /// It moves to this member.
+    Member(MemberName),
+    /// It is stopped where it is, for this reason.
+    Stays(String),
+    /// It is where it belongs.
+    Reached,
+    /// That depends on a member which is silent, and not yet offline.
+    Undecided,
+}
+
+/// Decides that for the evacuation of `home`.
+///
+/// # Errors
+/// Why it cannot go where it has to.
+pub fn destination(
+    now: &Situation,
+    (evacuation, home): (&Evacuation, &MemberName),
+    instance: &Object,
+) -> Result<Destination, String> {
+    let is_home = instance.assigned().any(|(member, _)| member == home);
+    match (evacuation.is_cordoned(), is_home) {
+        (true, true) => away(now, instance, home, EvacuationPolicy::of(instance, &now.state, &evacuation.mode)?),
+        (true, false) | (false, true) => Ok(Destination::Reached),
+        (false, false) if evacuation.mode == Evacuation::SKIP => Ok(Destination::Reached),
+        (false, false) if !now.answers(home) => Ok(Destination::Undecided),
+        (false, false) => choose(now, instance, std::slice::from_ref(home), Some(home)),
+    }
+}
+
+fn away(
+    now: &Situation,
+    instance: &Object,
+    home: &MemberName,
+    policy: EvacuationPolicy,
+) -> Result<Destination, String> {
+    if let Some(reason) = policy.stays {
+        return Ok(Destination::Stays(reason));
+    }
+    let mut others = now.state.members();
+    others.retain(|member| member != home);
+    match choose(now, instance, &others, None) {
+        Err(_) if others.iter().any(|it| !now.answers(it) && !now.is_offline(it)) => Ok(Destination::Undecided),
+        Err(reason) if !policy.must_move => Ok(Destination::Stays(reason)),
+        chosen => chosen,
+    }
+}
+
+fn choose(
+    now: &Situation,
+    instance: &Object,
+    members: &[MemberName],
+    named: Option<&MemberName>,
+) -> Result<Destination, String> {
+    if members.is_empty() {
+        return Err("there is no other member".to_owned());
+    }
+    let request = Request {
+        policy: PlacementPolicy::One,
+        named: named.into_iter().cloned().collect(),
+        stored: None,
+        requirements: Kind::requirements(&Instance, &instance.key, &instance.spec, &now.state),
+    };
+    let cluster = Cluster { state: &now.state, members, liveness: &now.liveness, here: &now.here };
+    let chosen = scheduler::choose(&request, &scheduler::candidates(&instance.key.kind, cluster, &Load::default()))?;
+    Ok(chosen.into_iter().next().map_or(Destination::Undecided, Destination::Member))
+}

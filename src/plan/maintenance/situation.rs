@@ -1,0 +1,83 @@
+//! The input of decisions about maintenance.
+
+use std::collections::BTreeSet;
+
+use crate::kinds::Resource as _;
+use crate::kinds::cluster_group::ClusterGroup;
+use crate::kinds::instance::Instance;
+use crate::kinds::member::id_of;
+use crate::kinds::profile::Profile;
+use crate::kinds::project::Project;
+use crate::kinds::records::maintenance::{Evacuation, Finalization, RollingRestart};
+use crate::kinds::storage_volume::StorageVolume;
+use crate::model::{ClusterState, Key, KindName, Liveness, MemberId, MemberName, ReadSet};
+use crate::plan::lxd::{ApiRequest, Stamp};
+
+/// The cluster at one moment.
+#[derive(Clone, Debug)]
+pub struct Situation {
+    /// What is stored.
+    pub state: ClusterState,
+    /// Which members answer.
+    pub liveness: Liveness,
+    /// `cluster.offline_threshold`.
+    pub offline_after_ms: u64,
+    /// The members that vote.
+    pub voters: BTreeSet<MemberId>,
+    /// The member that decides.
+    pub here: MemberName,
+    /// The time, and who asks.
+    pub stamp: Stamp,
+}
+
+impl Situation {
+    /// The read set of decisions that look at no instance.
+    pub fn of_members() -> ReadSet {
+        let kinds = [Key::MEMBER, Evacuation::KIND].map(KindName::from).into();
+        let keys = [Key::server(), Key::membership(), RollingRestart::key(), Finalization::key()].into();
+        ReadSet { kinds, keys, ..ReadSet::default() }
+    }
+
+    /// The read set of all others.
+    pub fn of_instances() -> ReadSet {
+        let mut reads = Self::of_members();
+        let kinds = [Instance::KIND, Profile::KIND, Project::KIND, StorageVolume::KIND, ClusterGroup::KIND];
+        reads.kinds.extend(kinds.map(KindName::from));
+        reads
+    }
+
+    /// The name of a member; `None` when it has left.
+    pub fn name_of(&self, id: MemberId) -> Option<MemberName> {
+        self.state.of_kind(Key::MEMBER).find(|it| id_of(it) == id).map(|it| MemberName(it.key.name.clone()))
+    }
+
+    /// Whether a member answers.
+    pub fn answers(&self, member: &MemberName) -> bool {
+        *member == self.here || self.liveness.is_reachable(member)
+    }
+
+    /// Whether a member has been silent for longer than an election or a restart takes.
+    pub fn is_offline(&self, member: &MemberName) -> bool {
+        !self.answers(member) && self.liveness.silent_ms(member).is_some_and(|ms| ms >= self.offline_after_ms)
+    }
+
+    /// Why the others would have no quorum without a member. Evacuated ones may be switched off at any moment.
+    pub fn quorum_risk(&self, member: MemberId) -> Option<String> {
+        let name = self.name_of(member).filter(|_| self.voters.contains(&member))?;
+        let absence = |other: MemberName| match Evacuation::of(&self.state, &other) {
+            _ if !self.answers(&other) => Some(format!("; {other} does not answer")),
+            Some(evacuation) if evacuation.is_cordoned() => Some(format!("; {other} is evacuated")),
+            Some(_) | None => None,
+        };
+        let others = self.voters.iter().filter(|id| **id != member).filter_map(|id| self.name_of(*id));
+        let absent: Vec<String> = others.filter_map(absence).collect();
+        let (all, left) = (self.voters.len(), self.voters.len() - 1 - absent.len());
+        (left <= all / 2).then(|| {
+            format!("without {name} the cluster would have no quorum ({left} of {all} voters{})", absent.concat())
+        })
+    }
+
+    pub(super) fn request<'a>(&'a self, key: &'a Key) -> ApiRequest<'a> {
+        ApiRequest { state: &self.state, liveness: &self.liveness, here: &self.here, key, stamp: self.stamp.clone() }
+    }
+}

@@ -1,0 +1,8 @@
+//! Maintenance of members: evacuations and upgrades. [`crate::plan::maintenance`] decides, and this commits.
+
+pub mod evacuation;
+pub mod evacuator;
+pub mod release;
+pub mod situation;
+pub mod status;
+pub mod upgrade;

@@ -1,0 +1,49 @@
+//! The statuses that maintenance gives to members: Blocked, Evacuating, Evacuated and Restoring.
+
+use super::release::Release;
+use crate::api::ApiError;
+use crate::kinds::member::id_of;
+use crate::kinds::records::maintenance::Evacuation;
+use crate::model::{Level, Object};
+use crate::service::error::store_failed;
+use crate::service::replica::Replica;
+
+/// The data for these statuses.
+pub struct Maintenance {
+    level: Level,
+    releases: Vec<(String, Release)>,
+    evacuations: Vec<Evacuation>,
+}
+
+impl Maintenance {
+    /// Reads the current data.
+    pub fn read(replica: &Replica) -> Result<Self, ApiError> {
+        let store = replica.store();
+        let evacuations = store.list(Evacuation::KIND).map_err(store_failed)?;
+        Ok(Self {
+            level: store.level(),
+            releases: replica.members()?.into_iter().map(|it| (it.key.name, Release::of(&it.spec))).collect(),
+            evacuations: evacuations.iter().filter_map(|record| record.spec.read().ok()).collect(),
+        })
+    }
+
+    /// The status and the message of a member that answers; `None` when it is in service.
+    pub fn status(&self, member: &Object) -> Option<(&'static str, String)> {
+        let evacuation = self.evacuations.iter().find(|it| it.member == id_of(member));
+        let blocked = self.blocked(&member.key.name, &Release::of(&member.spec)).map(|reason| ("Blocked", reason));
+        blocked.or_else(|| evacuation.map(|it| (it.status(), it.progress())))
+    }
+
+    /// Why a member that runs `release` is blocked, if it is.
+    pub fn blocked(&self, member: &str, release: &Release) -> Option<String> {
+        if release.level_min <= self.level {
+            return None;
+        }
+        let lagging = self.releases.iter().filter(|(name, other)| name != member && other.level < release.level_min);
+        let lagging: Vec<&str> = lagging.map(|(name, _)| name.as_str()).collect();
+        Some(match lagging.is_empty() {
+            true => format!("waiting for level {} to be finalized", release.level_min),
+            false => format!("waiting for other nodes to be upgraded: {}", lagging.join(", ")),
+        })
+    }
+}
