@@ -24,6 +24,7 @@ mod lab;
 mod leftovers;
 mod lessons;
 mod lxc;
+mod maintenance;
 mod monitoring;
 mod objects;
 mod outages;

@@ -1,0 +1,183 @@
+//! Members of different releases in one cluster.
+
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
+use std::time::Duration;
+
+use seedbed::model::Level;
+use serde_json::json;
+
+use super::programs::{NEXT, Program};
+use super::{PATIENCE, assert_cancelled, form, refused, stall, upgrade, wait_instances, wait_member, wait_whole};
+use crate::book::Page;
+use crate::lab::{Lab, Node, wait_for, with_three};
+
+const OLD: u64 = Level::NEWEST.0;
+const NEW: u64 = NEXT.0;
+const AT_HOME: &str = "c1 Running node1";
+
+/// Runs a test with three members of the current release, and an instance on the first.
+fn with_cluster(test: impl FnOnce(&mut Lab)) {
+    with_three(|lab| {
+        lab.nodes.iter_mut().for_each(|node| Program::Current.start(node));
+        lab.nodes.iter().for_each(Node::wait_ready);
+        form(lab, "instances: [{name: c1, state: running, members: {node1: {}}}]");
+        test(lab);
+    });
+}
+
+fn install(lab: &Lab, program: Program) {
+    lab.nodes.iter().for_each(|node| program.install(node));
+}
+
+/// Waits until all members know the level of the cluster, and those of their programs.
+fn wait_levels(lab: &Lab, common: u64, spoken: [u64; 3]) {
+    for node in &lab.nodes {
+        wait_for(&format!("level {common} of {spoken:?} on {}", node.name), PATIENCE, || {
+            let status = upgrade(node);
+            status["level"] == common && (0..3_usize).all(|at| status["members"][at]["level"] == spoken[at])
+        });
+    }
+    wait_whole(lab);
+}
+
+/// Creates profiles through one member after the other until `stop` ends. Returns those that were acknowledged.
+fn write_until(lab: &Lab, stop: &Receiver<()>) -> Vec<String> {
+    let turns = lab.nodes.iter().cycle().enumerate();
+    let turns = turns.take_while(|_| stop.recv_timeout(Duration::from_millis(40)) == Err(RecvTimeoutError::Timeout));
+    let create = |(number, node): (usize, &Node)| {
+        let (status, _) = node.request("POST", "/1.0/profiles", Some(&json!({"name": format!("p{number}")})));
+        (status == 201).then(|| format!("/1.0/profiles/p{number}"))
+    };
+    turns.filter_map(create).collect()
+}
+
+#[test]
+fn three_members_roll_both_ways_under_load_until_the_level_is_finalized() {
+    with_cluster(|lab| {
+        let shared: &Lab = lab;
+        let written = std::thread::scope(|scope| {
+            let (running, stop) = channel::<()>();
+            let writer = scope.spawn(move || write_until(shared, &stop));
+            roll_both_ways(shared);
+            drop(running);
+            writer.join().expect("its profiles")
+        });
+        assert!(written.len() > 9, "only {written:?}");
+        lab.nodes[1].run_ok(&["profile", "create", "at-the-new-level"]);
+        for node in &lab.nodes {
+            wait_for("every acknowledged write", PATIENCE, || {
+                let all = node.get("/1.0/profiles").unwrap_or_default().to_string();
+                all.contains("at-the-new-level") && written.iter().all(|path| all.contains(&format!("\"{path}\"")))
+            });
+        }
+
+        Program::Current.install(&lab.nodes[0]);
+        refused(&lab.nodes[1], "cluster upgrade node1", 1, &format!("level {NEW} is finalized"));
+        wait_instances(&lab.nodes[0], AT_HOME);
+        let node = &mut lab.nodes[2];
+        node.stop();
+        Program::Current.start(node);
+        node.wait_dead();
+        assert!(node.log().contains(&format!("this cluster has switched to level {NEW}")), "{}", node.log());
+        Program::Next.start(node);
+        wait_levels(lab, NEW, [NEW; 3]);
+    });
+}
+
+fn roll_both_ways(lab: &Lab) {
+    let one = &lab.nodes[0];
+    install(lab, Program::Next);
+    Page::section("docs/operating/upgrading.md", "Member by member").run_rest(lab);
+    wait_levels(lab, OLD, [NEW, NEW, OLD]);
+    assert!(lab.nodes[1].log().contains("root: get it from its last member"), "c1 has been there");
+    refused(one, "cluster upgrade --finalize", 5, "upgrade node3 first");
+
+    let mut page = Page::section("docs/operating/upgrading.md", "Keeping the way back open");
+    page.run_until(lab, "seedbed cluster upgrade --all");
+    wait_levels(lab, OLD, [NEW; 3]);
+    install(lab, Program::Current);
+    page.run(one, "seedbed cluster upgrade --all");
+    wait_levels(lab, OLD, [OLD; 3]);
+    wait_instances(one, AT_HOME);
+
+    install(lab, Program::Next);
+    one.run_ok(&["cluster", "upgrade", "--all", "--no-evacuate"]);
+    wait_levels(lab, OLD, [NEW; 3]);
+    page.run_rest(lab);
+    wait_levels(lab, NEW, [NEW; 3]);
+}
+
+#[test]
+fn a_member_that_needs_the_next_level_is_blocked_until_the_last_one_has_it() {
+    with_cluster(|lab| {
+        lab.nodes[0].stop();
+        Program::Demanding.start(&mut lab.nodes[0]);
+        wait_levels(lab, OLD, [NEW, OLD, OLD]);
+        let (one, three) = (&lab.nodes[0], &lab.nodes[2]);
+        wait_member(three, "node1", "Blocked", "waiting for other nodes to be upgraded: node2, node3");
+        assert!(three.run_ok(&["cluster", "list"]).contains("BLOCKED"));
+        assert_eq!(one.request("GET", "/1.0", None).0, 503);
+        Page::section("docs/operating/upgrading.md", "Blocked members").run_rest(lab);
+
+        install(lab, Program::Demanding);
+        one.run_ok(&["cluster", "upgrade", "node2"]);
+        wait_member(three, "node2", "Blocked", "waiting for other nodes to be upgraded: node3");
+        wait_whole(lab);
+        three.run_ok(&["apply", &lab.write("more.yaml", "profiles: [{name: meanwhile}]")]);
+        assert_eq!(three.run_ok(&["exec", "c1", "--", "hostname"]).trim(), "c1");
+
+        three.run_ok(&["cluster", "upgrade", "node3"]);
+        wait_levels(lab, NEW, [NEW; 3]);
+        one.wait_members(3, "Online");
+        wait_instances(one, AT_HOME);
+    });
+}
+
+#[test]
+fn a_rolling_restart_can_be_cancelled_outlives_a_crash_and_is_not_held_up_by_the_dead() {
+    with_cluster(|lab| {
+        let three = &lab.nodes[2];
+        Program::Broken.install(&lab.nodes[0]);
+        refused(three, "cluster upgrade node1 node2", 1, "node1 was not restarted");
+        three.wait_members(3, "Online");
+
+        install(lab, Program::Demanding);
+        stall(&lab.nodes[1], "c1");
+        let begin = || {
+            let command = three.spawn(&["cluster", "upgrade", "node1", "node2"]);
+            let stalled = "[1/2] Evacuating node1: Moving instance/c1";
+            wait_for(stalled, PATIENCE, || upgrade(three)["restart"]["message"] == stalled);
+            command
+        };
+        let command = begin();
+        refused(three, "cluster upgrade node3", 5, "a rolling restart is under way");
+        lab.nodes[1].run_ok(&["cluster", "upgrade", "--cancel"]);
+        assert_cancelled(command);
+        three.wait_members(3, "Online");
+        wait_instances(three, AT_HOME);
+        wait_levels(lab, OLD, [OLD; 3]);
+
+        let mut command = begin();
+        command.kill().and_then(|()| command.wait()).expect("its end");
+        lab.nodes.iter_mut().for_each(Node::kill9);
+        stall(&lab.nodes[1], "nothing");
+        for (node, program) in lab.nodes.iter_mut().zip([Program::Demanding, Program::Demanding, Program::Current]) {
+            program.start(node);
+        }
+        for node in &lab.nodes[..2] {
+            wait_for("its restart", PATIENCE, || node.log().contains("restarting as the installed program"));
+        }
+        wait_for("the end", PATIENCE, || upgrade(&lab.nodes[2])["restart"]["state"] == "done");
+        wait_levels(lab, OLD, [NEW, NEW, OLD]);
+
+        lab.nodes[2].stop();
+        let one = &lab.nodes[0];
+        wait_for("the silence of node3", PATIENCE, || {
+            let members = upgrade(one)["members"].clone();
+            members[1]["online"] == true && members[2]["online"] == false
+        });
+        refused(one, "cluster upgrade node2", 5, "no quorum (1 of 3 voters; node3 does not answer)");
+        one.run_ok(&["cluster", "remove", "node3", "--force", "--yes"]);
+        wait_instances(one, AT_HOME);
+    });
+}
