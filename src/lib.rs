@@ -105,6 +105,8 @@ pub mod watch;
 
 pub mod service;
 
+pub mod status;
+
 pub mod http;
 
 pub mod daemon;

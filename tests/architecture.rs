@@ -84,7 +84,6 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/cli/command/noun/mod.rs", 2, "an option"),
     ("src/cli/command/source.rs", 1, "a field"),
     ("src/cli/sandbox/show.rs", 2, "a word for people"),
-    ("src/cli/status_view/render.rs", 1, "a word for people"),
     ("src/host/linux/storage/mod.rs", 1, "a key of pools"),
     ("src/http/seedbed/metrics/figures.rs", 2, "labels"),
     ("src/manifest/lint/references.rs", 1, "a field"),
@@ -97,6 +96,7 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/service/access/trust.rs", 3, "a field, and who acts as the audit trail has it"),
     ("src/service/cluster/shared_certificate.rs", 1, "a word for people"),
     ("src/service/extensions.rs", 1, "an extension of LXD's API"),
+    ("src/status/diagnosis.rs", 1, "a word for people"),
     ("src/store/log/mod.rs", 1, "a key of the log's own table"),
 ];
 

@@ -5,6 +5,7 @@ use super::failure::Failure;
 use super::layers::LayerArgs;
 use super::screen::{Palette, Screen};
 use crate::manifest::{self, Dialect, Layers, Loaded, Options, Source, Sources, Variables};
+pub use crate::model::plural;
 use crate::model::{Finding, Severity, Timestamp};
 
 /// Manifests that were read, and what they declare.
@@ -125,11 +126,6 @@ impl Input {
 /// How many findings have this severity.
 pub fn count(findings: &[Finding], severity: Severity) -> usize {
     findings.iter().filter(|finding| finding.severity == severity).count()
-}
-
-/// `1 error`, `2 errors`.
-pub fn plural(count: usize, noun: &str) -> String {
-    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }
 
 fn read_stdin() -> Result<Vec<u8>, Failure> {

@@ -1,22 +1,21 @@
 //! Renders the status for people.
 
-use super::{Cell, DEGRADED, Moment, Row, State, StatusView};
 use crate::api::RunningStep;
-use crate::cli::input::plural;
 use crate::cli::screen::{Palette, Table};
 use crate::model::{MemberName, Phase};
+use crate::status::{Cell, DEGRADED, Moment, Row, State, StatusView};
 
 /// With more members than this, one column has their number: a row of a hundred words would help nobody.
 const COLUMNS_MAX: usize = 8;
 
 impl StatusView {
     /// The table, with long steps, problems and notices below it.
-    pub fn render(&self, palette: Palette, moment: &Moment) -> String {
+    pub(in crate::cli) fn render(&self, palette: Palette, moment: &Moment) -> String {
         above(self.table(palette).aligned(palette), &self.notes(moment))
     }
 
     /// The same for a terminal of this width.
-    pub fn render_in(&self, palette: Palette, moment: &Moment, width: usize) -> String {
+    pub(in crate::cli) fn render_in(&self, palette: Palette, moment: &Moment, width: usize) -> String {
         above(self.table_in(palette, width).aligned_in(palette, width), &self.notes(moment))
     }
 
@@ -25,20 +24,20 @@ impl StatusView {
     }
 
     /// Problems and notices. Indented lines say what to do about the line above.
-    pub fn problems(&self, moment: &Moment) -> Vec<String> {
+    pub(in crate::cli) fn problems(&self, moment: &Moment) -> Vec<String> {
         let mut lines = self.troubles(moment);
         lines.extend(self.notices_at(moment).flat_map(|notice| notice.lines(moment)));
         lines
     }
 
     /// The table for a terminal of this width: members share one column if theirs do not fit.
-    pub fn table_in(&self, palette: Palette, width: usize) -> Table {
+    pub(in crate::cli) fn table_in(&self, palette: Palette, width: usize) -> Table {
         let table = self.table(palette);
         if table.fits(width) || self.members.len() == 1 { table } else { self.layout(palette, false) }
     }
 
     /// One row for each object, one column for each member.
-    pub fn table(&self, palette: Palette) -> Table {
+    pub(in crate::cli) fn table(&self, palette: Palette) -> Table {
         self.layout(palette, self.members.len() <= COLUMNS_MAX)
     }
 
@@ -57,30 +56,6 @@ impl StatusView {
             table.push(cells);
         }
         table
-    }
-
-    /// `5 objects: 4 converged, 1 waits · 3 members, 1 offline · revision 12`.
-    pub fn summary(&self) -> String {
-        if let Some(outdated) = &self.outdated {
-            let objects = plural(self.rows.len(), "object");
-            let them = if self.rows.len() == 1 { "it" } else { "them" };
-            return format!("{objects}, as {} last knew {them} · revision {}", outdated.member, self.revision);
-        }
-        let open = self.rows.len() - self.converged();
-        let mut objects = format!("{}: {} converged", plural(self.rows.len(), "object"), self.converged());
-        match open {
-            0 => {}
-            1 => objects.push_str(", 1 waits"),
-            _ => objects.push_str(&format!(", {open} wait")),
-        }
-        let mut members = plural(self.members.len(), "member");
-        if !self.silent.is_empty() {
-            members.push_str(&format!(", {} offline", self.silent.len()));
-        }
-        if !self.log_troubles.is_empty() {
-            members.push_str(&format!(", {} degraded", self.log_troubles.len()));
-        }
-        format!("{objects} · {members} · revision {}", self.revision)
     }
 }
 

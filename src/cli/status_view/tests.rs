@@ -5,10 +5,14 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::*;
+use crate::api::{ObjectsReply, RunningStep};
 use crate::cli::screen::Palette;
 use crate::kinds::records::confirmation::PendingConfirmation;
 use crate::model;
-use crate::model::{Assignment, Condition, ConditionState, Config, Placement, PlacementPhase, Spec};
+use crate::model::{
+    Assignment, Condition, ConditionState, Config, Generation, Key, LastSeen, MemberName, Object, Phase, Placement,
+    PlacementPhase, PlacementPolicy, Revision, Spec, Timestamp,
+};
 
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 

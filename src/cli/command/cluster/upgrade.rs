@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use clap::{ArgGroup, Args};
 use serde_json::json;
 
-use crate::api::maintenance::{MemberRelease, RestartStatus, UpgradePost, UpgradeStatus};
+use crate::api::maintenance::{RestartStatus, UpgradePost, UpgradeStatus};
 use crate::api::paths;
 use crate::cli::duration;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::{Format, Table};
 use crate::cli::session::{Session, failure};
-use crate::model::Level;
+use crate::status::upgrade::{rank, state, way_back};
 
 /// How often the progress is read.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -130,35 +130,4 @@ fn show(status: &UpgradeStatus, session: &Session) -> Result<(), Failure> {
         session.screen.say(&format!("Going back is open until the level is raised ({advice})."));
     }
     Ok(())
-}
-
-/// Orders releases: a pre-release comes before its version.
-fn rank(member: &MemberRelease) -> (Level, Vec<u64>, bool) {
-    let numbers = member.version.split(['-', '+']).next().unwrap_or_default().split('.');
-    (member.level, numbers.filter_map(|number| number.parse().ok()).collect(), !member.version.contains('-'))
-}
-
-fn state(member: &MemberRelease, newest: &MemberRelease, status: &UpgradeStatus) -> String {
-    if rank(member) < rank(newest) {
-        return format!("to upgrade: install {} there, then: seedbed cluster upgrade {}", newest.version, member.name);
-    }
-    if member.level <= status.level {
-        return "up to date".to_owned();
-    }
-    let word = if member.blocked { "blocked" } else { "waits" };
-    let when = if status.manual { "it is finalized" } else { "all have it" };
-    format!("{word}: level {} begins when {when}", member.level)
-}
-
-/// What raises the level; `None` when that is happening already.
-fn way_back(status: &UpgradeStatus) -> Option<String> {
-    let lagging = status.members.iter().filter(|member| member.level <= status.level);
-    let lagging: Vec<&str> = lagging.map(|member| member.name.as_str()).collect();
-    let follow = match lagging.len() {
-        _ if status.manual => return Some("once all have it: seedbed cluster upgrade --finalize".to_owned()),
-        0 => return None,
-        1 => "follows",
-        _ => "follow",
-    };
-    Some(format!("by itself when {} {follow}; to decide yourself: cluster.upgrade=manual", lagging.join(", ")))
 }

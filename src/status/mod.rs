@@ -1,8 +1,8 @@
-//! The status of every object on every member, as a value that `status`, `apply` and `sandbox` show.
+//! The status of every object on every member, as a value that `status`, `apply` and the web page show.
 
 mod cell;
 mod notice;
-mod render;
+pub mod upgrade;
 mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -156,7 +156,7 @@ impl StatusView {
     }
 
     /// The notices that are still valid at a moment.
-    fn notices_at(&self, moment: &Moment) -> impl Iterator<Item = &Notice> {
+    pub fn notices_at(&self, moment: &Moment) -> impl Iterator<Item = &Notice> {
         self.notices.iter().filter(|notice| !notice.is_over(moment))
     }
 
@@ -250,6 +250,4 @@ fn silent(liveness: &BTreeMap<MemberName, LastSeen>) -> BTreeMap<MemberName, Tim
 }
 
 pub mod diagnosis;
-#[cfg(test)]
-mod tests;
 pub mod time;

@@ -46,7 +46,6 @@ impl Moment {
     }
 
     /// This moment, in UTC.
-    #[cfg(test)]
     pub fn utc(now: Timestamp) -> Self {
         Self { now, zone: TimeZone::UTC, skew: Skew::default() }
     }

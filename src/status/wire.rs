@@ -49,7 +49,8 @@ fn step(step: &RunningStep) -> Value {
 }
 
 impl Row {
-    fn json(&self) -> Value {
+    /// The row as JSON.
+    pub fn json(&self) -> Value {
         let members: Map<String, Value> =
             self.cells.iter().map(|(member, cell)| (member.to_string(), cell.json())).collect();
         let mut value = json!({

@@ -3,10 +3,33 @@
 use std::collections::BTreeSet;
 
 use super::{Cell, Moment, Row, State, StatusView};
-use crate::cli::input::plural;
-use crate::model::{MemberName, Phase, Revision};
+use crate::model::{MemberName, Phase, Revision, plural};
 
 impl StatusView {
+    /// `5 objects: 4 converged, 1 waits · 3 members, 1 offline · revision 12`.
+    pub fn summary(&self) -> String {
+        if let Some(outdated) = &self.outdated {
+            let objects = plural(self.rows.len(), "object");
+            let them = if self.rows.len() == 1 { "it" } else { "them" };
+            return format!("{objects}, as {} last knew {them} · revision {}", outdated.member, self.revision);
+        }
+        let open = self.rows.len() - self.converged();
+        let mut objects = format!("{}: {} converged", plural(self.rows.len(), "object"), self.converged());
+        match open {
+            0 => {}
+            1 => objects.push_str(", 1 waits"),
+            _ => objects.push_str(&format!(", {open} wait")),
+        }
+        let mut members = plural(self.members.len(), "member");
+        if !self.silent.is_empty() {
+            members.push_str(&format!(", {} offline", self.silent.len()));
+        }
+        if !self.log_troubles.is_empty() {
+            members.push_str(&format!(", {} degraded", self.log_troubles.len()));
+        }
+        format!("{objects} · {members} · revision {}", self.revision)
+    }
+
     /// The lines under the table: messages of members, then members that do not answer, then members with trouble in
     /// their log.
     pub fn troubles(&self, moment: &Moment) -> Vec<String> {
