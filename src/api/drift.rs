@@ -22,6 +22,16 @@ pub struct DriftRequest {
     pub source: Option<String>,
 }
 
+/// The body of `POST /1.0/seedbed/drift/adopt` and `/revert`.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DriftResolution {
+    /// The object.
+    pub key: Key,
+    /// The generation that the caller has seen. Another one is refused with 412.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub generation: Option<Generation>,
+}
+
 /// A drift report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DriftReport {
@@ -118,5 +128,27 @@ impl DriftReport {
     /// The objects with such differences.
     pub fn objects(&self) -> BTreeSet<&Key> {
         self.unexpected().map(|item| &item.key).collect()
+    }
+}
+
+impl DriftItem {
+    /// The declared value, for people.
+    pub fn declared_text(&self) -> String {
+        match &self.declared {
+            _ if self.secret => "(secret)".to_owned(),
+            Some(value) => value.clone(),
+            None if self.field.starts_with("host@") => "as created".to_owned(),
+            None => "(none)".to_owned(),
+        }
+    }
+
+    /// The present value, or one line for each step of the repair.
+    pub fn found_text(&self) -> String {
+        match (&self.found, self.steps.as_slice()) {
+            _ if self.secret => "(another secret)".to_owned(),
+            (_, steps @ [_, ..]) => format!("needs: {}", steps.join("\nneeds: ")),
+            (Some(value), []) => value.clone(),
+            (None, []) => "(none)".to_owned(),
+        }
     }
 }

@@ -34,7 +34,9 @@ pub use cluster::{
     Certificate, CertificateAdd, CertificateToken, Cluster, ClusterCertificatePut, ClusterGroup, ClusterGroupPut,
     ClusterMember, ClusterMemberPut, ClusterPut, JoinToken, MemberConfigKey,
 };
-pub use drift::{DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember};
+pub use drift::{
+    DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, DriftResolution, HostFinding, PendingItem, UnknownMember,
+};
 pub use envelope::{ApiError, Envelope, Kind};
 pub use event::{Event, EventPosition, Lifecycle, MemberEvent, Requestor};
 pub use exec::{ControlMessage, InstanceConsolePost, InstanceExecPost, WindowSize};
@@ -55,7 +57,7 @@ pub use project::{ProjectResource, ProjectState};
 pub use seedbed::{
     ApplyReply, ApplyRequest, ClusterSection, ClusterTime, ConfirmState, DeclaredMember, InitOutcome, InitReply,
     InitRequest, LeftApply, LeftObject, ManageRequest, ObjectsReply, PendingApply, PlanRequest, RunningStep,
-    SavePlanRequest, UndeleteRequest,
+    SavePlanRequest, UiLink, UndeleteRequest,
 };
 pub use server::{Environment, ServerInfo, ServerPut, VERSION, extensions_digest};
 pub use snapshot::{InstanceSnapshotPost, InstanceSnapshotPut, InstanceSnapshotsPost};

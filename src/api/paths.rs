@@ -68,6 +68,12 @@ pub const FINALIZE: &str = "/1.0/seedbed/upgrade/finalize";
 pub const STEPS: &str = "/1.0/seedbed/steps";
 /// Drift.
 pub const DRIFT: &str = "/1.0/seedbed/drift";
+/// Adopts the drift of an object.
+pub const DRIFT_ADOPT: &str = "/1.0/seedbed/drift/adopt";
+/// Reverts the drift of an object.
+pub const DRIFT_REVERT: &str = "/1.0/seedbed/drift/revert";
+/// Links to the web page.
+pub const UI_LINKS: &str = "/1.0/seedbed/ui-links";
 /// The audit log.
 pub const AUDIT: &str = "/1.0/seedbed/audit";
 /// The verification of the audit log.

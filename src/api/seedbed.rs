@@ -107,6 +107,17 @@ pub struct UndeleteRequest {
     pub keys: Vec<Key>,
 }
 
+/// The response of `POST /1.0/seedbed/ui-links`.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+pub struct UiLink {
+    /// The link, which works once. It contains a secret.
+    pub url: String,
+    /// How long it is good.
+    pub expires_in_seconds: u64,
+    /// The SHA-256 of the certificate that the browser is shown.
+    pub fingerprint: String,
+}
+
 /// The response of `GET /1.0/seedbed/clock`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterTime {

@@ -42,6 +42,11 @@ pub fn last_desired<'a>(objects: impl Iterator<Item = &'a Object>, state: &Clust
     Desired { objects: declared.collect() }
 }
 
+/// The last applied declaration of one object; empty when it has none.
+pub fn last_desired_of(object: &Object) -> Desired {
+    Desired { objects: last_declared(object).map(|declared| (object.key.clone(), declared)).into_iter().collect() }
+}
+
 fn last_declared(object: &Object) -> Option<Declared> {
     let applied = object.applied.as_ref().filter(|_| object.phase != Phase::Deleting)?;
     let DeclaredConfigs { mut members, here } = DeclaredConfigs::read(Some(applied));

@@ -1,17 +1,18 @@
 //! `seedbed drift`: shows what differs from the manifests or on members, who changed it and since when. It changes
-//! nothing.
+//! nothing, unless it is told to adopt a change or to put it back.
 
 mod expect;
 
 use clap::Args;
 
-use crate::api::{DriftItem, DriftReport, DriftRequest, paths};
+use crate::api::{DriftReport, DriftRequest, DriftResolution, paths};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::input::{Input, plural};
 use crate::cli::screen::{Screen, Table};
 use crate::cli::session::{Session, failure};
 use crate::cli::status_view::Moment;
+use crate::model::Key;
 use expect::Expectations;
 
 /// The arguments of `seedbed drift`.
@@ -26,6 +27,12 @@ pub struct DriftArgs {
     /// A file of expected drift, one entry a line: KEY FIELD [until=2026-12-31] REASON; `*` is any field
     #[arg(long, value_name = "FILE")]
     expect: Option<std::path::PathBuf>,
+    /// Take what was changed by hand in this object as declared, until a manifest declares it again
+    #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "source", "expect", "put_back"])]
+    adopt: Option<Key>,
+    /// Apply the last declaration of this object again
+    #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "source", "expect"])]
+    put_back: Option<Key>,
 }
 
 /// Shows drift. There is an exit code for drift, and one for members without an answer.
@@ -33,6 +40,13 @@ pub struct DriftArgs {
 /// # Errors
 /// Findings in the manifest, a file of expectations that cannot be read, or an error of the daemon.
 pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
+    if let Some(key) = &args.adopt {
+        return resolve(paths::DRIFT_ADOPT, key, "is adopted as it is: write that into its manifest too", session)
+            .await;
+    }
+    if let Some(key) = &args.put_back {
+        return resolve(paths::DRIFT_REVERT, key, "is put back as it was declared", session).await;
+    }
     let expectations = match &args.expect {
         Some(file) => Expectations::read(file)?,
         None => Expectations::default(),
@@ -58,6 +72,13 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     })
 }
 
+async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Result<Exit, Failure> {
+    let request = DriftResolution { key: key.clone(), generation: None };
+    session.client.post::<serde_json::Value>(path, &request).await.map_err(failure)?;
+    session.screen.say(&format!("{key} {outcome}"));
+    Ok(Exit::Done)
+}
+
 fn show(report: &DriftReport, screen: Screen) -> Result<(), Failure> {
     let value = serde_json::to_value(report).map_err(|cause| Failure::because("write the report", &cause))?;
     if report.drift.is_empty() && !screen.format.is_for_programs() && screen.list.is_none() {
@@ -72,28 +93,10 @@ fn show(report: &DriftReport, screen: Screen) -> Result<(), Failure> {
             (None, Some(by)) => by.chars().take(24).collect(),
             (None, None) => String::new(),
         };
-        let (declared, found) = (declared(item), found(item));
+        let (declared, found) = (item.declared_text(), item.found_text());
         table.push([item.key.to_string(), item.field.clone(), declared, found, since, by]);
     }
     screen.write_table(&table, &value)
-}
-
-fn declared(item: &DriftItem) -> String {
-    match &item.declared {
-        _ if item.secret => "(secret)".to_owned(),
-        Some(value) => value.clone(),
-        None if item.field.starts_with("host@") => "as created".to_owned(),
-        None => "(none)".to_owned(),
-    }
-}
-
-fn found(item: &DriftItem) -> String {
-    match (&item.found, item.steps.as_slice()) {
-        _ if item.secret => "(another secret)".to_owned(),
-        (_, steps @ [_, ..]) => format!("needs: {}", steps.join("\nneeds: ")),
-        (Some(value), []) => value.clone(),
-        (None, []) => "(none)".to_owned(),
-    }
 }
 
 fn summarize(report: &DriftReport, screen: Screen) {

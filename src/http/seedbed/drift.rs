@@ -7,8 +7,10 @@ use axum::extract::State;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 
-use crate::api::{DRIFT_FORMAT, DriftReport, DriftRequest, internal, paths};
+use crate::api::{DRIFT_FORMAT, DriftReport, DriftRequest, DriftResolution, internal, paths};
+use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
+use crate::model::Key;
 use crate::service::access::caller::Caller;
 use crate::service::blocking;
 use crate::service::error::store_failed;
@@ -16,6 +18,7 @@ use crate::service::peers::fanout;
 use crate::service::plans::drift::{
     DriftScope, LIMIT, add_edits, add_host_drift, add_missing, add_pending, inspect_host,
 };
+use crate::service::plans::resolve_drift;
 use crate::service::server::Server;
 use crate::service::sources;
 use crate::service::wire::parse;
@@ -23,13 +26,18 @@ use crate::store::AuditAsk;
 
 /// The routes for drift.
 pub fn routes() -> Router<Arc<Server>> {
-    Router::new().route(paths::DRIFT, post(drift)).route(internal::DRIFT, get(host_drift))
+    Router::new()
+        .route(paths::DRIFT, post(drift))
+        .route(paths::DRIFT_ADOPT, post(adopt))
+        .route(paths::DRIFT_REVERT, post(revert))
+        .route(internal::DRIFT, get(host_drift))
 }
 
-/// `GET /internal/drift`: the drift on this member's host.
-async fn host_drift(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
+/// `GET /internal/drift`: the drift on this member's host; with `?key=` that of one object.
+async fn host_drift((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.member()?;
-    ApiResponse::of(&inspect_host(&server).await?)
+    let only = query.value("key").and_then(|key| key.parse::<Key>().ok());
+    ApiResponse::of(&inspect_host(&server, only.as_ref()).await?)
 }
 
 /// `POST /1.0/seedbed/drift`.
@@ -40,7 +48,9 @@ async fn drift(State(server): State<Arc<Server>>, Extension(caller): Extension<C
     if let Some(name) = &request.source {
         sources::find(&server.replica.store(), name)?;
     }
-    let hosts = fanout::get(&server, internal::DRIFT, LIMIT, inspect_host(&server)).await?;
+    let only = request.desired.as_ref().filter(|it| it.objects.len() == 1).and_then(|it| it.objects.keys().next());
+    let path = format!("{}?key={}", internal::DRIFT, paths::escape(&only.map(Key::to_string).unwrap_or_default()));
+    let hosts = fanout::get(&server, &path, LIMIT, inspect_host(&server, only)).await?;
     let state = blocking::apart(|| server.replica.store().state()).map_err(store_failed)?;
     let history = server.replica.store().audit(&AuditAsk::default()).map_err(store_failed)?;
     let scope = DriftScope { request: &request };
@@ -52,4 +62,20 @@ async fn drift(State(server): State<Arc<Server>>, Extension(caller): Extension<C
     add_pending(&state, &scope, &mut report);
     report.drift.sort_by(|one, other| (&one.key, &one.field).cmp(&(&other.key, &other.field)));
     ApiResponse::of(&report)
+}
+
+/// `POST /1.0/seedbed/drift/adopt`.
+async fn adopt(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+    caller.trusted()?;
+    let request: DriftResolution = parse(&body)?;
+    resolve_drift::adopt(&server, &request, &caller.audit()).await?;
+    ApiResponse::done()
+}
+
+/// `POST /1.0/seedbed/drift/revert`.
+async fn revert(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+    caller.trusted()?;
+    let request: DriftResolution = parse(&body)?;
+    resolve_drift::revert(&server, &request, &caller.audit()).await?;
+    ApiResponse::done()
 }

@@ -1,6 +1,7 @@
 //! The comparison of one declared object with the stored one, by field and by member.
 
 pub mod choices;
+pub mod declared;
 pub mod fields;
 pub mod implied;
 pub mod locations;

@@ -24,7 +24,7 @@ pub const LIMIT: Duration = Duration::from_secs(60);
 /// The number of placements that are inspected in parallel.
 const PARALLEL_MAX: usize = 8;
 
-pub async fn inspect_host(server: &Server) -> Result<Vec<HostFinding>, ApiError> {
+pub async fn inspect_host(server: &Server, only: Option<&Key>) -> Result<Vec<HostFinding>, ApiError> {
     let node = server.replica.node();
     let mut placed = Vec::new();
     for kind in kinds::all().iter().filter(|kind| kind.placement_policy() != PlacementPolicy::Record) {
@@ -32,6 +32,7 @@ pub async fn inspect_host(server: &Server) -> Result<Vec<HostFinding>, ApiError>
         let all = node.store.list(kind.words().kind).map_err(store_failed)?;
         placed.extend(all.into_iter().filter(|object| is_made(object, &node.name)).map(|object| (actor, object)));
     }
+    placed.retain(|(_, object)| only.is_none_or(|key| key.unlocated() == object.key.unlocated()));
     let mut looks = Vec::new();
     for (actor, object) in placed {
         let me = node.name.clone();

@@ -6,4 +6,5 @@ pub mod drift;
 pub mod history;
 pub mod make;
 pub mod requests;
+pub mod resolve_drift;
 pub mod saved;

@@ -1,0 +1,84 @@
+//! The last applied declaration of an object beside what is stored: to show both, and to make the one follow the other.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use serde_json::{Map, Value};
+
+use super::fields::{between, between_configs};
+use super::merge::{APPLIED_HERE, APPLIED_MEMBERS, is_of_members};
+use super::placement::DeclaredConfigs;
+use crate::model::{MemberName, Object, Spec, own_of};
+use crate::plan::change::{FieldChange, PlannedChange};
+
+/// One field, without its values if they are secrets.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct ComparedField {
+    /// Its path, such as `config.ipv4.address`.
+    pub path: String,
+    /// What the last applied manifest said.
+    pub declared: Option<String>,
+    /// What is stored.
+    pub stored: Option<String>,
+}
+
+/// The keys of one member, or without a member the fields that all share.
+pub fn compared_fields(object: &Object, member: Option<&MemberName>) -> Vec<ComparedField> {
+    let key = &object.key;
+    let (declared, stored) = match member {
+        Some(member) => {
+            let DeclaredConfigs { members, mut here } = DeclaredConfigs::read(object.applied.as_ref());
+            let declared = own_of(&members, member).overlaid(&here.remove(member).unwrap_or_default());
+            let stored = object.placements.get(member).map(|it| it.config.clone()).unwrap_or_default();
+            (between_configs(key, None, &declared), between_configs(key, None, &stored))
+        }
+        None => {
+            let mut declared = object.applied.clone().unwrap_or_default();
+            declared.0.retain(|field, value| !is_of_members(field, value));
+            (between(key, None, &declared, &[]), between(key, None, &object.spec, &[]))
+        }
+    };
+    let shown = |field: &FieldChange| if field.secret { Some("(secret)".to_owned()) } else { field.after.clone() };
+    let mut fields: BTreeMap<String, ComparedField> = BTreeMap::new();
+    for field in &declared {
+        fields.entry(field.path.clone()).or_default().declared = shown(field);
+    }
+    for field in &stored {
+        fields.entry(field.path.clone()).or_default().stored = shown(field);
+    }
+    fields.into_iter().map(|(path, field)| ComparedField { path, ..field }).collect()
+}
+
+/// The declaration with the stored values wherever `drift` would change them. All else stays as it was declared.
+pub fn adopted(object: &Object, drift: &PlannedChange) -> Spec {
+    let mut declared = object.applied.clone().unwrap_or_default();
+    for field in &drift.fields {
+        take(&mut declared.0, &object.spec.0, &field.path);
+    }
+    for row in &drift.members {
+        let (member, stored) = (row.member.as_str(), object.placements.get(&row.member));
+        for field in &row.fields {
+            let path = field.path.as_str();
+            let is_here = declared.0.get(APPLIED_HERE).is_some_and(|here| here[member].get(path).is_some());
+            let of_members =
+                declared.0.entry(if is_here { APPLIED_HERE } else { APPLIED_MEMBERS }).or_insert(Value::Null);
+            of_members[member][path] = Value::from(stored.and_then(|it| it.config.value(path)).unwrap_or_default());
+        }
+    }
+    declared
+}
+
+/// Makes the value at a path the stored one. Keys may contain dots.
+fn take(declared: &mut Map<String, Value>, stored: &Map<String, Value>, path: &str) {
+    match stored.get(path) {
+        Some(value) => declared.insert(path.to_owned(), value.clone()),
+        None => declared.remove(path),
+    };
+    declared.retain(|key, value| {
+        let rest = path.strip_prefix(key.as_str()).and_then(|rest| rest.strip_prefix('.'));
+        let (Some(rest), Some(inner)) = (rest, value.as_object_mut()) else { return true };
+        let Some(held) = stored.get(key.as_str()).and_then(Value::as_object) else { return false };
+        take(inner, held, rest);
+        true
+    });
+}
