@@ -92,6 +92,14 @@ oracle: packages toolchain
 	cargo test --test oracle -- --ignored record --nocapture
 	cargo test --test oracle
 
+# The web page with 10,000 objects, and its pictures for docs/pictures, which are left in target/tmp. Some minutes.
+.PHONY: ui
+ui: packages toolchain
+	cargo test --test cluster ui::long -- --ignored --nocapture --test-threads 1
+
+# The tests of the web page drive a browser.
+test ui: PACKAGES += chromium curl openssl
+
 # Sends backups and an image to a real LXD, and takes its backups in. Less than a minute.
 .PHONY: interop
 interop: PACKAGES += lxd xz-utils

@@ -23,7 +23,9 @@
 //! | [`client`] | the typed HTTP client | model, api |
 //! | [`watch`] | watched directories and git checkouts: when to read them, and how to read them whole | model, host, kinds, manifest, plan, store |
 //! | `service` | the application layer: commits, objects, plans, instances, images, volumes, joins, trust, peers | model, host, api, kinds, manifest, plan, store, client |
-//! | `http` | the server: routes from the registry, envelope, authentication, streaming | model, host, api, kinds, plan, store, client, service |
+//! | [`status`] | stored objects to what the terminal and the web page say of them | model, api, kinds, plan |
+//! | [`ui`] | the web page: templates over what the API answers | model, api, kinds, plan, status |
+//! | `http` | the server: routes from the registry, envelope, authentication, streaming | model, host, api, kinds, plan, store, client, service, status, ui |
 //! | `daemon` | the composition root: the only place that picks `linux` or `fake` | all above |
 //! | [`cli`] | one file for each command, screens, exit codes | all above |
 //!
@@ -106,6 +108,8 @@ pub mod watch;
 pub mod service;
 
 pub mod status;
+
+pub mod ui;
 
 pub mod http;
 

@@ -8,7 +8,7 @@ use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Su
 use super::command::{
     adopt, apply, audit, backup, cluster, completions, config, confirm, console, copy, daemon, drift, exec, explain,
     export, file, get, history, hold, image, info, init, launch, list, logs, man, monitor, noun, operation, plan,
-    power, protect, publish, rebuild, schema, snapshot, source, status, template, undelete, validate, volume,
+    power, protect, publish, rebuild, schema, snapshot, source, status, template, ui, undelete, validate, volume,
     waitready, warning, watch, webhook,
 };
 use super::exit::Exit;
@@ -89,6 +89,8 @@ pub enum Verb {
     Logs(logs::LogsArgs),
     /// Show where the cluster differs from its manifests, or a member from the cluster
     Drift(drift::DriftArgs),
+    /// Print a link that opens the web page of the cluster
+    Ui(ui::UiArgs),
     /// Suspend sources and healing for an object for a time
     Hold(hold::HoldArgs),
     /// Show who changed what, and verify the audit log

@@ -99,6 +99,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Logs(args) => command::logs::run(&args, session).await,
             Verb::Doctor => command::doctor::run(session).await,
             Verb::Drift(args) => command::drift::run(&args, session).await,
+            Verb::Ui(args) => command::ui::run(&args, session).await,
             Verb::Hold(args) => command::hold::run(&args, session).await,
             Verb::Audit(args) => command::audit::run(&args, session).await,
             Verb::Monitor(args) => command::monitor::run(&args, session).await,

@@ -146,6 +146,7 @@ impl Daemon {
             admission: Default::default(),
             events,
             strangers: Strangers::default(),
+            sessions: Default::default(),
             connections: ConnectionLimits::new(limits::files_max()),
             bodies: Bodies::default(),
             passwords: Passwords::default(),

@@ -9,6 +9,7 @@ mod maintenance;
 mod openapi;
 mod seedbed;
 mod server;
+mod ui;
 
 pub use internal::raft::{SNAPSHOT, TO};
 pub use server::router::{metrics_router, router};

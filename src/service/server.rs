@@ -10,6 +10,7 @@ use super::access::bodies::Bodies;
 use super::access::connection_limits::ConnectionLimits;
 use super::access::credentials::Credentials;
 use super::access::password::Passwords;
+use super::access::sessions::Sessions;
 use super::access::strangers::Strangers;
 use super::access::trust::Trust;
 use super::cluster::lifecycle::ClusterLifecycle;
@@ -63,6 +64,8 @@ pub struct Server {
     pub events: Arc<Events>,
     /// Rate limits for callers that are not trusted.
     pub strangers: Strangers,
+    /// The links and sessions of the web page.
+    pub sessions: Sessions,
     /// The number of connections to the HTTPS port.
     pub connections: Arc<ConnectionLimits>,
     /// The memory that request bodies take.

@@ -40,6 +40,7 @@ mod sources;
 mod strangers;
 mod terminal;
 mod transfer;
+mod ui;
 mod volumes;
 mod waves;
 mod wire;

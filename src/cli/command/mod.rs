@@ -52,6 +52,7 @@ pub mod template;
 pub mod top;
 mod total;
 mod trust;
+pub mod ui;
 pub mod undelete;
 pub mod validate;
 pub mod volume;

@@ -43,6 +43,10 @@ fn changes() -> Vec<Endpoint> {
             .put("Move a member to another address")
             .takes::<api::MemberAddressPut>()
             .done(),
+        at("/seedbed/drift/adopt").post("Take a change by hand as declared").takes::<api::DriftResolution>().done(),
+        at("/seedbed/drift/revert").post("Apply the last declaration again").takes::<api::DriftResolution>().done(),
+        at("/seedbed/ui-links").post("Make a link to this member's web page").returns::<api::UiLink>(),
+        at("/seedbed/ui-links").delete("End this member's links and sessions").done(),
         plans.get("List the saved plans").returns::<Vec<Fields>>(),
         plans.post("Make and save a plan").takes::<api::SavePlanRequest>().returns::<Fields>(),
         plan.get("Show a saved plan").returns::<Fields>(),

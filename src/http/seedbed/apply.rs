@@ -59,7 +59,7 @@ async fn objects_reply(server: &Server, query: &RequestQuery, keys: &BTreeSet<Ke
             Some(news) => changed_objects(news, after, keys),
             None => all_objects(&store, keys)?,
         };
-        respond(server, reply)
+        ApiResponse::of(&completed(server, reply)?)
     })
 }
 
@@ -102,8 +102,13 @@ fn changed_objects(news: ChangesSince, since: Option<Revision>, keys: &BTreeSet<
     reply
 }
 
-/// Responds with the objects without secrets, and with the liveness of the members.
-fn respond(server: &Server, reply: ObjectsReply) -> ApiResult {
+/// The objects with these keys, or all of them, as the API shows them.
+pub fn stored_objects(server: &Server, keys: &BTreeSet<Key>) -> Result<ObjectsReply, ApiError> {
+    completed(server, all_objects(&server.replica.store(), keys)?)
+}
+
+/// The objects without secrets, and with the liveness of the members.
+fn completed(server: &Server, reply: ObjectsReply) -> Result<ObjectsReply, ApiError> {
     // The liveness report is up to 500 ms old: a member may have been removed since.
     let members = server.replica.members()?;
     let is_member = |name: &MemberName| members.iter().any(|member| member.key.name == name.as_str());
@@ -115,7 +120,7 @@ fn respond(server: &Server, reply: ObjectsReply) -> ApiResult {
     conditions.retain(|name, _| is_member(name));
     let hidden = reply.objects.iter().map(|object| (object.key.to_string(), secrets(object)));
     let hidden = hidden.filter(|(_, keys)| !keys.is_empty()).collect();
-    ApiResponse::of(&ObjectsReply {
+    Ok(ObjectsReply {
         last_log_index: server.replica.store().last_log_index(),
         objects: reply.objects.into_iter().map(without_secrets).collect(),
         liveness,

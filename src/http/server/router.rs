@@ -21,10 +21,15 @@ use crate::http::seedbed::{
     apply, audit, confirm, drift, history, logs, metrics, ownership, plans, recovery, sources, steps, undelete,
     webhooks,
 };
+use crate::http::ui;
 use crate::service::server::Server;
 
-/// The router for the whole API.
+/// The router for the whole API and the web page.
 pub fn router(server: &Arc<Server>) -> Router {
+    ui::beside(server, api_router(server))
+}
+
+fn api_router(server: &Arc<Server>) -> Router {
     Router::new()
         .route("/", get(root::versions))
         .route(paths::SERVER, get(root::show).put(root::replace).patch(root::replace))
@@ -106,6 +111,7 @@ fn own_routes() -> Router<Arc<Server>> {
         .merge(drift::routes())
         .merge(logs::routes())
         .merge(recovery::routes())
+        .merge(ui::links::routes())
         .merge(steps::routes())
         .merge(host_check::routes())
         .merge(internal::images::routes())

@@ -27,7 +27,7 @@ use crate::service::server::Server;
 const EXPIRY: &str = "15d";
 
 /// The port of an address without one.
-const PORT: u16 = 8443;
+pub const PORT: u16 = 8443;
 
 /// Makes a token. Only the returned operation has its secret.
 ///
@@ -63,7 +63,7 @@ pub async fn issue(server: &Server, caller: &Caller, request: CertificateAdd) ->
 }
 
 /// Where a client reaches the cluster, or this server. A wildcard stands for the addresses of the machine.
-async fn addresses(server: &Server, config: &Config) -> Result<Vec<String>, ApiError> {
+pub async fn addresses(server: &Server, config: &Config) -> Result<Vec<String>, ApiError> {
     if server.replica.is_clustered()? {
         return tokens::addresses(&server.replica);
     }

@@ -13,6 +13,7 @@ pub mod permission;
 pub mod rate_limit;
 pub mod scope;
 pub mod secrets;
+pub mod sessions;
 pub mod signature;
 pub mod strangers;
 pub mod summary;

@@ -1,0 +1,89 @@
+//! The page's way to the API: through the router, in the name of the visitor.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::{Body, to_bytes};
+use axum::http::{Method, Request};
+use futures_util::future::BoxFuture;
+use serde_json::Value;
+use tower::ServiceExt as _;
+
+use crate::api::{ApiError, Envelope, ObjectsReply};
+use crate::http::seedbed::apply::stored_objects;
+use crate::kinds::Resource as _;
+use crate::kinds::instance::Instance;
+use crate::kinds::network::Network;
+use crate::kinds::profile::Profile;
+use crate::kinds::storage_volume::StorageVolume;
+use crate::model::{Key, Outdated};
+use crate::service::access::caller::Caller;
+use crate::service::access::scope::AccessScope;
+use crate::service::blocking;
+use crate::service::server::Server;
+use crate::ui::Backend;
+
+/// The kinds that restricted visitors see in their projects. The API lets them read these, too.
+const OF_TENANTS: [&str; 4] = [Instance::KIND, Network::KIND, Profile::KIND, StorageVolume::KIND];
+
+/// The API of this member, for one caller.
+pub struct RouterBackend {
+    pub server: Arc<Server>,
+    pub api: Router,
+    pub caller: Caller,
+}
+
+impl Backend for RouterBackend {
+    fn call(&self, method: Method, path: String, body: Value) -> BoxFuture<'_, Result<Value, ApiError>> {
+        Box::pin(async move {
+            let body = if body.is_null() { Body::empty() } else { Body::from(body.to_string()) };
+            let request = Request::builder().method(method).uri(path).extension(self.caller.clone()).body(body);
+            let response =
+                self.api.clone().oneshot(request.map_err(failed)?).await.unwrap_or_else(|never| match never {});
+            let bytes = to_bytes(response.into_body(), usize::MAX).await.map_err(failed)?;
+            metadata(&bytes)
+        })
+    }
+
+    fn objects(&self, keys: Vec<Key>) -> BoxFuture<'_, Result<ObjectsReply, ApiError>> {
+        Box::pin(async move {
+            // Any read makes the API check the caller and the state of this member, and catch up with the leader.
+            self.call(Method::GET, "/1.0/projects".to_owned(), Value::Null).await?;
+            let keys: BTreeSet<Key> = keys.into_iter().collect();
+            let reply = blocking::plan(|| stored_objects(&self.server, &keys)).await?;
+            Ok(within(self.caller.scope(), reply))
+        })
+    }
+}
+
+fn metadata(body: &[u8]) -> Result<Value, ApiError> {
+    let envelope: Envelope<Value> = serde_json::from_slice(body).map_err(failed)?;
+    let metadata = envelope.metadata.unwrap_or_default();
+    if envelope.error_code == 0 {
+        return Ok(metadata);
+    }
+    let findings = serde_json::from_value(metadata["findings"].clone()).unwrap_or_default();
+    Err(ApiError::new(envelope.error_code, envelope.error).with_findings(findings))
+}
+
+fn failed(cause: impl std::fmt::Display) -> ApiError {
+    ApiError::failed(format!("cannot ask the API of this member: {cause}"))
+}
+
+/// What a scope may see of a reply. A field that is not named here is withheld.
+fn within(scope: &AccessScope, reply: ObjectsReply) -> ObjectsReply {
+    if !scope.is_restricted() {
+        return reply;
+    }
+    let ObjectsReply { revision, mut objects, mut liveness, outdated, .. } = reply;
+    objects.retain(|it| OF_TENANTS.contains(&it.key.kind.as_str()) && scope.includes(it.key.project.as_str()));
+    liveness.retain(|member, _| objects.iter().any(|object| object.placements.contains_key(member)));
+    let outdated = outdated.map(|outdated| outdated_for(scope, outdated));
+    ObjectsReply { revision, objects, liveness, outdated, ..ObjectsReply::default() }
+}
+
+/// Only administrators are told who votes.
+pub fn outdated_for(scope: &AccessScope, outdated: Outdated) -> Outdated {
+    if scope.is_restricted() { Outdated { voters: Vec::new(), ..outdated } } else { outdated }
+}

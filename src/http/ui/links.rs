@@ -1,0 +1,58 @@
+//! `/1.0/seedbed/ui-links`: links that open the page of this member.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::routing::post;
+use axum::{Extension, Router};
+use tokio::time::Instant;
+
+use crate::api::{ApiError, UiLink, paths};
+use crate::http::server::response::{ApiResponse, ApiResult};
+use crate::model::{is_wildcard, split_address};
+use crate::service::access::caller::Caller;
+use crate::service::access::client_tokens;
+use crate::service::access::sessions::LINK_TIME;
+use crate::service::server::Server;
+use crate::service::{HTTPS_ADDRESS, configuration};
+use crate::ui::links::SIGN_IN;
+
+/// The route.
+pub fn routes() -> Router<Arc<Server>> {
+    Router::new().route(paths::UI_LINKS, post(issue).delete(revoke))
+}
+
+async fn issue(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
+    if !matches!(caller, Caller::Local { .. } | Caller::Client { .. }) {
+        return Err(ApiError::forbidden());
+    }
+    let address = address(&server).await?;
+    ApiResponse::of(&UiLink {
+        url: format!("https://{address}{SIGN_IN}?secret={}", server.sessions.link(caller, Instant::now())?),
+        expires_in_seconds: LINK_TIME.as_secs(),
+        fingerprint: server.credentials.fingerprint()?,
+    })
+}
+
+async fn revoke(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
+    caller.trusted()?;
+    server.sessions.end_all();
+    ApiResponse::done()
+}
+
+/// Where a browser reaches this member, with the port: its default is not that of browsers.
+async fn address(server: &Server) -> Result<String, ApiError> {
+    let name = server.replica.node().name.clone();
+    let config = configuration(&server.replica, &name)?;
+    let named = config.value(HTTPS_ADDRESS).filter(|it| split_address(it).is_some_and(|(host, _)| !is_wildcard(host)));
+    let address = match named {
+        Some(address) => address.to_owned(),
+        None if server.replica.is_clustered()? => server.replica.member(&name)?.spec.text("address").to_owned(),
+        None => client_tokens::addresses(server, &config).await?.into_iter().next().unwrap_or_default(),
+    };
+    let found = split_address(&address).filter(|(host, _)| !host.is_empty());
+    let (host, port) =
+        found.ok_or_else(|| ApiError::bad_request(format!("name an address in {HTTPS_ADDRESS} first")))?;
+    let (host, port) = (host.trim_matches(['[', ']']), port.unwrap_or(client_tokens::PORT));
+    Ok(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
+}

@@ -1,0 +1,122 @@
+//! What the buttons do: each is a request of the API.
+//!
+//! A form names what its reader has seen: a signature, a digest, a generation, a revision. When that has changed since, the
+//! action is refused.
+
+use serde_json::{Value, json};
+
+use super::links;
+use super::parts::{text, timestamp};
+use super::visit::Visit;
+use crate::api::paths::{self, escape};
+use crate::api::{ApiError, ConfirmState, DriftResolution};
+use crate::kinds::hold::{self, HoldSpec};
+use crate::model::{Generation, Key, Timestamp, read_duration};
+
+/// Each action, the section that is shown after it, and what is said there.
+const OUTCOMES: [(&str, &str, &str); 12] = [
+    ("apply", "", "The plan is committed. The members are carrying it out."),
+    ("drop", "plans", "The plan is dropped."),
+    ("back", "", "The way back is committed. The members are carrying it out."),
+    ("keep", "", "Confirmed: it stays."),
+    ("roll-back", "", "The apply is being rolled back."),
+    ("adopt", "drift", "Adopted. Write it into the manifest too, or its next apply puts the old values back."),
+    ("put-back", "drift", "The declared values are put back."),
+    ("hold-until", "drift", "Held: no source changes it, and its members repair nothing."),
+    ("release", "drift", "The hold has ended."),
+    ("sync", "sources", "The source is being read."),
+    ("suspend", "sources", "The source is suspended."),
+    ("resume", "sources", "The source is resumed."),
+];
+
+/// What is said after an action.
+pub fn outcome(verb: &str) -> Option<&'static str> {
+    OUTCOMES.iter().find(|outcome| outcome.0 == verb).map(|outcome| outcome.2)
+}
+
+/// Carries out the action of a form, and returns the address of the page to show next.
+///
+/// # Errors
+/// A form that cannot be read, and the refusals of the API.
+pub async fn act(visit: &Visit) -> Result<String, ApiError> {
+    let verb = visit.path.strip_prefix("do/").unwrap_or_default();
+    let section = OUTCOMES.iter().find(|outcome| outcome.0 == verb).map_or("", |outcome| outcome.1);
+    let name = escape(visit.fields.text("name"));
+    let (plan, source) = (format!("{}/{name}", paths::PLANS), format!("/1.0/sources/{name}/{verb}"));
+    match verb {
+        "apply" => apply(visit, &plan).await?,
+        "drop" => visit.delete(&plan).await?,
+        "back" => go_back(visit).await?,
+        "keep" => decide(visit, paths::CONFIRM).await?,
+        "roll-back" => decide(visit, &format!("{}/revert", paths::CONFIRM)).await?,
+        "adopt" => resolve(visit, paths::DRIFT_ADOPT).await?,
+        "put-back" => resolve(visit, paths::DRIFT_REVERT).await?,
+        "hold-until" => begin_hold(visit).await?,
+        "release" => visit.delete(&hold_path(&visit.fields.parsed::<Key>("key")?)).await?,
+        "sync" | "resume" => visit.post(&source, Value::Null).await?,
+        "suspend" => {
+            let until = until(visit)?;
+            visit.post(&source, json!({"until": until})).await?
+        }
+        _ => return Err(ApiError::not_found("there is no such action")),
+    };
+    Ok(format!("{}/{section}?done={verb}", links::HOME))
+}
+
+async fn apply(visit: &Visit, plan: &str) -> Result<Value, ApiError> {
+    let file: Value = visit.get(plan).await?;
+    if text(&file, "signature") != visit.fields.text("signature") {
+        return Err(ApiError::new(412, "another plan was saved under this name since: read it first"));
+    }
+    let query = confirm_ms(visit)?.map(|ms| format!("?confirm_ms={ms}")).unwrap_or_default();
+    visit.post(&format!("{plan}/apply{query}"), file).await
+}
+
+async fn go_back(visit: &Visit) -> Result<Value, ApiError> {
+    let (revision, digest) = (visit.fields.parsed::<u64>("revision")?, visit.fields.parsed::<String>("digest")?);
+    let confirm_ms = confirm_ms(visit)?;
+    visit.post(paths::APPLY, json!({"back_to": revision, "expect": digest, "confirm_ms": confirm_ms})).await
+}
+
+async fn decide(visit: &Visit, path: &str) -> Result<Value, ApiError> {
+    let state: ConfirmState = visit.get(paths::CONFIRM).await?;
+    let seen = Timestamp(visit.fields.parsed::<i64>("at")?);
+    if state.pending.is_some_and(|pending| timestamp(&pending.at) != seen) {
+        return Err(ApiError::new(412, "another apply waits to be confirmed now: look at it first"));
+    }
+    visit.post(path, Value::Null).await
+}
+
+async fn resolve(visit: &Visit, path: &str) -> Result<Value, ApiError> {
+    let generation = Some(Generation(visit.fields.parsed::<u64>("generation")?));
+    let resolution = DriftResolution { key: visit.fields.parsed::<Key>("key")?, generation };
+    visit.post(path, json!(resolution)).await
+}
+
+async fn begin_hold(visit: &Visit) -> Result<Value, ApiError> {
+    let (key, reason) = (visit.fields.parsed::<Key>("key")?, visit.fields.parsed::<String>("reason")?);
+    let (path, until) = (hold_path(&key), until(visit)?);
+    // A hold that has ended is listed for another day.
+    if visit.get::<HoldSpec>(&path).await.is_ok_and(|earlier| visit.moment.is_past(earlier.until)) {
+        visit.delete(&path).await?;
+    }
+    let body = json!({"name": hold::name_of(&key), "key": key.to_string(), "description": reason, "until": until});
+    visit.post("/1.0/holds", body).await
+}
+
+fn hold_path(key: &Key) -> String {
+    format!("/1.0/holds/{}", escape(&hold::name_of(key)))
+}
+
+fn until(visit: &Visit) -> Result<Timestamp, ApiError> {
+    let time = read_duration(visit.fields.text("for"));
+    time.map(|time| visit.moment.after(time)).ok_or_else(|| ApiError::bad_request("the field `for` is no time like 4h"))
+}
+
+fn confirm_ms(visit: &Visit) -> Result<Option<u64>, ApiError> {
+    if visit.fields.text("confirm_ms").is_empty() {
+        Ok(None)
+    } else {
+        visit.fields.parsed::<u64>("confirm_ms").map(Some)
+    }
+}

@@ -1,0 +1,17 @@
+//! What the page needs of the daemon.
+
+use futures_util::future::BoxFuture;
+use hyper::Method;
+use serde_json::Value;
+
+use crate::api::{ApiError, ObjectsReply};
+use crate::model::Key;
+
+/// The API, with the permissions of one visitor.
+pub trait Backend: Send + Sync {
+    /// Sends a request and returns the metadata of its response. A `body` of null is none.
+    fn call(&self, method: Method, path: String, body: Value) -> BoxFuture<'_, Result<Value, ApiError>>;
+
+    /// The stored objects that the visitor may see, without secrets: those with these keys, or all of them.
+    fn objects(&self, keys: Vec<Key>) -> BoxFuture<'_, Result<ObjectsReply, ApiError>>;
+}

@@ -1,0 +1,134 @@
+//! Drift, with what can be done about it: adopt it, put it back, or hold the object.
+
+use std::collections::BTreeMap;
+
+use maud::{Markup, html};
+use serde::Serialize;
+use serde_json::json;
+
+use crate::api::{ApiError, DriftItem, DriftReport, paths};
+use crate::kinds::hold::{self, HoldSpec};
+use crate::model::{Generation, Key, Object, Timestamp, plural};
+use crate::ui::budget::{Excerpt, ROWS_MAX, clipped, filter};
+use crate::ui::layout::Page;
+use crate::ui::parts::{action, badge, button, duration, empty, heading, object_link, search, table, time, who};
+use crate::ui::visit::{Visit, typed};
+
+const OBJECTS_MAX: usize = 25;
+
+/// The drift of one object.
+#[derive(Serialize)]
+struct Drifted {
+    key: String,
+    generation: Generation,
+    source: Option<String>,
+    is_held: bool,
+    items: Excerpt<DriftItem>,
+}
+
+pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
+    // The generations are read first: an action is then refused for any change that the report may lack.
+    let objects = visit.backend.objects(Vec::new()).await?.objects;
+    let report: DriftReport = typed(visit.post(paths::DRIFT, json!({})).await?)?;
+    Ok(render(visit, &objects, report))
+}
+
+fn render(visit: &Visit, objects: &[Object], report: DriftReport) -> Page {
+    let mut holds = hold::held(objects, Timestamp(0));
+    holds.retain(|_, hold| !visit.moment.is_past(hold.until));
+    let mut drifted = by_object(objects, report.drift, &holds);
+    let lead = format!("{} drifted at revision {}.", plural(drifted.len(), "object"), report.revision);
+    filter(&mut drifted, &visit.fields, |it| it.key.clone());
+    drifted.sort_by_key(|it| it.is_held);
+    let drifted = Excerpt::paged(drifted, &visit.fields, OBJECTS_MAX);
+    let holds: Excerpt<HoldSpec> = Excerpt::first(holds.into_values().collect(), ROWS_MAX);
+    let body = html! {
+        div class="bar" { (heading("Drift", &lead)) (search(visit)) }
+        section {
+            @for unknown in &report.unknown {
+                p class="card note unknown" { "The host of " (unknown.member) " is unknown: " (unknown.why) }
+            }
+        }
+        section {
+            @if drifted.total == 0 { (empty(visit, "No drift was found.", "")) }
+            @for one in &drifted.items { (card(visit, one)) }
+            (drifted.pager(&visit.fields, "held ones last"))
+        }
+        section { @if holds.total > 0 { h2 { "Holds" } (held(visit, &holds.items)) (holds.rest("seedbed hold list")) } }
+    };
+    Page::new(
+        "Drift",
+        json!({"revision": report.revision, "drift": drifted, "unknown": report.unknown, "holds": holds}),
+        body,
+    )
+}
+
+fn by_object(objects: &[Object], drift: Vec<DriftItem>, holds: &BTreeMap<Key, HoldSpec>) -> Vec<Drifted> {
+    let mut items: BTreeMap<Key, Vec<DriftItem>> = BTreeMap::new();
+    for item in drift {
+        items.entry(item.key.clone()).or_default().push(item);
+    }
+    let drifted = |object: &Object| {
+        Some(Drifted {
+            items: Excerpt::first(items.remove(&object.key)?, ROWS_MAX),
+            key: object.key.to_string(),
+            generation: object.generation,
+            source: object.management.source.clone(),
+            is_held: holds.contains_key(&object.key),
+        })
+    };
+    objects.iter().filter_map(drifted).collect()
+}
+
+fn card(visit: &Visit, drifted: &Drifted) -> Markup {
+    let (key, generation) = (drifted.key.as_str(), drifted.generation.to_string());
+    let seen = [("key", key), ("generation", generation.as_str())];
+    let is_edited = drifted.items.items.iter().any(|item| !item.field.starts_with("host@"));
+    let rows = html! {
+        @for item in &drifted.items.items {
+            tr {
+                th scope="row" class="value" { (item.field) }
+                td class="value" { (clipped(&item.declared_text())) }
+                td class="value" { (clipped(&item.found_text())) }
+                td { @if let Some(since) = item.since { (time(&visit.moment, since)) } }
+                td { (who(item.by.as_deref().unwrap_or_default())) }
+            }
+        }
+    };
+    let controls = html! {
+        input name="reason" aria-label="Reason for the hold" placeholder="Reason" required;
+        (duration())
+        (button("Hold"))
+    };
+    html! {
+        article class="card" id=(paths::escape(key)) {
+            div class="bar" { h2 { (object_link(key)) } (badge(if drifted.is_held { "held" } else { "drifted" })) }
+            (table(key, &["Field", "Declared", "Found", "Since", "By"], &rows))
+            (drifted.items.rest("seedbed drift"))
+            @if !is_edited {
+                p class="muted" { "Members repair their hosts by themselves, unless the object is held or its healing is off." }
+            } @else if let Some(name) = &drifted.source {
+                p class="muted" { "The source " (name) " declares it. To adopt the change, make it there." }
+            }
+            div class="actions" {
+                @if is_edited { (action(visit, "put-back", &seen, &button("Put back"))) }
+                @if is_edited && drifted.source.is_none() { (action(visit, "adopt", &seen, &button("Adopt"))) }
+                @if !drifted.is_held { (action(visit, "hold-until", &[("key", key)], &controls)) }
+            }
+        }
+    }
+}
+
+fn held(visit: &Visit, holds: &[HoldSpec]) -> Markup {
+    let rows = html! {
+        @for hold in holds {
+            tr id=(format!("held-{}", paths::escape(&hold.key))) {
+                th scope="row" { (object_link(&hold.key)) }
+                td { (time(&visit.moment, hold.until)) }
+                td { (clipped(&hold.description)) }
+                td { (action(visit, "release", &[("key", hold.key.as_str())], &button("Release"))) }
+            }
+        }
+    };
+    table("Holds", &["Object", "Until", "Reason", "Action"], &rows)
+}

@@ -1,0 +1,61 @@
+//! The health of the cluster in one sentence, and what needs a person.
+
+use maud::{Markup, html};
+use serde::Serialize;
+
+use crate::model::plural;
+use crate::status::{Moment, Notice, StatusView};
+use crate::ui::budget::clipped;
+use crate::ui::parts::Tone;
+
+/// Something that is wrong, in the words of `seedbed status`.
+#[derive(Serialize)]
+pub struct Concern {
+    text: String,
+    pub advice: Vec<String>,
+}
+
+impl Concern {
+    /// All of them. Those with advice are about members and whole changes, and come before those of single objects.
+    pub fn all(view: &StatusView, moment: &Moment) -> Vec<Self> {
+        let mut lines = view.troubles(moment);
+        for notice in view.notices_at(moment) {
+            if view.outdated.is_none() && !matches!(notice, Notice::Hold { .. } | Notice::Pending(_)) {
+                lines.extend(notice.lines(moment));
+            }
+        }
+        let mut concerns: Vec<Self> = Vec::new();
+        for line in lines {
+            match (line.strip_prefix("  "), concerns.last_mut()) {
+                (Some(advice), Some(last)) => last.advice.push(clipped(advice)),
+                _ => concerns.push(Self { text: clipped(&line), advice: Vec::new() }),
+            }
+        }
+        concerns.sort_by_key(|concern| concern.advice.is_empty());
+        concerns
+    }
+
+    pub fn html(&self) -> Markup {
+        html! {
+            div class="card note warning" {
+                p { (self.text) }
+                @for line in &self.advice { p class="advice" { (line) } }
+            }
+        }
+    }
+}
+
+/// The worst that can be said, as a sentence.
+pub fn sentence(view: &StatusView, concerns: usize) -> (Tone, String) {
+    let open = view.rows.len() - view.converged();
+    let silent: Vec<&str> = view.silent.keys().map(|name| name.as_str()).collect();
+    match silent.as_slice() {
+        _ if view.outdated.is_some() => (Tone::Unknown, "The state of the cluster is unknown.".to_owned()),
+        [one] => (Tone::Bad, format!("{one} does not answer.")),
+        [_, ..] => (Tone::Bad, format!("{} members do not answer.", silent.len())),
+        [] if concerns == 1 => (Tone::Warning, "One thing needs a person.".to_owned()),
+        [] if concerns > 1 => (Tone::Warning, format!("{concerns} things need a person.")),
+        [] if open > 0 => (Tone::Busy, format!("The members are at work on {}.", plural(open, "object"))),
+        [] => (Tone::Good, "Everything has converged.".to_owned()),
+    }
+}

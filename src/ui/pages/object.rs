@@ -1,0 +1,158 @@
+//! One object: what was declared, what is stored and what the hosts have, member by member.
+
+use futures_util::future::join_all;
+use maud::{Markup, html};
+use serde::Serialize;
+use serde_json::json;
+
+use super::hosts;
+use crate::api::paths::escape;
+use crate::api::{ApiError, DriftReport};
+use crate::model::{Key, MemberName, Object, Timestamp};
+use crate::plan::{ComparedField, compared_fields};
+use crate::status::{Cell, Row, State, StatusView};
+use crate::ui::budget::{Excerpt, ROWS_MAX, clipped};
+use crate::ui::layout::Page;
+use crate::ui::parts::{Tone, badge, facts, heading, table, time};
+use crate::ui::visit::Visit;
+
+/// Each of them is asked.
+const MEMBERS_MAX: usize = 20;
+
+/// The object on one member.
+#[derive(Serialize)]
+struct OnMember {
+    member: MemberName,
+    state: &'static str,
+    reason: String,
+    message: String,
+    since: Timestamp,
+    fields: Vec<ComparedField>,
+    real: Vec<String>,
+    readings: Vec<String>,
+}
+
+pub async fn page(visit: &Visit, key: &str) -> Result<Page, ApiError> {
+    let key = key.parse::<Key>().map_err(|error| ApiError::not_found(error.to_string()))?;
+    let reply = visit.backend.objects(vec![key.clone()]).await?;
+    let view = StatusView::of(&reply, std::slice::from_ref(&key));
+    let found = reply.objects.iter().find(|it| it.key == key).zip(view.rows.iter().find(|it| it.key == key));
+    let (object, row) = found.ok_or_else(|| ApiError::not_found(format!("there is no {key}")))?;
+    let report = hosts::drift(visit, &key).await;
+    let mut cells: Vec<(&MemberName, &Cell)> = row.cells.iter().collect();
+    cells.sort_by_key(|(_, cell)| Tone::of(cell.state.word()));
+    let mut members = Excerpt::paged(cells, &visit.fields, MEMBERS_MAX).map(|(member, cell)| OnMember {
+        member: member.clone(),
+        state: cell.state.word(),
+        reason: cell.reason.clone(),
+        message: clipped(&cell.message),
+        since: cell.since,
+        fields: compared_fields(object, Some(member)),
+        real: hosts::verdict(&report, member, cell.is_settled),
+        readings: Vec::new(),
+    });
+    let mut asked = Vec::new();
+    for member in &mut members.items {
+        asked.push(measure(visit, &key, member));
+    }
+    join_all(asked).await;
+    Ok(render(visit, (object, row), &members, &report.unwrap_or_default()))
+}
+
+async fn measure(visit: &Visit, key: &Key, on: &mut OnMember) {
+    if visit.outdated.is_none() && on.state != State::Offline.word() {
+        on.readings = hosts::readings(visit, key, &on.member).await;
+    }
+}
+
+fn render(visit: &Visit, (object, row): (&Object, &Row), members: &Excerpt<OnMember>, report: &DriftReport) -> Page {
+    let key = object.key.to_string();
+    let has_drifted = |field: &ComparedField| report.drift.iter().any(|item| item.field == field.path);
+    let mut fields = compared_fields(object, None);
+    fields.sort_by_key(|field| !has_drifted(field));
+    let fields = Excerpt::first(fields, ROWS_MAX);
+    let shared = html! {
+        @for field in &fields.items {
+            tr {
+                th scope="row" class="value" { (field.path) }
+                td class="value" { (value(field.declared.as_deref())) }
+                td class="value" { (value(field.stored.as_deref())) @if has_drifted(field) { " " (badge("drifted")) } }
+            }
+        }
+    };
+    let own = html! { @for member in &members.items { (member_row(visit, member)) } };
+    let body = html! {
+        div class="bar" { (heading(&key, &clipped(object.spec.text("description")))) (badge(row.status())) }
+        div class="card" { (details(visit, object)) }
+        @if members.total > 0 {
+            section {
+                h2 { "Member by member" }
+                (table("Members", &["Member", "Condition", "Declared", "Stored", "On the host"], &own))
+                (members.pager(&visit.fields, "worst first"))
+            }
+        }
+        @if fields.total > 0 {
+            section {
+                h2 { "For the whole cluster" }
+                (table("Fields", &["Field", "Declared", "Stored"], &shared))
+                (fields.rest("seedbed export"))
+            }
+        }
+        @if visit.is_administrator() {
+            p class="actions" {
+                a href=(format!("/ui/history?object={}", escape(&key))) { "Its history" }
+                @if !report.drift.is_empty() { a href=(format!("/ui/drift?q={}", escape(&key))) { "Resolve its drift" } }
+            }
+        }
+    };
+    let data = json!({
+        "key": key,
+        "status": row.status(),
+        "generation": object.generation,
+        "created_at": object.created_at,
+        "updated_at": object.updated_at,
+        "management": object.management,
+        "fields": fields,
+        "members": members,
+        "drift": report.drift,
+    });
+    Page::new(&key, data, body)
+}
+
+fn details(visit: &Visit, object: &Object) -> Markup {
+    let declared = match (&object.management.source, &object.applied) {
+        (Some(name), _) => format!("the source {name}"),
+        (None, Some(_)) => "a manifest".to_owned(),
+        (None, None) => "no manifest".to_owned(),
+    };
+    facts(&[
+        ("Declared by", declared),
+        ("Generation", object.generation.to_string()),
+        ("Created", visit.moment.when(object.created_at)),
+        ("Changed", visit.moment.when(object.updated_at)),
+        ("Protected", String::from(if object.management.protect { "yes" } else { "no" })),
+    ])
+}
+
+fn member_row(visit: &Visit, on: &OnMember) -> Markup {
+    html! {
+        tr {
+            th scope="row" { (on.member) }
+            td {
+                (badge(on.state))
+                @if on.state != State::Unknown.word() { p class="muted" { "since " (time(&visit.moment, on.since)) } }
+                @if !on.message.is_empty() { p { (on.message) " (" (on.reason) ")" } }
+            }
+            td class="value" { @for field in &on.fields { p { (field.path) ": " (value(field.declared.as_deref())) } } }
+            td class="value" { @for field in &on.fields { p { (field.path) ": " (value(field.stored.as_deref())) } } }
+            td {
+                @for line in &on.real { p { (clipped(line)) } }
+                p class="muted" { (clipped(&on.readings.join(" · "))) }
+            }
+        }
+    }
+}
+
+fn value(value: Option<&str>) -> Markup {
+    html! { @if let Some(text) = value { (clipped(text)) } @else { span class="muted" { "(none)" } } }
+}

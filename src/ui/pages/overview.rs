@@ -1,0 +1,62 @@
+//! The first page: health, what needs a person, the members, and every object on every member.
+
+use maud::html;
+use serde_json::json;
+
+use super::health::{Concern, sentence};
+use super::matrix::matrix;
+use super::{confirmation, members};
+use crate::api::{ApiError, ClusterMember};
+use crate::status::StatusView;
+use crate::ui::budget::Excerpt;
+use crate::ui::layout::Page;
+use crate::ui::visit::Visit;
+
+const CONCERNS_MAX: usize = 8;
+const TILES_MAX: usize = 12;
+
+pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
+    let view = StatusView::of(&visit.backend.objects(Vec::new()).await?, &[]);
+    let members = members::all(visit, &view).await?;
+    Ok(render(visit, &view, &Excerpt::first(members, TILES_MAX)))
+}
+
+fn render(visit: &Visit, view: &StatusView, tiles: &Excerpt<ClusterMember>) -> Page {
+    let mut concerns = Excerpt::first(Concern::all(view, &visit.moment), CONCERNS_MAX);
+    if !visit.is_administrator() {
+        concerns.items.iter_mut().for_each(|concern| concern.advice.clear());
+    }
+    let pending = confirmation::pending(view);
+    let count = concerns.total + usize::from(pending.is_some());
+    let (tone, health) = sentence(view, count);
+    let (table, objects) = matrix(visit, view.rows.iter().collect(), &view.members);
+    let body = html! {
+        div class=(format!("heading hero {}", tone.class())) { h1 aria-live="polite" { (health) } p { (view.summary()) } }
+        section {
+            @if count > 0 {
+                h2 { "Needs a person" }
+                @if let Some(pending) = pending { (confirmation::card(visit, pending)) }
+                @for concern in &concerns.items { (concern.html()) }
+                (concerns.rest("seedbed status"))
+            }
+        }
+        section {
+            @if tiles.total > 0 {
+                h2 { "Members" }
+                ul class="tiles" { @for member in &tiles.items { (members::tile(view, member)) } }
+                (tiles.rest("seedbed cluster list"))
+            }
+        }
+        (table)
+    };
+    let data = json!({
+        "health": health,
+        "summary": view.summary(),
+        "revision": view.revision,
+        "pending": pending,
+        "concerns": concerns,
+        "members": tiles,
+        "objects": objects,
+    });
+    Page::new("Overview", data, body)
+}

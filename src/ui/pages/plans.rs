@@ -1,0 +1,112 @@
+//! Plans in the text of the terminal: the saved ones, and the way back to a revision.
+
+use maud::{Markup, html};
+use serde_json::{Value, json};
+
+use super::confirmation;
+use crate::api::{ApiError, PlanRequest, paths};
+use crate::kinds::records::confirmation::PendingConfirmation;
+use crate::model::Revision;
+use crate::plan::{Plan, RenderOptions};
+use crate::status::StatusView;
+use crate::ui::budget::Excerpt;
+use crate::ui::layout::Page;
+use crate::ui::links;
+use crate::ui::parts::{action, badge, button, empty, heading, table, text, time, timestamp, who};
+use crate::ui::visit::{Visit, typed};
+
+const LINES_MAX: usize = 500;
+
+pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
+    let mut plans: Vec<Value> = visit.get(paths::PLANS).await?;
+    plans.sort_by_key(|plan| text(plan, "standing") != "good");
+    let view = StatusView::of(&visit.backend.objects(vec![PendingConfirmation::key()]).await?, &[]);
+    let pending = confirmation::pending(&view);
+    let rows = html! {
+        @for plan in &plans {
+            tr {
+                th scope="row" { a href=(links::item("plans", text(plan, "name"))) { (text(plan, "name")) } }
+                td { (badge(text(plan, "standing"))) }
+                td { (text(plan, "title")) }
+                td { (who(text(plan, "by"))) }
+                td { (time(&visit.moment, timestamp(text(plan, "expires_at")))) }
+            }
+        }
+    };
+    let body = html! {
+        (heading("Plans", "A saved plan is applied once, and exactly as it reads."))
+        section { @if let Some(pending) = pending { (confirmation::card(visit, pending)) } }
+        @if plans.is_empty() { (empty(visit, "No plan is saved.", "seedbed plan PATH --save NAME")) }
+        @else { (table("Saved plans", &["Plan", "Standing", "Of", "By", "Expires"], &rows)) }
+    };
+    Ok(Page::new("Plans", json!({"plans": plans, "pending": pending}), body))
+}
+
+pub async fn saved(visit: &Visit, name: &str) -> Result<Page, ApiError> {
+    let path = format!("{}/{}", paths::PLANS, paths::escape(name));
+    let file: Value = visit.get(&path).await?;
+    let obstacle = match &visit.outdated {
+        Some(outdated) => Some(outdated.to_string()),
+        None => visit.post(&format!("{path}/check"), Value::Null).await.err().map(|error| error.message),
+    };
+    let plan: Plan = typed(file.clone())?;
+    let lines = plan_lines(visit, &plan, text(&file["saved"], "title"));
+    let (title, signature) = (format!("Plan {name}"), text(&file, "signature"));
+    let body = html! {
+        (heading(&title, &plan.headline()))
+        (listing(visit, &lines))
+        @if let Some(why) = &obstacle { p class="card note warning" { "It cannot be applied: " (why) } }
+        div class="actions" {
+            @if obstacle.is_none() { (action(visit, "apply", &[("name", name), ("signature", signature)], &controls("Apply"))) }
+            (action(visit, "drop", &[("name", name)], &button("Drop")))
+        }
+    };
+    let data = json!({"saved": file["saved"], "signature": signature, "obstacle": obstacle, "lines": lines});
+    Ok(Page::new(&title, data, body).still())
+}
+
+pub async fn back(visit: &Visit, revision: u64) -> Result<Page, ApiError> {
+    let request = PlanRequest { back_to: Some(Revision(revision)), ..PlanRequest::default() };
+    let plan: Plan = typed(visit.post(paths::PLAN, json!(request)).await?)?;
+    let lines = plan_lines(visit, &plan, &format!("back to revision {revision}"));
+    let (title, number) = (format!("Back to revision {revision}"), revision.to_string());
+    let seen = [("revision", number.as_str()), ("digest", plan.digest.as_str())];
+    let body = html! {
+        (heading(&title, "This is what going back would change. Nothing has been changed yet."))
+        (listing(visit, &lines))
+        @if !plan.is_empty() { div class="actions" { (action(visit, "back", &seen, &controls("Go back"))) } }
+    };
+    Ok(Page::new(&title, json!({"digest": plan.digest, "lines": lines}), body).still())
+}
+
+fn plan_lines(visit: &Visit, plan: &Plan, title: &str) -> Excerpt<String> {
+    let text = plan.render(&RenderOptions::plain(title));
+    Excerpt::paged(text.lines().map(str::to_owned).collect(), &visit.fields, LINES_MAX)
+}
+
+fn listing(visit: &Visit, lines: &Excerpt<String>) -> Markup {
+    html! {
+        pre class="card" { @for line in &lines.items { span class=[mark(line)] { (line) "\n" } } }
+        (lines.pager(&visit.fields, "line by line"))
+    }
+}
+
+fn mark(line: &str) -> Option<&'static str> {
+    match line.split_whitespace().next()? {
+        "+" => Some("good"),
+        "~" => Some("warning"),
+        "-" | "!" => Some("bad"),
+        _ => None,
+    }
+}
+
+fn controls(label: &str) -> Markup {
+    html! {
+        button class="primary" { (label) }
+        select name="confirm_ms" aria-label="Confirmation" {
+            option value="" { "and keep it" }
+            option value="60000" { "roll back unless confirmed in 1 min" }
+            option value="600000" { "roll back unless confirmed in 10 min" }
+        }
+    }
+}

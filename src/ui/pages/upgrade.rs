@@ -1,0 +1,55 @@
+//! Who runs what, and how a rolling restart stands.
+
+use maud::{Markup, html};
+use serde_json::json;
+
+use crate::api::maintenance::{RestartStatus, UpgradeStatus};
+use crate::api::{ApiError, paths};
+use crate::status::upgrade::{rank, state, way_back};
+use crate::ui::budget::{Excerpt, ROWS_MAX};
+use crate::ui::layout::Page;
+use crate::ui::links;
+use crate::ui::parts::{badge, heading, known, table};
+use crate::ui::visit::Visit;
+
+pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
+    let status: UpgradeStatus = visit.get(paths::UPGRADE).await?;
+    let mut members = status.members.clone();
+    members.sort_by_key(rank);
+    let newest = members.last().cloned().ok_or_else(|| ApiError::unavailable("no member is known yet"))?;
+    let members = Excerpt::paged(members, &visit.fields, ROWS_MAX);
+    let advice = way_back(&status).filter(|_| newest.level > status.level);
+    let rows = html! {
+        @for member in &members.items {
+            tr {
+                th scope="row" { a href=(links::item("members", member.name.as_str())) { (member.name) } }
+                td { (member.version) }
+                td { (member.level) }
+                td { (badge(&known(visit, if !member.online { "Offline" } else if member.blocked { "Blocked" } else { "Online" }))) }
+                td { (state(member, &newest, &status)) }
+            }
+        }
+    };
+    let body = html! {
+        (heading("Upgrade", &format!("The cluster works at level {}.", status.level)))
+        (restart(status.restart.as_ref()))
+        (table("Members", &["Member", "Runs", "Speaks level", "Status", "Upgrade"], &rows))
+        (members.pager(&visit.fields, "oldest first"))
+        @if let Some(advice) = &advice { p { "Going back is open until the level is raised (" (advice) ")." } }
+    };
+    let data = json!({"level": status.level, "manual": status.manual, "restart": status.restart, "members": members});
+    Ok(Page::new("Upgrade", data, body))
+}
+
+fn restart(status: Option<&RestartStatus>) -> Markup {
+    const BEGIN: &str = "To restart member by member: seedbed cluster upgrade --all";
+    const CANCEL: &str = "To give it up: seedbed cluster upgrade --cancel";
+    let (tone, text, advice) = match status {
+        Some(RestartStatus::Running(progress)) => ("busy", format!("Rolling restart: {progress}"), CANCEL),
+        Some(RestartStatus::Failed(error)) => ("bad", format!("The last rolling restart has failed: {error}"), CANCEL),
+        Some(RestartStatus::Cancelled) => ("idle", "The last rolling restart was cancelled.".to_owned(), BEGIN),
+        Some(RestartStatus::Done) => ("good", "The last rolling restart is done.".to_owned(), BEGIN),
+        None => ("idle", "No rolling restart is under way.".to_owned(), BEGIN),
+    };
+    html! { div class=(format!("card note {tone}")) { p { (text) } p class="advice" { (advice) } } }
+}

@@ -1,0 +1,67 @@
+//! What `make ui` runs.
+
+use std::time::Instant;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::json;
+
+use super::browser::Browser;
+use super::{screens, sh, with_site};
+
+#[test]
+#[ignore = "takes a minute: make ui"]
+fn ten_thousand_objects_make_small_pages_with_the_worst_first() {
+    with_site(|lab| {
+        let profiles: Vec<String> = (0..10_000).map(|number| format!("- {{name: p{number:05}}}\n")).collect();
+        lab.write("many.yaml", &format!("profiles:\n{}", profiles.concat()));
+        sh(lab, "seedbed apply many.yaml && seedbed storage create zz dir --target node1");
+        let mut browser = Browser::signed_in(lab, &lab.nodes[0]);
+        browser.wait("document.querySelector('tbody a').textContent == 'storage-pool/zz'");
+        browser.wait(r"/1 to 100 of 100\d\d, worst first; 99\d\d left out/.test(document.body.innerText)");
+        browser.audit();
+        browser.press("ArrowRight");
+        browser.sees("101 to 200 of");
+        browser.open("/ui?q=p0999+-p09990");
+        browser.wait("document.querySelectorAll('tbody tr').length == 9");
+        for (name, path, _) in screens(lab) {
+            let begun = Instant::now();
+            browser.open(&path);
+            let elements = browser.value("document.querySelectorAll('*').length").as_u64().expect("a number");
+            println!("{name}: {elements} elements in {:?}: {}", begun.elapsed(), browser.value("document.title"));
+            assert!(elements < 2000, "{name}");
+        }
+    });
+}
+
+#[test]
+#[ignore = "makes the pictures of the documentation: make ui"]
+fn pictures() {
+    with_site(|lab| {
+        let browser = &mut Browser::signed_in(lab, &lab.nodes[0]);
+        for (name, path, text) in screens(lab) {
+            browser.open(&path);
+            browser.sees(text);
+            picture(browser, name);
+        }
+        sh(lab, "seedbed apply --plan database --confirm 2m");
+        lab.nodes[2].kill9();
+        browser.open("/ui");
+        browser.sees("node3 does not answer.");
+        browser.screen(1200, "dark");
+        picture(browser, "silent");
+        browser.screen(390, "light");
+        picture(browser, "phone");
+    });
+}
+
+/// Saves the screen, and its HTML for whoever works on the style.
+fn picture(browser: &mut Browser, name: &str) {
+    browser.wait("!document.querySelector('[data-version]') || document.getElementById('live').textContent == 'Live'");
+    let shot = browser.call("Page.captureScreenshot", json!({}));
+    let html = browser.value("'<!DOCTYPE html>' + document.documentElement.outerHTML");
+    let path = format!("{}/ui-{name}", env!("CARGO_TARGET_TMPDIR"));
+    let png = STANDARD.decode(shot["data"].as_str().expect("a picture")).expect("base64");
+    std::fs::write(format!("{path}.png"), png).expect("write a picture");
+    std::fs::write(format!("{path}.html"), html.as_str().expect("text")).expect("write a page");
+}
