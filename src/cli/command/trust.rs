@@ -59,11 +59,14 @@ enum TrustVerb {
 #[derive(Args, Debug)]
 struct AddArgs {
     /// The client's certificate as PEM; without one a token is made
-    #[arg(required_unless_present = "name")]
+    #[arg(id = "file", value_name = "CERTIFICATE", required_unless_present = "name")]
     certificate: Option<PathBuf>,
     /// A name for it; the file's own without one
     #[arg(long)]
     name: Option<String>,
+    /// What the certificate may do: use the API, or only read the metrics [default: client]
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["client", "metrics"], requires = "file")]
+    usage: Option<String>,
     /// Restrict it to these projects; without any the whole API is open to it
     #[arg(long, value_delimiter = ',', value_name = "PROJECT")]
     projects: Vec<String>,
@@ -113,7 +116,7 @@ pub async fn show(fingerprint: &str, session: &Session) -> Result<(), Failure> {
 
 async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
     let request = CertificateAdd {
-        kind: "client".to_owned(),
+        kind: args.usage.clone().unwrap_or_else(|| "client".to_owned()),
         name: args.name.clone().unwrap_or_default(),
         restricted: !args.projects.is_empty(),
         projects: args.projects.clone(),

@@ -22,6 +22,7 @@ fn prepare(lab: &mut Lab) {
     let mut page = Page::read("docs/monitoring.md");
     page.replace("/var/lib/seedbed", &lab.nodes[0].state_dir.to_string_lossy());
     page.run_rest(lab);
+    assert!(lab.nodes[0].run_ok(&["config", "trust", "list", "-f", "csv"]).contains("metrics,metrics.crt,"));
 }
 
 #[test]
