@@ -11,6 +11,9 @@ use crate::lab::with_three;
 fn doctor_and_logs_lead_to_each_fault() {
     with_three(|lab| {
         shows(&lab.nodes[0], "seedbed doctor", &["ok       storage: dir", "error    daemon: cannot reach", "exit 1"]);
+        // Each command of the laboratory has mounts of its own.
+        let without_tools = "mount -t tmpfs none /usr/sbin && seedbed doctor";
+        shows(&lab.nodes[0], without_tools, &["→ apt install lvm2\n", "apt install nftables\n"]);
         lab.form();
         // The disk of the machine that runs this may be nearly full, which is a warning.
         let well = shows(&lab.nodes[0], "seedbed doctor", &["1 more may fail", "\n0 errors"]);

@@ -27,7 +27,10 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     let members = client.members().await?;
     let answers = |member: &&ClusterMember| !view.silent.contains_key(&MemberName(member.server_name.clone()));
     let voters = members.iter().filter(|member| member.roles.iter().any(|role| role == "database"));
-    let mut all = vec![quorum(voters.clone().filter(answers).count(), voters.count())];
+    let mut all = Vec::new();
+    if client.cluster().await?.enabled {
+        all.push(quorum(voters.clone().filter(answers).count(), voters.count()));
+    }
     all.extend(members.iter().flat_map(|member| of_member(member, &view, &moment)));
     all.extend(
         join_all(members.iter().filter(answers).map(|member| space(client, member))).await.into_iter().flatten(),
@@ -84,7 +87,7 @@ async fn space(client: &Client, member: &ClusterMember) -> Vec<Diagnosis> {
         Ok(state) => state,
         Err(error) => {
             let message = format!("the space in its pools is unknown: {error}");
-            return vec![Severity::Warning.of(name, &message, &format!("seedbed logs {name}"))];
+            return vec![Severity::Warning.of(name, &message, &format!("on {name}: seedbed doctor"))];
         }
     };
     let pools = state["storage_pools"].as_object().into_iter().flatten();

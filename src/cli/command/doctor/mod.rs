@@ -54,12 +54,18 @@ fn of_need(need: &Need) -> Diagnosis {
     let severity = if need.is_vital { Severity::Error } else { Severity::Note };
     match &need.found {
         Ok(version) => Severity::Ok.of(&need.what, version, ""),
-        Err(lack) => {
-            // The errors of the host end with their hint.
-            let (message, remedy) = lack.split_once("; ").unwrap_or((lack.as_str(), ""));
-            severity.of(&need.what, message, remedy)
-        }
+        // The errors of the host end with their hint; a storage driver only names what it lacks.
+        Err(lack) => match lack.split_once("; ") {
+            Some((message, hint)) => severity.of(&need.what, message, hint),
+            None => severity.of(&need.what, &format!("not available: {lack}"), &command_for(lack).unwrap_or_default()),
+        },
     }
+}
+
+fn command_for(lack: &str) -> Option<String> {
+    let name_after = |words: &str| Some(lack.split_once(words)?.1.trim_end_matches([')', '`']));
+    let install = name_after("Debian package ").map(|package| format!("apt install {package}"));
+    install.or_else(|| name_after("module `").map(|module| format!("modprobe {module}")))
 }
 
 fn show(all: &[Diagnosis], screen: Screen) -> Result<(), Failure> {
