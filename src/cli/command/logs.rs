@@ -76,10 +76,11 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     async fn follow(&mut self) -> Result<Exit, Failure> {
-        loop {
+        while !self.session.screen.is_unread() {
             tokio::time::sleep(INTERVAL).await;
             self.print(None).await?;
         }
+        Ok(Exit::Done)
     }
 
     /// Prints what is new.

@@ -7,6 +7,7 @@ mod palette;
 mod table;
 
 use std::io::{self, ErrorKind, IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 pub use fit::wrapped;
 pub use format::Format;
@@ -16,6 +17,9 @@ pub use table::Table;
 
 use super::exit::Exit;
 use super::failure::Failure;
+
+/// Set when the reader of standard output has gone.
+static IS_UNREAD: AtomicBool = AtomicBool::new(false);
 
 /// The two output streams and their settings.
 #[derive(Clone, Copy, Debug)]
@@ -80,8 +84,16 @@ impl Screen {
             Err(cause) if cause.kind() != ErrorKind::BrokenPipe => {
                 Err(Failure::because("write the result to standard output", &cause))
             }
-            _ => Ok(()),
+            written => {
+                IS_UNREAD.fetch_or(written.is_err(), Ordering::Relaxed);
+                Ok(())
+            }
         }
+    }
+
+    /// Whether a write has found that nobody reads standard output any more.
+    pub fn is_unread(&self) -> bool {
+        IS_UNREAD.load(Ordering::Relaxed)
     }
 
     /// Writes a value as JSON or YAML; text formats show it as YAML, as LXD's client does.

@@ -29,9 +29,13 @@ pub fn here(server: &Server, filter: &LogFilter<'_>) -> MemberLog {
 pub async fn everywhere(server: &Server, query: &str, own: MemberLog) -> Result<Vec<MemberLog>, ApiError> {
     let path = format!("{}?{query}", paths::LOGS);
     let answers = fanout::get::<Vec<MemberLog>>(server, &path, LIMIT, async { Ok(vec![own]) }).await?;
+    // Without a leader this member does not know who is offline.
+    let cut_off = server.replica.outdated().map(|outdated| outdated.to_string());
     let logs = answers.into_iter().flat_map(|(member, answer)| match answer {
         Ok(logs) => logs,
-        Err(why) => vec![MemberLog { member, records: Vec::new(), cursor: 0, dropped: 0, error: Some(why) }],
+        Err(why) => {
+            vec![MemberLog { member, records: Vec::new(), cursor: 0, dropped: 0, error: cut_off.clone().or(Some(why)) }]
+        }
     });
     Ok(logs.collect())
 }
