@@ -216,6 +216,8 @@ impl Progress {
     fn finish(&self, ended: Ended) {
         match &self.bar {
             Some(bar) if ended == Ended::Converged => bar.finish_with_message(""),
+            // The echo of Ctrl-C has moved the cursor: the bar would stand there twice.
+            Some(bar) if ended == Ended::Interrupted => bar.finish_and_clear(),
             Some(bar) => bar.abandon_with_message(""),
             None => {}
         }

@@ -8,7 +8,7 @@ use clap::Args;
 use crate::api::ObjectsReply;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
-use crate::cli::screen::Format;
+use crate::cli::screen::{Format, Screen};
 use crate::cli::session::{Session, failure};
 use crate::cli::status_view::{Moment, StatusView};
 use crate::client::Waited;
@@ -76,7 +76,12 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
 pub fn show(view: &StatusView, moment: &Moment, session: &Session) -> Result<(), Failure> {
     let screen = session.screen;
     match screen.format {
-        _ if screen.list.is_some() => screen.write_table(&view.table(screen.data), &serde_json::Value::Null),
+        _ if screen.list.is_some() => {
+            let format = if screen.format == Format::Table { Format::Compact } else { screen.format };
+            Screen { format, ..screen }.write_table(&view.table(screen.data), &serde_json::Value::Null)?;
+            view.problems(moment).iter().for_each(|line| screen.say(line));
+            Ok(())
+        }
         Format::Table | Format::Compact => screen.write(&match screen.columns {
             Some(width) => view.render_in(screen.data, moment, width),
             None => view.render(screen.data, moment),

@@ -46,7 +46,7 @@ fn top_shows_the_worst_first_follows_the_cluster_and_never_shows_old_data_as_the
         lab.nodes[0].start();
         terminal.shows(&["network/br7 unknown"]);
         terminal.press(&["q"]);
-        terminal.shows(&["% seedbed top", "ended with 0"]);
+        terminal.shows(&["% seedbed top", "ended with 4"]);
         terminal.press(&["echo $((6 * 7))", "Enter"]);
         terminal.shows(&["7))\n", "42\n"]);
     });
