@@ -136,17 +136,24 @@ pub fn admit(member: &MemberName, desired: &Desired, state: &ClusterState) -> Re
 
 /// The objects that all members have, each with the keys that a joining member gets for it.
 pub fn placements<'a>(member: &MemberName, desired: &Desired, state: &'a ClusterState) -> Vec<(&'a Object, Config)> {
-    let vacancy = Vacancy::find(member, state).unwrap_or_default();
+    let vacancy = Vacancy::find(member, state);
     let everywhere = state.objects.values().filter(|object| is_everywhere(object));
-    everywhere.map(|object| (object, own_keys(member, object, &vacancy, desired.objects.get(&object.key)))).collect()
+    everywhere
+        .map(|object| (object, own_keys(member, object, vacancy.as_ref(), desired.objects.get(&object.key))))
+        .collect()
 }
 
 fn is_everywhere(object: &Object) -> bool {
     object.placement_policy == PlacementPolicy::Everywhere && !matches!(object.phase, Phase::Pending | Phase::Deleting)
 }
 
-fn own_keys(member: &MemberName, object: &Object, vacancy: &Vacancy, declared: Option<&Declared>) -> Config {
-    let remembered = DeclaredConfigs::read(object.applied.as_ref()).own(member).overlaid(&vacancy.keys_of(object));
+fn own_keys(member: &MemberName, object: &Object, vacancy: Option<&Vacancy>, declared: Option<&Declared>) -> Config {
+    let mut remembered = DeclaredConfigs::read(object.applied.as_ref()).own(member);
+    if let Some(vacancy) = vacancy {
+        remembered = remembered.overlaid(&vacancy.keys_of(object));
+        // That consent was given for another disk, or for this one before it had data.
+        remembered.remove("source.wipe");
+    }
     let Some(declared) = declared else { return remembered };
     remembered.overlaid(&declared.own(member)).overlaid(&declared.here)
 }

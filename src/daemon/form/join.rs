@@ -30,7 +30,7 @@ const ARRIVE_LIMIT: Duration = Duration::from_secs(2);
 /// How long the client that requested the join waits for its outcome; the daemon waits for ever.
 const DECIDE_LIMIT: Duration = Duration::from_secs(20);
 
-/// Joins, or leaves both sides as they were.
+/// Joins, or leaves both sides as they were. Only the leftovers of an earlier membership may have been set aside.
 pub async fn join(
     daemon: &DaemonContext,
     server: &Arc<Server>,

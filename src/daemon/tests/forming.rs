@@ -130,6 +130,22 @@ async fn a_removed_member_stands_alone_and_can_join_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_removal_is_refused_when_the_member_has_got_a_volume_since_it_was_checked() {
+    let machines = three().await;
+    machines[0].wait_online(3).await;
+    let (server, name) = (machines[0].daemon.server(), crate::model::MemberName::from("node3"));
+    let checked = server.replica.member(&name).expect("its record");
+    let (path, volume) =
+        ("/1.0/storage-pools/default/volumes?target=node3", serde_json::json!({"name": "home", "type": "custom"}));
+    machines[0].client.post::<serde_json::Value>(path, &volume).await.expect("a volume");
+    let caller = crate::service::Caller::Member("node1".into());
+    let refused =
+        crate::service::cluster::removal::forget(server, &caller, &checked).await.expect_err("it is outdated");
+    assert_eq!(refused.status, 409);
+    server.replica.member(&name).expect("still a member");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_leader_can_be_removed_from_itself() {
     let machines = three().await;
     machines[0].wait_online(3).await;

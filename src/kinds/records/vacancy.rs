@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::maintenance::Evacuation;
 use crate::model::{ClusterState, Config, Key, MemberName, Object, Spec};
 
 /// What the replacement of a member inherits.
@@ -14,6 +15,8 @@ pub struct Vacancy {
     pub settings: Spec,
     /// Its member-specific keys, by the key of their object.
     pub keys: BTreeMap<String, Config>,
+    /// Its evacuation, if that was complete: the replacement can be restored from it.
+    pub evacuation: Option<Evacuation>,
 }
 
 impl Vacancy {

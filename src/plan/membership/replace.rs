@@ -2,6 +2,7 @@
 
 use super::put::as_stored;
 use crate::kinds::member::Members;
+use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase};
 use crate::kinds::records::vacancy::Vacancy;
 use crate::kinds::{self, Resource as _};
 use crate::model::{Change, ClusterState, Config, Expect, Key, MemberName, Object, PlacementPolicy};
@@ -12,14 +13,17 @@ pub fn vacancy_of(record: &Object, state: &ClusterState) -> Vacancy {
     settings.0.retain(|field, _| field != "address" && Members::HANDLING.declared_fields.contains(&field.as_str()));
     let everywhere = state.objects.values().filter(|object| object.placement_policy == PlacementPolicy::Everywhere);
     let keys = everywhere.filter_map(|object| Some((object.key.to_string(), portable_keys(object, &record.key.name)?)));
-    Vacancy { settings, keys: keys.collect() }
+    let evacuation = Evacuation::of(state, &MemberName(record.key.name.clone()));
+    Vacancy {
+        settings,
+        keys: keys.collect(),
+        evacuation: evacuation.filter(|it| it.phase == EvacuationPhase::Evacuated),
+    }
 }
 
 /// The keys of a member that may fit another machine, too.
 fn portable_keys(object: &Object, member: &str) -> Option<Config> {
     let mut keys = kinds::of(&object.key)?.declared_config(&object.key.name, &object.placements.get(member)?.config);
-    // The consent to wipe was given for another disk.
-    keys.remove("source.wipe");
     if object.key == Key::server() {
         keys.retain(|key, _| !key.ends_with("_address"));
     }

@@ -10,6 +10,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::secrets::is_same;
 use crate::api::{ApiError, Operation, OperationClass, OperationStatus};
+use crate::kinds::records::vacancy::Vacancy;
 use crate::kinds::tables::value::read_expiry_ms;
 use crate::kinds::token::{Token, TokenSpec, admits};
 use crate::kinds::{self, Resource as _};
@@ -124,6 +125,11 @@ pub fn find(replica: &Replica, member: &MemberName, secret: &str) -> Result<Obje
         }
         if !admits(spec.member.as_str(), member.as_str()) {
             let text = format!("the token is for a member named {}, not {member}", spec.member);
+            return Err(ApiError::forbidden_because(text));
+        }
+        if spec.member != *member && replica.store().get(&Vacancy::key(member)).map_err(store_failed)?.is_some() {
+            let text =
+                format!("{member} is kept for a replacement, which needs the token of `seedbed cluster replace`");
             return Err(ApiError::forbidden_because(text));
         }
         if spec.expires_at < replica.now() {

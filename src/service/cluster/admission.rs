@@ -2,6 +2,7 @@
 
 use crate::api::{ApiError, JoinRequest};
 use crate::kinds::member::{Member, id_of};
+use crate::kinds::records::maintenance::Evacuation;
 use crate::kinds::records::vacancy::Vacancy;
 use crate::kinds::tables::value::member_name_fault;
 use crate::model::{Key, Level, MemberId, Object, PartialState, Phase, Revision};
@@ -117,11 +118,16 @@ fn entry(replica: &Replica, request: &JoinRequest, id: MemberId) -> Result<Chang
     let membership = state.get(&Key::membership()).ok_or_else(gone)?;
     let mut expect = vec![records::unchanged(member), records::unchanged(membership)];
     let mut spec = records::spec_of(&record(request, id))?;
-    Vacancy::find(&request.server_name, &state).unwrap_or_default().pass_settings_to(&mut spec);
+    let mut vacancy = Vacancy::find(&request.server_name, &state).unwrap_or_default();
+    let evacuation = vacancy.evacuation.take();
+    vacancy.pass_settings_to(&mut spec);
     let mut changes = vec![
         records::record(member.key.clone(), spec),
         records::revised(membership, membership.spec.clone(), Default::default()),
     ];
+    if let Some(evacuation) = evacuation {
+        changes.push(records::record(Evacuation::key(id), records::spec_of(&Evacuation { member: id, ..evacuation })?));
+    }
     let admission = plan::join::admit(&request.server_name, &request.desired, &state).map_err(|findings| {
         ApiError::bad_request("this member cannot join: its own keys are wrong").with_findings(findings)
     })?;

@@ -1,8 +1,8 @@
 //! Members that leave, die, are replaced, and come back.
 
-use super::{FIRST, form, furnish, get, run, says, take_token, wait_alone, wait_said, with_machines};
+use super::{FIRST, PATIENCE, form, furnish, get, run, says, take_token, token, wait_alone, wait_said, with_machines};
 use crate::book::Page;
-use crate::lab::exists;
+use crate::lab::{exists, wait_for};
 use crate::lxc::ok;
 
 #[test]
@@ -31,31 +31,44 @@ fn a_replacement_gets_the_name_the_settings_the_keys_and_the_objects_of_a_dead_m
         lab.start_imagined();
         form(lab, 3);
         furnish(lab);
+        let pool =
+            "storage_pools: [{name: fast, driver: btrfs, members: {node3: {source: /dev/vdc, source.wipe: true}}}]";
+        run(&lab.nodes[0], &format!("apply {}", lab.write("fast.yaml", pool)));
         for line in [
+            "storage create big btrfs size=9GiB --target node3",
+            "storage create big btrfs",
             "launch busybox c1 --target node3",
             "snapshot c1 s1",
             "storage volume create data home --target node3",
-            "storage create fast btrfs source=/dev/vdc --target node3",
-            "storage create fast btrfs",
+            "config set c1 cluster.evacuate=stop",
+            "launch busybox c2 --target node3",
+            "config set cluster.offline_threshold=11",
             "cluster set node3 user.rack=7",
             "cluster group create ssd",
             "cluster group assign node3 ssd",
+            "cluster evacuate node3",
         ] {
             run(&lab.nodes[0], line);
         }
         says(&lab.nodes[0], "cluster replace node3 --yes", 5, "is online");
         lab.nodes[2].kill9();
         let (one, new) = (&lab.nodes[0], &lab.nodes[3]);
+        says(one, "cluster replace node3", 5, "not confirmed");
+        wait_for("its absence", PATIENCE, || get(one, "cluster/members/node3")["status"] == "Offline");
         wait_said(&lab.nodes[1], "cluster replace node3 --yes", "join token");
+        says(new, &format!("cluster join {} --name node3", token(lab, "*")), 5, "kept for a replacement");
         let mut page = Page::section("docs/operating/joining.md", "Replacing a dead member");
         take_token(&mut page, lab, "seedbed cluster replace");
         page.run_rest(lab);
+        run(one, "cluster restore node3");
         one.wait_members(3, "Online");
         let member = get(one, "cluster/members/node3");
         assert_eq!(member["url"], "https://10.93.0.4:8443");
         assert!(member["config"]["user.rack"] == "7" && member["groups"][0] == "ssd", "{member}");
-        assert_eq!(get(new, "storage-pools/fast?target=node3")["config"]["source"], "/dev/vdc");
-        assert!(ok(lab, new, "list --format csv --columns nsSL").contains("c1,RUNNING,0,node3"));
+        let pool = get(new, "storage-pools/fast?target=node3");
+        assert!(pool["config"]["source"] == "/dev/vdc" && pool["config"]["source.wipe"].is_null(), "{pool}");
+        assert_eq!(get(new, "storage-pools/big?target=node3")["config"]["size"], "9GiB");
+        assert!(ok(lab, new, "list --format csv --columns nsSL").contains("c1,RUNNING,0,node3\nc2,RUNNING,0,node3"));
         run(new, "status storage-volume/data/custom/home@node3");
         says(one, "cluster replace node3 --yes", 5, "is online");
     });
@@ -70,6 +83,7 @@ fn a_removed_member_is_told_so_and_never_runs_an_old_root_after_it_has_joined_ag
         run(&lab.nodes[0], "launch busybox c1 --target node3");
         ok(lab, &lab.nodes[0], "exec c1 -- sh -c 'echo outdated > /root/old'");
         lab.nodes[2].kill9();
+        lab.leader();
         let mut page = Page::section("docs/operating/joining.md", "When a removed member comes back");
         page.run(&lab.nodes[0], "seedbed cluster remove");
         lab.nodes[2].start();

@@ -88,8 +88,11 @@ fn new_machines_with_other_addresses_take_the_places_of_all_members() {
         says(first, &format!("{restore} --as node1"), 1, "no address of this machine");
         let mut page = Page::section("docs/operating/backup.md", "Restoring onto new machines");
         page.run(first, "seedbed restore");
+        wait_for("a write", PATIENCE, || {
+            first.run(&["config", "set", "cluster.offline_threshold=11"]).status.success()
+        });
         wait_for("node2 to be missed", PATIENCE, || {
-            first.request("GET", "/1.0/resources?target=node2", None).1.to_string().contains("offline")
+            first.get("/1.0/cluster/members/node2").is_some_and(|member| member["status"] == "Offline")
         });
         let token = page.run(first, "seedbed cluster replace");
         page.replace("TOKEN", token.trim());

@@ -7,9 +7,10 @@ use hyper::Method;
 use serde_json::json;
 
 use super::join::{self, JoinArgs};
-use super::{clustered, is_sure, metadata, token};
+use super::{clustered, metadata, token};
 use crate::api::joining::JoinTokenPost;
 use crate::api::{Operation, paths};
+use crate::cli::command::database::consent;
 use crate::cli::duration;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
@@ -100,10 +101,8 @@ async fn replace(member: &str, yes: bool, session: &Session) -> Result<Exit, Fai
                 .say(&format!("{} is on {member}: a replacement makes it anew, without its data.", object.key));
         }
     }
-    if !yes && !is_sure(member) {
-        session.screen.say("Nothing was changed.");
-        return Ok(Exit::Refused);
-    }
+    session.screen.say(&format!("{member} must be switched off: its containers run on without their daemon."));
+    consent::ask(yes, session)?;
     invite(&JoinTokenPost { server_name: member.into(), replace: true, ..JoinTokenPost::default() }, session).await?;
     session.screen.say(&format!(
         "The old {member} is removed, and the cluster has a new certificate: clients need the new cluster.crt. To do \

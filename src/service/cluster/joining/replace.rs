@@ -1,14 +1,18 @@
 //! Replacing a dead member: one entry removes it and records its place, and the next join under its name takes that.
 
 use crate::api::ApiError;
+use crate::kinds::member::id_of;
+use crate::kinds::records::maintenance::Evacuation;
 use crate::kinds::records::vacancy::Vacancy;
-use crate::model::{Change, MemberName, ReadSet};
+use crate::model::{Change, MemberName, Object, ReadSet};
 use crate::plan::membership::vacancy_of;
 use crate::service::access::caller::Caller;
+use crate::service::cluster::members::offline_after_ms;
 use crate::service::cluster::removal;
 use crate::service::commit::commit_once;
 use crate::service::error::store_failed;
 use crate::service::objects::records;
+use crate::service::replica::Replica;
 use crate::service::server::Server;
 
 /// Removes an offline member and keeps its place, unless that was done before; on the leader only.
@@ -18,22 +22,38 @@ use crate::service::server::Server;
 pub async fn vacate(server: &Server, caller: &Caller, name: &MemberName) -> Result<(), ApiError> {
     let (replica, store) = (&server.replica, server.replica.store());
     store.barrier().await.map_err(store_failed)?;
-    if store.get(&Vacancy::key(name)).map_err(store_failed)?.is_some() {
+    if open_vacancy(replica, name)?.is_some() {
         return Ok(());
     }
     let record = replica.member(name)?;
     records::not_protected(&record)?;
-    if *name == replica.node().name || replica.liveness().is_reachable(name) {
-        return Err(ApiError::conflict(format!(
-            "member {name} is online, and only a dead one is replaced: nothing was changed. Move what it has to other \
-             members and run `seedbed cluster remove {name}`, or switch it off first"
-        )));
-    }
-    let state = store.part(&|_| ReadSet { placed: true, ..ReadSet::default() }).map_err(store_failed)?;
+    refuse_if_online(replica, name)?;
+    let keys = [record.key.clone(), Evacuation::key(id_of(&record))].into();
+    let reads = ReadSet { keys, placed: true, ..ReadSet::default() };
+    let state = store.part(&|_| reads.clone()).map_err(store_failed)?;
     let vacancy = records::record(Vacancy::key(name), records::spec_of(&vacancy_of(&record, &state))?);
     removal::forget_and_renew_certificate(server, caller, &record, vec![vacancy]).await?;
     server.peers.close_address(record.spec.text("address"));
     Ok(())
+}
+
+/// A member that restarts is silent, too: only one that is shown as offline counts as dead.
+fn refuse_if_online(replica: &Replica, name: &MemberName) -> Result<(), ApiError> {
+    let (liveness, threshold_ms) = (replica.liveness(), offline_after_ms(replica)?);
+    if !liveness.is_reachable(name) && liveness.silent_ms(name).is_some_and(|silent_ms| silent_ms >= threshold_ms) {
+        return Ok(());
+    }
+    Err(ApiError::conflict(format!(
+        "member {name} is online until it has been silent for {} s, and only a dead one is replaced: nothing was \
+         changed. If it works, move what it has and run `seedbed cluster remove {name}`",
+        threshold_ms / 1000
+    )))
+}
+
+/// The place that is kept for a name. A restored backup may have one that a member has taken since.
+fn open_vacancy(replica: &Replica, name: &MemberName) -> Result<Option<Object>, ApiError> {
+    let is_taken = replica.members()?.iter().any(|member| member.key.name == name.as_str());
+    Ok(replica.store().get(&Vacancy::key(name)).map_err(store_failed)?.filter(|_| !is_taken))
 }
 
 /// Drops the place that is kept for a replacement. Returns whether there was one.
@@ -41,7 +61,7 @@ pub async fn vacate(server: &Server, caller: &Caller, name: &MemberName) -> Resu
 /// # Errors
 /// When the entry cannot be committed.
 pub async fn give_up(server: &Server, by: &str, name: &MemberName) -> Result<bool, ApiError> {
-    let Some(vacancy) = server.replica.store().get(&Vacancy::key(name)).map_err(store_failed)? else {
+    let Some(vacancy) = open_vacancy(&server.replica, name)? else {
         return Ok(false);
     };
     commit_once(server, by, (vec![records::unchanged(&vacancy)], vec![Change::Forget { key: vacancy.key }])).await?;
