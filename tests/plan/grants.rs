@@ -132,7 +132,7 @@ fn a_source_tightens_a_restricted_project_and_does_not_loosen_it() {
     for keys in ["restricted: false".to_owned(), paths("/a,/c"), paths(""), with("containers.lowlevel: allow")] {
         assert_eq!(refused(&keys), ["SB195"], "{keys}");
     }
-    for keys in [paths("/a"), with("devices.nic: block"), with("snapshots: allow")] {
+    for keys in [paths("/a,/b"), with("devices.nic: block")] {
         assert_eq!(refused(&keys), [""; 0], "{keys}");
     }
 }

@@ -3,7 +3,9 @@
 //!
 //! This is the complete list for all kinds. `plan` checks every object of a source against it.
 
-use super::restricted::{DISK_PATHS, allowed_names, is_restricted};
+use std::collections::BTreeSet;
+
+use super::restricted::is_restricted;
 use super::{key_table, value};
 use crate::kinds::registry::Problem;
 use crate::model::{Config, Declared, Key, Spec};
@@ -26,6 +28,8 @@ const PRIVILEGES: &[Privilege] = &[
     privilege("config", "oidc.*", "grants access to every user of that server"),
     privilege("config", "authorization.*", "controls permissions"),
     privilege("config", "openfga.*", "controls permissions"),
+    privilege("config", "backups.database.*", "decides which backups of the database are kept"),
+    privilege("config", "cluster.upgrade", "can close the way back from an upgrade"),
     privilege("network", "raw.*", "is passed to a program that runs as root"),
     privilege("profile", "raw.*", "is passed to the program that starts instances as root"),
     privilege("instance", "raw.*", "is passed to the program that starts instances as root"),
@@ -82,22 +86,17 @@ pub fn inherited_devices(from: &Key, stored: &Spec) -> Vec<Problem> {
     devices(stored).into_iter().filter_map(weigh).collect()
 }
 
-/// The changes of a restricted project that let its tenants come closer to the host, as `SB195`.
+/// The changes of a restricted project's restrictions, as `SB195`. Only `block` is sure to give its tenants nothing.
 pub fn loosened(stored: &Config, planned: &Config) -> Vec<Problem> {
-    let refuse = |key: &str| problem(&["config", key], &format!("this change of `{key}`"), "gives tenants more rights");
+    let refuse = |key: &str| problem(&["config", key], &format!("a change of `{key}`"), "can give tenants more rights");
     match (is_restricted(stored), is_restricted(planned)) {
         (false, _) => return Vec::new(),
         (true, false) => return vec![refuse("restricted")],
         (true, true) => {}
     }
-    let guards_host = |key: &str| key.starts_with("restricted.devices.") || key.starts_with("restricted.containers.");
-    let opens = |(key, value): &(&String, &String)| {
-        guards_host(key) && matches!(value.as_str(), "allow" | "full") && stored.value(key) != Some(value.as_str())
-    };
-    let has_more_paths = allowed_names(stored, DISK_PATHS)
-        .is_some_and(|old| allowed_names(planned, DISK_PATHS).is_none_or(|new| !new.is_subset(&old)));
-    let opened = planned.iter().filter(opens).map(|(key, _)| key.as_str());
-    opened.chain(has_more_paths.then_some(DISK_PATHS)).map(refuse).collect()
+    let keys: BTreeSet<&str> = stored.keys().chain(planned.keys()).map(String::as_str).collect();
+    let may_open = |key: &&str| planned.value(key) != stored.value(key) && planned.value(key) != Some("block");
+    keys.into_iter().filter(|key| key.starts_with("restricted.")).filter(may_open).map(refuse).collect()
 }
 
 /// What a device permits on the host, as a clause.

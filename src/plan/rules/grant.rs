@@ -1,11 +1,11 @@
 //! The permissions of a source: what an administrator has granted to it, and what only users may change.
 
-use crate::kinds::project::{Project, with_default_features};
 use crate::kinds::source::{Source, SourceSpec};
 use crate::kinds::tables::grant;
 use crate::kinds::{self, Kind, Problem, Resource as _};
-use crate::model::{Config, Declared, Key, Object, ProjectName, Spec};
+use crate::model::{Declared, Key, Object, Spec};
 use crate::plan::context::PlanInput;
+use crate::plan::diff::implied::{features, stored_features};
 
 /// Everything in a declared object that exceeds the grant of this plan's source.
 pub fn ungranted(key: &Key, declared: &Declared, input: &PlanInput<'_>) -> Vec<Problem> {
@@ -21,19 +21,17 @@ pub fn ungranted_effects(key: &Key, declared: &Declared, planned: &Spec, input: 
         problems.extend(stored.into_iter().flat_map(|stored| grant::loosened(&stored.config(), &planned.config())));
         let known = stored.map(|stored| kinds::references(key, stored)).unwrap_or_default();
         for named in kinds::references(key, planned).difference(&known) {
-            let used = input.state.get(&kinds::effective_key(named, |project| features(project, input)));
-            problems.extend(used.into_iter().flat_map(|used| grant::inherited_devices(&used.key, &used.spec)));
+            let after =
+                kinds::effective_key(named, |name| features(name, input.wanted, input.state, input.context.mode));
+            // A project that is held stays as it is, whatever the plan declares.
+            let as_stored = stored_features(&named.project, input.state);
+            let before = as_stored.map(|config| kinds::effective_key(named, |_| Some(config.clone())));
+            let possible = before.iter().filter(|before| **before != after).chain([&after]);
+            let used = possible.filter_map(|key| input.state.get(key));
+            problems.extend(used.flat_map(|used| grant::inherited_devices(&used.key, &used.spec)));
         }
         problems
     })
-}
-
-/// The keys of a project after the plan, which may create it or switch its own profiles off.
-fn features(project: &ProjectName, input: &PlanInput<'_>) -> Option<Config> {
-    let key = Project::key(project.as_str());
-    let stored = input.state.get(&key).map(|object| object.spec.config());
-    let Some(declared) = input.wanted.get(&key) else { return stored };
-    Some(stored.unwrap_or_else(|| with_default_features(Config::default())).overlaid(&declared.spec.config()))
 }
 
 fn unless_granted(input: &PlanInput<'_>, required: impl FnOnce() -> Vec<Problem>) -> Vec<Problem> {
