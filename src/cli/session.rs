@@ -15,7 +15,10 @@ use super::status_view::{Moment, Skew, spoken};
 use crate::api::{ClusterTime, paths};
 use crate::client::{ApiResponse, Client, ClientError};
 use crate::manifest::{self, Source};
-use crate::model::Outdated;
+use crate::model::{Lack, Outdated};
+
+/// An election or a restart is over by then.
+const RECOVERY_HINT_AFTER_MS: u64 = 60_000;
 
 /// The connection of one command to one daemon.
 #[derive(Clone)]
@@ -141,7 +144,10 @@ pub fn header(outdated: &Outdated, moment: &Moment) -> String {
         None => "what follows is its last known state".to_owned(),
     };
     let age = spoken(*age_ms);
-    format!("! {outdated}, for {age}: {follows}.\n  Nothing can be changed now: {}.", outdated.remedy())
+    let may_be_lost = matches!(outdated.lack, Lack::Leader | Lack::Quorum) && *age_ms >= RECOVERY_HINT_AFTER_MS;
+    let hint =
+        if may_be_lost { "\n  If the others are lost for good: seedbed cluster recover-from-quorum-loss" } else { "" };
+    format!("! {outdated}, for {age}: {follows}.\n  Nothing can be changed now: {}.{hint}", outdated.remedy())
 }
 
 /// The socket of a state directory.

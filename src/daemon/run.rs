@@ -70,7 +70,7 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
         _ = terminate.recv() => Ok(()),
         () = daemon.server().shutdown_requested.notified() => Ok(()),
         _ = interrupt.recv() => Ok(()),
-        () = turn::until_restart(daemon.server()) => {
+        () = turn::until_restart(daemon.server()), if !daemon.server().peers.is_isolated => {
             tracing::info!("restarting as the installed program");
             daemon.stop().await;
             return Err(program::execute());

@@ -83,6 +83,11 @@ impl DatabaseCopy {
         self.last.index
     }
 
+    /// The level of its Raft group.
+    pub fn level(&self) -> Level {
+        common_level(self.group.membership().nodes().map(|(_, node)| node))
+    }
+
     /// Whether a member votes.
     pub fn is_voter(&self, id: MemberId) -> bool {
         self.group.membership().voter_ids().any(|voter| voter == id.0)
@@ -105,8 +110,7 @@ impl DatabaseCopy {
     ///
     /// # Errors
     /// When the file cannot be written, or the voter is none of the members.
-    pub fn regroup(&mut self, voter: MemberId, members: &[Peer]) -> Result<(), StoreError> {
-        let level = common_level(self.group.membership().nodes().map(|(_, node)| node));
+    pub fn regroup(&mut self, voter: MemberId, members: &[Peer], level: Level) -> Result<(), StoreError> {
         let nodes: BTreeMap<u64, Node> = members.iter().map(|peer| (peer.id.0, node(peer, level))).collect();
         let group = Membership::<u64, Node>::new(vec![BTreeSet::from([voter.0])], nodes).map_err(|error| {
             StoreError::Membership { doing: format!("make member {voter} the only voter"), detail: error.to_string() }
@@ -131,6 +135,11 @@ impl Store {
     /// The epoch that this member is in.
     pub fn epoch(&self) -> Epoch {
         self.inner.log.epoch().unwrap_or_default()
+    }
+
+    /// The term of the last entry in this member's log.
+    pub fn last_log_term(&self) -> Term {
+        self.inner.log.last_term()
     }
 
     /// Returns when a member of a later epoch has called. Only one task may wait here.

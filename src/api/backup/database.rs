@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::{MemberName, Revision};
+use crate::model::{MemberName, Revision, Term};
 
 /// How a backup of the database is restored.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,6 +34,8 @@ pub struct EpochStatus {
     pub epoch: u64,
     /// The last entry of its log.
     pub last_index: u64,
+    /// The term of that entry.
+    pub last_term: Term,
     /// Whether it follows a leader, or is one.
     pub has_leader: bool,
     /// Whether it knows the caller as a member.

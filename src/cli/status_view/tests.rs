@@ -349,5 +349,6 @@ fn outdated_data_is_shown_as_outdated() {
     insta::assert_snapshot!(header, @r"
     ! node3 has heard no leader, for 67 s: what follows is as of 22:12:13.
       Nothing can be changed now: 2 of the voters must be up and reach each other: node1, node2, node3.
+      If the others are lost for good: seedbed cluster recover-from-quorum-loss
     ");
 }

@@ -81,6 +81,14 @@ pub fn require_local(address: &str) -> Result<(), ApiError> {
     Err(ApiError::bad_request(format!("{address} is no address of this machine: give one with --address")))
 }
 
+/// Unsets the keys with addresses of another machine, with which no daemon would start here, and says so.
+pub fn unset_foreign(own: &mut Config) -> Vec<String> {
+    let mut foreign = listen_keys(own);
+    foreign.retain(|_, address| !address.starts_with(':') && require_local(&with_port(address)).is_err());
+    own.retain(|key, _| !foreign.contains_key(key));
+    foreign.iter().map(|(key, address)| format!("{key} is unset: {address} is no address of this machine.")).collect()
+}
+
 /// The changes of a member's record, and of its keys in the server configuration.
 pub fn changes(member: &Object, server: Option<&Object>, to: &str) -> Vec<Change> {
     let (from, mut spec) = (member.spec.text("address"), member.spec.clone());

@@ -15,7 +15,7 @@ use crate::daemon::durable;
 use crate::daemon::state_dir::StateDir;
 use crate::host::ByteStream;
 use crate::model::{MemberName, Revision, Timestamp};
-use crate::service::{rfc3339, store_failed};
+use crate::service::{Release, rfc3339, store_failed};
 use crate::store::{DatabaseCopy, StoreError};
 
 /// The directory of a member's own backups in its state directory.
@@ -117,7 +117,7 @@ pub fn unpack(file: &Path, scratch: &Scratch) -> Result<(BackupInfo, DatabaseCop
     if DatabaseCopy::digest(scratch.path()).map_err(store_failed)? != info.sha256 {
         return Err(unusable("it is damaged: its checksum is wrong"));
     }
-    match DatabaseCopy::open(scratch.path(), crate::service::Release::running().level) {
+    match DatabaseCopy::open(scratch.path(), Release::running().level) {
         Ok(copy) => Ok((info, copy)),
         Err(StoreError::Damaged { detail, .. }) => Err(unusable(&format!("it is damaged: {detail}"))),
         Err(error) => Err(unusable(&store_failed(error).message)),

@@ -32,8 +32,9 @@ pub async fn run(daemon: &DaemonContext, server: &Arc<Server>) {
     loop {
         let store = server.replica.store();
         let was_called = timeout(LOOK_EVERY, store.superseded()).await.is_ok();
-        if (was_called || misses_somebody(server))
-            && let Err(error) = look(daemon, server).await
+        let asked = if was_called { others(server) } else { missed(server) };
+        if !asked.is_empty()
+            && let Err(error) = look(daemon, server, asked).await
         {
             tracing::error!(error = %error.message, "cannot follow the recovered cluster; trying again");
             sleep(LOOK_EVERY).await;
@@ -44,20 +45,29 @@ pub async fn run(daemon: &DaemonContext, server: &Arc<Server>) {
     }
 }
 
-fn misses_somebody(server: &Server) -> bool {
-    let is_paused = server.undecided.borrow().is_some();
-    is_paused
-        || server.replica.outdated().is_some()
-        || server.replica.liveness().members.values().any(|it| !it.reachable)
+/// The members that may be in another epoch. Those that answer this member's leader are not.
+fn missed(server: &Server) -> Vec<(MemberName, Client)> {
+    let (is_paused, liveness) = (server.undecided.borrow().is_some(), server.replica.liveness());
+    if is_paused || server.replica.outdated().is_some() {
+        return others(server);
+    }
+    if liveness.members.values().all(|seen| seen.reachable) {
+        return Vec::new();
+    }
+    others(server).into_iter().filter(|(name, _)| !liveness.is_reachable(name)).collect()
 }
 
-/// Follows the latest epoch, if another member is in a later one.
+/// Follows the latest epoch, if one of the `asked` members is in a later one.
 ///
 /// # Errors
 /// When there is one, and this member is not in it yet. It stays paused then.
-pub async fn look(daemon: &DaemonContext, server: &Arc<Server>) -> Result<(), ApiError> {
+pub async fn look(
+    daemon: &DaemonContext,
+    server: &Arc<Server>,
+    asked: Vec<(MemberName, Client)>,
+) -> Result<(), ApiError> {
     let Ok(cluster) = server.replica.cluster_id() else { return Ok(()) };
-    let answers = survey(others(server), &cluster, ASK_LIMIT).await;
+    let answers = survey(asked, &cluster, ASK_LIMIT).await;
     let is_later = |epoch: u64| Epoch(epoch) > server.replica.store().epoch();
     let latest = answers.into_iter().max_by_key(|answer| answer.status.epoch);
     let Some(Answer { member, client, status }) = latest.filter(|it| is_later(it.status.epoch)) else { return Ok(()) };

@@ -13,16 +13,20 @@ use crate::daemon::context::api_error;
 use crate::daemon::state_dir::StateDir;
 use crate::daemon::{certificate, initial_records};
 use crate::kinds::member::id_of;
-use crate::model::{ClusterState, Key, MemberName, Object, Revision, Timestamp};
+use crate::model::{ClusterState, Key, Level, MemberName, Object, Revision, Timestamp};
 use crate::service::recovery::lost_revisions::LostRevisions;
+use crate::service::recovery::present::with_present;
 use crate::service::recovery::report::differences;
-use crate::service::recovery::rewrite::{cancel_open_requests, changed, members, name_of, with_members_of};
+use crate::service::recovery::rewrite::{cancel_open_requests, changed, members, name_of};
 use crate::service::{CLUSTER_CERTIFICATE, CLUSTER_ID, Pair, store_failed};
 use crate::store::{DatabaseCopy, Epoch, Peer, apart};
 
 const ASK_LIMIT: Duration = Duration::from_secs(5);
 /// The least number of revisions that are skipped: the lost history may have used them.
 const SKIPPED_MIN: u64 = 1_000_000;
+/// What is lost when there is no present state to compare with.
+const BLIND: &str = "Who has joined, left or moved since: removed members and revoked clients are trusted again, and newer \
+                     members stop their containers and leave. A member that still has its database knows better.";
 
 /// A recovery that has changed nothing yet.
 pub struct PreparedRecovery {
@@ -49,6 +53,8 @@ struct Draft {
     copy: DatabaseCopy,
     /// The state to go on from.
     state: ClusterState,
+    /// The level of the Raft group, which never goes back.
+    level: Level,
     /// The latest epoch and entry of every known history.
     known: Vec<(Epoch, u64)>,
     losses: Vec<String>,
@@ -60,7 +66,7 @@ impl Preparer<'_> {
     pub async fn quorum_loss(&self) -> Result<PreparedRecovery, ApiError> {
         let scratch = Scratch::beside(self.dir)?;
         let copy = scratch.copy_whole_log(&self.dir.database())?;
-        let (last, mut draft) = (copy.last_index(), Draft::of(scratch, copy));
+        let (term, last, mut draft) = (copy.term(), copy.last_index(), Draft::of(scratch, copy));
         if members(&draft.state).len() < 2 {
             return Err(ApiError::conflict("this member has no others, and needs no quorum: start its daemon"));
         }
@@ -72,10 +78,11 @@ impl Preparer<'_> {
                     "the quorum is not lost: {member} has a leader. Start this daemon"
                 )));
             }
-            if status.last_index > last {
-                draft
-                    .losses
-                    .push(format!("{member} has entries up to {}: recover there to keep them.", status.last_index));
+            if (status.last_term, status.last_index) > (term, last) {
+                draft.losses.push(format!(
+                    "{member} has later entries, up to {}: recover there to keep them.",
+                    status.last_index
+                ));
             }
         }
         draft.effects.extend(self.outlook(&draft.state, &answers));
@@ -104,15 +111,27 @@ impl Preparer<'_> {
         let (info, copy) = archive::unpack(file, &scratch)?;
         let mut draft = Draft::of(scratch, copy);
         draft.losses.push(format!("Every change since the backup of {}.", info.created_at));
-        let Ok(present) = other.copy_whole_log(&self.dir.database()) else {
-            draft.losses.push("Members that have joined since then: they stop their containers and leave.".to_owned());
+        let database = self.dir.database();
+        if !database.exists() {
+            draft.losses.push(BLIND.to_owned());
             return Ok(draft);
-        };
+        }
+        let present = other.copy_whole_log(&database).map_err(|error| {
+            ApiError::failed(format!(
+                "cannot compare the backup with the present database: {error}. If that is damaged, restore on another \
+                 member, or stop the daemon and move `{}` away",
+                database.display()
+            ))
+        })?;
         draft.known.push((Epoch::of(present.term()), present.last_index()));
-        let present = present.state();
+        let (level, present) = (present.level(), present.state());
         if of_cluster(present, CLUSTER_ID) == of_cluster(&draft.state, CLUSTER_ID) {
+            draft.level = draft.level.max(level);
             if present.revision > draft.state.revision {
-                draft.state = with_members_of(draft.state, present, self.now);
+                draft.state = with_present(draft.state, present, self.now);
+                draft.effects.push(
+                    "Members, the places of instances, the trust password and revocations stay as they are.".to_owned(),
+                );
             }
             draft.losses.extend(differences(present, &draft.state));
         } else if is_clustered(present) {
@@ -121,6 +140,7 @@ impl Preparer<'_> {
             ));
         } else {
             draft.losses.push("All that the database of this machine has now.".to_owned());
+            draft.losses.push(BLIND.to_owned());
         }
         Ok(draft)
     }
@@ -196,13 +216,16 @@ impl Preparer<'_> {
              new machines take their places with: seedbed cluster replace NAME"
                 .to_owned(),
         );
+        let name = name_of(&me);
         draft.state.objects.insert(me.key.clone(), me);
         draft.state = changed(std::mem::take(&mut draft.state), changes, self.now);
+        let own = draft.state.objects.get_mut(&Key::server()).and_then(|server| server.placements.get_mut(&name));
+        draft.effects.extend(own.map(|own| addresses::unset_foreign(&mut own.config)).unwrap_or_default());
         Ok(())
     }
 
     fn finish(&self, draft: Draft) -> Result<PreparedRecovery, ApiError> {
-        let Draft { scratch, mut copy, mut state, known, losses, mut effects } = draft;
+        let Draft { scratch, mut copy, mut state, level, known, losses, mut effects } = draft;
         let unknown = || ApiError::conflict("the database does not list this machine as a member: use another one");
         let me = self.me(&state).ok_or_else(unknown)?.clone();
         let peer = |member: &Object| Peer { id: id_of(member), address: member.spec.text("address").to_owned() };
@@ -214,15 +237,16 @@ impl Preparer<'_> {
         let skipped = known.iter().map(|it| it.1).max().unwrap_or_default().saturating_add(SKIPPED_MIN);
         let (from, to) = (state.revision, Revision(skipped.max(self.now.since_ms(Timestamp(0)))));
         state.revision = to;
+        let noted = LostRevisions::add(&state, from);
+        state = changed(state, vec![noted], self.now);
         effects.extend(cancel_open_requests(&mut state, self.now));
         let pair = if is_clustered(&state) { Some(self.shared_pair(&mut effects)?) } else { None };
         let membership = &mut state.objects.get_mut(&Key::membership()).ok_or_else(unknown)?.spec;
-        LostRevisions::add(membership, from, to);
         if let Some(pair) = &pair {
             membership.0.insert(CLUSTER_CERTIFICATE.to_owned(), pair.certificate.clone().into());
         }
         copy.begin(epoch, state, self.by, self.now).map_err(store_failed)?;
-        copy.regroup(id_of(&me), &peers).map_err(store_failed)?;
+        copy.regroup(id_of(&me), &peers, level).map_err(store_failed)?;
         let mut staged = Staged::new(self.dir, scratch, &copy, &me)?;
         staged.pair = pair;
         effects.push(
@@ -248,7 +272,7 @@ impl Preparer<'_> {
 impl Draft {
     fn of(scratch: Scratch, copy: DatabaseCopy) -> Self {
         let (state, known) = (copy.state().clone(), vec![(Epoch::of(copy.term()), copy.last_index())]);
-        Self { scratch, copy, state, known, losses: Vec::new(), effects: Vec::new() }
+        Self { level: copy.level(), scratch, copy, state, known, losses: Vec::new(), effects: Vec::new() }
     }
 }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use crate::api::ApiError;
 use crate::daemon::state_dir::StateDir;
-use crate::service::store_failed;
+use crate::service::{Release, store_failed};
 use crate::store::DatabaseCopy;
 
 /// The directory for them in the state directory. A daemon empties it when it starts.
@@ -31,12 +31,12 @@ impl Scratch {
 
     /// Copies what a store has applied into it.
     pub fn copy_applied(&self, database: &Path) -> Result<DatabaseCopy, ApiError> {
-        DatabaseCopy::of_applied(database, &self.0, crate::service::Release::running().level).map_err(store_failed)
+        DatabaseCopy::of_applied(database, &self.0, Release::running().level).map_err(store_failed)
     }
 
     /// The same with the rest of the log applied.
     pub fn copy_whole_log(&self, database: &Path) -> Result<DatabaseCopy, ApiError> {
-        DatabaseCopy::of_whole_log(database, &self.0, crate::service::Release::running().level).map_err(store_failed)
+        DatabaseCopy::of_whole_log(database, &self.0, Release::running().level).map_err(store_failed)
     }
 
     /// Where it is.

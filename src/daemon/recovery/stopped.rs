@@ -138,7 +138,8 @@ impl StoppedMember {
         let (info, mut copy) = archive::unpack(backup, &scratch)?;
         let me = members(copy.state()).into_iter().next().cloned();
         let me = me.ok_or_else(|| ApiError::bad_request("the backup has no members"))?;
-        copy.regroup(id_of(&me), &[Peer { id: id_of(&me), address: String::new() }]).map_err(store_failed)?;
+        copy.regroup(id_of(&me), &[Peer { id: id_of(&me), address: String::new() }], copy.level())
+            .map_err(store_failed)?;
         let staged = Staged::new(&dir, scratch, &copy, &me)?;
         staged.mark_for_inspection()?;
         staged.install(&dir, SystemClock.now())?;

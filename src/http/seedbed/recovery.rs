@@ -94,6 +94,7 @@ async fn epoch(
     ApiResponse::of(&EpochStatus {
         epoch: store.epoch().0,
         last_index: store.last_log_index(),
+        last_term: store.last_log_term(),
         has_leader: knows_leader && server.replica.outdated().is_none(),
         is_member: caller.member().is_ok(),
     })

@@ -15,8 +15,8 @@ use maintenance::{Evacuation, Finalization, RollingRestart};
 use saved_plan::SavedPlan;
 use warning_marks::WarningMarks;
 
-/// The kind of the records in which members list the images that a recovery has forgotten.
-pub const KEPT_IMAGES: &str = "kept-images";
+/// The kind of the records that list what recoveries have forgotten, so that no member deletes it.
+pub const RECOVERY: &str = "recovery";
 
 /// A kind of system record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: RollingRestart::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: Finalization::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: WebhookStatus::KIND, is_sealed: false, is_aside: false },
-    SystemRecord { kind: KEPT_IMAGES, is_sealed: false, is_aside: true },
+    SystemRecord { kind: RECOVERY, is_sealed: false, is_aside: false },
     SystemRecord { kind: WarningMarks::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: vacancy::Vacancy::KIND, is_sealed: false, is_aside: false },
     SystemRecord { kind: SavedPlan::KIND, is_sealed: true, is_aside: false },

@@ -4,5 +4,5 @@ mod put;
 mod rename;
 mod replace;
 
-pub use rename::{rename, rename_in_records};
+pub use rename::{redeclared, rename, rename_in_records};
 pub use replace::{inherit, vacancy_of};

@@ -57,7 +57,7 @@ fn check(from: &MemberName, to: &MemberName, state: &ClusterState) -> Result<(),
 }
 
 /// The object with what was last declared for the member under its new name.
-fn redeclared(object: &Object, from: &MemberName, to: &MemberName) -> Put {
+pub fn redeclared(object: &Object, from: &MemberName, to: &MemberName) -> Put {
     let mut declared = DeclaredConfigs::read(object.applied.as_ref());
     for configs in [&mut declared.members, &mut declared.here] {
         if let Some(config) = configs.remove(from) {

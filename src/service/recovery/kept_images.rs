@@ -10,7 +10,7 @@ use crate::api::ApiError;
 use crate::host::Fingerprint;
 use crate::kinds::Resource as _;
 use crate::kinds::image::Image;
-use crate::kinds::records::KEPT_IMAGES;
+use crate::kinds::records::RECOVERY;
 use crate::model::{Key, Revision};
 use crate::service::commit::commit_once;
 use crate::service::error::store_failed;
@@ -32,7 +32,7 @@ pub async fn kept_images(server: &Server) -> Result<BTreeSet<Fingerprint>, ApiEr
     let node = server.replica.node();
     let lost = LostRevisions::read(&node.store).map_err(store_failed)?;
     let Some(recovery) = lost.last_recovery() else { return Ok(BTreeSet::new()) };
-    let key = Key::new(KEPT_IMAGES, &node.id.to_string());
+    let key = Key::new(RECOVERY, &format!("kept-images-{}", node.id));
     let record = node.store.get(&key).map_err(store_failed)?;
     let stored = record.as_ref().map(records::typed::<KeptImages>).transpose()?.unwrap_or_default();
     let mut kept = stored.clone();

@@ -4,11 +4,12 @@
 use serde::Deserialize as _;
 use serde_json::json;
 
-use crate::model::{Key, Revision, Spec};
+use crate::kinds::records::RECOVERY;
+use crate::model::{Change, ClusterState, Key, Object, Revision, Spec};
+use crate::service::objects::records;
 use crate::store::{Store, StoreError};
 
-/// The field in the record of the member list.
-const FIELD: &str = "lost_revisions";
+const FIELD: &str = "ranges";
 
 /// For each recovery the revision that it began with, and the one that it made.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,19 +21,23 @@ impl LostRevisions {
     /// # Errors
     /// When it cannot be read.
     pub fn read(store: &Store) -> Result<Self, StoreError> {
-        Ok(store.get(&Key::membership())?.map(|record| Self::of(&record.spec)).unwrap_or_default())
+        Ok(Self::of(store.get(&Self::key())?.as_ref()))
     }
 
-    fn of(membership: &Spec) -> Self {
-        let read = membership.0.get(FIELD).and_then(|all| Vec::<(Revision, Revision)>::deserialize(all).ok());
+    fn key() -> Key {
+        Key::new(RECOVERY, "lost-revisions")
+    }
+
+    fn of(record: Option<&Object>) -> Self {
+        let read = record.and_then(|it| Vec::<(Revision, Revision)>::deserialize(it.spec.0.get(FIELD)?).ok());
         Self(read.unwrap_or_default())
     }
 
-    /// Notes a recovery in the record of the member list.
-    pub fn add(membership: &mut Spec, from: Revision, to: Revision) {
-        let Self(mut all) = Self::of(membership);
-        all.push((from, to));
-        membership.0.insert(FIELD.to_owned(), json!(all));
+    /// The change that notes a recovery which has made `state` of the revision `from`.
+    pub fn add(state: &ClusterState, from: Revision) -> Change {
+        let Self(mut all) = Self::of(state.get(&Self::key()));
+        all.push((from, state.revision));
+        records::record(Self::key(), Spec([(FIELD.to_owned(), json!(all))].into_iter().collect()))
     }
 
     /// The revision of the last recovery, if there was one.

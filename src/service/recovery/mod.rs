@@ -4,5 +4,8 @@ pub mod control;
 pub mod kept_images;
 pub mod kept_snapshots;
 pub mod lost_revisions;
+pub mod present;
 pub mod report;
 pub mod rewrite;
+#[cfg(test)]
+mod tests;

@@ -9,14 +9,9 @@ const NAMED_MAX: usize = 20;
 /// How `restored` differs from `present`.
 pub fn differences(present: &ClusterState, restored: &ClusterState) -> Vec<String> {
     let is_changed = |now: &Object| same(restored, now).is_some_and(|then| then.spec != now.spec);
-    let has_moved = |now: &Object| {
-        let then = same(restored, now).filter(|then| then.placement_policy.copies_min() == 1);
-        then.is_some_and(|then| then.member_configs().into_keys().ne(now.member_configs().into_keys()))
-    };
     let sentences = [
         sentence("Forgotten", present, |now| same(restored, now).is_none()),
         sentence("Set back", present, is_changed),
-        sentence("Looked for on the member that they have left", present, has_moved),
         sentence("Back again, but not files that were deleted", restored, |then| same(present, then).is_none()),
     ];
     sentences.into_iter().flatten().collect()

@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use crate::kinds::Resource as _;
 use crate::kinds::instance::Instance;
-use crate::kinds::member::id_of;
 use crate::kinds::records::confirmation::{AppliedObjects, PendingConfirmation};
+use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
 use crate::kinds::source::Source;
+use crate::kinds::storage_pool::StoragePool;
 use crate::kinds::token::Token;
 use crate::model::{Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp, Write};
-use crate::service::cluster::listen::listen_keys;
-use crate::service::objects::records;
 use crate::store::MemoryState;
 
+const WIPE: &str = "source.wipe";
 /// Sources wait for a person.
 const SUSPENDED: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
 
@@ -37,61 +37,10 @@ pub fn changed(state: ClusterState, changes: Vec<Change>, at: Timestamp) -> Clus
     memory.state
 }
 
-/// `old` with the members of `present`, under their names and at their addresses. Machines do not go back with a backup:
-/// a removed one must not be trusted again, and a new one must not be left to itself.
-pub fn with_members_of(old: ClusterState, present: &ClusterState, at: Timestamp) -> ClusterState {
-    let changes = renames_and_removals(&members(&old), &members(present));
-    let mut state = changed(old, changes, at);
-    state.objects.retain(|key, _| key.kind.as_str() != Key::MEMBER);
-    state.objects.extend(members(present).into_iter().map(|member| (member.key.clone(), member.clone())));
-    let changes = state.objects.values().filter_map(|object| placed_on_all(object, present)).collect();
-    changed(state, changes, at)
-}
-
-fn renames_and_removals(old: &[&Object], present: &[&Object]) -> Vec<Change> {
-    let (mut first, mut then) = (Vec::new(), Vec::new());
-    for member in old {
-        let is_new = |it: &Object| old.iter().all(|known| id_of(known) != id_of(it));
-        let replacement = present.iter().find(|it| it.key == member.key && is_new(it));
-        match present.iter().find(|it| id_of(it) == id_of(member)).or(replacement) {
-            None => first.push(Change::ForgetMember { member: name_of(member) }),
-            Some(same) if same.key == member.key => {}
-            // In two steps, because members may have exchanged their names.
-            Some(renamed) => {
-                let between = MemberName(format!("@{}", id_of(member)));
-                first.push(Change::RenameMember { from: name_of(member), to: between.clone() });
-                then.push(Change::RenameMember { from: between, to: name_of(renamed) });
-            }
-        }
-    }
-    [first, then].concat()
-}
-
-/// The change that gives an object of all members to the new ones, and leaves everybody listening where they do.
-fn placed_on_all(object: &Object, present: &ClusterState) -> Option<Change> {
-    if object.placement_policy != PlacementPolicy::Everywhere
-        || matches!(object.phase, Phase::Pending | Phase::Deleting)
-    {
-        return None;
-    }
-    let same = present.get(&object.key).filter(|it| it.uid == object.uid);
-    let (mut configs, mut now) = (object.member_configs(), same.map(Object::member_configs).unwrap_or_default());
-    for member in present.members() {
-        let own_now = now.remove(&member).unwrap_or_default();
-        let own = configs.entry(member).or_insert_with(|| own_now.clone());
-        if object.key == Key::server() {
-            let before = listen_keys(own);
-            own.retain(|key, _| !before.contains_key(key));
-            own.extend(listen_keys(&own_now).0);
-        }
-    }
-    (configs != object.member_configs()).then(|| records::revised(object, object.spec.clone(), configs))
-}
-
 /// Cancels all that would delete data or let somebody in: it may have been taken back, or used, in the lost history.
 /// Returns what was cancelled, in sentences.
 pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<String> {
-    let mut told = Vec::new();
+    let mut told = halt_maintenance(state);
     if state.objects.remove(&PendingConfirmation::key()).is_some() {
         state.objects.remove(&AppliedObjects::key());
         told.push("The apply that waited to be confirmed is kept.".to_owned());
@@ -104,6 +53,8 @@ pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<Str
         if object.key.kind.as_str() == Source::KIND {
             object.spec.0.insert("suspended_until".to_owned(), json!(now.after(SUSPENDED)));
             told.push(format!("{} is suspended until: seedbed source resume {}", object.key, object.key.name));
+        } else if object.key.kind.as_str() == StoragePool::KIND {
+            told.extend(forbid_wiping(object));
         } else if matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed) {
             told.extend(keep_data(object));
         }
@@ -131,58 +82,36 @@ fn keep_data(object: &mut Object) -> Vec<String> {
     told
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::model::{Config, Put, Spec, Stage};
-
-    const NOW: Timestamp = Timestamp(1);
-
-    fn put(key: Key, placement_policy: PlacementPolicy, spec: Value, on: &[(&str, &str)]) -> Change {
-        let own = |(name, address): &(&str, &str)| {
-            (MemberName::from(*name), Config::from([("core.https_address", *address)]))
-        };
-        let (spec, placements) = (Spec::of(&spec).unwrap(), on.iter().map(own).collect());
-        let (stage, references) = (Stage::Live, Default::default());
-        Change::Put(Put { key, placement_policy, stage, spec, applied: None, management: None, references, placements })
+/// A machine that has no record of a pool makes it anew, and its disk may be all that has survived.
+fn forbid_wiping(pool: &mut Object) -> Option<String> {
+    let before = pool.clone();
+    for placement in pool.placements.values_mut() {
+        placement.config.remove(WIPE);
     }
+    pool.applied.iter_mut().chain([&mut pool.spec]).for_each(|spec| remove_wipe(&mut spec.0));
+    let told = (*pool != before).then(|| format!("{} loses {WIPE}: take it out of your manifests, too.", pool.key));
+    // Members that wait for their wave have an earlier configuration there.
+    pool.management.waves = None;
+    told
+}
 
-    /// Members with these names, addresses and ids, each with an instance of its name.
-    fn cluster(members: &[(&str, &str)], ids: &[u64]) -> ClusterState {
-        let mut changes = vec![put(Key::server(), PlacementPolicy::Everywhere, json!({}), members)];
-        for (member, id) in members.iter().zip(ids) {
-            let instance = json!({"ephemeral": true, "restore": {"snapshot": 0, "request": 9}});
-            changes.push(put(Key::new(Key::MEMBER, member.0), PlacementPolicy::Record, json!({ "id": id }), &[]));
-            changes.push(put(Key::new(Instance::KIND, member.0), PlacementPolicy::One, instance, &[*member]));
+fn remove_wipe(fields: &mut Map<String, Value>) {
+    fields.remove(WIPE);
+    fields.values_mut().filter_map(Value::as_object_mut).for_each(remove_wipe);
+}
+
+fn halt_maintenance(state: &mut ClusterState) -> Vec<String> {
+    let mut told = Vec::new();
+    if RollingRestart::of(state).is_some_and(|restart| restart.current(state).is_some()) {
+        state.objects.remove(&RollingRestart::key());
+        told.push("The rolling upgrade does not go on.".to_owned());
+    }
+    for name in state.members() {
+        let open = Evacuation::of(state, &name).filter(|it| it.phase != EvacuationPhase::Evacuated);
+        if let Some(record) = open.and_then(|it| state.objects.get_mut(&Evacuation::key(it.member))) {
+            record.spec.0.insert("error".to_owned(), "the cluster was recovered meanwhile".into());
+            told.push(format!("No further instance leaves {name} or comes back to it, until you ask again."));
         }
-        changed(ClusterState::default(), changes, NOW)
     }
-
-    #[test]
-    fn members_that_were_renamed_renumbered_removed_or_added_stay_so() {
-        let old = cluster(&[("a", "a:1"), ("b", "b:1"), ("c", "c:1")], &[1, 2, 3]);
-        let present = cluster(&[("b", "a:2"), ("a", "b:1"), ("d", "d:1")], &[1, 2, 4]);
-        let state = with_members_of(old, &present, NOW);
-        assert_eq!(members(&state), members(&present));
-        assert_eq!(state.objects[&Key::server()].member_configs(), present.objects[&Key::server()].member_configs());
-        assert!(state.objects[&Key::new(Instance::KIND, "a")].placements.contains_key("b"));
-        assert!(state.objects[&Key::new(Instance::KIND, "c")].is_lost());
-    }
-
-    #[test]
-    fn nothing_is_left_that_would_delete_data_or_let_somebody_in() {
-        let (instance, source) = (Key::new(Instance::KIND, "a"), Key::new(Source::KIND, "site"));
-        let gone = [PendingConfirmation::key(), Key::new(Token::KIND, "x")];
-        let mut changes = vec![Change::Delete { key: instance.clone() }];
-        changes
-            .extend(gone.iter().chain([&source]).map(|key| put(key.clone(), PlacementPolicy::Record, json!({}), &[])));
-        let mut state = changed(cluster(&[("a", "a:1")], &[1]), changes, NOW);
-        assert_eq!(cancel_open_requests(&mut state, NOW).len(), 6);
-        assert!(gone.iter().all(|key| state.get(key).is_none()));
-        assert_eq!(
-            (state.objects[&instance].phase, json!(state.objects[&instance].spec)),
-            (Phase::Created, json!({"ephemeral": false}))
-        );
-        assert!(state.objects[&source].spec.0.contains_key("suspended_until"));
-    }
+    told
 }

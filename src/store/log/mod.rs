@@ -91,6 +91,11 @@ impl LogStore {
         self.shared.recent.lock().last().map_or(0, |id| id.index)
     }
 
+    /// The term of that entry.
+    pub(super) fn last_term(&self) -> Term {
+        Term(self.shared.recent.lock().last().map_or(0, |id| id.leader_id.term))
+    }
+
     /// The last vote of this member.
     pub(super) fn vote(&self) -> Option<Vote> {
         self.shared.recent.lock().vote

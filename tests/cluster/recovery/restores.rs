@@ -8,14 +8,15 @@ use crate::skip::skip;
 
 #[test]
 fn a_restore_deletes_nothing_that_is_newer_and_can_be_undone() {
-    if let Some(program) = lacking(&["lxc-start", "busybox"]) {
-        return skip(&format!("{program} is needed (Debian packages lxc and busybox-static)"));
+    if let Some(program) = lacking(&["lxc", "lxc-start", "busybox"]) {
+        return skip(&format!("{program} is needed (Debian packages lxd-client, lxc and busybox-static)"));
     }
     with_three(|lab| {
         lab.form();
         let (image, node) = (equip(lab), &lab.nodes[0]);
         ok(node, "chmod 711 . && seedbed storage volume create data older --target node1");
-        ok(node, "seedbed backup database cluster.tar");
+        crate::lxc::ok(lab, node, "init --empty moved --target node2");
+        ok(node, "seedbed backup database cluster.tar && seedbed move moved --target node1");
         ok(
             node,
             &format!("seedbed image import {image} --alias busybox && seedbed launch busybox newer --target node1"),
@@ -41,8 +42,10 @@ fn a_restore_deletes_nothing_that_is_newer_and_can_be_undone() {
         // Once it has answered these, the member has looked at the volume and at its images.
         ok(node, "seedbed storage volume set data older user.seen=yes");
         wait_for("its list of images", PATIENCE, || {
-            node.get("/1.0/seedbed/objects").is_some_and(|all| all.to_string().contains("kept-images"))
+            node.get("/1.0/seedbed/objects").is_some_and(|all| all.to_string().contains("kept-images-1\""))
         });
+        assert_eq!(node.get("/1.0/instances/moved").expect("it is known")["location"], "node1");
+        wait_for("all objects", PATIENCE, || node.run(&["status"]).status.success());
         ok(node, "seedbed audit verify");
         assert_eq!((files(), pid()), (files_before.clone(), None));
 
@@ -58,6 +61,8 @@ fn a_stopped_member_without_a_database_restores_the_cluster() {
         ok(&lab.nodes[0], "seedbed backup database cluster.tar");
         create(&lab.nodes[0], "later");
         lab.nodes.iter_mut().for_each(|node| node.kill9());
+        ok(&lab.nodes[0], "rm node1/database/state.db* && echo rubbish > node1/database/state.db");
+        says(&lab.nodes[0], "seedbed restore --database cluster.tar --yes", 1, "cannot compare");
         says(
             &lab.nodes[0],
             "rm -r node1/database && seedbed restore --database cluster.tar --yes",
