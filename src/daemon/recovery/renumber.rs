@@ -2,6 +2,7 @@
 //! there from then on. With a quorum it commits the address, and the leader passes it on to Raft. `seedbed cluster edit`
 //! only writes the file, so the same loop finishes that, and whatever a crash has interrupted.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -19,7 +20,7 @@ use crate::service::objects::records;
 use crate::service::peers::address_change::AddressChange;
 use crate::service::recovery::control::Run;
 use crate::service::{CLUSTER_ADDRESS, HTTPS_ADDRESS, Server, configuration, store_failed, unreachable};
-use crate::store::Peer;
+use crate::store::{Peer, Role};
 
 const PROBE_LIMIT: Duration = Duration::from_secs(4);
 const TELL_LIMIT: Duration = Duration::from_secs(6);
@@ -27,7 +28,7 @@ const FINISH_LIMIT: Duration = Duration::from_secs(15);
 const AGAIN: Duration = Duration::from_millis(500);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// Moves this member, if all members that are online reach it at the new address.
+/// Moves this member, if most voters and all members that are online reach it at the new address.
 pub async fn renumber(dir: &StateDir, server: &Server, address: &str, by: &str) -> Result<(), ApiError> {
     if !server.replica.is_clustered()? {
         return Err(ApiError::bad_request("this server is in no cluster: set core.https_address instead"));
@@ -64,12 +65,26 @@ async fn begin(dir: &StateDir, server: &Server, me: &Object, own: &Config, to: &
         let spare = if covers(from) { CLUSTER_ADDRESS } else { HTTPS_ADDRESS };
         server.lifecycle.listen(&own.overlaid(&Config::from([(spare, to)]))).await?;
     }
-    let refusals = tell(online(server), to, Run::Dry).await;
+    let mut refusals = tell(follow::others(server), to, Run::Dry).await;
+    if has_quorum_without(server, &refusals)? {
+        let liveness = server.replica.liveness();
+        refusals.retain(|name, _| liveness.is_reachable(name));
+    }
+    let refusals: Vec<String> = refusals.into_values().collect();
     if !refusals.is_empty() {
         return Err(ApiError::conflict(format!("{} stays at {from}: {}", me.key.name, refusals.join("; "))));
     }
     server.lifecycle.listen(&addresses::moved(own, from, to)).await?;
     edit(dir, server, |changes| addresses::set(changes, me, to))
+}
+
+fn has_quorum_without(server: &Server, refusals: &BTreeMap<MemberName, String>) -> Result<bool, ApiError> {
+    let (mut voters, mut refusing) = (server.replica.store().peers(), server.replica.members()?);
+    voters.retain(|it| it.role == Role::Voter);
+    refusing.retain(|it| {
+        refusals.contains_key(it.key.name.as_str()) && voters.iter().any(|voter| voter.peer.id == id_of(it))
+    });
+    Ok(2 * refusing.len() < voters.len())
 }
 
 async fn finished(server: &Server, to: &str) {
@@ -190,14 +205,15 @@ fn online(server: &Server) -> Vec<(MemberName, Client)> {
 }
 
 /// Tells members the new address, and returns why some do not take it.
-async fn tell(members: Vec<(MemberName, Client)>, address: &str, run: Run) -> Vec<String> {
+async fn tell(members: Vec<(MemberName, Client)>, address: &str, run: Run) -> BTreeMap<MemberName, String> {
     let calls: Vec<_> = members.into_iter().map(|(name, client)| tell_one(name, client, address, run)).collect();
     join_all(calls).await.into_iter().flatten().collect()
 }
 
-async fn tell_one(name: MemberName, client: Client, address: &str, run: Run) -> Option<String> {
+async fn tell_one(name: MemberName, client: Client, address: &str, run: Run) -> Option<(MemberName, String)> {
     let path = format!("{}?confirm={}", internal::ADDRESS, run == Run::Real);
     let put = MemberAddressPut { address: address.to_owned() };
     let error = client.with_timeout(TELL_LIMIT).put::<Value>(&path, &put).await.err()?;
-    Some(format!("{name} does not reach it at {address} ({error})"))
+    let why = format!("{name} does not reach it at {address} ({error})");
+    Some((name, why))
 }

@@ -44,11 +44,19 @@ async fn confirm(server: &Server, certificate: &str) -> Result<Vec<MemberName>, 
     let mut late = server.replica.members()?;
     late.retain(|member| member.key.name != me.as_str());
     loop {
-        let asked: Vec<_> = late.into_iter().map(|member| unless_it_presents(member, certificate)).collect();
-        late = join_all(asked).await.into_iter().flatten().collect();
-        let names: Vec<MemberName> = late.iter().map(|member| MemberName(member.key.name.clone())).collect();
-        let liveness = server.replica.liveness();
-        let Some(failing) = names.iter().find(|name| liveness.is_reachable(name)).cloned() else { return Ok(names) };
+        let asked: Vec<_> = late.iter().map(|member| presents(member, certificate)).collect();
+        let (answers, liveness) = (join_all(asked).await, server.replica.liveness());
+        let (mut failing, mut offline) = (None, Vec::new());
+        for (member, answer) in std::mem::take(&mut late).into_iter().zip(answers) {
+            let name = MemberName(member.key.name.clone());
+            match answer {
+                Some(true) => continue,
+                None if !liveness.is_reachable(&name) => offline.push(name),
+                Some(false) | None => failing = Some(name),
+            }
+            late.push(member);
+        }
+        let Some(failing) = failing else { return Ok(offline) };
         if Instant::now() > deadline {
             return Err(ApiError::failed(format!("{failing} does not answer with the new certificate: see its log")));
         }
@@ -56,8 +64,8 @@ async fn confirm(server: &Server, certificate: &str) -> Result<Vec<MemberName>, 
     }
 }
 
-async fn unless_it_presents(member: Object, certificate: &str) -> Option<Object> {
-    let presented = timeout(CONNECT_LIMIT, fetch_certificate(member.spec.text("address"))).await;
-    let has_it = matches!(presented, Ok(Ok(presented)) if der_of(&presented) == der_of(certificate));
-    (!has_it).then_some(member)
+/// Whether a member answers with the certificate; `None` when it does not answer.
+async fn presents(member: &Object, certificate: &str) -> Option<bool> {
+    let presented = timeout(CONNECT_LIMIT, fetch_certificate(member.spec.text("address"))).await.ok()?.ok()?;
+    Some(der_of(&presented) == der_of(certificate))
 }

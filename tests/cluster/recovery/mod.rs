@@ -78,3 +78,14 @@ fn says(node: &Node, line: &str, code: i32, words: &str) {
 fn ok(node: &Node, line: &str) {
     says(node, line, 0, "");
 }
+
+/// The same for a line that may meet an election, and is safe to repeat. Returns its standard output.
+fn soon_says(node: &Node, line: &str, code: i32, words: &str) -> String {
+    let mut data = String::new();
+    wait_for(&format!("`{line}` to say `{words}`"), PATIENCE, || {
+        let out = node.type_in(node.state_dir.parent().expect("the laboratory's directory"), line);
+        data = String::from_utf8_lossy(&out.stdout).into_owned();
+        out.status.code() == Some(code) && String::from_utf8_lossy(&out.stderr).contains(words)
+    });
+    data
+}

@@ -1,6 +1,6 @@
 //! Recoveries from the loss of the quorum, and the return of members that were taken for lost.
 
-use super::{PATIENCE, create, has, lacks, ok, says, start, wait_whole, with_cluster};
+use super::{PATIENCE, create, has, lacks, ok, says, soon_says, start, wait_whole, with_cluster};
 use crate::book::Page;
 use crate::lab::{Node, exists, wait_for};
 
@@ -12,7 +12,7 @@ fn one_member_goes_on_and_the_lost_majority_follows_when_it_is_back() {
         says(&lab.nodes[0], RECOVER, 5, "stop its daemon first");
         lab.nodes[0].kill9();
         create(&lab.nodes[1], "unseen");
-        says(&lab.nodes[0], "seedbed cluster recover-from-quorum-loss", 5, "the quorum is not lost");
+        soon_says(&lab.nodes[0], "seedbed cluster recover-from-quorum-loss", 5, "the quorum is not lost");
         lab.nodes[1..].iter_mut().for_each(Node::kill9);
         Page::section("docs/operating/recovery.md", "When the quorum is lost").run_rest(lab);
         start(&mut lab.nodes[..1]);

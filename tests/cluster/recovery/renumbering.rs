@@ -1,6 +1,6 @@
 //! New addresses for running and for stopped members.
 
-use super::{PATIENCE, create, has, ok, says, start, wait_whole, with_cluster};
+use super::{PATIENCE, create, has, ok, says, soon_says, start, wait_whole, with_cluster};
 use crate::book::Page;
 use crate::lab::{Lab, Node, exists, wait_for};
 
@@ -25,9 +25,9 @@ fn wait_stored(lab: &Lab, text: &str, count: usize) {
 fn all_members_move_to_another_network_while_they_run() {
     with_cluster(|lab| {
         let node = &lab.nodes[0];
-        says(node, "seedbed cluster renumber node2=10.94.0.2", 1, "cannot listen");
-        says(node, "seedbed cluster renumber node2=127.0.0.1", 5, "does not reach it");
-        says(node, "seedbed cluster renumber node2=10.93.0.3", 5, "lists node3 there");
+        soon_says(node, "seedbed cluster renumber node2=10.94.0.2", 1, "cannot listen");
+        soon_says(node, "seedbed cluster renumber node2=127.0.0.1", 5, "does not reach it");
+        soon_says(node, "seedbed cluster renumber node2=10.93.0.3", 5, "lists node3 there");
         addresses(lab, "add", 94);
         Page::section("docs/operating/recovery.md", "New addresses while the cluster runs").run_rest(lab);
         addresses(lab, "del", 93);
@@ -35,9 +35,7 @@ fn all_members_move_to_another_network_while_they_run() {
         wait_whole(&lab.nodes, "moved");
         // One that is away learns it later.
         lab.nodes[2].stop();
-        wait_for("a move without node3", PATIENCE, || {
-            lab.nodes[0].run(&["cluster", "renumber", "node2=10.94.0.2:7443"]).status.success()
-        });
+        soon_says(&lab.nodes[0], "seedbed cluster renumber node2=10.94.0.2:7443", 0, "node2 is at");
         lab.nodes.iter_mut().for_each(Node::kill9);
         start(&mut lab.nodes);
         wait_stored(lab, "10.94.0.2:7443", 1);

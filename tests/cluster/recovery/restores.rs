@@ -1,6 +1,6 @@
 //! Restores onto the same members and onto new machines.
 
-use super::{PATIENCE, create, form, has, lacks, ok, says, start, wait_whole, with_cluster};
+use super::{PATIENCE, create, form, has, lacks, ok, says, soon_says, start, wait_whole, with_cluster};
 use crate::book::Page;
 use crate::instances::{equip, lacking};
 use crate::lab::{wait_for, with, with_three};
@@ -96,10 +96,8 @@ fn new_machines_with_other_addresses_take_the_places_of_all_members() {
         wait_for("a write", PATIENCE, || {
             first.run(&["config", "set", "cluster.offline_threshold=11"]).status.success()
         });
-        wait_for("node2 to be missed", PATIENCE, || {
-            first.get("/1.0/cluster/members/node2").is_some_and(|member| member["status"] == "Offline")
-        });
-        let token = page.run(first, "seedbed cluster replace");
+        // A new leader takes the others for online at first.
+        let token = soon_says(first, &page.take("seedbed cluster replace").line, 0, "");
         page.replace("TOKEN", token.trim());
         page.run_rest(lab);
         second.wait_members(2, "Online");
