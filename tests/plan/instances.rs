@@ -277,6 +277,7 @@ fn another_name_is_one_entry_that_removes_nothing_and_keeps_the_first_identity()
         world.settle();
     }
     let now: InstanceSpec = world.object("instance/db3").spec.read().expect("an instance");
+    assert_eq!(now.first_name("db3"), "db");
     assert_eq!(now.first_uid(world.object("instance/db3").uid), first);
     assert_eq!(now.origin.map(|origin| origin.other().name.clone()).as_deref(), Some("db2"));
 }

@@ -168,14 +168,15 @@ fn nic(
     };
     let kept = |key: &str| config.value(&format!("volatile.{name}.{key}")).map(str::to_owned);
     let given = |key: &str| device.value(key).map(str::to_owned).or_else(|| kept(key));
+    let container = machine_name(&local.key);
     let hwaddr = match given("hwaddr") {
         Some(text) => text.parse::<Mac>().map_err(|cause| invalid(local, "hwaddr", cause))?,
-        None => hwaddr(local.spec.first_uid(local.uid), name),
+        None => hwaddr(local.spec.first_uid(local.uid), local.spec.first_name(&container), name),
     };
     Ok(Nic {
         name: own,
         bridge: bridge.to_owned(),
-        host_name: given("host_name").unwrap_or_else(|| host_name(local.uid, name)),
+        host_name: given("host_name").unwrap_or_else(|| host_name(local.uid, &container, name)),
         hwaddr,
         mtu: parsed(local, device, "mtu")?,
     })

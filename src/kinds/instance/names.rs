@@ -18,18 +18,19 @@ pub fn dns_name(key: &Key) -> String {
 }
 
 /// The name of an interface's other end on the machine. Interfaces have names of up to 15 characters.
-pub fn host_name(uid: Revision, device: &str) -> String {
-    format!("veth{}", &HEXLOWER.encode(&digest(uid, device))[..10])
+pub fn host_name(uid: Revision, container: &str, device: &str) -> String {
+    format!("veth{}", &HEXLOWER.encode(&digest(uid, container, device))[..10])
 }
 
 /// The hardware address of an interface that nobody has given one: a locally administered one, for a single card.
-pub fn hwaddr(uid: Revision, device: &str) -> Mac {
-    let digest = digest(uid, device);
+pub fn hwaddr(uid: Revision, container: &str, device: &str) -> Mac {
+    let digest = digest(uid, container, device);
     Mac([digest[0] & 0xfc | 0x02, digest[1], digest[2], digest[3], digest[4], digest[5]])
 }
 
-fn digest(uid: Revision, device: &str) -> [u8; 32] {
-    Sha256::digest(format!("{uid}\n{device}")).into()
+// The uid alone is not enough: all instances that one apply creates have the same.
+fn digest(uid: Revision, container: &str, device: &str) -> [u8; 32] {
+    Sha256::digest(format!("{uid}\n{container}\n{device}")).into()
 }
 
 #[cfg(test)]
@@ -44,11 +45,17 @@ mod tests {
     }
 
     #[test]
+    fn instances_of_one_apply_share_neither_names_nor_addresses() {
+        assert!(hwaddr(Revision(7), "c1", "eth0") != hwaddr(Revision(7), "c2", "eth0"));
+        assert_ne!(host_name(Revision(7), "c1", "eth0"), host_name(Revision(7), "c2", "eth0"));
+    }
+
+    #[test]
     fn interfaces_have_names_and_addresses_of_their_own_that_stay() {
-        let (one, other) = (hwaddr(Revision(7), "eth0"), hwaddr(Revision(8), "eth0"));
-        assert!(one == hwaddr(Revision(7), "eth0") && one != other && one != hwaddr(Revision(7), "eth1"));
+        let (one, other) = (hwaddr(Revision(7), "c1", "eth0"), hwaddr(Revision(8), "c1", "eth0"));
+        assert!(one == hwaddr(Revision(7), "c1", "eth0") && one != other && one != hwaddr(Revision(7), "c1", "eth1"));
         assert_eq!(one.0[0] & 0b11, 0b10, "locally administered, and no group");
-        assert_eq!(host_name(Revision(7), "eth0").len(), 14);
-        assert_ne!(host_name(Revision(7), "eth0"), host_name(Revision(8), "eth0"));
+        assert_eq!(host_name(Revision(7), "c1", "eth0").len(), 14);
+        assert_ne!(host_name(Revision(7), "c1", "eth0"), host_name(Revision(8), "c1", "eth0"));
     }
 }

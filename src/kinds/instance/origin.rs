@@ -24,6 +24,9 @@ pub enum Origin {
         from: OtherInstance,
         /// The [`uid`](crate::model::Object::uid) that it had at first. Its interfaces keep the addresses that follow from it.
         first: Revision,
+        /// The name that its container had at first, for the same purpose.
+        #[serde(default)]
+        first_name: String,
     },
 }
 
@@ -87,6 +90,14 @@ fn with_snapshots(of: VolumeId, spec: &InstanceSpec) -> VolumeSource {
 }
 
 impl InstanceSpec {
+    /// The name that its container had before it was renamed; `name` is the present one.
+    pub fn first_name<'a>(&'a self, name: &'a str) -> &'a str {
+        match &self.origin {
+            Some(Origin::Renamed { first_name, .. }) => first_name,
+            Some(Origin::Copy { .. }) | None => name,
+        }
+    }
+
     /// The uid that an instance had before it was renamed; `uid` is its present one.
     pub fn first_uid(&self, uid: Revision) -> Revision {
         match self.origin {

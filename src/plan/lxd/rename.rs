@@ -72,7 +72,8 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     }
     let mut spec = typed(stored)?;
     let from = OtherInstance { name: machine_name(request.key), uid: stored.uid };
-    spec.origin = Some(Origin::Renamed { from, first: spec.first_uid(stored.uid) });
+    let first_name = spec.first_name(&from.name).to_owned();
+    spec.origin = Some(Origin::Renamed { from, first: spec.first_uid(stored.uid), first_name });
     spec.transfer = None;
     let spec = stored_form(&spec)?;
     guard::validate_as(request, kind, &to, &spec, &stored.member_configs())?;

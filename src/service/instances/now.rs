@@ -31,6 +31,9 @@ pub enum Detail {
 /// A container as it stands on its member.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContainerNow {
+    /// Its name on the member.
+    #[serde(default)]
+    pub name: String,
     /// The instance that it was made for; `None` where that cannot be read.
     pub uid: Option<Revision>,
     /// Whether it runs.
@@ -40,8 +43,8 @@ pub struct ContainerNow {
     pub state: Option<ContainerState>,
 }
 
-/// The containers of each member by the uid of their instances; `None` for a member that could not be asked.
-pub struct Standing(BTreeMap<MemberName, Option<BTreeMap<Revision, ContainerNow>>>);
+/// The containers of each member by their names; `None` for a member that could not be asked.
+pub struct Standing(BTreeMap<MemberName, Option<BTreeMap<String, ContainerNow>>>);
 
 /// What is known of one instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,7 +59,10 @@ impl Standing {
     /// What is known of an instance on this member.
     pub fn of(&self, object: &Object, member: Option<&MemberName>) -> Known {
         match member.and_then(|member| self.0.get(member)) {
-            Some(Some(containers)) => Known::Now(containers.get(&object.uid).cloned().unwrap_or_default()),
+            Some(Some(containers)) => {
+                let own = containers.get(&machine_name(&object.key)).filter(|it| it.uid == Some(object.uid));
+                Known::Now(own.cloned().unwrap_or_default())
+            }
             Some(None) | None => Known::Unknown,
         }
     }
@@ -72,24 +78,25 @@ pub async fn everywhere(server: &Server, detail: Detail) -> Result<Standing, Api
         Detail::State => format!("{}?recursion=1", internal::INSTANCES),
     };
     let answers = fanout::get::<Vec<ContainerNow>>(server, &path, LIMIT, here(server, detail)).await?;
-    let by_uid = |containers: Vec<ContainerNow>| {
-        containers.into_iter().filter_map(|container| Some((container.uid?, container))).collect()
+    let by_name = |containers: Vec<ContainerNow>| {
+        containers.into_iter().map(|container| (container.name.clone(), container)).collect()
     };
-    Ok(Standing(answers.into_iter().map(|(member, answer)| (member, answer.ok().map(by_uid))).collect()))
+    Ok(Standing(answers.into_iter().map(|(member, answer)| (member, answer.ok().map(by_name))).collect()))
 }
 
 /// What is known of an instance of this member.
 pub async fn one(server: &Server, instance: &Object) -> Known {
     let containers = &server.host.containers;
-    match containers.state(&machine_name(&instance.key)).await {
+    let name = machine_name(&instance.key);
+    match containers.state(&name).await {
         Ok(state) if state.power != Power::Stopped => {
-            Known::Now(ContainerNow { uid: Some(instance.uid), power: state.power, state: Some(state) })
+            Known::Now(ContainerNow { name, uid: Some(instance.uid), power: state.power, state: Some(state) })
         }
         // One that does not run may not be there at all.
         Ok(_) => {
             let all = containers.list().await.unwrap_or_default();
-            let uid = all.iter().any(|entry| entry.uid == Some(instance.uid)).then_some(instance.uid);
-            Known::Now(plain(uid, Power::Stopped))
+            let is_there = all.iter().any(|entry| entry.name == name && entry.uid == Some(instance.uid));
+            Known::Now(ContainerNow { name, uid: is_there.then_some(instance.uid), power: Power::Stopped, state: None })
         }
         Err(error) => {
             tracing::debug!(%error, instance = %instance.key, "its state is not known");
@@ -105,7 +112,7 @@ pub async fn one(server: &Server, instance: &Object) -> Known {
 pub async fn here(server: &Server, detail: Detail) -> Result<Vec<ContainerNow>, ApiError> {
     let entries = server.host.containers.list().await.map_err(failed)?;
     if detail == Detail::Power {
-        return Ok(entries.into_iter().map(|ContainerEntry { uid, power, .. }| plain(uid, power)).collect());
+        return Ok(entries.iter().map(plain).collect());
     }
     let mut all = Vec::with_capacity(entries.len());
     for some in entries.chunks(PARALLEL) {
@@ -114,19 +121,19 @@ pub async fn here(server: &Server, detail: Detail) -> Result<Vec<ContainerNow>, 
     Ok(all)
 }
 
-fn plain(uid: Option<Revision>, power: Power) -> ContainerNow {
-    ContainerNow { uid, power, state: None }
+fn plain(entry: &ContainerEntry) -> ContainerNow {
+    ContainerNow { name: entry.name.clone(), uid: entry.uid, power: entry.power, state: None }
 }
 
 async fn with_state(server: &Server, entry: &ContainerEntry) -> ContainerNow {
     if entry.power == Power::Stopped {
-        return plain(entry.uid, entry.power);
+        return plain(entry);
     }
     match server.host.containers.state(&entry.name).await {
-        Ok(state) => ContainerNow { uid: entry.uid, power: state.power, state: Some(state) },
+        Ok(state) => ContainerNow { power: state.power, state: Some(state), ..plain(entry) },
         Err(error) => {
             tracing::debug!(%error, container = entry.name, "its state is not shown");
-            plain(entry.uid, entry.power)
+            plain(entry)
         }
     }
 }

@@ -1,5 +1,7 @@
 //! The examples that are more than a manifest do their jobs on real daemons.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::markdown::{read, root};
@@ -61,6 +63,13 @@ fn the_three_tiers_run_where_they_belong() {
         }
         lab.nodes[0].run_ok(&["image", "import", &equip(lab), "--alias", "debian"]);
         Page::section("docs/examples.md", "An application in three tiers").run_rest(lab);
+        // One apply gives all of them the same uid, and two of them share a member.
+        let mut seen = BTreeSet::new();
+        let all = lab.nodes[0].get("/1.0/instances?recursion=2").expect("the instances");
+        for instance in all.as_array().expect("a list") {
+            let address = instance["state"]["network"]["eth0"]["hwaddr"].as_str().expect("an address");
+            assert!(seen.insert(address), "{address} twice: {all}");
+        }
     });
 }
 

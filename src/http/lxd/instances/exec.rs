@@ -78,7 +78,7 @@ fn finish(
         let streams = [("1", "stdout", output), ("2", "stderr", errors)].map(|(number, stream, bytes)| {
             let name = format!("exec_{id}.{stream}");
             let path = format!("{logs}/{name}");
-            server.recordings.keep(instance.uid, name, bytes);
+            server.recordings.keep((&instance.key, instance.uid), name, bytes);
             (number.to_owned(), json!(path))
         });
         handle.show("output", Map::from_iter(streams));

@@ -47,7 +47,7 @@ pub async fn list(parts: ObjectRequest, request: Request) -> Result<Response, Ap
 }
 
 async fn list_here(here: Here, _: Request) -> Result<Response, ApiError> {
-    let recorded = here.server.recordings.names(here.instance.uid);
+    let recorded = here.server.recordings.names((&here.instance.key, here.instance.uid));
     let path = |name: &str| format!("{}/logs/{name}", paths::instance(&here.instance.key.name));
     let all: Vec<String> = std::iter::once(ENGINE).chain(recorded.iter().map(String::as_str)).map(path).collect();
     Ok(ApiResponse::of(&all)?.into_response())
@@ -60,7 +60,7 @@ pub async fn read(parts: LogRequest, request: Request) -> Result<Response, ApiEr
         if file == ENGINE {
             return log(&here, ContainerLog::Engine).await;
         }
-        let recorded = here.server.recordings.get(here.instance.uid, &file);
+        let recorded = here.server.recordings.get((&here.instance.key, here.instance.uid), &file);
         recorded.map(|bytes| raw(Body::from(bytes))).ok_or_else(missing)
     })
     .await
@@ -73,7 +73,7 @@ pub async fn remove(parts: LogRequest, request: Request) -> Result<Response, Api
         if file == ENGINE {
             return Err(ApiError::bad_request("lxc.log and lxc.conf may not be deleted"));
         }
-        let is_gone = here.server.recordings.forget(here.instance.uid, &file);
+        let is_gone = here.server.recordings.forget((&here.instance.key, here.instance.uid), &file);
         if is_gone { Ok(ApiResponse::done()?.into_response()) } else { Err(missing()) }
     })
     .await

@@ -62,7 +62,8 @@ async fn nothing_is_copied_from_what_is_gone_and_giving_up_touches_no_other() {
 async fn another_name_takes_everything_along_also_after_a_failure_in_the_middle() {
     for failing in ["volumes.rename", "containers.remove"] {
         let (fake, one) = first("stopped").await;
-        let mut renamed = next_to(&one, json!({"renamed": {"from": other(), "first": 7}}));
+        let mut renamed =
+            next_to(&one, json!({"renamed": {"from": other(), "first": 7, "first_name": other()["name"]}}));
         let name = if failing == "volumes.rename" { "c2" } else { "c1" };
         fake.fail(failing, name, 1, HostError::passing("do it", "Crash", "the power is gone"));
         assert_eq!(reason(converge(&fake, &renamed).await), "Crash", "{failing}");
