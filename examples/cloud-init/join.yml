@@ -1,6 +1,8 @@
 #cloud-config
 # Each machine that boots with this joins the cluster under its host name. Fill in JOIN-TOKEN, PACKAGE-URL and PACKAGE-SHA256.
-# Whoever reads the user data can join too, and a member is trusted with everything: let the token expire soon.
+# Whoever reads the user data can join too, and a member is trusted with everything. User data stays readable, also for
+# containers that reach the metadata service (169.254.169.254): block that, give the token exactly as many uses as there
+# are machines, and revoke it when they have joined.
 package_update: true
 packages: [curl]
 write_files:
@@ -15,10 +17,10 @@ runcmd:
   DEBIAN_FRONTEND=noninteractive apt-get install --yes /var/cache/seedbed.deb
   systemctl enable --now seedbed
 - |
+  trap 'rm /run/seedbed-token' EXIT
   # A join that fails leaves nothing behind, so it can be tried again.
   tries=1
-  until seedbed cluster join - < /run/seedbed-token; do
+  until seedbed cluster join - --name "$(hostname)" < /run/seedbed-token; do
     [ $((tries += 1)) -le 10 ] || exit 1
     sleep 5
   done
-  rm /run/seedbed-token

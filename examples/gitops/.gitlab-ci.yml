@@ -1,4 +1,5 @@
 # Checks every change. On the default branch it saves a plan, and applies exactly that one when a person says so.
+# The approval guards against mistakes, not against who can push to that branch: the key that plans can do everything.
 # Variables of the project: PROGRAM_URL, PROGRAM_SHA256, CLUSTER_URL, CLUSTER_CERT, CLIENT_CERT and, protected, CLIENT_KEY.
 # Where the cluster follows the repository, keep only the first job.
 stages: [validate, plan, apply]
@@ -23,7 +24,7 @@ plan:
   rules:
   - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
   script:
-  # Exit code 2 says that there are changes.
+  # Exit code 2 says that there are changes. Without any, no plan is saved.
   - ci/remote plan base --overlay sites/production --canary --out site.plan --expires 24h || [ $? = 2 ]
   artifacts: {paths: [site.plan], expire_in: 1 day}
 
@@ -35,4 +36,4 @@ apply:
   environment: production
   resource_group: production
   script:
-  - ci/remote apply site.plan
+  - if [ -e site.plan ]; then ci/remote apply site.plan; fi

@@ -317,14 +317,7 @@ impl Node {
         child.wait_with_output().expect("wait for the command")
     }
 
-    /// The same in a directory, where what the arguments name lies.
-    pub fn run_in(&self, dir: &Path, arguments: &[&str]) -> Output {
-        let mut command = Command::new("ip");
-        command.args(["netns", "exec", &self.space, PROGRAM]).args(arguments).current_dir(dir);
-        command.env("SEEDBED_DIR", &self.state_dir).stdin(Stdio::null()).output().expect("run a command")
-    }
-
-    /// Types a whole line there, as it stands in the book: with quotes, comments and redirections.
+    /// Types a whole line in a directory, as it stands in the book: with quotes, comments and redirections.
     pub fn type_in(&self, dir: &Path, line: &str) -> Output {
         let programs = Path::new(PROGRAM).parent().expect("its directory").to_string_lossy();
         let line = format!("PATH='{programs}':$PATH\n{line}");

@@ -92,6 +92,8 @@ fn errors_are_as_the_book_shows_them() {
     with_cluster(3, "fake", |lab| {
         let one = &lab.nodes[0];
         one.run_ok(&["network", "create", "br9", "ipv4.address=none", "ipv6.address=none"]);
+        // However long the page takes, node3 is silent and not yet offline.
+        one.run_ok(&["config", "set", "cluster.offline_threshold=600"]);
         wait_for("three voters", Duration::from_secs(30), || {
             (1..=3).all(|number| {
                 let member = one.get(&format!("/1.0/cluster/members/node{number}")).unwrap_or_default();

@@ -11,8 +11,8 @@
 //!
 //! - A command follows `# ` or `$ `; `node2# ` also says where it is typed. A comment follows two blanks and `#`.
 //! - It must exit with 0, or with what its comment starts with: `# exit 4`.
-//! - Each line below it must be in its output. `…` stands for any text. Numbers that are no part of a name, durations,
-//!   digests and the widths of columns may differ.
+//! - Each line below it must be in its output. `…` stands for any text. Digests, the widths of columns and numbers
+//!   may differ, except numbers in names, addresses, values of keys, and what plans and quorums count.
 //! - `<!-- not run: REASON -->` on the line above the block leaves it out. Its commands are still parsed.
 //!
 //! A [`Page`] that is dropped with commands left fails its test. Write its path and heading as literals: the rule that

@@ -7,10 +7,13 @@ use regex::Regex;
 
 static PROMPT: LazyLock<Regex> = LazyLock::new(|| Regex::new("^([a-z][a-z0-9]*)?[#$] (.*)").expect("a pattern"));
 
-/// Digests, then numbers with the unit of a duration or a size.
-static VARYING: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"\b[0-9a-f][0-9a-f-]{11,}\b|\b[0-9]+([.,:T-][0-9]+)*( ?(ms|s|min|[KMG]iB)\b)?").expect("a pattern")
-});
+/// Numbers that are the same in every run: addresses, values of keys, and what plans and quorums count.
+const FIXED: &str = r"\b\d+(\.\d+){3}(:\d+)?|=[\d.]+|\b\d+ (-> \d+|of \d+ (voters|objects)|to (create|change|delete))";
+
+/// Digests, then other numbers with the unit of a duration or a size.
+const VARYING: &str = r"\b[0-9a-f][0-9a-f-]{11,}\b|\b\d+([.,:T-]\d+)*( ?(ms|s|min|[KMG]iB)\b)?";
+
+static NUMBER: LazyLock<Regex> = LazyLock::new(|| Regex::new(&format!("({FIXED})|{VARYING}")).expect("a pattern"));
 
 /// A command and its expected result.
 pub struct Step {
@@ -80,7 +83,7 @@ fn plain(line: &str) -> String {
     if line.starts_with("+-") {
         return line.replace('-', "");
     }
-    VARYING.replace_all(line, "N").split_whitespace().collect::<Vec<_>>().join(" ")
+    NUMBER.replace_all(line, "${1}N").split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 #[test]
@@ -89,6 +92,10 @@ fn only_what_varies_from_run_to_run_may_differ() {
     let step = &steps[0];
     assert_eq!((step.machine.as_deref(), step.line.as_str(), step.code), (Some("node2"), "seedbed status", 4));
     assert!(step.missing("first\nnode3 silent for 1.2 s: wait").is_empty());
+    for (one, other) in [("10.93.0.1", "10.94.0.1"), ("0 to delete", "5 to delete"), ("1 of 3 voters", "3 of 3 voters")]
+    {
+        assert_ne!(plain(one), plain(other));
+    }
     for other in ["node1 silent for 1 s: wait", "node3 online for 1 s: wait", "not node3 silent for 1 s: wait", ""] {
         assert_eq!(step.missing(other).len(), 1, "{other}");
     }

@@ -1,4 +1,5 @@
 # Checks every change. On main it saves a plan, and applies exactly that one when a person has approved.
+# The approval guards against mistakes, not against who can push to that branch: the key that plans can do everything.
 # Make two environments for the branch main only, each with the secret CLIENT_KEY: `plan`, and `production` with required
 # reviewers. Their runners must reach the cluster. Where the cluster follows the repository, keep only the first job.
 name: manifests
@@ -34,11 +35,11 @@ jobs:
     steps:
     - uses: actions/checkout@v4
     - run: ci/install-seedbed "$RUNNER_TEMP/bin" && echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
-    # Exit code 2 says that there are changes.
+    # Exit code 2 says that there are changes. Without any, no plan is saved.
     - run: ci/remote plan base --overlay sites/production --canary --out site.plan --expires 24h || [ $? = 2 ]
       env: {CLIENT_KEY: "${{ secrets.CLIENT_KEY }}"}
     - uses: actions/upload-artifact@v4
-      with: {name: plan, path: site.plan}
+      with: {name: plan, path: site.plan, if-no-files-found: ignore}
   apply:
     needs: plan
     runs-on: ubuntu-latest
@@ -47,7 +48,7 @@ jobs:
     steps:
     - uses: actions/checkout@v4
     - uses: actions/download-artifact@v4
-      with: {name: plan}
+      with: {pattern: plan, merge-multiple: true}
     - run: ci/install-seedbed "$RUNNER_TEMP/bin" && echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
-    - run: ci/remote apply site.plan
+    - run: if [ -e site.plan ]; then ci/remote apply site.plan; fi
       env: {CLIENT_KEY: "${{ secrets.CLIENT_KEY }}"}
