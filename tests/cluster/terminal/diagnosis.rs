@@ -29,9 +29,10 @@ fn doctor_and_logs_lead_to_each_fault() {
         shows(&lab.nodes[2], "seedbed logs node2 --grep network/br7", &["uplink", "exit 0"]);
 
         lab.nodes[2].kill9();
-        shows(&lab.nodes[0], "seedbed doctor", &["error    node3: silent for", "cluster remove node3 --force"]);
+        shows(&lab.nodes[0], "seedbed doctor", &["error    node3: silent for", "→ on node3: seedbed doctor"]);
         lab.nodes[1].kill9();
-        let alone = shows(&lab.nodes[0], "seedbed doctor", &["error    quorum: node1", "exit 1"]);
+        let alone =
+            shows(&lab.nodes[0], "seedbed doctor", &["error    quorum: node1", "recover-from-quorum-loss", "exit 1"]);
         assert!(!alone.contains("cluster remove") && !alone.contains("br7"), "advice on old data: {alone}");
         shows(&lab.nodes[0], "seedbed logs", &["node1  INFO", "The log of node2 is missing", "exit 4"]);
     });

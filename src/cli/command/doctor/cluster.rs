@@ -4,11 +4,12 @@ use futures_util::future::join_all;
 use serde_json::Value;
 
 use super::diagnosis::{Diagnosis, Severity};
+use crate::api::maintenance::{RestartStatus, UpgradeStatus};
 use crate::api::{ClusterMember, ClusterTime, paths};
 use crate::cli::input::plural;
 use crate::cli::status_view::{Moment, Notice, Row, Skew, State, StatusView, spoken};
 use crate::client::{Client, ClientError};
-use crate::model::{MemberName, Outdated, Phase};
+use crate::model::{Lack, MemberName, Outdated, Phase};
 
 /// From this usage on a pool is reported, in percent.
 const POOL_FULL: u64 = 90;
@@ -27,8 +28,14 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     let members = client.members().await?;
     let answers = |member: &&ClusterMember| !view.silent.contains_key(&MemberName(member.server_name.clone()));
     let voters = members.iter().filter(|member| member.roles.iter().any(|role| role == "database"));
-    let mut all = Vec::new();
-    if client.cluster().await?.enabled {
+    let cluster = client.cluster().await?;
+    let mut all: Vec<Diagnosis> = cluster
+        .removal
+        .iter()
+        .map(|notice| Severity::Error.of("membership", notice, "seedbed cluster join TOKEN"))
+        .collect();
+    if cluster.enabled {
+        all.extend(client.get::<UpgradeStatus>(paths::UPGRADE).await?.restart.and_then(of_restart));
         all.push(quorum(voters.clone().filter(answers).count(), voters.count()));
     }
     all.extend(members.iter().flat_map(|member| of_member(member, &view, &moment)));
@@ -47,7 +54,34 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
 
 fn of_outdated(outdated: &Outdated) -> Diagnosis {
     let message = format!("{outdated}, for {}: {}", spoken(outdated.age_ms), outdated.remedy());
-    Severity::Error.of("quorum", &message, "on each of them: seedbed doctor")
+    let remedy = match outdated.lack {
+        Lack::Store | Lack::Entries => "systemctl restart seedbed",
+        Lack::Leader | Lack::Quorum => {
+            "on each voter that is down: systemctl start seedbed\n\
+            if most are lost for good, stop the others and compare them: seedbed cluster list-database\n\
+            then on the one with the newest log: seedbed cluster recover-from-quorum-loss"
+        }
+    };
+    Severity::Error.of("quorum", &message, remedy)
+}
+
+fn of_restart(restart: RestartStatus) -> Option<Diagnosis> {
+    let (severity, message, remedy) = match restart {
+        RestartStatus::Running(progress) => (Severity::Note, progress, "seedbed cluster upgrade"),
+        RestartStatus::Failed(why) => (Severity::Error, why, "mend that, or give up: seedbed cluster upgrade --cancel"),
+        RestartStatus::Cancelled | RestartStatus::Done => return None,
+    };
+    Some(severity.of("rolling restart", &message, remedy))
+}
+
+/// A member that is not offline yet may only be restarting: nobody is told to give it up.
+fn remedy_for_silence(name: &str, status: &str) -> String {
+    let mut lines = vec![format!("on {name}: seedbed doctor")];
+    if status == "Offline" {
+        lines.push(format!("if it is lost for good, give a new machine its place: seedbed cluster replace {name}"));
+        lines.push(format!("or give up all that only it has: seedbed cluster remove {name} --force"));
+    }
+    lines.join("\n")
 }
 
 fn quorum(answering: usize, voters: usize) -> Diagnosis {
@@ -65,9 +99,7 @@ fn quorum(answering: usize, voters: usize) -> Diagnosis {
 fn of_member(member: &ClusterMember, view: &StatusView, moment: &Moment) -> Vec<Diagnosis> {
     let ClusterMember { server_name: name, status, message, conditions, .. } = member;
     if let Some(heard) = view.silent.get(&MemberName(name.clone())) {
-        let remedy = format!(
-            "on {name}: seedbed doctor\nif it is lost for good, with all that only it has: seedbed cluster remove {name} --force"
-        );
+        let remedy = remedy_for_silence(name, status);
         return vec![Severity::Error.of(name, &format!("silent for {}", moment.since(*heard)), &remedy)];
     }
     let mut all: Vec<_> = conditions.iter().map(|it| Severity::Warning.of(name, &it.message, &it.remedy)).collect();
@@ -132,6 +164,12 @@ fn of_notice(notice: &Notice, moment: &Moment) -> Diagnosis {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_an_offline_member_is_given_up() {
+        let gives_up = ["Online", "Evacuated", "Offline"].map(|it| remedy_for_silence("node3", it).contains("--force"));
+        assert_eq!(gives_up, [false, false, true]);
+    }
 
     #[test]
     fn a_pool_is_reported_when_it_is_nearly_full() {
