@@ -16,6 +16,8 @@ pub struct MemberLog {
     pub cursor: u64,
     /// How many records after the given cursor the member no longer has.
     pub dropped: u64,
+    /// The time of the oldest record that the member has.
+    pub oldest: Option<Timestamp>,
     /// Why the member could not be asked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,

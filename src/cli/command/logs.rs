@@ -54,7 +54,18 @@ pub async fn run(args: &LogsArgs, session: &Session) -> Result<Exit, Failure> {
     let skew = session.skew().await;
     let since = args.since.map(|since| skew.moment().before(since));
     let mut reader = Reader { args, session, skew, since, cursors: BTreeMap::new(), missing: BTreeSet::new() };
-    reader.print(args.lines.or(since.is_none().then_some(LINES))).await?;
+    let limit = args.lines.or(since.is_none().then_some(LINES));
+    let logs = reader.fetch(limit).await?;
+    if let Some(name) = args.members.iter().find(|name| logs.iter().all(|log| log.member.0 != **name)) {
+        return Err(Failure::new(Exit::Failed, format!("there is no member {name}"))
+            .hint("list the members: seedbed cluster list"));
+    }
+    reader.print(&logs, limit)?;
+    for log in &logs {
+        if let Some(oldest) = log.oldest.filter(|oldest| since.is_some_and(|since| since < *oldest)) {
+            session.screen.say(&format!("{} has no lines from before {}.", log.member, skew.moment().when(oldest)));
+        }
+    }
     if !args.follow {
         return Ok(if reader.missing.is_empty() { Exit::Done } else { Exit::NotConverged });
     }
@@ -76,23 +87,28 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     async fn follow(&mut self) -> Result<Exit, Failure> {
-        while !self.session.screen.is_unread() {
+        let (screen, mut has_answered) = (self.session.screen, true);
+        while !screen.is_unread() {
             tokio::time::sleep(INTERVAL).await;
-            self.print(None).await?;
+            let logs = self.fetch(None).await;
+            match &logs {
+                Ok(logs) => self.print(logs, None)?,
+                // The daemon may only be restarting.
+                Err(lost) if has_answered => screen.say(&screen.talk.warning(&format!("! Trying again: {lost}"))),
+                Err(_) => {}
+            }
+            has_answered = logs.is_ok();
         }
         Ok(Exit::Done)
     }
 
-    /// Prints what is new.
-    async fn print(&mut self, limit: Option<usize>) -> Result<(), Failure> {
-        let mut logs: Vec<MemberLog> = self.session.client.get(&self.path(limit)).await.map_err(failure)?;
-        let wanted = &self.args.members;
-        if let Some(name) = wanted.iter().find(|name| logs.iter().all(|log| log.member.0 != **name)) {
-            return Err(Failure::new(Exit::Failed, format!("there is no member {name}"))
-                .hint("list the members: seedbed cluster list"));
-        }
+    /// What is new.
+    async fn fetch(&self, limit: Option<usize>) -> Result<Vec<MemberLog>, Failure> {
+        self.session.client.get(&self.path(limit)).await.map_err(failure)
+    }
+
+    fn print(&mut self, logs: &[MemberLog], limit: Option<usize>) -> Result<(), Failure> {
         self.cursors.extend(logs.iter().filter(|log| log.error.is_none()).map(|log| (log.member.clone(), log.cursor)));
-        logs.retain(|log| wanted.is_empty() || wanted.contains(&log.member.0));
         let mut records: Vec<(&MemberName, &LogRecord)> =
             logs.iter().flat_map(|log| log.records.iter().map(move |record| (&log.member, record))).collect();
         records.sort_by_key(|(_, record)| record.at);
@@ -107,6 +123,7 @@ impl Reader<'_> {
     fn path(&self, limit: Option<usize>) -> String {
         let mut query = form_urlencoded::Serializer::new(String::new());
         query.extend_pairs(self.cursors.iter().map(|(member, cursor)| ("after", format!("{member}:{cursor}"))));
+        query.extend_pairs(self.args.members.iter().map(|name| ("of", name)));
         query.extend_pairs(self.since.map(|since| ("since", since.0.to_string())));
         query.extend_pairs(limit.map(|limit| ("limit", limit.to_string())));
         query.extend_pairs(self.args.level.as_deref().map(|level| ("level", level)));

@@ -79,6 +79,7 @@ fn observations() -> Vec<Endpoint> {
     let wait =
         [("after", "integer", "Wait for a later revision."), ("timeout_ms", "integer", "For at most this long.")];
     let records = [
+        ("of", "string", "Only this member; may be repeated."),
         ("after", "string", "MEMBER:CURSOR of an earlier response, once for each member."),
         ("since", "integer", "Only those from this time on, in milliseconds since 1970."),
         ("level", "string", "Only those that are at least this severe: debug, info, warn or error."),

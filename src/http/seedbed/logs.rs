@@ -28,7 +28,8 @@ async fn list((State(server), Extension(caller), query): CollectionRequest, RawQ
     if caller.member().is_ok() {
         return ApiResponse::of(&[own]);
     }
-    ApiResponse::of(&logs::everywhere(&server, &raw.unwrap_or_default(), own).await?)
+    let only: Vec<String> = query.values("of").map(str::to_owned).collect();
+    ApiResponse::of(&logs::everywhere(&server, &only, &raw.unwrap_or_default(), own).await?)
 }
 
 fn filter<'a>(query: &'a RequestQuery, me: &str) -> Result<LogFilter<'a>, ApiError> {

@@ -24,7 +24,7 @@ pub async fn get<T: DeserializeOwned>(
     limit: Duration,
     here: impl Future<Output = Result<T, ApiError>>,
 ) -> Result<Answers<T>, ApiError> {
-    send(server, path, None, limit, here).await
+    send(server, &[], path, None, limit, here).await
 }
 
 /// The same with `POST path` and a body.
@@ -38,11 +38,26 @@ pub async fn post<T: DeserializeOwned>(
     limit: Duration,
     here: impl Future<Output = Result<T, ApiError>>,
 ) -> Result<Answers<T>, ApiError> {
-    send(server, path, Some(body), limit, here).await
+    send(server, &[], path, Some(body), limit, here).await
+}
+
+/// Like [`get`], but of the other members only these are asked; all if there are none.
+///
+/// # Errors
+/// When the members cannot be read.
+pub async fn get_of<T: DeserializeOwned>(
+    server: &Server,
+    only: &[String],
+    path: &str,
+    limit: Duration,
+    here: impl Future<Output = Result<T, ApiError>>,
+) -> Result<Answers<T>, ApiError> {
+    send(server, only, path, None, limit, here).await
 }
 
 async fn send<T: DeserializeOwned>(
     server: &Server,
+    only: &[String],
     path: &str,
     body: Option<Value>,
     limit: Duration,
@@ -50,9 +65,10 @@ async fn send<T: DeserializeOwned>(
 ) -> Result<Answers<T>, ApiError> {
     let me = server.replica.node().name.clone();
     let liveness = server.replica.liveness();
-    let others = server.replica.members()?.into_iter().filter(|member| member.key.name != me.as_str());
+    let mut others = server.replica.members()?;
+    others.retain(|member| member.key.name != me.as_str() && (only.is_empty() || only.contains(&member.key.name)));
     let body = body.as_ref();
-    let requests = others.map(|member| {
+    let requests = others.into_iter().map(|member| {
         let (name, address) = (MemberName(member.key.name.clone()), member.spec.text("address").to_owned());
         let is_reachable = liveness.is_reachable(&name);
         async move {

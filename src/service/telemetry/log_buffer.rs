@@ -60,7 +60,14 @@ impl LogBuffer {
         });
         let mut records: Vec<LogRecord> = wanted.rev().take(filter.limit.unwrap_or(RECORDS_MAX)).cloned().collect();
         records.reverse();
-        MemberLog { member, records, cursor: self.next, dropped: oldest.saturating_sub(from), error: None }
+        MemberLog {
+            member,
+            records,
+            cursor: self.next,
+            dropped: oldest.saturating_sub(from),
+            oldest: self.records.front().map(|record| record.at),
+            error: None,
+        }
     }
 }
 

@@ -19,23 +19,36 @@ pub fn here(server: &Server, filter: &LogFilter<'_>) -> MemberLog {
     let since = filter.since.map(|since| Timestamp(since.0.saturating_sub(ahead_ms)));
     let mut log = LOG.lock().read(member, &LogFilter { since, ..*filter });
     log.records.iter_mut().for_each(|record| record.at.0 += ahead_ms);
+    log.oldest = log.oldest.map(|at| Timestamp(at.0 + ahead_ms));
     log
 }
 
-/// `own` with the answers of the other members to the same `query`.
+/// `own` with the answers of the other members to the same `query`; `only` of these, if there are any.
 ///
 /// # Errors
 /// When the members cannot be read.
-pub async fn everywhere(server: &Server, query: &str, own: MemberLog) -> Result<Vec<MemberLog>, ApiError> {
+pub async fn everywhere(
+    server: &Server,
+    only: &[String],
+    query: &str,
+    own: MemberLog,
+) -> Result<Vec<MemberLog>, ApiError> {
     let path = format!("{}?{query}", paths::LOGS);
-    let answers = fanout::get::<Vec<MemberLog>>(server, &path, LIMIT, async { Ok(vec![own]) }).await?;
+    let answers = fanout::get_of::<Vec<MemberLog>>(server, only, &path, LIMIT, async { Ok(vec![own]) }).await?;
     // Without a leader this member does not know who is offline.
     let cut_off = server.replica.outdated().map(|outdated| outdated.to_string());
     let logs = answers.into_iter().flat_map(|(member, answer)| match answer {
         Ok(logs) => logs,
         Err(why) => {
-            vec![MemberLog { member, records: Vec::new(), cursor: 0, dropped: 0, error: cut_off.clone().or(Some(why)) }]
+            vec![MemberLog {
+                member,
+                records: Vec::new(),
+                cursor: 0,
+                dropped: 0,
+                oldest: None,
+                error: cut_off.clone().or(Some(why)),
+            }]
         }
     });
-    Ok(logs.collect())
+    Ok(logs.filter(|log| only.is_empty() || only.contains(&log.member.0)).collect())
 }

@@ -42,7 +42,8 @@ fn doctor_and_logs_lead_to_each_fault() {
 fn logs_are_merged_by_time_and_followed_through_the_restart_of_a_member() {
     with_three(|lab| {
         lab.form();
-        let text = shows(&lab.nodes[1], "seedbed logs --since 1h -f json", &["exit 0"]);
+        let text =
+            shows(&lab.nodes[1], "seedbed logs --since 1h -f json", &["node3 has no lines from before", "exit 0"]);
         let records: Vec<Value> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
         let time =
             |record: &Value| record["at"].as_str().expect("a time").parse::<jiff::Timestamp>().expect("RFC 3339");
@@ -61,5 +62,7 @@ fn logs_are_merged_by_time_and_followed_through_the_restart_of_a_member() {
         terminal.shows(&["The log of node3 is missing"]);
         lab.nodes[2].start();
         assert_eq!(terminal.shows(&["node3 INFO ready member=node3"]).matches("ready member=").count(), 2);
+        lab.nodes[0].kill9();
+        terminal.shows(&["! Trying again"]);
     });
 }
