@@ -45,7 +45,10 @@ pub async fn act(visit: &Visit) -> Result<String, ApiError> {
     let (plan, source) = (format!("{}/{name}", paths::PLANS), format!("/1.0/sources/{name}/{verb}"));
     match verb {
         "apply" => apply(visit, &plan).await?,
-        "drop" => visit.delete(&plan).await?,
+        "drop" => {
+            seen_plan(visit, &plan).await?;
+            visit.delete(&plan).await?
+        }
         "back" => go_back(visit).await?,
         "keep" => decide(visit, paths::CONFIRM).await?,
         "roll-back" => decide(visit, &format!("{}/revert", paths::CONFIRM)).await?,
@@ -63,11 +66,17 @@ pub async fn act(visit: &Visit) -> Result<String, ApiError> {
     Ok(format!("{}/{section}?done={verb}", links::HOME))
 }
 
-async fn apply(visit: &Visit, plan: &str) -> Result<Value, ApiError> {
+/// The file of a saved plan, if it is the one that the page showed.
+async fn seen_plan(visit: &Visit, plan: &str) -> Result<Value, ApiError> {
     let file: Value = visit.get(plan).await?;
     if text(&file, "signature") != visit.fields.text("signature") {
         return Err(ApiError::new(412, "another plan was saved under this name since: read it first"));
     }
+    Ok(file)
+}
+
+async fn apply(visit: &Visit, plan: &str) -> Result<Value, ApiError> {
+    let file = seen_plan(visit, plan).await?;
     let query = confirm_ms(visit)?.map(|ms| format!("?confirm_ms={ms}")).unwrap_or_default();
     visit.post(&format!("{plan}/apply{query}"), file).await
 }
@@ -81,8 +90,8 @@ async fn go_back(visit: &Visit) -> Result<Value, ApiError> {
 async fn decide(visit: &Visit, path: &str) -> Result<Value, ApiError> {
     let state: ConfirmState = visit.get(paths::CONFIRM).await?;
     let seen = Timestamp(visit.fields.parsed::<i64>("at")?);
-    if state.pending.is_some_and(|pending| timestamp(&pending.at) != seen) {
-        return Err(ApiError::new(412, "another apply waits to be confirmed now: look at it first"));
+    if state.pending.is_none_or(|pending| timestamp(&pending.at) != seen) {
+        return Err(ApiError::new(412, "this apply waits no longer: it was confirmed or rolled back; see the history"));
     }
     visit.post(path, Value::Null).await
 }

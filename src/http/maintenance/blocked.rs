@@ -18,7 +18,8 @@ use crate::service::maintenance::status::Maintenance;
 use crate::service::server::Server;
 
 /// What an administrator needs to see the block and to end it, also by removing a member that lags and is dead.
-const OPEN: [&str; 5] = [internal::PREFIX, paths::UPGRADE, paths::CLUSTER, paths::OPERATIONS, paths::METRICS];
+const OPEN: [&str; 6] =
+    [internal::PREFIX, paths::UPGRADE, paths::CLUSTER, paths::OPERATIONS, paths::METRICS, paths::UI_LINKS];
 /// What is read before a removal, to tell what the member leaves behind.
 const READABLE: [&str; 2] = ["/1.0/sources", paths::OBJECTS];
 

@@ -10,17 +10,18 @@ use futures_util::future::BoxFuture;
 use serde_json::Value;
 use tower::ServiceExt as _;
 
-use crate::api::{ApiError, Envelope, ObjectsReply};
+use crate::api::{ApiError, Envelope, ObjectsReply, paths};
 use crate::http::seedbed::apply::stored_objects;
 use crate::kinds::Resource as _;
 use crate::kinds::instance::Instance;
 use crate::kinds::network::Network;
 use crate::kinds::profile::Profile;
 use crate::kinds::storage_volume::StorageVolume;
-use crate::model::{Key, Outdated};
+use crate::model::{Config, Key, Management, Object, Outdated, PlacementPolicy};
 use crate::service::access::caller::Caller;
 use crate::service::access::scope::AccessScope;
 use crate::service::blocking;
+use crate::service::error::store_failed;
 use crate::service::server::Server;
 use crate::ui::Backend;
 
@@ -48,11 +49,11 @@ impl Backend for RouterBackend {
 
     fn objects(&self, keys: Vec<Key>) -> BoxFuture<'_, Result<ObjectsReply, ApiError>> {
         Box::pin(async move {
+            let (scope, keys) = (self.caller.scope(), keys.into_iter().collect::<BTreeSet<Key>>());
             // Any read makes the API check the caller and the state of this member, and catch up with the leader.
-            self.call(Method::GET, "/1.0/projects".to_owned(), Value::Null).await?;
-            let keys: BTreeSet<Key> = keys.into_iter().collect();
-            let reply = blocking::plan(|| stored_objects(&self.server, &keys)).await?;
-            Ok(within(self.caller.scope(), reply))
+            let probe = if scope.is_restricted() { "/1.0/projects" } else { paths::CLUSTER };
+            self.call(Method::GET, probe.to_owned(), Value::Null).await?;
+            blocking::apart(|| readable(&self.server, scope, keys))
         })
     }
 }
@@ -71,16 +72,37 @@ fn failed(cause: impl std::fmt::Display) -> ApiError {
     ApiError::failed(format!("cannot ask the API of this member: {cause}"))
 }
 
-/// What a scope may see of a reply. A field that is not named here is withheld.
-fn within(scope: &AccessScope, reply: ObjectsReply) -> ObjectsReply {
+/// What a scope may see of the objects with these keys, or of all. A field of the reply that is not named here is withheld.
+fn readable(server: &Server, scope: &AccessScope, mut keys: BTreeSet<Key>) -> Result<ObjectsReply, ApiError> {
     if !scope.is_restricted() {
-        return reply;
+        return stored_objects(server, &keys);
     }
-    let ObjectsReply { revision, mut objects, mut liveness, outdated, .. } = reply;
-    objects.retain(|it| OF_TENANTS.contains(&it.key.kind.as_str()) && scope.includes(it.key.project.as_str()));
+    if keys.is_empty() {
+        for kind in OF_TENANTS {
+            keys.extend(server.replica.store().keys(kind, None).map_err(store_failed)?);
+        }
+    }
+    keys.retain(|key| OF_TENANTS.contains(&key.kind.as_str()) && scope.includes(key.project.as_str()));
+    let outdated = server.replica.outdated().map(|outdated| outdated_for(scope, outdated));
+    // No keys would stand for all objects.
+    let reply = if keys.is_empty() { ObjectsReply::default() } else { stored_objects(server, &keys)? };
+    let ObjectsReply { revision, mut objects, mut liveness, .. } = reply;
+    objects.iter_mut().for_each(redact);
     liveness.retain(|member, _| objects.iter().any(|object| object.placements.contains_key(member)));
-    let outdated = outdated.map(|outdated| outdated_for(scope, outdated));
-    ObjectsReply { revision, objects, liveness, outdated, ..ObjectsReply::default() }
+    Ok(ObjectsReply { revision, objects, liveness, outdated, ..ObjectsReply::default() })
+}
+
+/// Removes what the API only tells administrators: how an object is managed, and what describes the machines.
+fn redact(object: &mut Object) {
+    object.applied = None;
+    object.management = Management::default();
+    if object.placement_policy == PlacementPolicy::Everywhere {
+        object.spec.set_config(&Config::default());
+        for placement in object.placements.values_mut() {
+            placement.config = Config::default();
+            placement.condition.message.clear();
+        }
+    }
 }
 
 /// Only administrators are told who votes.

@@ -3,6 +3,7 @@
 const SILENT_MS = 6000; // Without an event for this long, what is shown counts as unknown.
 const AGE_MS_MAX = 15000; // Ages, addresses and what hosts have change without a new version.
 const READ_MS_MAX = 70000;
+const UNSEEN_MS = 3000;
 
 const main = document.querySelector("main");
 const now = () => performance.now();
@@ -11,6 +12,7 @@ let heard = now();
 let read = now();
 let earliest = 0;
 let isLost = false;
+const changed = new WeakMap(); // When a form last came to mean something else.
 
 // Changes only what differs, so that focus, scrolling and what is being typed stay.
 function patch(old, fresh) {
@@ -18,6 +20,7 @@ function patch(old, fresh) {
   if (old.nodeType !== Node.ELEMENT_NODE || old.nodeName !== fresh.nodeName || old.id !== fresh.id) {
     return old.replaceWith(fresh);
   }
+  if (old.type === "hidden") changed.set(old.form, now());
   for (const { name } of [...old.attributes]) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
   for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   const children = [...fresh.childNodes];
@@ -75,7 +78,9 @@ function listen() {
   heard = now();
   events?.addEventListener("message", ({ data }) => {
     heard = now();
-    if (isLost || data !== main.dataset.version || heard - read > AGE_MS_MAX) refresh();
+    const pause = Number(main.querySelector("[data-pause-ms]")?.dataset.pauseMs ?? 0);
+    const due = data === main.dataset.version ? Math.max(pause, AGE_MS_MAX) : pause;
+    if (isLost || heard - read >= due) refresh();
     else setLost(false);
   });
   events?.addEventListener("error", refresh);
@@ -90,6 +95,11 @@ function tick() {
     timer.textContent = `${Math.max(0, Math.ceil((timer.dataset.leftMs - (now() - read)) / 1000))} s`;
   }
 }
+
+document.addEventListener("submit", (event) => {
+  const isUnseen = now() - (changed.get(event.target) ?? -Infinity) < UNSEEN_MS;
+  if (isUnseen && !confirm("This has changed a moment ago. Go on with what the page shows now?")) event.preventDefault();
+});
 
 // What an action has done is said once.
 if (location.search.startsWith("?done=")) history.replaceState(null, "", location.pathname);

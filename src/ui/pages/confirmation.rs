@@ -7,10 +7,10 @@ use crate::status::{Notice, StatusView};
 use crate::ui::parts::{action, button, time};
 use crate::ui::visit::Visit;
 
-/// The apply that waits, if there is one.
+/// The apply that waits, if one is known to.
 pub fn pending(view: &StatusView) -> Option<&PendingConfirmation> {
     view.notices.iter().find_map(|notice| match notice {
-        Notice::Pending(pending) => Some(&**pending),
+        Notice::Pending(pending) if view.outdated.is_none() => Some(&**pending),
         _ => None,
     })
 }

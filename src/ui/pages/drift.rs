@@ -15,6 +15,8 @@ use crate::ui::parts::{action, badge, button, duration, empty, heading, object_l
 use crate::ui::visit::{Visit, typed};
 
 const OBJECTS_MAX: usize = 25;
+/// Each reading makes every member inspect its host, so an open page waits this long for the next one.
+const PAUSE_MS: u32 = 30_000;
 
 /// The drift of one object.
 #[derive(Serialize)]
@@ -27,6 +29,9 @@ struct Drifted {
 }
 
 pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
+    if visit.is_administrator() && visit.outdated.is_some() {
+        return Err(ApiError::unavailable("drift cannot be found with outdated data"));
+    }
     // The generations are read first: an action is then refused for any change that the report may lack.
     let objects = visit.backend.objects(Vec::new()).await?.objects;
     let report: DriftReport = typed(visit.post(paths::DRIFT, json!({})).await?)?;
@@ -43,7 +48,7 @@ fn render(visit: &Visit, objects: &[Object], report: DriftReport) -> Page {
     let drifted = Excerpt::paged(drifted, &visit.fields, OBJECTS_MAX);
     let holds: Excerpt<HoldSpec> = Excerpt::first(holds.into_values().collect(), ROWS_MAX);
     let body = html! {
-        div class="bar" { (heading("Drift", &lead)) (search(visit)) }
+        div class="bar" data-pause-ms=(PAUSE_MS) { (heading("Drift", &lead)) (search(visit)) }
         section {
             @for unknown in &report.unknown {
                 p class="card note unknown" { "The host of " (unknown.member) " is unknown: " (unknown.why) }

@@ -3,6 +3,8 @@
 use maud::{Markup, html};
 use serde::Serialize;
 
+use crate::api::ClusterMember;
+use crate::api::maintenance::RestartStatus;
 use crate::model::plural;
 use crate::status::{Moment, Notice, StatusView};
 use crate::ui::budget::clipped;
@@ -35,6 +37,32 @@ impl Concern {
         concerns
     }
 
+    /// A rolling restart that has failed, and the members that are out of service while none is under way.
+    pub fn of_maintenance(members: &[ClusterMember], restart: Option<&RestartStatus>) -> Vec<Self> {
+        let concern = |text: String, command: String| Self {
+            text: clipped(&text),
+            advice: vec![format!("For details: {command}")],
+        };
+        let mut concerns = Vec::new();
+        match restart {
+            Some(RestartStatus::Running(_)) => return concerns,
+            Some(RestartStatus::Failed(why)) => {
+                concerns.push(concern(
+                    format!("The rolling restart has failed: {why}"),
+                    "seedbed cluster upgrade".to_owned(),
+                ));
+            }
+            Some(RestartStatus::Cancelled | RestartStatus::Done) | None => {}
+        }
+        for ClusterMember { server_name: name, status, message, .. } in members {
+            if matches!(status.as_str(), "Blocked" | "Evacuating" | "Evacuated" | "Restoring") {
+                let text = format!("{name} is {}: {message}", status.to_lowercase());
+                concerns.push(concern(text, format!("seedbed cluster show {name}")));
+            }
+        }
+        concerns
+    }
+
     pub fn html(&self) -> Markup {
         html! {
             div class="card note warning" {
@@ -46,7 +74,7 @@ impl Concern {
 }
 
 /// The worst that can be said, as a sentence.
-pub fn sentence(view: &StatusView, concerns: usize) -> (Tone, String) {
+pub fn sentence(view: &StatusView, concerns: usize, restart: Option<&RestartStatus>) -> (Tone, String) {
     let open = view.rows.len() - view.converged();
     let silent: Vec<&str> = view.silent.keys().map(|name| name.as_str()).collect();
     match silent.as_slice() {
@@ -55,6 +83,9 @@ pub fn sentence(view: &StatusView, concerns: usize) -> (Tone, String) {
         [_, ..] => (Tone::Bad, format!("{} members do not answer.", silent.len())),
         [] if concerns == 1 => (Tone::Warning, "One thing needs a person.".to_owned()),
         [] if concerns > 1 => (Tone::Warning, format!("{concerns} things need a person.")),
+        [] if matches!(restart, Some(RestartStatus::Running(_))) => {
+            (Tone::Busy, "A rolling restart is under way.".to_owned())
+        }
         [] if open > 0 => (Tone::Busy, format!("The members are at work on {}.", plural(open, "object"))),
         [] => (Tone::Good, "Everything has converged.".to_owned()),
     }

@@ -7,6 +7,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::api::{ApiError, AuditRecord, paths};
+use crate::kinds::source::SourceStatus;
+use crate::kinds::webhook::WebhookStatus;
 use crate::model::{AuditedChange, Timestamp};
 use crate::plan::{AppliedChange, FieldChange};
 use crate::ui::budget::{Excerpt, ROWS_MAX, clipped, filter};
@@ -58,7 +60,7 @@ fn merged(audit: Vec<AuditRecord>, applies: &[Value], object: &str) -> Vec<Entry
     let mut entries: BTreeMap<u64, Entry> = BTreeMap::new();
     for record in audit {
         let AuditRecord { revision, at, by, address, source_revision, what: mut changes, .. } = record;
-        changes.retain(|change| object.is_empty() || change.key == object);
+        changes.retain(|change| if object.is_empty() { !is_bookkeeping(&change.key) } else { change.key == object });
         let origin: String = if address.is_empty() { source_revision.chars().take(19).collect() } else { address };
         entries.insert(revision.0, Entry { revision: revision.0, at, by, origin, changes, ..Entry::default() });
     }
@@ -70,6 +72,11 @@ fn merged(audit: Vec<AuditRecord>, applies: &[Value], object: &str) -> Vec<Entry
         }
     }
     entries.into_values().rev().filter(|entry| entry.apply.is_some() || !entry.changes.is_empty()).collect()
+}
+
+/// Whether a key is that of a status, which the cluster writes for itself.
+fn is_bookkeeping(key: &str) -> bool {
+    key.split_once('/').is_some_and(|(kind, _)| [SourceStatus::KIND, WebhookStatus::KIND].contains(&kind))
 }
 
 /// What an apply did, after its reason.

@@ -20,6 +20,9 @@ const LIMIT: Duration = Duration::from_secs(10);
 
 /// The drift of one object, or why it is not known.
 pub async fn drift(visit: &Visit, key: &Key) -> Result<DriftReport, String> {
+    if !visit.is_administrator() {
+        return Err("that is for administrators".to_owned());
+    }
     if visit.outdated.is_some() {
         return Err("the cluster cannot be asked now".to_owned());
     }

@@ -18,6 +18,8 @@ use crate::ui::visit::Visit;
 
 /// Each of them is asked.
 const MEMBERS_MAX: usize = 20;
+/// The column that only administrators have.
+const DECLARED: &str = "Declared";
 
 /// The object on one member.
 #[derive(Serialize)]
@@ -75,7 +77,7 @@ fn render(visit: &Visit, (object, row): (&Object, &Row), members: &Excerpt<OnMem
         @for field in &fields.items {
             tr {
                 th scope="row" class="value" { (field.path) }
-                td class="value" { (value(field.declared.as_deref())) }
+                @if visit.is_administrator() { td class="value" { (value(field.declared.as_deref())) } }
                 td class="value" { (value(field.stored.as_deref())) @if has_drifted(field) { " " (badge("drifted")) } }
             }
         }
@@ -87,14 +89,14 @@ fn render(visit: &Visit, (object, row): (&Object, &Row), members: &Excerpt<OnMem
         @if members.total > 0 {
             section {
                 h2 { "Member by member" }
-                (table("Members", &["Member", "Condition", "Declared", "Stored", "On the host"], &own))
+                (table("Members", &columns(visit, &["Member", "Condition", DECLARED, "Stored", "On the host"]), &own))
                 (members.pager(&visit.fields, "worst first"))
             }
         }
         @if fields.total > 0 {
             section {
                 h2 { "For the whole cluster" }
-                (table("Fields", &["Field", "Declared", "Stored"], &shared))
+                (table("Fields", &columns(visit, &["Field", DECLARED, "Stored"]), &shared))
                 (fields.rest("seedbed export"))
             }
         }
@@ -125,13 +127,16 @@ fn details(visit: &Visit, object: &Object) -> Markup {
         (None, Some(_)) => "a manifest".to_owned(),
         (None, None) => "no manifest".to_owned(),
     };
-    facts(&[
-        ("Declared by", declared),
+    let mut all = vec![
         ("Generation", object.generation.to_string()),
         ("Created", visit.moment.when(object.created_at)),
         ("Changed", visit.moment.when(object.updated_at)),
-        ("Protected", String::from(if object.management.protect { "yes" } else { "no" })),
-    ])
+    ];
+    if visit.is_administrator() {
+        let protected = String::from(if object.management.protect { "yes" } else { "no" });
+        all.extend([("Declared by", declared), ("Protected", protected)]);
+    }
+    facts(&all)
 }
 
 fn member_row(visit: &Visit, on: &OnMember) -> Markup {
@@ -143,8 +148,8 @@ fn member_row(visit: &Visit, on: &OnMember) -> Markup {
                 @if on.state != State::Unknown.word() { p class="muted" { "since " (time(&visit.moment, on.since)) } }
                 @if !on.message.is_empty() { p { (on.message) " (" (on.reason) ")" } }
             }
-            td class="value" { @for field in &on.fields { p { (field.path) ": " (value(field.declared.as_deref())) } } }
-            td class="value" { @for field in &on.fields { p { (field.path) ": " (value(field.stored.as_deref())) } } }
+            @if visit.is_administrator() { (own_keys(&on.fields, |field| field.declared.as_deref())) }
+            (own_keys(&on.fields, |field| field.stored.as_deref()))
             td {
                 @for line in &on.real { p { (clipped(line)) } }
                 p class="muted" { (clipped(&on.readings.join(" · "))) }
@@ -155,4 +160,19 @@ fn member_row(visit: &Visit, on: &OnMember) -> Markup {
 
 fn value(value: Option<&str>) -> Markup {
     html! { @if let Some(text) = value { (clipped(text)) } @else { span class="muted" { "(none)" } } }
+}
+
+fn own_keys(fields: &[ComparedField], side: fn(&ComparedField) -> Option<&str>) -> Markup {
+    let lines: Vec<String> =
+        fields.iter().filter_map(|field| Some(format!("{}: {}", field.path, side(field)?))).collect();
+    html! {
+        td class="value" {
+            @for line in &lines { p { (clipped(line)) } }
+            @if lines.is_empty() { span class="muted" { "no keys of its own" } }
+        }
+    }
+}
+
+fn columns(visit: &Visit, all: &[&'static str]) -> Vec<&'static str> {
+    all.iter().copied().filter(|column| *column != DECLARED || visit.is_administrator()).collect()
 }

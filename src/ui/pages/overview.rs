@@ -6,7 +6,8 @@ use serde_json::json;
 use super::health::{Concern, sentence};
 use super::matrix::matrix;
 use super::{confirmation, members};
-use crate::api::{ApiError, ClusterMember};
+use crate::api::maintenance::{RestartStatus, UpgradeStatus};
+use crate::api::{ApiError, ClusterMember, paths};
 use crate::status::StatusView;
 use crate::ui::budget::Excerpt;
 use crate::ui::layout::Page;
@@ -18,17 +19,20 @@ const TILES_MAX: usize = 12;
 pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
     let view = StatusView::of(&visit.backend.objects(Vec::new()).await?, &[]);
     let members = members::all(visit, &view).await?;
-    Ok(render(visit, &view, &Excerpt::first(members, TILES_MAX)))
+    let restart = if visit.may_act() { visit.get::<UpgradeStatus>(paths::UPGRADE).await?.restart } else { None };
+    Ok(render(visit, &view, members, restart.as_ref()))
 }
 
-fn render(visit: &Visit, view: &StatusView, tiles: &Excerpt<ClusterMember>) -> Page {
-    let mut concerns = Excerpt::first(Concern::all(view, &visit.moment), CONCERNS_MAX);
+fn render(visit: &Visit, view: &StatusView, members: Vec<ClusterMember>, restart: Option<&RestartStatus>) -> Page {
+    let mut concerns = Concern::of_maintenance(&members, restart);
+    concerns.extend(Concern::all(view, &visit.moment));
+    let (mut concerns, tiles) = (Excerpt::first(concerns, CONCERNS_MAX), Excerpt::first(members, TILES_MAX));
     if !visit.is_administrator() {
         concerns.items.iter_mut().for_each(|concern| concern.advice.clear());
     }
     let pending = confirmation::pending(view);
     let count = concerns.total + usize::from(pending.is_some());
-    let (tone, health) = sentence(view, count);
+    let (tone, health) = sentence(view, count, restart);
     let (table, objects) = matrix(visit, view.rows.iter().collect(), &view.members);
     let body = html! {
         div class=(format!("heading hero {}", tone.class())) { h1 aria-live="polite" { (health) } p { (view.summary()) } }

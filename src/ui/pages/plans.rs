@@ -52,13 +52,14 @@ pub async fn saved(visit: &Visit, name: &str) -> Result<Page, ApiError> {
     let plan: Plan = typed(file.clone())?;
     let lines = plan_lines(visit, &plan, text(&file["saved"], "title"));
     let (title, signature) = (format!("Plan {name}"), text(&file, "signature"));
+    let seen = [("name", name), ("signature", signature)];
     let body = html! {
         (heading(&title, &plan.headline()))
         (listing(visit, &lines))
         @if let Some(why) = &obstacle { p class="card note warning" { "It cannot be applied: " (why) } }
         div class="actions" {
-            @if obstacle.is_none() { (action(visit, "apply", &[("name", name), ("signature", signature)], &controls("Apply"))) }
-            (action(visit, "drop", &[("name", name)], &button("Drop")))
+            @if obstacle.is_none() { (action(visit, "apply", &seen, &controls("Apply"))) }
+            (action(visit, "drop", &seen, &button("Drop")))
         }
     };
     let data = json!({"saved": file["saved"], "signature": signature, "obstacle": obstacle, "lines": lines});

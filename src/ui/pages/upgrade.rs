@@ -35,6 +35,7 @@ pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
         (restart(status.restart.as_ref()))
         (table("Members", &["Member", "Runs", "Speaks level", "Status", "Upgrade"], &rows))
         (members.pager(&visit.fields, "oldest first"))
+        @if visit.has_session { p class="muted" { "Your session ends when " (visit.here) " restarts." } }
         @if let Some(advice) = &advice { p { "Going back is open until the level is raised (" (advice) ")." } }
     };
     let data = json!({"level": status.level, "manual": status.manual, "restart": status.restart, "members": members});

@@ -15,7 +15,11 @@ const TENANT: &str = "--cert tenant.crt --key tenant.key";
 /// The head and the body of a response, which must have this status.
 #[track_caller]
 fn ask(lab: &Lab, options: &str, path: &str, status: u16) -> String {
-    let said = sh(lab, &format!("curl -sSik --noproxy '*' --max-time 90 {options} '{SITE}{path}'"));
+    let mut said = String::new();
+    wait_for("a member with a leader", Duration::from_secs(90), || {
+        said = sh(lab, &format!("curl -sSik --noproxy '*' --max-time 90 {options} '{SITE}{path}'"));
+        !said.starts_with("HTTP/1.1 503 ") && !said.contains("\"outdated\":{")
+    });
     assert!(said.starts_with(&format!("HTTP/1.1 {status} ")), "{options} {path}\n{said}");
     said
 }
@@ -52,10 +56,16 @@ fn everybody_gets_what_the_api_would_give_and_no_more() {
         trust(lab, "scraper", "metrics", &[]);
         every_screen_has_a_twin_and_is_closed_to_others(lab);
         a_tenant_reads_its_project(lab);
+        a_tenant_is_not_told_about_machines_and_sources(lab);
         only_the_page_itself_acts(lab, &admin);
         a_link_works_once_and_opens_only_the_page(lab);
         sessions_end(lab, &admin);
-        the_terminal_resolves_drift_too(lab);
+        sh(lab, &super::fixture("drift.sh"));
+        sh(lab, "seedbed cluster evacuate node3 --force");
+        sign_in(lab, &sh(lab, "seedbed ui"), 303);
+        wait_for("the overview to name an evacuated member", Duration::from_secs(90), || {
+            ask(lab, "-b jar", "/ui", 200).contains("node3 is evacuated")
+        });
     });
 }
 
@@ -93,6 +103,17 @@ fn a_tenant_reads_its_project(lab: &Lab) {
     ask(lab, &format!("{TENANT} -X POST"), "/1.0/seedbed/ui-links", 403);
 }
 
+fn a_tenant_is_not_told_about_machines_and_sources(lab: &Lab) {
+    trust(lab, "lodger", "client", &["default"]);
+    for (key, hidden) in [("network/front", "10.77.0.1"), ("profile/batch", "fleet")] {
+        for path in [format!("/ui/objects/{key}"), format!("/ui/objects/{key}?format=json")] {
+            assert!(ask(lab, ADMIN, &path, 200).contains(hidden), "{path}");
+            assert!(!ask(lab, "--cert lodger.crt --key lodger.key", &path, 200).contains(hidden), "{path}");
+        }
+    }
+    ask(lab, "--cert lodger.crt --key lodger.key", "/ui/objects/storage-pool/data", 404);
+}
+
 fn only_the_page_itself_acts(lab: &Lab, admin: &str) {
     let form = format!("{ADMIN} -d 'name=fleet&for=1h'");
     for origin in ["", "null", "https://evil.example", "https://10.93.0.1:8444", "http://10.93.0.1:8443"] {
@@ -104,6 +125,7 @@ fn only_the_page_itself_acts(lab: &Lab, admin: &str) {
         ask(lab, &format!("{form} {OWN}"), &format!("/ui/do/{verb}"), 303);
         assert_eq!(ask(lab, ADMIN, "/ui/sources", 200).contains("Suspended until"), is_suspended, "{verb}");
     }
+    assert!(ask(lab, ADMIN, "/ui/sources?done=resume", 200).contains("The source is resumed."));
     let audit = lab.nodes[0].get("/1.0/seedbed/audit?object=source/fleet&limit=1").expect("the audit log");
     assert_eq!(audit[0]["by"], admin);
     ask(lab, &format!("{ADMIN} {OWN} -d 'name=database&signature=another'"), "/ui/do/apply", 412);
@@ -138,8 +160,4 @@ fn sessions_end(lab: &Lab, admin: &str) {
     ask(lab, "-b jar", "/ui", 200);
     assert_eq!(lab.nodes[0].request("DELETE", &format!("/1.0/certificates/{admin}"), None).0, 200);
     ask(lab, "-b jar", "/ui", 403);
-}
-
-fn the_terminal_resolves_drift_too(lab: &Lab) {
-    sh(lab, &super::fixture("drift.sh"));
 }

@@ -108,7 +108,7 @@ impl Browser {
             (0..3).any(|_| self.call("Page.navigate", target.clone())["errorText"].is_null()),
             "cannot open {path}"
         );
-        self.wait("!window.isLeft");
+        self.arrive();
     }
 
     /// Clicks the first button or link with this text, and waits for the next page.
@@ -119,7 +119,14 @@ impl Browser {
             json!(label)
         );
         self.wait(&format!("(it => it && (it.click(), window.isLeft = true))({find})"));
-        self.wait("!window.isLeft");
+        self.arrive();
+    }
+
+    /// Waits for the next page. A busy machine may be without a leader for a moment, and not every page follows by itself.
+    #[track_caller]
+    fn arrive(&mut self) {
+        let is_outdated = "document.querySelector('main [role=alert]') && !location.pathname.startsWith('/ui/do/')";
+        self.wait(&format!("!window.isLeft && !({is_outdated} && (location.reload(), window.isLeft = true))"));
     }
 
     /// Fills in the first field with this name.

@@ -56,7 +56,11 @@ fn screens(lab: &Lab) -> Vec<(&'static str, String, &'static str)> {
     let all = [
         ("overview", "", "storage-pool/data Created ready ready ready"),
         ("member", "/members/node2", "instance/web-1 Created ready"),
-        ("object", "/objects/storage-pool/data", "source: /srv/b source: /srv/b as stored"),
+        (
+            "object",
+            "/objects/storage-pool/data",
+            "source: /srv/b source: /srv/b volatile.initial_source: /srv/b as stored",
+        ),
         ("edited", "/objects/profile/web", "config.limits.cpu 2 8 drifted"),
         ("hostile", "/objects/profile/shop:till", "<script>alert(1)</script>"),
         ("instances", "/instances", "web-1 Running default node2"),

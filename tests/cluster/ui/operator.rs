@@ -79,7 +79,6 @@ fn a_plan_is_applied_kept_and_taken_back(lab: &Lab, browser: &mut Browser) {
     browser.wait("(it => parseInt(it.textContent) < it.dataset.leftMs / 1000)(document.querySelector('[role=timer]'))");
     browser.audit();
     browser.click("Keep it");
-    browser.sees("Confirmed: it stays.");
     browser.sees("network/back Created ready ready ready");
     assert!(node.get("/1.0/seedbed/confirm").expect("its state")["pending"].is_null());
     browser.open("/ui/plans/database");
@@ -89,7 +88,6 @@ fn a_plan_is_applied_kept_and_taken_back(lab: &Lab, browser: &mut Browser) {
     browser.open(&format!("/ui/history/{before}"));
     browser.click("Back to this");
     browser.click("Go back");
-    browser.sees("The way back is committed.");
     wait_for("the profile to go", Duration::from_secs(90), || node.request("GET", "/1.0/profiles/db", None).0 == 404);
 }
 

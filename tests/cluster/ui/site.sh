@@ -26,6 +26,7 @@ seedbed storage volume create data uploads --target node3
 
 echo 'profiles: [{name: batch, config: {limits.cpu: "1"}}]' > fleet/batch.yaml
 seedbed source add fleet --path "$PWD/fleet"
+seedbed source sync fleet
 
 cat > next.yaml <<END
 networks:
