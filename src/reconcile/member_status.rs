@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::kinds::member::id_of;
+use crate::kinds::records::maintenance::Evacuation;
 use crate::model::{
     Config, Key, LastSeen, Liveness, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX, Timestamp,
     millis,
@@ -34,8 +35,11 @@ impl Roster {
         let leading_ms = millis(leadership.since.elapsed());
         let records = store.list(Key::MEMBER)?;
         let joined = records.iter().filter(|record| record.phase == Phase::Created);
-        let members =
-            joined.map(|record| entry(store, record, &peers, leader, leading_ms, offline_ms(config))).collect();
+        let evacuations = store.list(Evacuation::KIND)?;
+        let members = joined
+            .map(|record| entry(store, record, &peers, leader, leading_ms, offline_ms(config)))
+            .map(|it| Entry { candidate: it.candidate.considering(&evacuations), ..it })
+            .collect();
         let is_voter = |peer: &&PeerStatus| peer.role == Role::Voter;
         let voters = peers.values().filter(is_voter).map(|peer| peer.peer.id).collect();
         Ok(Some(Self { leader, voters, members }))

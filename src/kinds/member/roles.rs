@@ -42,6 +42,8 @@ pub enum VotePreference {
     First,
     /// It has neither role.
     Usual,
+    /// It is evacuated, and may be switched off at any moment.
+    Last,
     /// It has the role [`CLIENT`].
     Never,
 }

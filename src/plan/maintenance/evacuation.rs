@@ -40,12 +40,13 @@ pub fn evacuate(now: &Situation, member: &Object, mode: &str, force: bool) -> Re
 /// The record with which the restore of a member begins. It cancels an evacuation that is under way.
 ///
 /// # Errors
-/// When the member does not answer, or is not evacuated.
+/// When the member is not evacuated, or does not answer although instances are to move to it.
 pub fn restore(now: &Situation, member: &Object, mode: &str) -> Result<Evacuation, Refusal> {
     if !["", Evacuation::SKIP].contains(&mode) {
         return Err(Refusal::new(400, format!("`{mode}` is no mode of a restore: choose skip, or none")));
     }
-    let before = Evacuation::of(&now.state, &answering(now, member)?);
+    let name = if mode == Evacuation::SKIP { MemberName(member.key.name.clone()) } else { answering(now, member)? };
+    let before = Evacuation::of(&now.state, &name);
     let before = before.ok_or_else(|| Refusal::new(400, "Cluster member is already restored"))?;
     Ok(requested(now, before, EvacuationPhase::Restoring, mode))
 }
@@ -82,13 +83,17 @@ fn next_instance(now: &Situation, evacuation: &Evacuation, home: &MemberName) ->
     if due.is_empty() {
         // What somebody else is moving away still needs this member.
         let is_needed = now.state.objects.values().any(|it| it.is_moving() && it.placements.contains_key(home));
+        let hands_vote_over = now.voters.contains(&evacuation.member) && now.n_replacements() > 0;
         return match evacuation.phase {
             EvacuationPhase::Restoring => Some(EvacuationStep::END),
-            EvacuationPhase::Evacuating if !is_needed => {
+            EvacuationPhase::Evacuating if !is_needed && !hands_vote_over => {
                 Some(Evacuation { phase: EvacuationPhase::Evacuated, ..evacuation.clone() }.into())
             }
             EvacuationPhase::Evacuating | EvacuationPhase::Evacuated => None,
         };
+    }
+    if !now.answers(home) {
+        return None;
     }
     let all = Evacuation::all(&now.state);
     let instance = due.iter().find(|instance| !all.iter().any(|other| other.is_relocating(instance)))?;

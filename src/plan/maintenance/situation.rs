@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::kinds::Resource as _;
 use crate::kinds::cluster_group::ClusterGroup;
 use crate::kinds::instance::Instance;
-use crate::kinds::member::id_of;
+use crate::kinds::member::{VotePreference, id_of};
 use crate::kinds::profile::Profile;
 use crate::kinds::project::Project;
 use crate::kinds::records::maintenance::{Evacuation, Finalization, RollingRestart};
@@ -72,9 +72,21 @@ impl Situation {
         let others = self.voters.iter().filter(|id| **id != member).filter_map(|id| self.name_of(*id));
         let absent: Vec<String> = others.filter_map(absence).collect();
         let (all, left) = (self.voters.len(), self.voters.len() - 1 - absent.len());
-        (left <= all / 2).then(|| {
+        (left + self.n_replacements() <= all / 2).then(|| {
             format!("without {name} the cluster would have no quorum ({left} of {all} voters{})", absent.concat())
         })
+    }
+
+    /// The number of members that could take over a vote.
+    pub(super) fn n_replacements(&self) -> usize {
+        let is_free = |name: &&MemberName| {
+            let record = self.state.get(&Key::member(name));
+            record
+                .is_some_and(|it| !self.voters.contains(&id_of(it)) && VotePreference::of(it) != VotePreference::Never)
+                && self.answers(name)
+                && Evacuation::of(&self.state, name).is_none_or(|it| !it.is_cordoned())
+        };
+        self.state.members().iter().filter(is_free).count()
     }
 
     pub(super) fn request<'a>(&'a self, key: &'a Key) -> ApiRequest<'a> {

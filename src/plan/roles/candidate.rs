@@ -1,6 +1,7 @@
 //! What roles are decided on: the members, and how many of them may have a role.
 
 use crate::kinds::member::{VotePreference, id_of};
+use crate::kinds::records::maintenance::Evacuation;
 use crate::model::{Config, MemberId, Object};
 
 /// One member as a possible voter.
@@ -34,6 +35,16 @@ impl Candidate {
             is_reachable: true,
             is_offline: false,
             is_stopping: false,
+        }
+    }
+
+    /// The same member as the last to vote, if it is evacuated by one of these records.
+    #[must_use]
+    pub fn considering(self, evacuations: &[Object]) -> Self {
+        let own = evacuations.iter().find(|record| record.key == Evacuation::key(self.id));
+        match own.and_then(|record| record.spec.read::<Evacuation>().ok()).is_some_and(|it| it.is_cordoned()) {
+            true => Self { preference: self.preference.max(VotePreference::Last), ..self },
+            false => self,
         }
     }
 

@@ -124,7 +124,9 @@ fn require_members(
 ) -> Result<(), ApiError> {
     let instance = evacuation.current.as_ref().map(|current| server.replica.store().get(&current.key));
     let instance = instance.transpose().map_err(store_failed)?.flatten();
-    let mut needed = instance.iter().flat_map(|instance| instance.placements.keys()).chain([name]);
+    let has_stayed = evacuation.displaced.iter().any(|it| it.stays.is_some());
+    let own = (has_stayed || evacuation.mode != Evacuation::SKIP).then_some(name);
+    let mut needed = instance.iter().flat_map(|instance| instance.placements.keys()).chain(own);
     match needed.find(|member| now.is_offline(member)) {
         Some(member) => Err(ApiError::unavailable(format!(
             "member {member} has gone offline: the request stays in force, see seedbed cluster list"

@@ -77,7 +77,8 @@ fn is_at_rest(server: &Server, key: &Key) -> Result<bool, ApiError> {
     let Some(evacuation) = stored(&now, key) else { return Ok(true) };
     let Some(name) = now.name_of(evacuation.member) else { return Ok(false) };
     if evacuation.phase != EvacuationPhase::Evacuated {
-        return Ok(evacuation.failure().is_some());
+        let is_away = now.is_offline(&name) && evacuation.current.is_none() && evacuation.mode != Evacuation::SKIP;
+        return Ok(is_away || evacuation.failure().is_some());
     }
     if now.state.get(key).is_some_and(|record| now.stamp.at.since_ms(record.updated_at) < LATECOMERS_MS) {
         return Ok(false);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::api::ApiError;
+use crate::kinds::records::maintenance::Evacuation;
 use crate::model::{Key, MemberId, MemberName, Object};
 use crate::plan::roles::{Candidate, Limits, resigned, standbys};
 use crate::service::error::store_failed;
@@ -23,8 +24,10 @@ impl RoleAssignment {
     /// When the replica cannot be read.
     pub fn read(replica: &Replica, offline_after_ms: u64) -> Result<Self, ApiError> {
         let (store, liveness) = (replica.store(), replica.liveness());
+        let evacuations = store.list(Evacuation::KIND).map_err(store_failed)?;
         let candidate = |record: &Object| {
-            let (name, candidate) = (MemberName(record.key.name.clone()), Candidate::of(record));
+            let (name, candidate) =
+                (MemberName(record.key.name.clone()), Candidate::of(record).considering(&evacuations));
             Candidate {
                 is_reachable: liveness.is_reachable(&name),
                 is_offline: liveness.silent_ms(&name).is_some_and(|silent_ms| silent_ms >= offline_after_ms),

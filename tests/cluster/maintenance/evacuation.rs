@@ -2,10 +2,10 @@
 
 use serde_json::json;
 
-use super::{PATIENCE, assert_cancelled, form, refused, stall, wait_instances, wait_member, wait_whole};
+use super::{PATIENCE, assert_cancelled, form, refused, stall, upgrade, wait_instances, wait_member, wait_whole};
 use crate::book::Page;
 use crate::instances::{furnish, lacking};
-use crate::lab::{Lab, wait_for, with_three};
+use crate::lab::{Lab, wait_for, with, with_three};
 use crate::lxc::{lxc, ok};
 use crate::skip::skip;
 
@@ -71,7 +71,7 @@ fn each_instance_is_treated_as_it_asks_and_nothing_undoes_that_until_the_restore
         page.run_until(lab, "seedbed cluster restore");
         wait_member(&lab.nodes[2], "node2", "Evacuated", EVACUATED);
         assert!(one.run_exit(&["apply", &site], 0).contains("instance/web is held by the evacuation of node2"));
-        refused(one, "start db", 5, "Cluster member is evacuated");
+        refused(one, "start db", 1, "Cluster member is evacuated");
         refused(one, "move old --target node2", 1, "node2 is evacuated");
         // By their loads alone, the third would go to node2.
         one.run_ok(&["apply", &lab.write("new.yaml", "instances: [{name: x1}, {name: x2}, {name: x3}]")]);
@@ -120,6 +120,23 @@ fn an_evacuation_is_shown_can_be_cancelled_and_outlives_its_leader() {
         lab.nodes[2].run_ok(&["cluster", "evacuate", "node2"]);
         assert_cancelled(restore);
         wait_instances(&lab.nodes[0], "c1 Running node1, c2 Running node3");
+    });
+}
+
+#[test]
+fn an_evacuated_member_hands_its_vote_over_and_can_be_given_up_while_it_is_away() {
+    with(&["10.93.0.1", "10.93.0.2"], |lab| {
+        lab.form();
+        let two = &lab.nodes[1];
+        wait_for("both members", PATIENCE, || (0..2_usize).all(|at| upgrade(two)["members"][at]["online"] == true));
+        two.run_ok(&["cluster", "evacuate", "node1"]);
+        refused(two, "cluster evacuate node2", 5, "no quorum");
+        // It was the only voter.
+        lab.nodes[0].kill9();
+        let two = &lab.nodes[1];
+        wait_for("its silence", PATIENCE, || upgrade(two)["members"][0]["online"] == false);
+        refused(two, "cluster restore node1", 4, "member node1 is offline");
+        two.run_ok(&["cluster", "restore", "node1", "--action", "skip"]);
     });
 }
 
