@@ -17,6 +17,7 @@ use super::scheduler;
 use crate::kinds::hold::{self, Hold};
 use crate::kinds::instance::InstanceSpec;
 use crate::kinds::project::Project;
+use crate::kinds::records::maintenance::Evacuation;
 use crate::kinds::source::Source;
 use crate::kinds::{self, Kind, Resource as _, Scope, Strength, effective_key};
 use crate::model::{
@@ -169,6 +170,7 @@ pub fn of_rename(key: &Key, name: &str, known: &PartialState) -> ReadSet {
     let mut reads = of_removal(key, known);
     let new = Key { name: name.to_owned(), ..key.clone() };
     add_object(&mut reads, &new);
+    reads.kinds.insert(Evacuation::KIND.into());
     reads.projects.extend(kinds::project_of(&new));
     reads
 }

@@ -4,6 +4,7 @@ use super::messages::Messages;
 use super::snapshots::{stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
 use crate::kinds::instance::{Origin, OtherInstance, machine_name};
+use crate::kinds::records::maintenance::Evacuation;
 use crate::kinds::{self, Rename};
 use crate::model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
 use crate::plan::rules::references;
@@ -61,6 +62,10 @@ pub fn rename(request: &ApiRequest<'_>, name: &str) -> Result<Command, Refusal> 
 /// LXD's refusals, and that its member is still busy with it or does not answer.
 pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, Refusal> {
     let (kind, stored) = guard::at_its_member(request)?;
+    if Evacuation::all(request.state).iter().any(|it| it.is_relocating(stored) || it.entry(stored).is_some()) {
+        let text = format!("{} is part of an evacuation", request.key);
+        return Err(Refusal::new(409, text).hinting("rename it once its member is restored"));
+    }
     check_renamable(stored, &Messages::of(kind, request.key))?;
     let to = Key { name: name.to_owned(), ..request.key.clone() };
     if request.state.get(&to).is_some() {

@@ -9,6 +9,7 @@ use tokio::time::sleep;
 use super::situation;
 use crate::api::maintenance::{ClusterMemberStatePost, MemberAction};
 use crate::api::{ApiError, Operation};
+use crate::kinds::member::id_of;
 use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase};
 use crate::model::MemberName;
 use crate::plan::maintenance::{Situation, evacuate, restore};
@@ -64,13 +65,14 @@ async fn request(server: &Server, by: &str, name: &MemberName, post: &ClusterMem
 async fn follow(
     server: Arc<Server>,
     by: String,
-    name: MemberName,
+    mut name: MemberName,
     action: MemberAction,
     handle: OperationHandle,
 ) -> Outcome {
+    let id = id_of(&server.replica.member(&name)?);
     loop {
-        server.replica.member(&name)?;
         let now = situation::read(&server.replica, Situation::of_members, &by)?;
+        name = now.name_of(id).ok_or_else(|| ApiError::not_found(format!("{name} has left the cluster")))?;
         let evacuation = Evacuation::of(&now.state, &name);
         if let Some(outcome) = outcome(evacuation.as_ref(), &name, action) {
             return outcome;

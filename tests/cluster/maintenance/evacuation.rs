@@ -73,6 +73,8 @@ fn each_instance_is_treated_as_it_asks_and_nothing_undoes_that_until_the_restore
         assert!(one.run_exit(&["apply", &site], 0).contains("instance/web is held by the evacuation of node2"));
         refused(one, "start db", 1, "Cluster member is evacuated");
         refused(one, "move old --target node2", 1, "node2 is evacuated");
+        let (_, answer) = one.request("POST", "/1.0/instances/old", Some(&json!({"name": "older"})));
+        assert!(answer.to_string().contains("is part of an evacuation"), "{answer}");
         // By their loads alone, the third would go to node2.
         one.run_ok(&["apply", &lab.write("new.yaml", "instances: [{name: x1}, {name: x2}, {name: x3}]")]);
         let new = "x1 Stopped node3, x2 Stopped node1, x3 Stopped node3";
