@@ -36,6 +36,8 @@ pub struct UpgradePost {
     pub members: Vec<MemberName>,
     /// Leaves instances running where they are.
     pub no_evacuate: bool,
+    /// Goes before `cluster.evacuate` of all instances.
+    pub mode: String,
     /// Restarts a member even if the cluster needs its vote.
     pub force: bool,
 }

@@ -6,6 +6,8 @@ use crate::model::{ClusterState, Config, Object};
 
 /// The seconds that an instance gets to shut down, unless it asks for others.
 const SHUTDOWN_S: u32 = 30;
+/// No instance holds up the maintenance of its member for longer.
+const SHUTDOWN_S_MAX: u32 = 3600;
 
 /// What is done with an instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,8 +45,8 @@ impl EvacuationPolicy {
                 ));
             }
         };
-        let asked = all.config.value("boot.host_shutdown_timeout").and_then(|text| text.parse().ok());
-        let timeout_s = if mode == "force-stop" { 0 } else { asked.unwrap_or(SHUTDOWN_S) };
+        let asked = all.config.value("boot.host_shutdown_timeout").and_then(|text| text.parse::<u32>().ok());
+        let timeout_s = if mode == "force-stop" { 0 } else { asked.unwrap_or(SHUTDOWN_S).min(SHUTDOWN_S_MAX) };
         Ok(Self { stays, must_move: mode == "migrate", timeout_s })
     }
 }

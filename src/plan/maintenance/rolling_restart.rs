@@ -47,7 +47,7 @@ pub fn next_restart_step(now: &Situation, restart: &RollingRestart, incarnation:
     let Some(turn) = restart.turn_of(member) else {
         return match phase {
             _ if is_moving || is_needed => None,
-            None if restart.evacuates => match evacuate(now, record, "", restart.force) {
+            None if restart.evacuates => match evacuate(now, record, &restart.mode, restart.force) {
                 Ok(evacuation) => enter(TurnStage::Evacuating, true, Some(evacuation)),
                 Err(refusal) => Some(RestartStep::failed(restart, refusal.message)),
             },

@@ -11,7 +11,7 @@ use crate::api::maintenance::{MemberRelease, RestartStatus, UpgradePost, Upgrade
 use crate::kinds::member::id_of;
 use crate::kinds::records::maintenance::{Evacuation, Finalization, RollingRestart, TurnStage};
 use crate::model::{Expect, Key, Level, MemberId, MemberName, Object};
-use crate::plan::maintenance::{RestartStep, Situation};
+use crate::plan::maintenance::{RestartStep, Situation, evacuate};
 use crate::service::commit::{Changes, commit_changes};
 use crate::service::replica::Replica;
 use crate::service::server::Server;
@@ -71,13 +71,29 @@ pub async fn begin(server: &Server, by: &str, post: &UpgradePost) -> Result<(), 
             return Err(ApiError::conflict(format!("{risk}: to restart it all the same, add --force")));
         }
         let (total, evacuates) = (pending.len(), !post.no_evacuate && !is_alone);
+        if evacuates {
+            check_evacuations(now, &pending, &post.mode)?;
+        }
         // A member that a failed attempt has left evacuated would never be restored.
         let failed = RollingRestart::of(&now.state).filter(|last| last.error.is_some());
         let evacuation = failed.and_then(|last| RestartStep::cancelled(now, &last).evacuation);
-        let restart = RollingRestart { pending, total, evacuates, force, by: by.to_owned(), ..Default::default() };
+        let (mode, by) = (post.mode.clone(), by.to_owned());
+        let restart = RollingRestart { pending, total, evacuates, mode, force, by, ..Default::default() };
         situation::of_restart(now, &RestartStep { restart, evacuation })
     })
     .await
+}
+
+/// What would fail half way is refused before the first member restarts.
+fn check_evacuations(now: &Situation, pending: &[MemberId], mode: &str) -> Result<(), ApiError> {
+    for member in now.state.of_kind(Key::MEMBER).filter(|it| pending.contains(&id_of(it))) {
+        if now.state.get(&Evacuation::key(id_of(member))).is_none()
+            && let Err(refusal) = evacuate(now, member, mode, true)
+        {
+            return Err(ApiError::new(refusal.status, format!("{refusal}; see --action and --no-evacuate")));
+        }
+    }
+    Ok(())
 }
 
 /// The named members, or all with the leader last, so that the lead changes only once.
@@ -150,7 +166,7 @@ async fn decide(
     changes: &(dyn Fn(&Situation) -> Result<Changes, ApiError> + Sync),
 ) -> Result<(), ApiError> {
     server.replica.require_current().await?;
-    let decide = || changes(&situation::read(&server.replica, Situation::of_members, by)?);
+    let decide = || changes(&situation::read(&server.replica, Situation::of_instances, by)?);
     commit_changes(server, by, decide).await.map(drop)
 }
 

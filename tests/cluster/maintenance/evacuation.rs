@@ -88,6 +88,9 @@ fn each_instance_is_treated_as_it_asks_and_nothing_undoes_that_until_the_restore
 
         one.run_ok(&["config", "set", "x2", "cluster.evacuate=live-migrate"]);
         refused(one, "cluster evacuate node1", 5, "instance/x2: its cluster.evacuate is live-migrate");
+        refused(one, "cluster upgrade node3 node1", 5, "node1 cannot be evacuated");
+        lab.nodes[1].run_ok(&["cluster", "upgrade", "node1", "--action", "force-stop"]);
+        wait_whole(lab);
         one.run_ok(&["cluster", "evacuate", "node1", "--action", "migrate"]);
         one.run_ok(&["cluster", "evacuate", "node3", "--action", "stop", "--force"]);
         one.run_ok(&["cluster", "restore", "node1", "--action", "skip"]);

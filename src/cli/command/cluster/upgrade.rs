@@ -31,6 +31,9 @@ pub struct UpgradeArgs {
     /// Leave instances where they are: containers run on while their daemon restarts
     #[arg(long, requires = "restart")]
     no_evacuate: bool,
+    /// Evacuate all instances in this way, whatever their keys say
+    #[arg(long, value_parser = EvacuationPolicy::MODES, requires = "restart", conflicts_with = "no_evacuate")]
+    action: Option<String>,
     /// Even if the cluster has no quorum while a member restarts
     #[arg(long, requires = "restart")]
     force: bool,
@@ -58,7 +61,8 @@ pub async fn run(args: &UpgradeArgs, session: &Session) -> Result<Exit, Failure>
         session.client.post(paths::FINALIZE, &json!({})).await.map_err(failure)?
     } else if args.all || !args.members.is_empty() {
         let members = args.members.iter().map(|name| name.as_str().into()).collect();
-        let post = UpgradePost { members, no_evacuate: args.no_evacuate, force: args.force };
+        let mode = args.action.clone().unwrap_or_default();
+        let post = UpgradePost { members, mode, no_evacuate: args.no_evacuate, force: args.force };
         let begun = session.client.post(paths::UPGRADE, &post).await.map_err(failure)?;
         follow(begun, args.timeout, session).await?
     } else {

@@ -15,6 +15,8 @@ pub struct RollingRestart {
     pub total: usize,
     /// Whether a member is evacuated first.
     pub evacuates: bool,
+    /// The mode of the evacuations.
+    pub mode: String,
     /// Whether a member restarts even if the others have no quorum meanwhile.
     pub force: bool,
     /// Who has asked.
