@@ -73,7 +73,13 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
         () = turn::until_restart(daemon.server()), if !daemon.server().peers.is_isolated => {
             tracing::info!("restarting as the installed program");
             daemon.stop().await;
-            return Err(program::execute());
+            // A signal that has come meanwhile would be lost with this process image.
+            return tokio::select! {
+                biased;
+                _ = terminate.recv() => Ok(()),
+                _ = interrupt.recv() => Ok(()),
+                () = std::future::ready(()) => Err(program::execute()),
+            };
         }
         why = store_stopped(daemon.server()) => Err(DaemonError::Stopped(why)),
     };

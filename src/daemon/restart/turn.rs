@@ -12,6 +12,7 @@ use crate::model::Key;
 use crate::plan::maintenance::{RestartStep, Situation, next_restart_step};
 use crate::service::maintenance::release::Release;
 use crate::service::maintenance::situation;
+use crate::service::roles::shutdown::secure_quorum;
 use crate::service::{Server, commit_once};
 
 /// How often the member checks whether the others can do without it.
@@ -58,6 +59,10 @@ async fn advance(server: &Server, incarnation: &str) -> Result<Next, ApiError> {
     let Some(record) = restart.current(&now.state).filter(|it| id_of(it) == me) else { return Ok(Next::Idle) };
     let turn = restart.turn_of(me);
     if turn.is_some_and(|turn| turn.stage == TurnStage::Restarting && turn.incarnation == incarnation) {
+        // Another member may have begun to shut down since this was decided.
+        if !restart.force {
+            secure_quorum(server).await?;
+        }
         return Ok(Next::Restart);
     }
     // It is back once it has caught up, and the others know what it runs.

@@ -20,8 +20,8 @@ use crate::service::server::Server;
 /// What an administrator needs to see the block and to end it, also by removing a member that lags and is dead.
 const OPEN: [&str; 6] =
     [internal::PREFIX, paths::UPGRADE, paths::CLUSTER, paths::OPERATIONS, paths::METRICS, paths::UI_LINKS];
-/// What is read before a removal, to tell what the member leaves behind.
-const READABLE: [&str; 2] = ["/1.0/sources", paths::OBJECTS];
+/// What is read for a diagnosis, a backup, and before a removal.
+const READABLE: [&str; 4] = ["/1.0/seedbed/", "/1.0/sources", "/1.0/projects", paths::WARNINGS];
 
 /// Answers 503 with the reason while this member is blocked.
 pub async fn refuse(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
@@ -39,7 +39,7 @@ fn check(server: &Server, request: &Request) -> Result<(), ApiError> {
     let (caller, path) = (request.extensions().get::<Caller>(), request.uri().path());
     if matches!(caller, Some(Caller::Member(_) | Caller::Forwarded { .. }))
         || OPEN.iter().any(|open| path.starts_with(open))
-        || (request.method() == Method::GET && READABLE.contains(&path))
+        || (request.method() == Method::GET && READABLE.iter().any(|open| path.starts_with(open)))
     {
         return Ok(());
     }
