@@ -83,7 +83,9 @@ fn next_instance(now: &Situation, evacuation: &Evacuation, home: &MemberName) ->
     if due.is_empty() {
         // What somebody else is moving away still needs this member.
         let is_needed = now.state.objects.values().any(|it| it.is_moving() && it.placements.contains_key(home));
-        let hands_vote_over = now.voters.contains(&evacuation.member) && now.n_replacements() > 0;
+        // For a moment both the leader and its successor vote.
+        let is_half_way = now.voters.len() == now.state.members().len() && now.voters.len().is_multiple_of(2);
+        let hands_vote_over = now.voters.contains(&evacuation.member) && (is_half_way || now.n_replacements() > 0);
         return match evacuation.phase {
             EvacuationPhase::Restoring => Some(EvacuationStep::END),
             EvacuationPhase::Evacuating if !is_needed && !hands_vote_over => {

@@ -118,7 +118,7 @@ fn a_member_that_needs_the_next_level_is_blocked_until_the_last_one_has_it() {
         assert!(three.run_ok(&["cluster", "list"]).contains("BLOCKED"));
         assert_eq!(one.request("GET", "/1.0", None).0, 503);
         Page::section("docs/operating/upgrading.md", "Blocked members").run_rest(lab);
-        one.run_ok(&["backup", "database", &lab.dir.path().join("before.tar.gz").to_string_lossy()]);
+        one.run_ok(&["backup", "database", &lab.dir.path().join("before.tar").to_string_lossy()]);
 
         install(lab, Program::Demanding);
         one.run_ok(&["cluster", "upgrade", "node2"]);

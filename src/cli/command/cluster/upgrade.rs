@@ -12,6 +12,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::{Format, Table};
 use crate::cli::session::{Session, failure};
+use crate::kinds::instance::EvacuationPolicy;
 use crate::status::upgrade::{rank, state, way_back};
 
 /// How often the progress is read.
