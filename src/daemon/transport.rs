@@ -15,6 +15,10 @@ use crate::http::{SNAPSHOT, TO};
 use crate::service::{Channel, Peers};
 use crate::store::{BoxFuture, Peer, Rpc, Transport, TransportError};
 
+/// An exchange goes on for so long when its caller has given up, so that the next call finds an open connection. On a
+/// slow link or a busy machine, the time of one heartbeat or vote is never enough for TCP, TLS and the request.
+const EXCHANGE_LIMIT_MIN: Duration = Duration::from_secs(2);
+
 /// The transport of this daemon's stores.
 pub struct HttpsTransport {
     peers: Arc<Peers>,
@@ -36,7 +40,16 @@ impl HttpsTransport {
         let failed = |detail: String| TransportError::Failed(detail);
         let client = self.peers.client(&self.peers.address_of(&to), line).map_err(|error| failed(error.message))?;
         let request = request.map_err(|cause| failed(cause.to_string()))?;
-        match client.with_timeout(limit).exchange(request).await {
+        let client = client.with_timeout(limit.max(EXCHANGE_LIMIT_MIN));
+        let exchange = async move { client.exchange(request).await };
+        let answer = if limit < EXCHANGE_LIMIT_MIN {
+            let ended =
+                tokio::time::timeout(limit, tokio::spawn(exchange)).await.map_err(|_| TransportError::Timeout)?;
+            ended.map_err(|cause| TransportError::Unreachable(cause.to_string()))?
+        } else {
+            exchange.await
+        };
+        match answer {
             Ok(answer) if answer.status.is_success() => Ok(answer.body),
             Ok(answer) => Err(failed(text_of(&answer))),
             Err(ClientError::Timeout { .. }) => Err(TransportError::Timeout),

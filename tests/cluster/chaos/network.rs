@@ -3,6 +3,8 @@
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use super::disk::can_run;
+use crate::health::members::{catch_up, leader, with_members};
 use crate::lab::{Lab, Node, wait_for};
 
 /// A rule of nftables that drops packets which arrive at a machine.
@@ -37,7 +39,7 @@ impl Drop for Filter<'_> {
     }
 }
 
-/// The link of one machine, led through `wirefilter`, since not every kernel has netem: 20 to 60 ms each way.
+/// The link of one machine, led through `wirefilter`, since not every kernel has netem: 50 to 60 ms each way.
 pub struct Delay<'a> {
     lab: &'a Lab,
     port: usize,
@@ -56,7 +58,7 @@ impl<'a> Delay<'a> {
         let dir = tempfile::tempdir_in(lab.dir.path()).expect("a directory").keep().join("switch");
         delay.spawn(&format!("exec vde_switch --hub --tap near{port} --sock {}", dir.display()));
         wait_for("vde_switch", Duration::from_secs(60), || shell(&lab.hub, "ss -xl").contains(&*dir.to_string_lossy()));
-        delay.spawn(&format!("exec wirefilter -v {}:tap://far{port} -d 40+20", dir.display()));
+        delay.spawn(&format!("exec wirefilter -v {}:tap://far{port} -d 55+5", dir.display()));
         wait_for("wirefilter", Duration::from_secs(60), || {
             shell(&lab.hub, &format!("ip link show far{port}")).contains("LOWER_UP")
         });
@@ -95,4 +97,18 @@ fn shell(space: &str, line: &str) -> String {
     let out = command(space, line).output().expect("run sh");
     assert!(out.status.success(), "{line}: {}", String::from_utf8_lossy(&out.stderr));
     String::from_utf8_lossy(&out.stdout).into_owned()
+}
+
+/// A new connection takes three round trips, which is longer than a candidate waits for a vote.
+#[test]
+fn a_leader_is_elected_over_a_slow_link() {
+    if !can_run() {
+        return;
+    }
+    with_members(3, |lab| {
+        let old = leader(lab);
+        let _delay = Delay::of(lab, (old + 1) % 3);
+        lab.nodes[old].signal("KILL");
+        catch_up(&lab.nodes[(old + 2) % 3]);
+    });
 }
