@@ -95,6 +95,7 @@ impl Leader {
     }
 
     async fn vote(&self, leadership: &Leadership) -> Result<(), StoreError> {
+        self.store.finish_change().await?;
         let config = server_config(&self.store)?;
         let Some(roster) = Roster::read(&self.store, leadership, &config)? else { return Ok(()) };
         let (members, limits) = (roster.candidates(), Limits::of(&config));

@@ -292,6 +292,11 @@ impl Store {
         members::set_voters(&self.inner, voters).boxed().await
     }
 
+    /// Finishes an interrupted change of the voters: until then, both sets need a majority. On the leader only.
+    pub async fn finish_change(&self) -> Result<(), StoreError> {
+        members::finish_change(&self.inner).boxed().await
+    }
+
     /// Removes a member for good. On the leader only, which cannot remove itself.
     pub async fn remove(&self, id: MemberId) -> Result<(), StoreError> {
         members::remove(&self.inner, id).boxed().await

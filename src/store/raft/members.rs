@@ -25,6 +25,8 @@ enum Refusal {
     Raft(RaftRefusal),
     /// The member does not speak the level of the group.
     Level(String),
+    /// This member is not in the group.
+    Removed,
 }
 
 /// Adds a learner, and waits until it has all entries that were in the log when it was added. A member that does not
@@ -81,6 +83,8 @@ pub async fn remove(store: &Inner, id: MemberId) -> Result<(), StoreError> {
         let detail = "it is the leader: hand over the lead first".to_owned();
         return Err(StoreError::Membership { doing, detail });
     }
+    // Whether it votes is not known before.
+    finish_change(store).await?;
     let metrics = store.metrics();
     let membership = metrics.membership_config.membership();
     let id = BTreeSet::from([id.0]);
@@ -146,10 +150,38 @@ enum OldVoters {
     Remove,
 }
 
+/// Finishes a change of the voters that was interrupted between its two entries.
+pub async fn finish_change(store: &Inner) -> Result<(), StoreError> {
+    one_at_a_time(store, "finish an interrupted change of the voters", || async { settled(store).await.map(drop) })
+        .await
+}
+
+/// The metrics with a membership that has one set of voters, with this leader among them.
+///
+/// A voter that an interrupted change was to demote can still be elected. openraft finishes that change along with any
+/// next one, by the rules of the next: the leader would take its own vote, or remove itself and others from the group.
+async fn settled(store: &Inner) -> Result<RaftMetrics<Config>, Refusal> {
+    loop {
+        let metrics = store.metrics();
+        let (me, group) = (store.me.id.0, &metrics.membership_config);
+        // A leader that has committed its own removal goes on for a moment, and must change nothing then.
+        group.membership().get_node(&me).ok_or(Refusal::Removed)?;
+        let sets = group.membership().get_joint_config();
+        let mut voters: BTreeSet<u64> = sets.last().cloned().unwrap_or_default();
+        let had_vote = !voters.insert(me);
+        if had_vote && sets.len() == 1 {
+            return Ok(metrics);
+        }
+        let unchanged = Precondition::LastMembershipLogId { last_membership_log_id: *group.log_id() };
+        let finished = store.raft.change_membership_if(Change::ReplaceAllVoters(voters), true, [unchanged]);
+        finished.await.map_err(Refusal::Raft)?;
+    }
+}
+
 /// Changes the current membership. The change is refused if the membership has changed since it was read.
 async fn change(store: &Inner, doing: &str, what: Change, old_voters: OldVoters) -> Result<(), StoreError> {
     let change = || async {
-        let metrics = store.metrics();
+        let metrics = settled(store).await?;
         let group = &metrics.membership_config;
         if let Some(detail) = lowers_level(&what, common_level(group.membership().nodes().map(|(_, node)| node))) {
             return Err(Refusal::Level(detail));
@@ -191,6 +223,7 @@ where
     let refused = |detail: String| StoreError::Membership { doing: doing.to_owned(), detail };
     match timeout(store.timing.wait(), turn).await {
         Ok(Ok(())) => Ok(()),
+        Ok(Err(Refusal::Removed)) => Err(not_leader(store)),
         Ok(Err(Refusal::Level(detail))) => Err(refused(detail)),
         Ok(Err(Refusal::Raft(RaftError::Fatal(fatal)))) => Err(store.fatal(&fatal)),
         Ok(Err(Refusal::Raft(RaftError::APIError(ClientWriteError::ForwardToLeader(_))))) => Err(not_leader(store)),
