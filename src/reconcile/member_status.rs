@@ -84,10 +84,12 @@ fn entry(
     let id = id_of(record);
     let heard_ms = peers.get(&id).and_then(|peer| peer.silent_ms);
     let silent_ms = if id == leader { 0 } else { heard_ms.unwrap_or(leading_ms) };
+    let is_stopping = store.stopping().contains(id);
     let candidate = Candidate {
         is_reachable: id == leader || heard_ms.is_some_and(|silent_ms| silent_ms <= SILENT_MS_MAX),
-        is_offline: silent_ms > offline_ms,
-        is_stopping: store.stopping().contains(id),
+        // Who has announced its stop is not waited for: its hand-over may have failed.
+        is_offline: silent_ms > if is_stopping { SILENT_MS_MAX } else { offline_ms },
+        is_stopping,
         ..Candidate::of(record)
     };
     Entry { name: MemberName(record.key.name.clone()), silent_ms, candidate }

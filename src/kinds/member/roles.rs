@@ -10,7 +10,7 @@ pub const LEADER: &str = "database-leader";
 pub const VOTER: &str = "database";
 /// The role of a member that is next to get a vote.
 pub const STANDBY: &str = "database-standby";
-/// The role of a member that is neither a voter nor a standby.
+/// The role of a member that is neither a voter nor a standby, as long as three others can vote.
 pub const CLIENT: &str = "database-client";
 /// The role of a member that gets a vote before the others.
 pub const CONTROL_PLANE: &str = "control-plane";

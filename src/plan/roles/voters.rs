@@ -7,6 +7,9 @@ use super::candidate::{Candidate, Limits};
 use super::standbys::standbys;
 use crate::model::MemberId;
 
+/// The fewest voters of which one may fail.
+const TOLERANT_VOTERS: usize = 3;
+
 /// The next set of voters, or `None` while `current` is right or no safe change is possible.
 ///
 /// Each call makes one step: first it replaces a voter that has left or is offline, then it corrects the number of
@@ -64,18 +67,25 @@ pub fn better_leader(
 struct Candidates<'a> {
     members: BTreeMap<MemberId, &'a Candidate>,
     standbys: BTreeSet<MemberId>,
+    /// Whether members with the role `database-client` have to vote, because the others are too few.
+    needs_clients: bool,
     leader: MemberId,
 }
 
 impl<'a> Candidates<'a> {
     fn new(members: &'a [Candidate], current: &BTreeSet<MemberId>, leader: MemberId, limits: Limits) -> Self {
         let standbys = standbys(members, current, limits);
-        Self { members: members.iter().map(|member| (member.id, member)).collect(), standbys, leader }
+        let needs_clients = members.iter().filter(|member| member.may_vote()).count() < TOLERANT_VOTERS;
+        Self { members: members.iter().map(|member| (member.id, member)).collect(), standbys, needs_clients, leader }
     }
 
     /// A leader without a record has not written it yet, or is about to transfer the leadership, as one that stops is.
     fn staying_leader(&self) -> Option<&'a Candidate> {
         self.members.get(&self.leader).copied().filter(|leader| !leader.is_stopping)
+    }
+
+    fn may_vote(&self, member: &Candidate) -> bool {
+        member.may_vote() || self.needs_clients
     }
 
     fn without_gone(&self, current: &BTreeSet<MemberId>) -> Option<BTreeSet<MemberId>> {
@@ -98,15 +108,16 @@ impl<'a> Candidates<'a> {
     }
 
     fn of_right_size(&self, current: &BTreeSet<MemberId>, limits: Limits) -> Option<BTreeSet<MemberId>> {
-        let eligible = || self.members.values().filter(|member| member.may_vote() || member.id == self.leader);
+        let voters_max = limits.voters_max.clamp(1, if self.needs_clients { TOLERANT_VOTERS } else { usize::MAX });
+        let eligible = || self.members.values().filter(|member| self.may_vote(member) || member.id == self.leader);
         let able = eligible().filter(|member| current.contains(&member.id) || member.is_available()).count();
-        let wanted = odd(able.min(limits.voters_max.max(1)));
+        let wanted = odd(able.min(voters_max));
         let mut next = current.clone();
         // This goes to the final size at once: an even number in between would need one more member for a majority.
         while next.len() < wanted {
             next.insert(self.best_new(&next)?);
         }
-        let wanted_at_most = odd(eligible().count().min(limits.voters_max.max(1)));
+        let wanted_at_most = odd(eligible().count().min(voters_max));
         while next.len() > wanted_at_most {
             let worst = self.worst_first(&next).first()?.id;
             next.remove(&worst);
@@ -144,7 +155,8 @@ impl<'a> Candidates<'a> {
 
     /// The member that would serve best as one more voter: by its roles, then by the voters in its domain, then a standby.
     fn best_new(&self, voters: &BTreeSet<MemberId>) -> Option<MemberId> {
-        let free = self.members.values().filter(|it| it.is_available() && it.may_vote() && !voters.contains(&it.id));
+        let free =
+            self.members.values().filter(|it| it.is_available() && self.may_vote(it) && !voters.contains(&it.id));
         free.min_by_key(|it| (it.preference, self.n_in_domain_of(it, voters), !self.standbys.contains(&it.id), it.id))
             .map(|member| member.id)
     }
@@ -250,6 +262,8 @@ mod tests {
             ("a member that stops does not get its vote back", "1a 2a +3b. 4a", &[1, 2, 4], 3, None),
             ("a leader that stops does not undo its hand-over", "1a. 2a", &[1, 2], 3, None),
             ("a client gives its vote away", "1a -2b 3a 4a", &[1, 2, 3], 3, Some(vec![1, 3, 4])),
+            ("no role leaves a single voter", "1a 2a -3a", &[1, 2, 3], 3, None),
+            ("clients fill up to three only", "1a 2a -3a -4a -5a", &[1], 5, Some(vec![1, 2, 3])),
             ("a client replaces nobody", "1a 2a 3a! -4a", &[1, 2, 3], 3, None),
             ("a client keeps a vote that is needed", "1a -2a 3a! 4a!", &[1, 2, 3], 3, None),
             ("the control plane comes before domains", "1a 2b 3c +4a", &[1, 2, 3], 3, Some(vec![1, 2, 4])),

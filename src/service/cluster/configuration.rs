@@ -13,3 +13,10 @@ pub fn configuration(replica: &Replica, member: &MemberName) -> Result<Config, A
     let own = object.placements.get(member).map(|placement| placement.config.clone()).unwrap_or_default();
     Ok(object.spec.config().overlaid(&own))
 }
+
+/// `cluster.offline_threshold` in milliseconds.
+pub fn offline_after_ms(replica: &Replica) -> Result<u64, ApiError> {
+    let config = replica.store().get(&Key::server()).map_err(store_failed)?.map(|object| object.spec.config());
+    let seconds = config.and_then(|config| config.value("cluster.offline_threshold")?.parse::<u64>().ok());
+    Ok(seconds.unwrap_or(20).saturating_mul(1000))
+}

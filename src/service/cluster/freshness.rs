@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::configuration::offline_after_ms;
 use crate::api::ApiError;
 use crate::kinds::member::id_of;
 use crate::model::{
@@ -65,11 +66,17 @@ impl Replica {
                 outdated_error(&outdated).message
             ));
         }
-        let silence = self.liveness().silent_ms(member).map(|ms| format!(" (silent for {} s)", ms / 1000));
+        let silent_ms = self.liveness().silent_ms(member).unwrap_or_default();
+        let remedy = match offline_after_ms(self).is_ok_and(|limit_ms| silent_ms >= limit_ms) {
+            true => format!(
+                "Start its daemon. If it is lost for good: seedbed cluster replace {member}, or seedbed cluster remove \
+                 {member} --force"
+            ),
+            false => "Try again in a moment, or check its daemon".to_owned(),
+        };
+        let seconds = silent_ms / 1000;
         ApiError::unavailable(format!(
-            "member {member} is offline{}: nothing can be done on it until it is back. Start its daemon, or if it is lost \
-             for good: seedbed cluster remove {member} --force",
-            silence.unwrap_or_default()
+            "member {member} is offline (silent for {seconds} s): nothing can be done on it until it is back. {remedy}"
         ))
     }
 

@@ -2,15 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use super::configuration::offline_after_ms;
 use super::groups::Groups;
 use crate::api::{ApiError, ClusterMember, ClusterMemberPut};
 use crate::kinds::member::Member;
-use crate::kinds::member::roles::{CLIENT, CONTROL_PLANE, LEADER, STANDBY, VOTER, VotePreference, is_automatic};
+use crate::kinds::member::roles::{CLIENT, CONTROL_PLANE, LEADER, STANDBY, VOTER, is_automatic};
 use crate::model::{
-    Key, Liveness, LogTrouble, MemberCondition, MemberConditions, MemberId, MemberName, Object, Outdated, Spec,
-    Timestamp,
+    Liveness, LogTrouble, MemberCondition, MemberConditions, MemberId, MemberName, Object, Outdated, Spec, Timestamp,
 };
-use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
 use crate::service::maintenance::status::Maintenance;
 use crate::service::objects::records;
@@ -44,8 +43,8 @@ pub fn editable(object: &Object, groups: &Groups) -> Result<ClusterMemberPut, Ap
     })
 }
 
-/// Refuses changes of the roles that the cluster assigns, and roles that leave nobody to vote. A client that
-/// `has_read` the member sends the assigned roles back; others may leave them out.
+/// Refuses changes of the roles that the cluster assigns. A client that `has_read` the member sends them back; others
+/// may leave them out.
 pub fn check_roles(replica: &Replica, object: &Object, new: &ClusterMemberPut, has_read: bool) -> Result<(), ApiError> {
     let given = View::new(replica)?.database_roles(object);
     let refused = |role: &str, change: &str, instead: &str| {
@@ -57,11 +56,6 @@ pub fn check_roles(replica: &Replica, object: &Object, new: &ClusterMemberPut, h
     }
     if let Some(role) = given.iter().find(|role| has_read && *role != LEADER && !new.roles.contains(role)) {
         return refused(role, "dropped", CLIENT);
-    }
-    let may_vote = |other: &Object| other.key != object.key && VotePreference::of(other) != VotePreference::Never;
-    if new.roles.iter().any(|role| role == CLIENT) && !replica.members()?.iter().any(may_vote) {
-        let name = &object.key.name;
-        return Err(ApiError::conflict(format!("{name} cannot be a {CLIENT}: no member would be left to vote")));
     }
     Ok(())
 }
@@ -188,13 +182,6 @@ impl View {
 
 fn seconds(ms: u64) -> String {
     format!("{}.{}s", ms / 1000, ms % 1000 / 100)
-}
-
-/// `cluster.offline_threshold` in milliseconds.
-pub fn offline_after_ms(replica: &Replica) -> Result<u64, ApiError> {
-    let config = replica.store().get(&Key::server()).map_err(store_failed)?.map(|object| object.spec.config());
-    let seconds = config.and_then(|config| config.value("cluster.offline_threshold")?.parse::<u64>().ok());
-    Ok(seconds.unwrap_or(20).saturating_mul(1000))
 }
 
 fn or_default(text: String) -> String {

@@ -9,10 +9,10 @@ use crate::lab::Node;
 
 /// Every stored byte of the state. The ids of rows are left out: they are not replicated.
 const STATE: &str = "
-    WITH named AS (SELECT *, json_array(kind, project, name, location) AS key FROM objects)
-    SELECT json_array(key, source, created, record) FROM named
-    UNION ALL SELECT json_array(key, member, due, it.record) FROM placements it JOIN named ON named.id = object
-    UNION ALL SELECT json_array(key, it.kind, it.name) FROM object_references it JOIN named ON named.id = object
+    WITH named AS (SELECT *, concat_ws(char(9), kind, project, name, location) AS key FROM objects)
+    SELECT concat_ws(char(9), key, source, created, record) FROM named
+    UNION ALL SELECT concat_ws(char(9), key, member, due, it.record) FROM placements it JOIN named ON named.id = object
+    UNION ALL SELECT concat_ws(char(9), key, it.kind, it.name) FROM object_references it JOIN named ON named.id = object
     UNION ALL SELECT record FROM membership
     ORDER BY 1";
 

@@ -23,6 +23,7 @@ fn a_silent_member_is_offline_on_all_others_loses_its_vote_and_catches_up_before
         for node in [0, 1, 3].map(|number| &lab.nodes[number]) {
             wait_for("the same time everywhere", PATIENCE, || shown(node, "node3")["offline_since"] == since);
             wait_role(node, "database", &["node1", "node2", "node4"]);
+            wait_all_heard(node, 3);
             assert_refuses_what_needs_node3(node);
         }
         page.run_rest(lab);
@@ -55,7 +56,7 @@ fn assert_refuses_what_needs_node3(node: &Node) {
     ] {
         let (status, text) = node.request(method, path, body);
         assert!(
-            status == 503 && text.to_string().contains("seedbed cluster remove node3 --force"),
+            status == 503 && ["node3", "seedbed cluster remove"].iter().all(|part| text.to_string().contains(*part)),
             "{path}: {status} {text}"
         );
     }

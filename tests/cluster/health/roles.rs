@@ -9,6 +9,8 @@ fn votes_follow_limits_domains_and_roles() {
     with_members(5, |lab| {
         let mut page = Page::section("docs/operating/roles.md", "Choosing who votes");
         let node = &lab.nodes[1];
+        let last_two_vote =
+            || matches!(&with_role(node, "database")[..], [_, four, five] if four == "node4" && five == "node5");
         wait_role(node, "database-standby", &["node4", "node5"]);
         page.run(node, "seedbed config set cluster.max_standby=1");
         wait_role(node, "database-standby", &["node4"]);
@@ -20,16 +22,17 @@ fn votes_follow_limits_domains_and_roles() {
             voters.len() == 3 && voters[2] == "node5"
         });
         page.run(node, "seedbed cluster role add node4 control-plane");
-        wait_for("the promotion", PATIENCE, || with_role(node, "database")[1..] == ["node4", "node5"]);
+        wait_for("the promotion", PATIENCE, || last_two_vote());
         page.run(node, "seedbed cluster role add node1 database-client");
         wait_for("the first leader to have no vote", PATIENCE, || {
             shown(node, "node1")["roles"] == serde_json::json!(["database-client"])
         });
 
+        lab.nodes.iter().for_each(|node| wait_all_heard(node, 5));
         page.run_rest(lab);
         wait_role(node, "database", &["node1", "node2", "node3", "node4", "node5"]);
         node.run_ok(&["config", "unset", "cluster.max_voters"]);
-        wait_for("three voters again", PATIENCE, || with_role(node, "database")[1..] == ["node4", "node5"]);
+        wait_for("three voters again", PATIENCE, || last_two_vote());
     });
 }
 
@@ -47,6 +50,7 @@ fn a_member_that_stops_hands_over_its_vote_and_does_not_take_the_quorum_along() 
 
         lab.nodes[2].kill9();
         page.run(&lab.nodes[3], "seedbed shutdown");
+        wait_all_heard(&lab.nodes[3], 2);
         lab.nodes[3].run_ok(&["profile", "create", "still"]);
         page.run_rest(lab);
         lab.nodes[3].wait_dead();

@@ -41,10 +41,7 @@ fn a_member_is_shown_and_changed_through_any_other() {
         assert_eq!((&member["description"], &member["config"]), (&json!("In the attic"), &json!({"user.late": "yes"})));
 
         assert!(lxc(lab, node, "cluster role remove node2 database").contains("cannot be dropped"));
-        ok(lab, node, "cluster role add node1 database-client");
-        let clients = json!({"roles": ["database-client"]});
-        assert_eq!(node.request("PATCH", "/1.0/cluster/members/node2", Some(&clients)).0, 200);
-        wait_role(node, "database", &["node3"]);
-        assert!(node.run_exit(&["cluster", "role", "add", "node3", "database-client"], 5).contains("left to vote"));
+        ok(lab, node, "cluster role add node2 control-plane");
+        wait_role(node, "control-plane", &["node2"]);
     });
 }
