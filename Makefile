@@ -94,6 +94,7 @@ oracle: packages toolchain
 
 # The web page with 10,000 objects, and its pictures for docs/pictures, which are left in target/tmp. Some minutes.
 .PHONY: ui
+ui: PACKAGES += fonts-inter
 ui: packages toolchain
 	cargo test --test cluster ui::long -- --ignored --nocapture --test-threads 1
 

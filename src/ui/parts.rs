@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::links;
 use super::visit::Visit;
+use crate::kinds::records::saved_plan::SavedPlan;
 use crate::model::{Timestamp, is_sha256_hex};
 use crate::status::{Moment, rfc3339};
 
@@ -126,7 +127,8 @@ pub fn duration() -> Markup {
 /// A link to an object.
 pub fn object_link(key: &str) -> Markup {
     let (kind, name) = key.split_once('/').unwrap_or(("", key));
-    html! { a class="key" href=(links::item("objects", key)) { span { (kind) "/" } (name) } }
+    let link = if kind == SavedPlan::KIND { links::item("plans", name) } else { links::item("objects", key) };
+    html! { a class="key" href=(link) { span { (kind) "/" } (name) } }
 }
 
 /// Names with their values. Those without a value are left out.

@@ -136,8 +136,7 @@ impl Browser {
     }
 
     pub fn press(&mut self, key: &str) {
-        let text = if key == "Enter" { "\r" } else { "" };
-        self.call("Input.dispatchKeyEvent", json!({"type": "keyDown", "key": key, "text": text}));
+        self.call("Input.dispatchKeyEvent", json!({"type": "keyDown", "key": key}));
     }
 
     pub fn screen(&mut self, width: u32, scheme: &str) {

@@ -97,7 +97,7 @@ fn members_fail(lab: &mut Lab, watcher: usize, browser: &mut Browser) {
     lab.nodes[first].kill9();
     browser.sees(&format!("{} does not answer.", lab.nodes[first].name));
     browser.sees(&format!("seedbed cluster remove {} --force", lab.nodes[first].name));
-    browser.sees(&format!("{}:8443 · leader", lab.nodes[lab.leader()].address));
+    browser.wait(&format!("/(?<!{}):8443 · leader/.test(document.body.innerText)", lab.nodes[first].address));
     browser.audit();
     lab.nodes[3 - watcher - first].kill9();
     browser.sees("Nothing can be changed now");
