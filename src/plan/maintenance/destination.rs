@@ -49,8 +49,11 @@ fn away(
     }
     let mut others = now.state.members();
     others.retain(|member| member != home);
+    // One that is only restarting may be the best, or the only one.
+    if others.iter().any(|it| !now.answers(it) && !now.is_offline(it)) {
+        return Ok(Destination::Undecided);
+    }
     match choose(now, instance, &others, None) {
-        Err(_) if others.iter().any(|it| !now.answers(it) && !now.is_offline(it)) => Ok(Destination::Undecided),
         Err(reason) if !policy.must_move => Ok(Destination::Stays(reason)),
         chosen => chosen,
     }
