@@ -11,7 +11,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{addresses, follow};
 use crate::api::{ApiError, EpochStatus, MemberAddressPut, internal};
-use crate::client::Client;
+use crate::client::{Client, ClientError};
 use crate::daemon::state_dir::StateDir;
 use crate::kinds::member::id_of;
 use crate::model::{Config, Key, MemberName, Object, address_covers};
@@ -67,10 +67,11 @@ async fn begin(dir: &StateDir, server: &Server, me: &Object, own: &Config, to: &
     }
     let mut refusals = tell(follow::others(server), to, Run::Dry).await;
     if has_quorum_without(server, &refusals)? {
-        let liveness = server.replica.liveness();
-        refusals.retain(|name, _| liveness.is_reachable(name));
+        // Those that give no answer at all learn the address when they are back.
+        refusals.retain(|_, error| error.status().is_some());
     }
-    let refusals: Vec<String> = refusals.into_values().collect();
+    let refusals: Vec<String> =
+        refusals.iter().map(|(name, error)| format!("{name} does not reach it at {to} ({error})")).collect();
     if !refusals.is_empty() {
         return Err(ApiError::conflict(format!("{} stays at {from}: {}", me.key.name, refusals.join("; "))));
     }
@@ -78,7 +79,7 @@ async fn begin(dir: &StateDir, server: &Server, me: &Object, own: &Config, to: &
     edit(dir, server, |changes| addresses::set(changes, me, to))
 }
 
-fn has_quorum_without(server: &Server, refusals: &BTreeMap<MemberName, String>) -> Result<bool, ApiError> {
+fn has_quorum_without(server: &Server, refusals: &BTreeMap<MemberName, ClientError>) -> Result<bool, ApiError> {
     let (mut voters, mut refusing) = (server.replica.store().peers(), server.replica.members()?);
     voters.retain(|it| it.role == Role::Voter);
     refusing.retain(|it| {
@@ -205,15 +206,14 @@ fn online(server: &Server) -> Vec<(MemberName, Client)> {
 }
 
 /// Tells members the new address, and returns why some do not take it.
-async fn tell(members: Vec<(MemberName, Client)>, address: &str, run: Run) -> BTreeMap<MemberName, String> {
+async fn tell(members: Vec<(MemberName, Client)>, address: &str, run: Run) -> BTreeMap<MemberName, ClientError> {
     let calls: Vec<_> = members.into_iter().map(|(name, client)| tell_one(name, client, address, run)).collect();
     join_all(calls).await.into_iter().flatten().collect()
 }
 
-async fn tell_one(name: MemberName, client: Client, address: &str, run: Run) -> Option<(MemberName, String)> {
+async fn tell_one(name: MemberName, client: Client, address: &str, run: Run) -> Option<(MemberName, ClientError)> {
     let path = format!("{}?confirm={}", internal::ADDRESS, run == Run::Real);
     let put = MemberAddressPut { address: address.to_owned() };
     let error = client.with_timeout(TELL_LIMIT).put::<Value>(&path, &put).await.err()?;
-    let why = format!("{name} does not reach it at {address} ({error})");
-    Some((name, why))
+    Some((name, error))
 }

@@ -85,7 +85,9 @@ fn soon_says(node: &Node, line: &str, code: i32, words: &str) -> String {
     wait_for(&format!("`{line}` to say `{words}`"), PATIENCE, || {
         let out = node.type_in(node.state_dir.parent().expect("the laboratory's directory"), line);
         data = String::from_utf8_lossy(&out.stdout).into_owned();
-        out.status.code() == Some(code) && String::from_utf8_lossy(&out.stderr).contains(words)
+        let talk = String::from_utf8_lossy(&out.stderr);
+        print!("{talk}");
+        out.status.code() == Some(code) && talk.contains(words)
     });
     data
 }
