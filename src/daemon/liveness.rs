@@ -206,7 +206,11 @@ fn go_on(seen: MemberLiveness, before: Option<&MemberLiveness>, age_ms: u64, lea
 /// Sends the report to one member. True when it was accepted.
 async fn tell(server: &Server, name: MemberName, address: String, table: &LivenessReport) -> (MemberName, bool) {
     let Ok(client) = server.peers.client(&address, Channel::Liveness) else { return (name, false) };
-    match client.with_timeout(TELL_LIMIT).put::<serde_json::Value>(internal::LIVENESS, table).await {
+    // A late call goes on by itself, so that the next one finds an open connection.
+    let (client, table) = (client.with_timeout(ASK_LIMIT), table.clone());
+    let call = tokio::spawn(async move { client.put::<serde_json::Value>(internal::LIVENESS, &table).await });
+    let Ok(Ok(answer)) = timeout(TELL_LIMIT, call).await else { return (name, false) };
+    match answer {
         Ok(_) => (name, true),
         Err(error) => {
             tracing::debug!(member = %name, %error, "cannot send the liveness report to a member");
