@@ -220,7 +220,7 @@ async fn tell(server: &Server, name: MemberName, address: String, table: &Livene
 }
 
 /// Asks a leader for its report. True when it answered.
-async fn ask(server: &Server, leader: &str) -> bool {
+pub async fn ask(server: &Server, leader: &str) -> bool {
     if leader.is_empty() {
         return true;
     }

@@ -123,6 +123,8 @@ pub async fn conclude(
 /// Replaces the old database by that of the cluster.
 async fn move_in(daemon: &DaemonContext, server: &Arc<Server>, prepared: &Prepared) -> Result<(), ApiError> {
     daemon.end_loops().await;
+    let leadership = server.joining.borrow().as_ref().map(|node| node.store.leadership());
+    let leader = leadership.as_ref().and_then(|leadership| leadership.borrow().leader.clone());
     let goal = close_joining(server).await;
     server.replica.node().store.shutdown().await;
     // The last report of the standalone loops must not outlive the reports of the cluster's leader.
@@ -147,6 +149,10 @@ async fn move_in(daemon: &DaemonContext, server: &Arc<Server>, prepared: &Prepar
     forget_offer(server)?;
     server.trust.refresh(&store);
     take_certificate(server).await;
+    // A replacement has instances at once, and asks only members that it knows to be online for their images.
+    if let Some(leader) = leader {
+        crate::daemon::liveness::ask(server, &leader.address).await;
+    }
     daemon.restart_loops(server).await;
     // A client that learns that this member has joined must find a current state here. For that, the leader's calls
     // have to reach this store.

@@ -20,7 +20,9 @@ use crate::api::{ApiError, InitOutcome, InitReply, JoinCommit, JoinEnd, JoinOffe
 use crate::daemon::context::DaemonContext;
 use crate::kinds::server::TRUST_PASSWORD;
 use crate::kinds::{self, Export, records};
-use crate::model::{Desired, Finding, Key, MemberName, Object, Phase, PlacementPhase, ReadSet, Revision};
+use crate::model::{
+    ConditionState, Desired, Finding, Key, MemberName, Object, Phase, PlacementPhase, ReadSet, Revision,
+};
 use crate::service::{Failpoint, Server, store_failed};
 
 const COMMIT_LIMIT: Duration = Duration::from_secs(50);
@@ -220,11 +222,14 @@ pub async fn settle(server: &Server, done: &str, limit: Duration) -> Result<(), 
         let state = node.store.part(&|_| ReadSet { placed: true, ..ReadSet::default() }).map_err(store_failed)?;
         let left: Vec<&Object> = state.objects.values().filter(|object| is_awaited(object, &node.name)).collect();
         let troubles: Vec<String> = left.iter().filter_map(|object| trouble(object, &node.name)).collect();
-        if troubles.len() == left.len() {
+        if troubles.len() == left.len() && !left.iter().any(|object| is_retried_soon(object, &node.name)) {
             return if left.is_empty() { Ok(()) } else { Err(without(&node.name, done, &troubles)) };
         }
         if !matches!(timeout_at(deadline, applied.changed()).await, Ok(Ok(()))) {
-            let names: Vec<String> = left.iter().map(|object| object.key.to_string()).collect();
+            let names: Vec<String> = left
+                .iter()
+                .map(|object| trouble(object, &node.name).unwrap_or_else(|| object.key.to_string()))
+                .collect();
             return Err(without(&node.name, done, &names));
         }
     }
@@ -245,6 +250,11 @@ fn without(me: &MemberName, done: &str, missing: &[String]) -> ApiError {
 fn is_awaited(object: &Object, me: &MemberName) -> bool {
     let placement = object.placements.get(me).filter(|_| object.phase != Phase::Pending);
     placement.is_some_and(|own| own.observed < object.generation || own.phase == PlacementPhase::Errored)
+}
+
+/// Whether the last failure may pass by itself.
+fn is_retried_soon(object: &Object, me: &MemberName) -> bool {
+    object.placements.get(me).is_some_and(|own| own.condition.state == ConditionState::Reconciling)
 }
 
 fn trouble(object: &Object, me: &MemberName) -> Option<String> {

@@ -60,7 +60,7 @@ fn a_replacement_gets_the_name_the_settings_the_keys_and_the_objects_of_a_dead_m
         let mut page = Page::section("docs/operating/joining.md", "Replacing a dead member");
         take_token(&mut page, lab, "seedbed cluster replace");
         page.run_rest(lab);
-        run(one, "cluster restore node3");
+        wait_said(one, "cluster restore node3", "restored");
         one.wait_members(3, "Online");
         let member = get(one, "cluster/members/node3");
         assert_eq!(member["url"], "https://10.93.0.4:8443");
@@ -69,7 +69,9 @@ fn a_replacement_gets_the_name_the_settings_the_keys_and_the_objects_of_a_dead_m
         assert!(pool["config"]["source"] == "/dev/vdc" && pool["config"]["source.wipe"].is_null(), "{pool}");
         assert_eq!(get(new, "storage-pools/big?target=node3")["config"]["size"], "9GiB");
         assert!(ok(lab, new, "list --format csv --columns nsSL").contains("c1,RUNNING,0,node3\nc2,RUNNING,0,node3"));
-        run(new, "status storage-volume/data/custom/home@node3");
+        wait_for("its volume", PATIENCE, || {
+            new.run(&["status", "storage-volume/data/custom/home@node3"]).status.success()
+        });
         says(one, "cluster replace node3 --yes", 5, "is online");
     });
 }
