@@ -41,7 +41,7 @@ pub fn tile(view: &StatusView, member: &ClusterMember) -> Markup {
             div class="bar" { a href=(links::item("members", name)) { (name) } (badge(&member.status)) }
             p class="muted" {
                 (member.url.trim_start_matches("https://"))
-                @if leads && view.outdated.is_none() { " · leader" }
+                @if leads && view.outdated.is_none() && view.members.len() > 1 { " · leader" }
             }
             @if view.outdated.is_none() {
                 progress value=(ready) max=(all.max(1)) aria-label=(format!("Ready on {name}")) {}

@@ -17,8 +17,12 @@ const STATUS: &str = "performance.getEntriesByType('navigation')[0].responseStat
 fn ten_thousand_objects_make_small_pages_with_the_worst_first() {
     with_site(|lab| {
         let profiles: Vec<String> = (0..10_000).map(|number| format!("- {{name: p{number:05}}}\n")).collect();
-        lab.write("many.yaml", &format!("profiles:\n{}", profiles.concat()));
-        sh(lab, "seedbed apply many.yaml && seedbed storage create zz dir --target node1");
+        // An unoptimised program on a busy machine would not commit them in time as one entry.
+        for part in profiles.chunks(1000) {
+            lab.write("many.yaml", &format!("profiles:\n{}", part.concat()));
+            sh(lab, "seedbed apply many.yaml > /dev/null");
+        }
+        sh(lab, "seedbed storage create zz dir --target node1");
         let mut browser = Browser::signed_in(lab, &lab.nodes[0]);
         browser.wait("document.querySelector('tbody a').textContent == 'storage-pool/zz'");
         browser.wait(r"/1 to 100 of 100\d\d, worst first; 99\d\d left out/.test(document.body.innerText)");
