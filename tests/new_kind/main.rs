@@ -26,6 +26,9 @@ mod log;
 mod machine;
 #[path = "../simulation/member.rs"]
 mod member;
+#[path = "../simulation/neighbours.rs"]
+#[expect(dead_code, reason = "these kinds have no data that travels")]
+mod neighbours;
 #[path = "../simulation/people.rs"]
 mod people;
 #[path = "../simulation/slow.rs"]

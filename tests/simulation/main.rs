@@ -19,6 +19,7 @@ mod raft;
 mod slow;
 mod tally;
 mod waves;
+mod workloads;
 mod world;
 
 use std::num::NonZero;

@@ -11,12 +11,12 @@ use seedbed::plan::lxd::{self, ApiRequest};
 use seedbed::plan::{self, read_set};
 use serde_json::json;
 
-use super::{ROUNDS_MAX, World};
 use crate::bugs::{self, Bug};
 use crate::invariants::{self, Violation};
 use crate::member::Member;
 use crate::neighbours::{Neighbour, root_of};
 use crate::people::{Known, expect, spec_of};
+use crate::world::{ROUNDS_MAX, World};
 use crate::{faults, in_threads, number_of, told};
 
 const SEEDS: u64 = 60;

@@ -1,7 +1,5 @@
 //! The simulated cluster: one log, members that lag behind it, messages that are lost, and a clock that jumps.
 
-mod workloads;
-
 use std::collections::BTreeMap;
 
 use seedbed::kinds::Rng;
@@ -21,7 +19,7 @@ use crate::tally::Tally;
 const STEPS: u32 = 300;
 
 /// So many rounds a cluster without faults gets to come to rest. Waits grow up to a minute, a round is 20 s.
-const ROUNDS_MAX: u32 = 30;
+pub const ROUNDS_MAX: u32 = 30;
 const ROUND_MS: i64 = 20_000;
 
 /// The simulated cluster.
@@ -30,12 +28,12 @@ pub struct World {
     pub members: BTreeMap<MemberName, Member>,
     pub now: Timestamp,
     bug: &'static Bug,
-    people: People,
-    schedule: Seeded,
+    pub people: People,
+    pub schedule: Seeded,
     network: Seeded,
-    faults: Seeded,
+    pub faults: Seeded,
     /// Proposals on their way to the log.
-    under_way: Vec<Command>,
+    pub under_way: Vec<Command>,
     /// What has arrived, and may arrive again much later.
     arrived: Vec<Command>,
     n_joined: u64,
@@ -45,7 +43,7 @@ pub struct World {
 }
 
 impl World {
-    fn new(seed: u64, bug: &'static Bug) -> Self {
+    pub fn new(seed: u64, bug: &'static Bug) -> Self {
         Self {
             log: Log::default(),
             members: BTreeMap::new(),
@@ -115,7 +113,7 @@ impl World {
         Ok(())
     }
 
-    fn run_a_member(&mut self) {
+    pub fn run_a_member(&mut self) {
         let names: Vec<MemberName> = self.members.keys().cloned().collect();
         let Some(name) = self.schedule.pick(&names).cloned() else { return };
         let trigger = if self.schedule.percent(10) { Trigger::Resync } else { Trigger::Change };
@@ -143,7 +141,7 @@ impl World {
         }
     }
 
-    fn let_one_catch_up(&mut self) {
+    pub fn let_one_catch_up(&mut self) {
         let names: Vec<MemberName> = self.members.keys().cloned().collect();
         let Some(member) = self.schedule.pick(&names).and_then(|name| self.members.get_mut(name)) else { return };
         let n_entries = 1 + self.schedule.index(8);
@@ -153,7 +151,7 @@ impl World {
     }
 
     /// Proposals arrive in any order, and some of them twice.
-    fn deliver_one(&mut self) -> Result<(), Violation> {
+    pub fn deliver_one(&mut self) -> Result<(), Violation> {
         if self.network.percent(15)
             && let Some(command) = self.again()
         {
@@ -205,13 +203,13 @@ impl World {
         self.under_way.extend(request);
     }
 
-    fn liveness(&self) -> Liveness {
+    pub fn liveness(&self) -> Liveness {
         let seen = |member: &Member| LastSeen { heard: self.now, reachable: member.is_up() };
         let members = self.members.iter().map(|(name, member)| (name.clone(), seen(member))).collect();
         Liveness { at: self.now, members }
     }
 
-    fn pass_some_time(&mut self) {
+    pub fn pass_some_time(&mut self) {
         let by_ms = i64::try_from(self.schedule.below(8_000)).expect("it is small");
         self.pass_time(by_ms);
     }
@@ -232,7 +230,7 @@ impl World {
         }
     }
 
-    fn join(&mut self) -> Result<(), Violation> {
+    pub fn join(&mut self) -> Result<(), Violation> {
         self.n_joined += 1;
         let name = MemberName(format!("node{}", self.n_joined));
         let command = self.people.join(&self.log.head, &name, self.now);
@@ -243,13 +241,13 @@ impl World {
         self.commit(command)
     }
 
-    fn leave(&mut self, name: &MemberName) -> Result<(), Violation> {
+    pub fn leave(&mut self, name: &MemberName) -> Result<(), Violation> {
         let command = self.people.leave(&self.log.head, name, self.now);
         self.n_torn += self.members.remove(name).map_or(0, |member| member.n_torn);
         self.commit(command)
     }
 
-    fn commit(&mut self, command: Command) -> Result<(), Violation> {
+    pub fn commit(&mut self, command: Command) -> Result<(), Violation> {
         self.pass_time(1);
         self.log.commit(command, self.bug);
         let entry = self.log.after(self.log.len() - 1).first().expect("it was just committed");
@@ -272,23 +270,23 @@ impl World {
         invariants::check_quiet(self.log.after(before))
     }
 
-    fn somebody(&self) -> MemberName {
+    pub fn somebody(&self) -> MemberName {
         self.members.keys().next().expect("there are always two members").clone()
     }
 
-    fn is_at_rest(&mut self) -> bool {
+    pub fn is_at_rest(&mut self) -> bool {
         let is_converged = invariants::check_end(&self.log.head, &self.members).is_ok();
         self.under_way.is_empty() && is_converged && self.still_to_do().is_ok()
     }
 
     /// What applying the manifest once more would change.
-    fn still_to_do(&mut self) -> Result<(), Violation> {
+    pub fn still_to_do(&mut self) -> Result<(), Violation> {
         let (state, liveness, here) = (self.log.head.clone(), self.liveness(), self.somebody());
         let known = Known { state: &state, liveness: &liveness, here: &here, at: self.now };
         self.people.still_to_do(&known).map_err(|detail| Violation { invariant: "idempotence", detail })
     }
 
-    fn round(&mut self) -> Result<(), Violation> {
+    pub fn round(&mut self) -> Result<(), Violation> {
         self.pass_time(ROUND_MS);
         let (state, liveness, here) = (self.log.head.clone(), self.liveness(), self.somebody());
         let known = Known { state: &state, liveness: &liveness, here: &here, at: self.now };
