@@ -82,7 +82,7 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/cli/command/against/lxd.rs", 1, "a word for people"),
     ("src/cli/command/against/mod.rs", 1, "a word for people"),
     ("src/cli/command/against/product.rs", 2, "fields of preseed files"),
-    ("src/cli/command/drift.rs", 3, "an option"),
+    ("src/cli/command/drift.rs", 1, "an option"),
     ("src/cli/command/launch.rs", 1, "an option"),
     ("src/cli/command/noun/mod.rs", 2, "an option"),
     ("src/cli/command/source.rs", 1, "a field"),

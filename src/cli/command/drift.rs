@@ -22,16 +22,16 @@ pub struct DriftArgs {
     #[arg(value_name = "PATH", conflicts_with = "source")]
     paths: Vec<String>,
     /// Only the objects of this source
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["adopt", "put_back"])]
     source: Option<String>,
     /// A file of expected drift, one entry a line: KEY FIELD [until=2026-12-31] REASON; `*` is any field
     #[arg(long, value_name = "FILE")]
     expect: Option<std::path::PathBuf>,
     /// Take what was changed by hand in this object as declared, until a manifest declares it again
-    #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "source", "expect", "put_back"])]
+    #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
     adopt: Option<Key>,
     /// Apply the last declaration of this object again
-    #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "source", "expect"])]
+    #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "expect"])]
     put_back: Option<Key>,
 }
 
