@@ -34,17 +34,20 @@ test: packages toolchain
 
 # Licences, doubled crates and where crates come from; known holes and crates that nobody keeps, where the database of
 # advisories can be had. cargo-deny is built once, without optimising: it runs for a second.
-deny: toolchain
-	@cargo deny --version 2>/dev/null | grep -qF $(DENY_VERSION) || { \
-	    echo "Installing cargo-deny $(DENY_VERSION)"; \
-	    cargo install --quiet --locked --debug --force --version $(DENY_VERSION) cargo-deny; \
-	}
+deny: cargo-deny
 	cargo deny check licenses bans sources
 	@if cargo deny fetch db >/dev/null 2>&1; then \
 	    cargo deny check advisories; \
 	else \
 	    echo "Advisories were not checked: their database could not be fetched."; \
 	fi
+
+.PHONY: cargo-deny
+cargo-deny: toolchain
+	@cargo deny --version 2>/dev/null | grep -qF $(DENY_VERSION) || { \
+	    echo "Installing cargo-deny $(DENY_VERSION)"; \
+	    CARGO_PROFILE_DEV_DEBUG=false cargo install --quiet --locked --debug --force --version $(DENY_VERSION) cargo-deny; \
+	}
 
 # The same half hour that `make test` has in 45 seconds, at its real length, after more seeds of both simulations
 # and hostile inputs of their full size.
@@ -132,14 +135,18 @@ bench-objects: toolchain
 
 # New inputs stay in target/fuzz: what broke something belongs into tests/fuzz/corpus. Stable Rust has no sanitizers, but
 # the program has no unsafe code in these layers that they could watch.
-fuzz: packages toolchain
-	@command -v cargo-fuzz >/dev/null || { echo "Installing cargo-fuzz"; cargo install --quiet --locked --debug cargo-fuzz; }
+fuzz: fuzz-targets
 	@for target in $(FUZZ_TARGETS); do \
 	    mkdir -p target/fuzz/corpus/$$target && \
 	    cargo fuzz run $(FUZZ_OPTIONS) --fuzz-dir tests/fuzz --sanitizer none --target-dir target/fuzz $$target \
 	        target/fuzz/corpus/$$target tests/fuzz/corpus/$$target -- -max_total_time=$(FUZZ_SECONDS) \
 	        -timeout=10 -rss_limit_mb=1024 -max_len=16384 -dict=tests/fuzz/words.dict -print_final_stats=1 || exit 1; \
 	done
+
+.PHONY: fuzz-targets
+fuzz-targets: packages toolchain
+	@command -v cargo-fuzz >/dev/null || { echo "Installing cargo-fuzz"; cargo install --quiet --locked --debug cargo-fuzz; }
+	cargo fuzz build $(FUZZ_OPTIONS) --fuzz-dir tests/fuzz --sanitizer none --target-dir target/fuzz
 
 include packaging/targets.mk
 
