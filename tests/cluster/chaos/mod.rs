@@ -36,24 +36,20 @@ use crate::health::members::{self, ADDRESSES};
 use crate::lab::{Lab, wait_for, with};
 use crate::soak::number_of;
 
-/// The rounds of the short run, with three members and with five: together they have every fault.
-const OF_THREE: [Fault; 7] = [
+/// The rounds of the short run, with three members and with five. Restarts have a test of their own.
+const OF_THREE: [Fault; 9] = [
     Fault::StopAndCutPower(Whom::All),
     Fault::Kill(Whom::Leader),
     Fault::CutPower(Whom::Leader),
     Fault::Fill(Whom::Leader),
     Fault::Unplug(Whom::Leader),
     Fault::Freeze(Whom::One(1)),
+    Fault::BlockOutbound(Whom::Leader),
+    Fault::JumpClock(Whom::Leader, -86_400),
     Fault::RestoreFollower,
 ];
-const OF_FIVE: [Fault; 6] = [
-    Fault::Kill(Whom::Minority),
-    Fault::BlockOutbound(Whom::Leader),
-    Fault::BlockInbound(Whom::Minority),
-    Fault::LoseAndDelay(Whom::Leader),
-    Fault::JumpClock(Whom::Leader, -86_400),
-    Fault::RestartAll(77),
-];
+const OF_FIVE: [Fault; 3] =
+    [Fault::Kill(Whom::Minority), Fault::BlockInbound(Whom::Minority), Fault::LoseAndDelay(Whom::Leader)];
 /// The seed when nobody says: the same in every run, so that a change is what makes it fail.
 const SEED: u64 = 2026;
 /// How long all may take to be as they should be after the faults.

@@ -22,7 +22,7 @@ fn votes_follow_limits_domains_and_roles() {
             voters.len() == 3 && voters[2] == "node5"
         });
         page.run(node, "seedbed cluster role add node4 control-plane");
-        wait_for("the promotion", PATIENCE, || last_two_vote());
+        wait_for("the promotion", PATIENCE, last_two_vote);
         page.run(node, "seedbed cluster role add node1 database-client");
         wait_for("the first leader to have no vote", PATIENCE, || {
             shown(node, "node1")["roles"] == serde_json::json!(["database-client"])
@@ -32,7 +32,7 @@ fn votes_follow_limits_domains_and_roles() {
         page.run_rest(lab);
         wait_role(node, "database", &["node1", "node2", "node3", "node4", "node5"]);
         node.run_ok(&["config", "unset", "cluster.max_voters"]);
-        wait_for("three voters again", PATIENCE, || last_two_vote());
+        wait_for("three voters again", PATIENCE, last_two_vote);
     });
 }
 
