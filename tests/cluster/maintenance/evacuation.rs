@@ -108,10 +108,10 @@ fn an_evacuation_is_shown_can_be_cancelled_and_outlives_its_leader() {
         cancel_in_both_ways(lab);
 
         begin(lab);
-        stall(&lab.nodes[2], "nothing");
         let leader = lab.leader();
         for index in [leader, 2] {
             lab.nodes[index].kill9();
+            stall(&lab.nodes[index], "nothing");
             lab.nodes[index].start_with(&["--host", "fake"]);
             lab.nodes[index].wait_ready();
         }
