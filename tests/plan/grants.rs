@@ -121,6 +121,9 @@ profiles:
     let sideways = "projects: [{name: p, config: {features.profiles: false}}]
 instances: [{name: c, project: p, profiles: [plain, debug]}]";
     assert_eq!(refused_after(before, sideways), ["SB195"]);
+    let sharing = format!("{before}\nprojects: [{{name: p, config: {{features.profiles: false}}}}]");
+    let pretending = sideways.replace("false}", "true}, apply: if-not-present");
+    assert_eq!(refused_after(&sharing, &pretending), ["SB195"]);
 }
 
 #[test]
@@ -134,5 +137,15 @@ fn a_source_tightens_a_restricted_project_and_does_not_loosen_it() {
     }
     for keys in [paths("/a,/b"), with("devices.nic: block")] {
         assert_eq!(refused(&keys), [""; 0], "{keys}");
+    }
+}
+
+#[test]
+fn no_source_changes_or_unsets_a_safeguard() {
+    for (key, set, other) in [("cluster.upgrade", "manual", "auto"), ("backups.database.keep", "30", "1")] {
+        let config = |value: &str| format!("config: {{{key}: '{value}'}}");
+        for value in [other, ""] {
+            assert_eq!(refused_after(&config(set), &config(value)), ["SB195"], "{key}={value}");
+        }
     }
 }

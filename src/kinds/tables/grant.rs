@@ -99,6 +99,14 @@ pub fn loosened(stored: &Config, planned: &Config) -> Vec<Problem> {
     keys.into_iter().filter(|key| key.starts_with("restricted.")).filter(may_open).map(refuse).collect()
 }
 
+/// The safeguards of the cluster that a change unsets, as `SB195`. For them, off is not the harmless value.
+pub fn dropped_safeguards(stored: &Config, planned: &Config) -> Vec<Problem> {
+    let is_safeguard = |key: &&String| key.starts_with("backups.database.") || key.as_str() == "cluster.upgrade";
+    let is_dropped = |key: &&String| stored.value(key).is_some() && planned.value(key).is_none();
+    let refuse = |key: &String| problem(&["config", key], &format!("unsetting `{key}`"), "takes a safeguard away");
+    stored.keys().filter(is_safeguard).filter(is_dropped).map(refuse).collect()
+}
+
 /// What a device permits on the host, as a clause.
 fn reach(device: &Config) -> Option<&'static str> {
     let text = |key: &str| device.value(key).unwrap_or_default();

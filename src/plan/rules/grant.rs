@@ -18,7 +18,10 @@ pub fn ungranted_effects(key: &Key, declared: &Declared, planned: &Spec, input: 
     unless_granted(input, || {
         let stored = input.state.get(key).map(|object| &object.spec);
         let mut problems = grant::host_devices(&declared.spec, planned);
-        problems.extend(stored.into_iter().flat_map(|stored| grant::loosened(&stored.config(), &planned.config())));
+        if let Some((old, new)) = stored.map(|stored| (stored.config(), planned.config())) {
+            problems.extend(grant::loosened(&old, &new));
+            problems.extend(grant::dropped_safeguards(&old, &new));
+        }
         let known = stored.map(|stored| kinds::references(key, stored)).unwrap_or_default();
         for named in kinds::references(key, planned).difference(&known) {
             let after =
