@@ -96,3 +96,13 @@ fn no_link_leads_out_of_the_paths_that_a_project_allows() {
         refused(lab, "start c1 --project shop", "symbolic link");
     });
 }
+
+#[test]
+fn a_container_with_nesting_mounts_what_containers_of_its_own_need() {
+    with_members(1, |lab| {
+        run(lab, "launch busybox c1 --config security.nesting=true");
+        let inner = "busybox unshare --map-root-user --pid --net --fork --mount-proc busybox readlink /proc/self";
+        assert_eq!(sh(lab, "c1", inner), "1");
+        assert_eq!(sh(lab, "c1", "busybox grep -c /dev/.lxc/ /proc/mounts"), "2");
+    });
+}

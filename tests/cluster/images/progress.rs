@@ -1,4 +1,4 @@
-//! What an apply shows while an image comes slowly.
+//! What an apply and `lxc launch` show while an image comes slowly.
 
 use super::with_site;
 use crate::terminal::tmux::Terminal;
@@ -28,5 +28,19 @@ fn an_apply_shows_each_open_placement_and_the_time_left_of_a_download() {
         terminal.shows(&["[1 Objects]"]);
         terminal.press(&["3"]);
         terminal.shows(&["> web1 RUNNING", " % "]);
+    });
+}
+
+#[test]
+fn lxc_launch_shows_the_pull_on_another_member() {
+    with_site(2, "fake", |site| {
+        site.script("truncate -s 4M root.squashfs", "");
+        site.publish("24.04", "20260101");
+        site.server.content.lock().is_slow = true;
+        let Some(terminal) = Terminal::open(&site.lab.nodes[0], "100") else { return };
+        terminal.press(&["LXD_DIR=node1 LXD_CONF=lxc lxc launch ubuntu:24.04 c1 --target node2", "Enter"]);
+        terminal.shows(&["Retrieving image: pulling the image"]);
+        site.server.content.lock().is_slow = false;
+        terminal.shows(&["Starting c1"]);
     });
 }
