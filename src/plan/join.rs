@@ -151,9 +151,9 @@ fn own_keys(member: &MemberName, object: &Object, vacancy: Option<&Vacancy>, dec
     let mut remembered = DeclaredConfigs::read(object.applied.as_ref()).own(member);
     if let Some(vacancy) = vacancy {
         remembered = remembered.overlaid(&vacancy.keys_of(object));
-        // That consent was given for another disk, or for this one before it had data.
-        remembered.remove("source.wipe");
     }
+    // That consent was given for another disk, or for this one before it had data: only the joiner itself gives it.
+    remembered.remove("source.wipe");
     let Some(declared) = declared else { return remembered };
     remembered.overlaid(&declared.own(member)).overlaid(&declared.here)
 }

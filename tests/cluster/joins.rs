@@ -183,19 +183,24 @@ fn dead_one(nodes: &mut [Node]) -> usize {
 
 /// What does not stand on the joiner yet does not undo the join: it is said, each time, and `status` ends in the same way.
 #[test]
-fn a_join_with_a_pool_that_no_member_can_make_says_that_the_member_has_joined() {
+fn a_join_with_pools_that_cannot_be_made_says_that_the_member_has_joined() {
     with(&["10.93.0.1", "10.93.0.2"], |lab| {
         lab.start_all();
         let first = "config: {core.https_address: \"10.93.0.1:8443\"}\ncluster: {server_name: node1, enabled: true}\nnetworks: [{name: br9, type: bridge, config: {ipv4.address: 10.98.0.1/24, ipv6.address: none}}]\n";
         let out = lab.nodes[0].run_with(&["init", "--preseed"], first);
         assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
+        // The preflight check does not see what is in the way at the mount point of `near`, and leaves `far` out.
+        lab.nodes[0].run_ok(&["storage", "create", "near", "dir"]);
+        let source = lab.dir.path().join("near").display().to_string();
+        std::fs::create_dir(&source).expect("a source");
+        std::fs::create_dir_all(lab.nodes[1].state_dir.join("storage-pools/near/other")).expect("an obstacle");
         let broken = "storage_pools: [{name: far, driver: dir, members: {'*': {source: /srv/nowhere}}}]";
         assert!(!lab.nodes[0].run_with(&["init", "--preseed"], broken).status.success());
         lab.nodes[0].wait_status("/1.0/storage-pools/far", "Errored");
         let shown = lab.nodes[0].run_ok(&["cluster", "add", "node2"]);
         let token = shown.split_whitespace().last().expect("a token");
         let join = |name: &str| {
-            let own = "[{entity: storage-pool, name: far, key: source, value: /srv/elsewhere}]";
+            let own = format!("[{{entity: storage-pool, name: near, key: source, value: {source}}}]");
             format!(
                 "cluster:\n  enabled: true\n  server_name: {name}\n  server_address: 10.93.0.2:8443\n  cluster_token: {token}\n  member_config: {own}\n"
             )
@@ -210,7 +215,12 @@ fn a_join_with_a_pool_that_no_member_can_make_says_that_the_member_has_joined() 
             let out = lab.nodes[1].run_with(&["init", "--preseed"], &join("node2"));
             let told = String::from_utf8_lossy(&out.stderr).into_owned();
             assert_eq!(out.status.code(), Some(4), "{told}");
-            assert!(told.contains(&format!("node2 {done}")) && told.contains("storage-pool/far"), "{told}");
+            assert!(
+                told.contains(&format!("node2 {done}"))
+                    && told.contains("storage-pool/far")
+                    && told.contains("storage-pool/near"),
+                "{told}"
+            );
         }
         lab.nodes[0].wait_members(2, "Online");
     });

@@ -2,8 +2,14 @@
 
 use super::{FIRST, PATIENCE, form, furnish, get, run, says, take_token, token, wait_alone, wait_said, with_machines};
 use crate::book::Page;
-use crate::lab::{exists, wait_for};
+use crate::lab::{Lab, exists, wait_for};
 use crate::lxc::ok;
+
+/// Waits until the others have a leader, and miss the third member.
+fn wait_silent(lab: &Lab) {
+    wait_said(&lab.nodes[0], "cluster show node3", "No heartbeat");
+    lab.leader();
+}
 
 #[test]
 fn the_first_leader_leaves_once_it_holds_nothing() {
@@ -42,7 +48,7 @@ fn a_replacement_gets_the_name_the_settings_the_keys_and_the_objects_of_a_dead_m
             "storage volume create data home --target node3",
             "config set c1 cluster.evacuate=stop",
             "launch busybox c2 --target node3",
-            "config set cluster.offline_threshold=11",
+            "config set cluster.offline_threshold=600",
             "cluster set node3 user.rack=7",
             "cluster group create ssd",
             "cluster group assign node3 ssd",
@@ -54,6 +60,9 @@ fn a_replacement_gets_the_name_the_settings_the_keys_and_the_objects_of_a_dead_m
         lab.nodes[2].kill9();
         let (one, new) = (&lab.nodes[0], &lab.nodes[3]);
         says(one, "cluster replace node3", 5, "not confirmed");
+        wait_silent(lab);
+        says(one, "cluster replace node3 --yes", 5, "silent for 600 s");
+        wait_for("a write", PATIENCE, || one.run(&["config", "set", "cluster.offline_threshold=11"]).status.success());
         wait_for("its absence", PATIENCE, || get(one, "cluster/members/node3")["status"] == "Offline");
         wait_said(&lab.nodes[1], "cluster replace node3 --yes", "join token");
         says(new, &format!("cluster join {} --name node3", token(lab, "*")), 5, "kept for a replacement");
@@ -85,7 +94,7 @@ fn a_removed_member_is_told_so_and_never_runs_an_old_root_after_it_has_joined_ag
         run(&lab.nodes[0], "launch busybox c1 --target node3");
         ok(lab, &lab.nodes[0], "exec c1 -- sh -c 'echo outdated > /root/old'");
         lab.nodes[2].kill9();
-        lab.leader();
+        wait_silent(lab);
         let mut page = Page::section("docs/operating/joining.md", "When a removed member comes back");
         page.run(&lab.nodes[0], "seedbed cluster remove");
         lab.nodes[2].start();
