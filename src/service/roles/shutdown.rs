@@ -103,3 +103,23 @@ async fn tell(server: &Server, peer: Peer, is_stopping: bool, limit: Duration) -
     server.replica.store().stopping().set(peer.id, stops);
     Some((peer.id, stops))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn first_is_needed(voters: u64, answers: &[(u64, bool)]) -> bool {
+        let answers: Answers = answers.iter().map(|(id, stops)| (MemberId(*id), *stops)).collect();
+        is_needed(MemberId(1), &(1..=voters).map(MemberId).collect::<BTreeSet<_>>(), &answers)
+    }
+
+    #[test]
+    fn a_voter_is_needed_when_those_that_stay_would_lose_a_quorum() {
+        assert!(!first_is_needed(3, &[(2, false), (3, false)]));
+        assert!(first_is_needed(3, &[(2, false)]), "one is silent");
+        assert!(first_is_needed(3, &[(2, true), (3, true), (4, false)]), "all voters stop together");
+        assert!(first_is_needed(1, &[(2, false)]), "the other has no vote yet");
+        assert!(!first_is_needed(3, &[(4, false)]), "the quorum is lost already");
+        assert!(!first_is_needed(1, &[]), "it is alone");
+    }
+}

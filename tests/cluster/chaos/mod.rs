@@ -97,8 +97,11 @@ fn none_has_died(lab: &mut Lab, fault: Fault) {
 fn play(lab: &mut Lab, disks: &mut [Disk], number: usize, fault: Fault, dice: &mut Dice) {
     for name in clients::profiles(number) {
         let body = json!({ "name": name });
-        let (status, why) = lab.nodes[0].request("POST", "/1.0/profiles", Some(&body));
-        assert!(status < 300, "{name}: {status} {why}");
+        // An election may leave the outcome of an attempt unknown.
+        wait_for(&format!("the creation of {name}"), PATIENCE, || {
+            lab.nodes[0].request("POST", "/1.0/profiles", Some(&body));
+            lab.nodes[0].get(&format!("/1.0/profiles/{name}")).is_some()
+        });
         for node in &lab.nodes {
             wait_for(&format!("{name} on {}", node.name), PATIENCE, || {
                 node.get(&format!("/1.0/profiles/{name}")).is_some()
@@ -163,10 +166,10 @@ fn verify(lab: &Lab, number: usize, fault: Fault, history: &History) {
             let path = format!("/1.0/profiles/{name}");
             assert!(!there.contains(path.as_str()), "round {number}, {fault:?}: {name} was refused, and is there");
         }
+        wait_for(&format!("equal audit logs, seen from {}", node.name), PATIENCE, || {
+            node.run(&["audit", "verify"]).status.success()
+        });
     }
-    // The command compares the logs of all members.
-    let node = &lab.nodes[number % lab.nodes.len()];
-    wait_for("equal audit logs", PATIENCE, || node.run(&["audit", "verify"]).status.success());
     let mut replicas: Vec<Replica> = Vec::new();
     wait_for(&format!("equal databases after round {number}, {fault:?}"), PATIENCE, || {
         replicas = lab.nodes.iter().filter_map(Replica::of).collect();

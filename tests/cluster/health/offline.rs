@@ -8,7 +8,7 @@ use super::members::{
     FAKE, PATIENCE, catch_up, copy_database, restore_database, shown, wait_all_heard, wait_role, with_members,
 };
 use crate::book::Page;
-use crate::lab::{Node, wait_for};
+use crate::lab::{Lab, Node, wait_for};
 
 #[test]
 fn a_silent_member_is_offline_on_all_others_loses_its_vote_and_catches_up_before_it_serves() {
@@ -34,17 +34,24 @@ fn a_silent_member_is_offline_on_all_others_loses_its_vote_and_catches_up_before
             shown(&lab.nodes[1], "node3")["offline_since"] == since
         });
 
-        lab.nodes[2].kill9();
-        let (started, mut status) = (Instant::now(), 0);
-        lab.nodes[2].start_with(FAKE);
-        wait_for("the first answer", PATIENCE, || {
-            status = lab.nodes[2].request("GET", "/1.0/profiles/web", None).0;
-            status != 0
-        });
-        // On a busy machine it may hear no leader in time, and then answers with a warning.
-        assert!(status == 200 || started.elapsed() >= Duration::from_secs(2), "it served what it had before: {status}");
+        assert!((0..5).any(|attempt| first_answer_is_current(lab, attempt)), "it never waits for what it has missed");
         wait_for("node3 to be online", PATIENCE, || shown(&lab.nodes[1], "node3")["status"] == "Online");
     });
+}
+
+/// Restarts node3 around a write. On a busy machine it may hear no leader for two seconds, and only then answers without.
+fn first_answer_is_current(lab: &mut Lab, attempt: usize) -> bool {
+    lab.nodes[2].kill9();
+    let name = format!("missed-{attempt}");
+    assert_eq!(lab.nodes[1].request("POST", "/1.0/profiles", Some(&json!({ "name": name }))).0 / 100, 2);
+    let (started, mut status) = (Instant::now(), 0);
+    lab.nodes[2].start_with(FAKE);
+    wait_for("the first answer", PATIENCE, || {
+        status = lab.nodes[2].request("GET", &format!("/1.0/profiles/{name}"), None).0;
+        status != 0
+    });
+    assert!(status == 200 || started.elapsed() >= Duration::from_secs(2), "it served what it had before: {status}");
+    status == 200
 }
 
 fn assert_refuses_what_needs_node3(node: &Node) {
