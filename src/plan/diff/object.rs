@@ -216,7 +216,9 @@ impl ObjectDiff<'_> {
 
     /// The declaration to store; `None` keeps the stored one.
     fn applied(&self, owned: &DeclaredConfigs) -> Option<Spec> {
-        if self.mode == Mode::Merge {
+        // Members that join later need the rule for every member, also that of a preseed.
+        let has_rule = !self.kind.placement_policy().is_chosen() && owned.members.contains_key(MemberName::EVERY);
+        if self.mode == Mode::Merge && !(has_rule && self.stored.is_none()) {
             return None;
         }
         let fields = self.declared.spec.0.iter().filter(|(_, value)| !is_unset(value));

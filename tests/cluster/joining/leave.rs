@@ -7,7 +7,7 @@ use crate::lxc::ok;
 
 /// Waits until the others have a leader, and miss the third member.
 fn wait_silent(lab: &Lab) {
-    wait_said(&lab.nodes[0], "cluster show node3", "No heartbeat");
+    wait_said(&lab.nodes[0], "status", "node3 has been silent");
     lab.leader();
 }
 
