@@ -49,12 +49,13 @@ deb-test: packages
 	cargo test --test cluster images::package -- --ignored
 
 # One file that runs in any image of a pipeline.
-static: PACKAGES := musl-tools
+static: PACKAGES := musl-tools openssl
 static: packages toolchain
 	rustup target add $(STATIC_TARGET)
 	packaging/release --target $(STATIC_TARGET)
 	! readelf --program-headers target/$(STATIC_TARGET)/release/seedbed | grep INTERP
 	target/$(STATIC_TARGET)/release/seedbed validate examples/three-members.yaml
+	packaging/try-remote target/$(STATIC_TARGET)/release/seedbed
 
 reproducible: toolchain
 	packaging/reproduce

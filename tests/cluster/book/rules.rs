@@ -64,6 +64,11 @@ fn words(line: &str) -> Vec<String> {
     own.map(|word| word.replace(['\'', '"'], "")).collect()
 }
 
+/// Whether a block is a manifest by itself.
+fn is_whole(block: &Block) -> bool {
+    block.language == "yaml" && block.file_name().is_none() && !block.text.starts_with(' ')
+}
+
 #[test]
 fn the_readme_is_read_in_five_minutes() {
     assert!(read("README.md").lines().count() <= README_LINES_MAX);
@@ -127,12 +132,24 @@ fn every_command_that_is_not_typed_is_parsed() {
 #[test]
 fn every_other_manifest_is_valid() {
     hold(&["```yaml\nprofiles: [{nmae: web}]\n```"], |_, text| {
-        let is_whole =
-            |block: &Block| block.language == "yaml" && block.file_name().is_none() && !block.text.starts_with(' ');
         let loaded = |block: Block| load(&[Source::new("page.yaml", block.text)], &Options::default()).findings;
         let findings = blocks(text).into_iter().filter(is_whole).flat_map(loaded);
         findings.filter(|finding| finding.is_error()).map(|finding| finding.to_string()).collect()
     });
+}
+
+#[test]
+fn the_rules_have_commands_and_manifests_to_look_at() {
+    let all: Vec<Block> = files("docs", ".md").iter().flat_map(|path| blocks(&read(path))).collect();
+    let typed = all.iter().filter(|block| block.language == "console" && block.not_run.is_none());
+    let n_commands = typed.flat_map(|block| Step::all_of(&block.text)).count();
+    assert!(n_commands > 150, "only {n_commands} commands");
+    let manifests: Vec<Block> = all.into_iter().filter(is_whole).collect();
+    assert!(manifests.len() >= 3, "only {} manifests", manifests.len());
+    for Block { text, .. } in manifests {
+        let loaded = load(&[Source::new("page.yaml", text.clone())], &Options::default());
+        assert!(loaded.counts.objects > 0, "nothing is declared:\n{text}");
+    }
 }
 
 #[test]
