@@ -32,11 +32,13 @@ fn offered(command: &Command) -> Command {
     let shown = |text: Option<&clap::builder::StyledStr>| text.cloned().unwrap_or_default();
     // Names of commands must be static. The program ends after this, so leaking them does no harm.
     let lasting = |name: &str| -> &'static str { name.to_owned().leak() };
+    // An option may require a group, and groups are not copied.
+    let alone = |arg: &clap::Arg| arg.clone().requires(clap::builder::Resettable::<clap::Id>::Reset);
     let bare = Command::new(lasting(command.get_name()))
         .about(shown(command.get_about()))
         .visible_aliases(command.get_visible_aliases().map(lasting))
         .disable_help_subcommand(true)
-        .args(command.get_arguments().filter(|arg| !arg.is_hide_set()).cloned());
+        .args(command.get_arguments().filter(|arg| !arg.is_hide_set()).map(alone));
     bare.subcommands(command.get_subcommands().filter(|command| !command.is_hide_set()).map(offered))
 }
 
