@@ -21,13 +21,14 @@ use crate::service::objects::records;
 use crate::service::{EXTENSIONS, Pair, SCHEMA, commit_once};
 
 /// The routes that are open to strangers. Each addition needs a reason in the same change.
-const OPEN: [(&str, &str); 9] = [
+const OPEN: [(&str, &str); 10] = [
     ("GET", "/"),
     ("GET", "/1.0"),
     ("POST", "/1.0/certificates"),
     ("GET", "/internal/cluster/challenge"),
     ("GET", "/internal/cluster/standing/x"),
     ("POST", "/internal/cluster/join/hello"),
+    ("POST", "/internal/cluster/join/preview"),
     ("POST", "/internal/cluster/join"),
     ("POST", "/internal/cluster/join/commit"),
     ("POST", "/internal/cluster/join/undo"),

@@ -24,6 +24,7 @@ const ASK_EVERY: Duration = Duration::from_millis(50);
 /// Why it cannot have that name, or not now.
 pub async fn rename(server: &Server, by: &str, from: &MemberName, to: &MemberName) -> Result<(), ApiError> {
     let replica = &server.replica;
+    replica.member(from)?;
     if !replica.is_clustered()? {
         return Err(ApiError::bad_request("Clustering isn't enabled"));
     }
