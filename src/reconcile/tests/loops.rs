@@ -322,8 +322,8 @@ async fn the_rollback_needs_none_of_the_leaders_other_duties() {
     alone.store.shutdown().await;
 }
 
-/// The median time from the request for an object until it has converged.
-async fn p50_of_creation(alone: &Alone, kind: &str, placement_policy: PlacementPolicy, spec: &str) -> Duration {
+/// The time from the request for an object until it has converged, of the fastest tenth: a busy machine delays some, a timer all.
+async fn p10_of_creation(alone: &Alone, kind: &str, placement_policy: PlacementPolicy, spec: &str) -> Duration {
     let spec: crate::model::Spec = serde_json::from_str(spec).expect("a spec");
     let is_placed = placement_policy != PlacementPolicy::Record;
     let mut took = Vec::new();
@@ -347,17 +347,17 @@ async fn p50_of_creation(alone: &Alone, kind: &str, placement_policy: PlacementP
         took.push(begun.elapsed());
     }
     took.sort();
-    took[took.len() / 2]
+    took[took.len() / 10]
 }
 
 #[tokio::test]
 async fn a_quick_change_takes_little_longer_than_its_two_entries() {
     let alone = Alone::new().await;
-    let entry = p50_of_creation(&alone, "profile", PlacementPolicy::Record, "{}").await;
-    let pool = p50_of_creation(&alone, "storage-pool", PlacementPolicy::Everywhere, r#"{"driver": "dir"}"#).await;
+    let entry = p10_of_creation(&alone, "profile", PlacementPolicy::Record, "{}").await;
+    let pool = p10_of_creation(&alone, "storage-pool", PlacementPolicy::Everywhere, r#"{"driver": "dir"}"#).await;
     let spec = r#"{"config": {"ipv4.address": "none", "ipv6.address": "none"}}"#;
-    let bridge = p50_of_creation(&alone, "network", PlacementPolicy::Everywhere, spec).await;
-    println!("p50: one entry {entry:?}, a pool {pool:?}, a bridge {bridge:?}");
+    let bridge = p10_of_creation(&alone, "network", PlacementPolicy::Everywhere, spec).await;
+    println!("p10: one entry {entry:?}, a pool {pool:?}, a bridge {bridge:?}");
     // A report that waited for others would take 50 ms more.
     let most = entry * 4 + Duration::from_millis(20);
     assert!(pool.max(bridge) < most, "an entry {entry:?}, a pool {pool:?}, a bridge {bridge:?}");
