@@ -24,7 +24,8 @@ impl Plan {
         context: &Context<'_>,
         rng: &mut dyn Rng,
     ) -> Self {
-        let is_planned = |key: &Key| self.changes.iter().any(|change| change.key == *key);
+        let planned: BTreeSet<Key> = self.changes.iter().map(|change| change.key.clone()).collect();
+        let is_planned = |key: &Key| planned.contains(key);
         let declared = state.objects.values().filter(|object| object.applied.is_some());
         let changed = drift(declared, state, context, rng).into_iter().map(|change| change.key);
         let changed: BTreeSet<Key> = changed.filter(|key| !is_planned(key) && state.get(key).is_some()).collect();

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::kinds::records::history::{PriorObject, PriorObjects};
 use crate::kinds::{self, Prune, Rng};
 use crate::model::{
-    Change, ClusterState, Command, Declared, Desired, Finding, Key, Management, MemberName, Object, PartialState,
-    Phase, ReadSet, Revision, Spec, Timestamp, Write,
+    Change, ClusterState, Command, Declared, Desired, Expect, Finding, Key, Management, MemberName, Object,
+    PartialState, Phase, ReadSet, Revision, Spec, Timestamp, Write,
 };
 use crate::plan::change::{Action, MemberRow, PlannedChange};
 use crate::plan::compute::plan;
@@ -15,6 +15,7 @@ use crate::plan::export::declare;
 use crate::plan::lxd::{self, ApiRequest, Stamp};
 use crate::plan::report::{Plan, Summary};
 use crate::plan::rules::order::order;
+use crate::plan::rules::{ownership, references};
 
 /// The objects as they were before the first of some applies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -121,8 +122,15 @@ pub fn revert(
     let mut after = state.clone();
     plan.imagine(&mut after);
     let mut findings = Vec::new();
-    for key in past.created_since(state) {
-        match removal(&key, &after, context) {
+    let created = past.created_since(state);
+    let users = references::users(&created, &after);
+    for key in created {
+        // Most objects concern no other one. To search the whole state for each would take minutes for thousands.
+        let is_alone =
+            !users.contains_key(&key) && kinds::companion(&key).is_none() && ownership::owner(&key).is_none();
+        let alone = after.get(&key).filter(|_| is_alone).map(|object| [(key.clone(), object.clone())].into());
+        let alone = alone.map(|objects| ClusterState { revision: after.revision, objects });
+        match removal(&key, alone.as_ref().unwrap_or(&after), context) {
             Ok(write) => {
                 plan.add_removal(&key, state, write);
                 after.objects.remove(&key);
@@ -133,10 +141,23 @@ pub fn revert(
     if !findings.is_empty() {
         return Err(findings);
     }
+    plan.planned_write.expect = joined(std::mem::take(&mut plan.planned_write.expect));
     plan.unchanged = past.objects.len().saturating_sub(plan.changes.len());
     plan.summary = Summary::of(plan.changes.iter());
     plan.digest = plan.digest();
     Ok(plan)
+}
+
+/// One precondition for each object.
+fn joined(all: Vec<Expect>) -> Vec<Expect> {
+    let mut by_key: BTreeMap<Key, Expect> = BTreeMap::new();
+    for new in all {
+        match by_key.get_mut(&new.key) {
+            Some(known) => known.join(new),
+            None => drop(by_key.insert(new.key.clone(), new)),
+        }
+    }
+    by_key.into_values().collect()
 }
 
 fn removal(key: &Key, after: &ClusterState, context: &Context<'_>) -> Result<Write, lxd::Refusal> {
@@ -211,12 +232,7 @@ impl Plan {
             is_undone: true,
             ..PlannedChange::of(object, Action::Delete)
         });
-        for new in write.expect {
-            match self.planned_write.expect.iter_mut().find(|known| known.key == new.key) {
-                Some(known) => known.join(new),
-                None => self.planned_write.expect.push(new),
-            }
-        }
+        self.planned_write.expect.extend(write.expect);
         self.planned_write.changes.extend(write.changes);
     }
 }

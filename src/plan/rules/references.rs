@@ -45,11 +45,14 @@ pub fn depends_on_users(put: &Put, state: &ClusterState) -> bool {
 /// The users of each object: the objects that refer to it or belong to it.
 pub fn users(keys: &[Key], state: &ClusterState) -> BTreeMap<Key, Vec<Key>> {
     let mut users: BTreeMap<Key, Vec<Key>> = BTreeMap::new();
+    let mut namesakes: BTreeMap<Key, Vec<&Key>> = BTreeMap::new();
+    keys.iter().for_each(|key| namesakes.entry(key.unlocated()).or_default().push(key));
     for object in state.objects.values() {
         let named =
             references_of(object).into_iter().map(|key| effective_key(&key, |project| stored_features(project, state)));
         for reference in named.chain(project_of(&object.key)) {
-            for target in keys.iter().filter(|key| refers_to(object, &reference, key)) {
+            let candidates = namesakes.get(&reference.unlocated()).into_iter().flatten().copied();
+            for target in candidates.filter(|key| refers_to(object, &reference, key)) {
                 let users = users.entry(target.clone()).or_default();
                 if users.last() != Some(&object.key) {
                     users.push(object.key.clone());
