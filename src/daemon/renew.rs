@@ -64,7 +64,8 @@ async fn renewed(server: &Server, record: &Object) -> bool {
 mod tests {
     use super::*;
     use crate::model::Spec;
-    use crate::service::SCHEMA;
+
+    const SCHEMA: u64 = crate::model::Level::NEWEST.0;
 
     #[test]
     fn a_record_of_another_version_or_level_or_without_its_extensions_is_not_current() {

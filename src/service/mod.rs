@@ -47,7 +47,6 @@ pub use access::connection_limits::ConnectionLimits;
 pub use access::credentials::{Credentials, Pair};
 pub use access::strangers::Strangers;
 pub use access::trust::{CLUSTER_CERTIFICATE, Trust, changes as changes_of_trust};
-pub use cluster::admission::SCHEMA;
 pub use cluster::agreement::check as check_agreement;
 pub use cluster::configuration::configuration;
 pub use cluster::lifecycle::{ClusterLifecycle, LeaveReason, LifecycleFuture};

@@ -12,7 +12,7 @@ use crate::daemon::certificate;
 use crate::model::{Desired, Key, MemberName, Secret};
 use crate::service::access::trust::CLUSTER_CERTIFICATE;
 use crate::service::objects::records;
-use crate::service::{EXTENSIONS, SCHEMA, commit_once};
+use crate::service::{EXTENSIONS, commit_once};
 
 /// A copied certificate and its key.
 type Copied = (String, String);
@@ -182,7 +182,7 @@ async fn a_join_that_was_undone_has_given_no_key_and_its_token_is_still_valid() 
         desired: Desired::default(),
         architecture: String::new(),
         version: String::new(),
-        schema: SCHEMA,
+        schema: crate::model::Level::NEWEST.0,
         api_extensions: EXTENSIONS.count,
         extensions_digest: EXTENSIONS.digest.clone(),
         failure_domain: String::new(),

@@ -18,7 +18,7 @@ use crate::daemon::certificate;
 use crate::http::router;
 use crate::model::{Desired, Key, MemberName, Revision, Secret};
 use crate::service::objects::records;
-use crate::service::{EXTENSIONS, Pair, SCHEMA, commit_once};
+use crate::service::{EXTENSIONS, Pair, commit_once};
 
 /// The routes that are open to strangers. Each addition needs a reason in the same change.
 const OPEN: [(&str, &str); 10] = [
@@ -91,7 +91,7 @@ async fn begin_to_join(machine: &Machine, pair: &Pair) {
         desired: Desired::default(),
         architecture: String::new(),
         version: String::new(),
-        schema: SCHEMA,
+        schema: crate::model::Level::NEWEST.0,
         api_extensions: EXTENSIONS.count,
         extensions_digest: EXTENSIONS.digest.clone(),
         failure_domain: String::new(),

@@ -15,9 +15,6 @@ use crate::service::objects::records;
 use crate::service::replica::Replica;
 use crate::service::server::Server;
 
-/// The level of commands that this program speaks. LXD calls it the schema version.
-pub const SCHEMA: u64 = Level::NEWEST.0;
-
 /// The field of a pending member's record with the operation of its token. The joiner could leave the token out of its
 /// request to commit, and use it again.
 pub const JOIN_TOKEN: &str = "join_token";
