@@ -55,6 +55,8 @@ async fn admit(server: &Arc<Server>, request: Request, next: Next) -> Result<Res
     refuse_while_joining(server, &caller, &request)?;
     let only_reads = request.method() == Method::GET || request.uri().path() == paths::OBJECTS;
     if server.peers.is_isolated && !only_reads && request.uri().path() != paths::PLAN {
+        // A client that is still sending would see a broken connection instead of the reason.
+        let _unwanted = server.bodies.read(request.into_body(), limit).await;
         return Err(ApiError::conflict("this is a copy of a backup, made for inspection: it can only be read"));
     }
     if request.body().is_end_stream() {
