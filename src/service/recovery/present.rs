@@ -41,6 +41,15 @@ fn take_over(object: &mut Object, now: &Object) {
         config.remove(TRUST_PASSWORD);
         config.extend(now.spec.config().remove_entry(TRUST_PASSWORD));
         object.spec.set_config(&config);
+        // As drift, the old password could be put back.
+        if let Some(applied) = &mut object.applied {
+            let mut declared = applied.config();
+            if declared.value(TRUST_PASSWORD) != config.value(TRUST_PASSWORD)
+                && declared.remove(TRUST_PASSWORD).is_some()
+            {
+                applied.set_config(&declared);
+            }
+        }
     } else if has_files && object.uid == now.uid && places(object) != places(now) {
         object.placements.clone_from(&now.placements);
         (object.phase, object.generation) = (now.phase, object.generation.max(now.generation).next());
