@@ -30,7 +30,7 @@ demo: packages toolchain
 test: packages toolchain
 	cargo fmt --check
 	cargo clippy --all-targets -- -D warnings
-	cargo test
+	cargo test --no-fail-fast
 
 # Licences, doubled crates and where crates come from; known holes and crates that nobody keeps, where the database of
 # advisories can be had. cargo-deny is built once, without optimising: it runs for a second.
@@ -102,7 +102,7 @@ ui: packages toolchain
 	cargo test --test cluster ui::long -- --ignored --nocapture --test-threads 1
 
 # The tests of the web page drive a browser.
-test ui: PACKAGES += chromium curl openssl
+test ui: PACKAGES += chromium curl openssl python3
 
 # Sends backups and an image to a real LXD, and takes its backups in. Less than a minute.
 .PHONY: interop

@@ -104,7 +104,8 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         let arguments = ["daemon", "--host", "fake", "--state-dir", &refused, "--source-user", "no-such-user"];
         assert!(lab.nodes[0].run_exit(&arguments, 1).contains("there is no user `no-such-user` on this machine"));
 
-        lab.nodes[0].start_with(&["--host", "fake", "--source-memory-mib", "192"]);
+        // The reader gives way to everything else, and would starve beside other tests.
+        lab.nodes[0].start_as(&["nice", "-n", "-12"], &["--host", "fake", "--source-memory-mib", "192"]);
         lab.nodes[0].wait_ready();
         let site = closed_site(lab);
         write(&site.join("base/a.yaml"), &profile(1));

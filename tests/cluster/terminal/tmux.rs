@@ -21,7 +21,7 @@ impl Terminal {
         let programs = Path::new(env!("CARGO_BIN_EXE_seedbed")).parent().expect("its directory").display();
         let dir = node.state_dir.display();
         let shell =
-            format!("cd {dir}/.. && env -i TERM=screen PS1='% ' PATH={programs}:/bin SEEDBED_DIR={dir} /bin/sh");
+            format!("cd '{dir}/..' && env -i TERM=screen PS1='% ' PATH='{programs}:/bin' SEEDBED_DIR='{dir}' /bin/sh");
         let terminal = Self { socket: node.state_dir.with_extension("tmux") };
         terminal.tmux(&["new-session", "-d", "-x", width, "-y", "24", &shell]);
         terminal.shows(&["%"]);
