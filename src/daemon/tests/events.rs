@@ -147,6 +147,11 @@ async fn a_listener_hears_of_its_project_and_of_the_types_that_it_wants() {
         assert_eq!(refused.status(), Some(400), "{refused}");
     }
     client.post::<Value>("/1.0/projects", &json!({"name": "shop"})).await.expect("created");
+    // Events come a moment after their entries, and in order. Those of the project must have passed.
+    let mut all = listen(&machine).await;
+    client.post::<Value>("/1.0/profiles", &json!({"name": "mark"})).await.expect("created");
+    client.delete::<Value>("/1.0/profiles/mark").await.expect("deleted");
+    until(&mut all, "profile-deleted").await;
     let mut shop = client.websocket("/1.0/events?type=lifecycle&project=shop").await.expect("events");
     let mut default = client.websocket("/1.0/events?type=operation").await.expect("events");
     client.post::<Value>("/1.0/profiles", &json!({"name": "web"})).await.expect("created");
