@@ -109,6 +109,11 @@ fn run(
 fn leave_the_daemon(command: &mut Command, has_terminal: bool) {
     let prepare = move || {
         setsid()?;
+        // A daemon that was started with `&` or `nohup` ignores these, and Ctrl-C would do nothing in the container.
+        for signal in [libc::SIGHUP, libc::SIGINT, libc::SIGQUIT] {
+            // SAFETY: no handler is installed, and the call is allowed between fork and exec.
+            unsafe { libc::signal(signal, libc::SIG_DFL) };
+        }
         if has_terminal {
             // SAFETY: the standard input of the child is its terminal, and stays open.
             ioctl_tiocsctty(unsafe { BorrowedFd::borrow_raw(libc::STDIN_FILENO) })?;
