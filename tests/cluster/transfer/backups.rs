@@ -46,7 +46,11 @@ fn an_instance_comes_back_from_its_backup_and_from_its_image() {
         let shown = run(lab, &["image show early"]);
         assert!(shown.contains("os: Busybox") && shown.contains("release: first"), "{shown}");
         one.run_ok(&["publish", "c3", "--alias", "ours"]);
-        assert_eq!(run(lab, &["publish c1 --force --alias late", "launch late c5", "exec c5 -- cat /notes"]), "late");
+        // With the files of c3, in the same second and without a property of its own it would be the same image.
+        assert_eq!(
+            run(lab, &["publish c1 --force --alias late release=last", "launch late c5", "exec c5 -- cat /notes"]),
+            "late"
+        );
         only_what_nobody_needs_is_cleaned_up(lab);
     });
 }
