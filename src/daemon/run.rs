@@ -61,6 +61,7 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
     let mut interrupt =
         signal(SignalKind::interrupt()).map_err(|source| DaemonError::disk("wait for signals of", "/", source))?;
     limits::prepare();
+    tokio::spawn(limits::trim_after_growth());
     let notify_socket = options.notify_socket.clone();
     let daemon = Daemon::start(options).await?;
     if let Some(socket) = notify_socket {

@@ -1,5 +1,7 @@
 //! Process limits and memory protection of the daemon.
 
+use std::time::Duration;
+
 use rustix::process::{DumpableBehavior, Resource, Rlimit, getrlimit, set_dumpable_behavior, setrlimit};
 
 /// Raises the limit of open files to the hard limit. Keeps the memory, which has keys, out of core dumps and away from
@@ -35,6 +37,43 @@ fn return_large_blocks() {
 /// Other allocators have no such setting.
 #[cfg(not(target_env = "gnu"))]
 fn return_large_blocks() {}
+
+/// How often the daemon looks whether it has grown.
+const TRIM_EVERY: Duration = Duration::from_secs(2);
+/// Less growth is not worth a walk through the heaps.
+const TRIM_PAGES_MIN: u64 = 64;
+
+/// Returns free pages to the system after the process has grown, for as long as it runs. By itself the allocator returns only
+/// the end of a heap, so a member would stay as large as its largest apply.
+pub async fn trim_after_growth() {
+    let (mut trimmed_pages, mut was_growing) = (0, false);
+    loop {
+        tokio::time::sleep(TRIM_EVERY).await;
+        let is_growing = resident_pages() >= trimmed_pages + TRIM_PAGES_MIN;
+        // What was still in use at the last time may be free now.
+        if is_growing || was_growing {
+            trim();
+            trimmed_pages = resident_pages();
+        }
+        was_growing = is_growing;
+    }
+}
+
+fn resident_pages() -> u64 {
+    let sizes = std::fs::read_to_string("/proc/self/statm").unwrap_or_default();
+    sizes.split(' ').nth(1).and_then(|pages| pages.parse().ok()).unwrap_or_default()
+}
+
+#[cfg(target_env = "gnu")]
+#[expect(unsafe_code, reason = "the allocator has no other way to do this")]
+fn trim() {
+    // SAFETY: only free pages are touched, under the allocator's own locks.
+    unsafe { libc::malloc_trim(0) };
+}
+
+/// Other allocators do this by themselves.
+#[cfg(not(target_env = "gnu"))]
+fn trim() {}
 
 /// The limit of open files of this process.
 pub fn files_max() -> u64 {
