@@ -27,6 +27,8 @@ const SILENT_MS_MAX: u64 = 2_000;
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 const RESET_LIMIT: Duration = Duration::from_secs(120);
+/// A member that was lost a moment ago still counts as reachable. If it lives, it finds out about its removal by itself.
+const FORCED_RESET_LIMIT: Duration = Duration::from_secs(5);
 
 /// Whether the member takes part in its removal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,8 +64,9 @@ pub async fn remove(server: &Server, caller: &Caller, name: &MemberName, force: 
         // After a forced removal the objects stay on the machine for inspection.
         Force::Yes => Vec::new(),
     };
+    let limit = if force == Force::Yes { FORCED_RESET_LIMIT } else { RESET_LIMIT };
     // The certificate of the member is unknown once it is removed.
-    let client = server.peers.client(&address, Channel::Calls).map(|client| client.with_timeout(RESET_LIMIT));
+    let client = server.peers.client(&address, Channel::Calls).map(|client| client.with_timeout(limit));
     match force {
         Force::No => forget(server, caller, &record).await?,
         // The member still has the private key of the shared certificate.
