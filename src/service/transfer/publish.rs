@@ -94,11 +94,26 @@ impl Publication {
         while let count @ 1.. = archive.read(&mut chunk).await.map_err(|cause| ApiError::failed(cause.to_string()))? {
             upload.write(ImagePart::Metadata, &chunk[..count]).await.map_err(failed)?;
             done += count as u64;
-            handle.show(
-                "create_image_from_container_pack_progress",
-                format!("packing: {}", ByteSize(done - done % SHOWN_BYTES)),
-            );
+            handle.show("create_image_from_container_pack_progress", progress(done));
         }
         add(server, by, &self.project, (upload, &self.request), handle).await
+    }
+}
+
+fn progress(done_bytes: u64) -> String {
+    match done_bytes - done_bytes % SHOWN_BYTES {
+        0 => "packing".to_owned(),
+        bytes => format!("packing: {}", ByteSize(bytes)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_progress_has_a_size_only_after_its_first_step() {
+        assert_eq!(progress(SHOWN_BYTES - 1), "packing");
+        assert_eq!(progress(2 * SHOWN_BYTES + 1), "packing: 32MiB");
     }
 }
