@@ -13,7 +13,7 @@ profiles:
 
 const LISTS: &str = "list, status, history, drift, explain, get network, cluster list, cluster list-tokens, \
     cluster group list, config trust list, config trust list-tokens, image list, image alias list, storage list, \
-    project list, source list, hold list, audit list, operation list, warning list, webhook list";
+    project list, source list, hold list, audit list, audit verify, operation list, warning list, webhook list";
 
 #[test]
 fn lists_are_filtered_sorted_and_cut_in_every_format_and_fit_a_narrow_terminal() {

@@ -4,21 +4,20 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 
 const OPTIONS: [&str; 3] = ["columns", "sort", "filter"];
 
-/// Commands of the top level that show a list without being called so.
-const OTHER_LISTS: [&str; 6] = ["doctor", "drift", "explain", "get", "history", "status"];
+/// Commands that show a list without being called so.
+const OTHER_LISTS: [&str; 7] = ["audit verify", "doctor", "drift", "explain", "get", "history", "status"];
 
 /// Adds the options to these commands, and to every command that is called `list` or `list-…`.
 pub fn with_list_options(program: Command) -> Command {
-    below(program).mut_subcommands(|command| match OTHER_LISTS.iter().any(|name| *name == command.get_name()) {
-        true => command.args(options()),
-        false => command,
-    })
+    below(program, "")
 }
 
-fn below(parent: Command) -> Command {
-    parent.mut_subcommands(|command| match command.get_name().split('-').next() == Some("list") {
-        true => command.args(options()),
-        false => below(command),
+fn below(parent: Command, prefix: &str) -> Command {
+    parent.mut_subcommands(|command| {
+        let path = format!("{prefix}{}", command.get_name());
+        let is_list = command.get_name().split('-').next() == Some("list") || OTHER_LISTS.contains(&path.as_str());
+        let command = below(command, &format!("{path} "));
+        if is_list { command.args(options()) } else { command }
     })
 }
 
