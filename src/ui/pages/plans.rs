@@ -12,7 +12,7 @@ use crate::status::StatusView;
 use crate::ui::budget::Excerpt;
 use crate::ui::layout::Page;
 use crate::ui::links;
-use crate::ui::parts::{action, badge, button, empty, heading, table, text, time, timestamp, who};
+use crate::ui::parts::{action, badge, button, empty, heading, known, table, text, time, timestamp, who};
 use crate::ui::visit::{Visit, typed};
 
 const LINES_MAX: usize = 500;
@@ -26,7 +26,7 @@ pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
         @for plan in &plans {
             tr {
                 th scope="row" { a href=(links::item("plans", text(plan, "name"))) { (text(plan, "name")) } }
-                td { (badge(text(plan, "standing"))) }
+                td { (badge(&known(visit, text(plan, "standing")))) }
                 td { (text(plan, "title")) }
                 td { (who(text(plan, "by"))) }
                 td { (time(&visit.moment, timestamp(text(plan, "expires_at")))) }
@@ -47,7 +47,11 @@ pub async fn saved(visit: &Visit, name: &str) -> Result<Page, ApiError> {
     let file: Value = visit.get(&path).await?;
     let obstacle = match &visit.outdated {
         Some(outdated) => Some(outdated.to_string()),
-        None => visit.post(&format!("{path}/check"), Value::Null).await.err().map(|error| error.message),
+        None => match visit.post(&format!("{path}/check"), Value::Null).await {
+            // That says nothing about the plan, and the page of a failure tries again by itself.
+            Err(error) if error.status == 503 => return Err(error),
+            checked => checked.err().map(|error| error.message),
+        },
     };
     let plan: Plan = typed(file.clone())?;
     let lines = plan_lines(visit, &plan, text(&file["saved"], "title"));
@@ -63,7 +67,7 @@ pub async fn saved(visit: &Visit, name: &str) -> Result<Page, ApiError> {
         }
     };
     let data = json!({"saved": file["saved"], "signature": signature, "obstacle": obstacle, "lines": lines});
-    Ok(Page::new(&title, data, body).still())
+    Ok(still_once_current(visit, Page::new(&title, data, body)))
 }
 
 pub async fn back(visit: &Visit, revision: u64) -> Result<Page, ApiError> {
@@ -77,7 +81,12 @@ pub async fn back(visit: &Visit, revision: u64) -> Result<Page, ApiError> {
         (listing(visit, &lines))
         @if !plan.is_empty() { div class="actions" { (action(visit, "back", &seen, &controls("Go back"))) } }
     };
-    Ok(Page::new(&title, json!({"digest": plan.digest, "lines": lines}), body).still())
+    Ok(still_once_current(visit, Page::new(&title, json!({"digest": plan.digest, "lines": lines}), body)))
+}
+
+/// A plan must not change while it is read. Without a leader it has no buttons, and waits for one.
+fn still_once_current(visit: &Visit, page: Page) -> Page {
+    if visit.outdated.is_some() { page } else { page.still() }
 }
 
 fn plan_lines(visit: &Visit, plan: &Plan, title: &str) -> Excerpt<String> {
