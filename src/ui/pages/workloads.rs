@@ -44,8 +44,23 @@ pub async fn instances(visit: &Visit) -> Result<Page, ApiError> {
             Err(error) => return Err(error),
         }
     }
+    mark_unknown(visit, &mut all).await?;
     let words = ("Instances", Instance::KIND, "seedbed launch IMAGE NAME");
     Ok(render(visit, words, &["Addresses", "Memory", "Snapshots"], all))
+}
+
+/// LXD's API says `Error` for the instances of a silent member, although they may well be running.
+async fn mark_unknown(visit: &Visit, all: &mut [Workload]) -> Result<(), ApiError> {
+    let keys: Vec<Key> = all.iter().filter(|it| Tone::of(&it.status) == Tone::Bad).map(|it| it.key.clone()).collect();
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let reply = visit.backend.objects(keys).await?;
+    let view = StatusView::of(&reply, &[]);
+    for instance in all.iter_mut().filter(|it| view.silent.contains_key(it.location.as_str())) {
+        instance.status = String::from("unknown");
+    }
+    Ok(())
 }
 
 fn instance(visit: &Visit, listed: &Value) -> Workload {
