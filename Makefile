@@ -95,11 +95,14 @@ oracle: packages toolchain
 	cargo test --test oracle -- --ignored record --nocapture
 	cargo test --test oracle
 
-# The web page with 10,000 objects, and its pictures for docs/pictures, which are left in target/tmp. Some minutes.
+# The web page with 10,000 objects, in outages and under axe-core, and its pictures for docs/pictures, which are left in
+# target/tmp. Some minutes.
+AXE_VERSION := 4.14.1
 .PHONY: ui
-ui: PACKAGES += fonts-inter
+ui: PACKAGES += fonts-inter $(if $(shell command -v npm),,npm)
 ui: packages toolchain
-	cargo test --test cluster ui::long -- --ignored --nocapture --test-threads 1
+	npm install --prefix target/axe --ignore-scripts --no-audit --no-fund axe-core@$(AXE_VERSION)
+	cargo test --test cluster ui:: -- --ignored --nocapture --test-threads 1
 
 # The tests of the web page drive a browser.
 test ui: PACKAGES += chromium curl openssl python3

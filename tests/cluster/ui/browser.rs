@@ -99,16 +99,28 @@ impl Browser {
         self.wait(&format!(r"document.body.innerText.replace(/\s+/g, ' ').includes({})", json!(text)));
     }
 
-    /// Opens a path. The browser gives a request up when an address of its machine changes, so it tries again.
+    /// Opens a path, and waits until its page is current.
     #[track_caller]
     pub fn open(&mut self, path: &str) {
+        self.load(path);
+        self.arrive();
+    }
+
+    /// Opens a path. The browser gives a request up when an address of its machine changes, so it tries again.
+    #[track_caller]
+    pub fn load(&mut self, path: &str) {
         self.value("window.isLeft = true");
         let target = json!({"url": format!("{}{path}", self.origin)});
         assert!(
             (0..3).any(|_| self.call("Page.navigate", target.clone())["errorText"].is_null()),
             "cannot open {path}"
         );
-        self.arrive();
+        self.wait("!window.isLeft");
+    }
+
+    /// The HTTP status of the page.
+    pub fn status(&mut self) -> Value {
+        self.value("performance.getEntriesByType('navigation')[0].responseStatus")
     }
 
     /// Clicks the first button or link with this text, and waits for the next page.

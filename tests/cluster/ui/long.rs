@@ -1,4 +1,4 @@
-//! What `make ui` runs.
+//! The page with many objects, and its pictures.
 
 use std::time::Instant;
 
@@ -8,9 +8,6 @@ use serde_json::json;
 
 use super::browser::Browser;
 use super::{screens, sh, with_site};
-
-/// The HTTP status of the page.
-const STATUS: &str = "performance.getEntriesByType('navigation')[0].responseStatus";
 
 #[test]
 #[ignore = "takes a minute: make ui"]
@@ -36,7 +33,7 @@ fn ten_thousand_objects_make_small_pages_with_the_worst_first() {
             browser.open(&path);
             let elements = browser.value("document.querySelectorAll('*').length").as_u64().expect("a number");
             println!("{name}: {elements} elements in {:?}: {}", begun.elapsed(), browser.value("document.title"));
-            assert_eq!(browser.value(STATUS), 200, "{name}");
+            assert_eq!(browser.status(), 200, "{name}");
             assert!(elements < 2000, "{name}");
         }
     });
@@ -44,7 +41,7 @@ fn ten_thousand_objects_make_small_pages_with_the_worst_first() {
 
 #[test]
 #[ignore = "makes the pictures of the documentation: make ui"]
-fn every_screen_is_pictured_and_opens_with_a_silent_member() {
+fn every_screen_is_pictured() {
     with_site(|lab| {
         let browser = &mut Browser::signed_in(lab, &lab.nodes[0]);
         for (name, path, text) in screens(lab) {
@@ -60,11 +57,6 @@ fn every_screen_is_pictured_and_opens_with_a_silent_member() {
         picture(browser, "silent");
         browser.screen(390, "light");
         picture(browser, "phone");
-        for (name, path, _) in screens(lab) {
-            browser.open(&path);
-            assert_eq!(browser.value(STATUS), 200, "{name}: {}", browser.value("document.body.innerText"));
-            browser.audit();
-        }
     });
 }
 

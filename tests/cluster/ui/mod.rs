@@ -1,9 +1,11 @@
 //! The web page on three members: in a browser, and as an intruder meets it.
 
 mod access;
+mod axe;
 mod browser;
 mod long;
 mod operator;
+mod outages;
 
 use std::path::Path;
 use std::process::Command;
