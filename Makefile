@@ -107,7 +107,7 @@ ui: packages toolchain
 # The tests of the web page drive a browser.
 test ui: PACKAGES += chromium curl openssl python3
 
-# Sends backups and an image to a real LXD, and takes its backups in. Less than a minute.
+# Sends backups and an image to a real LXD, takes its backups in, and validates against it. Less than a minute.
 .PHONY: interop
 interop: PACKAGES += lxd xz-utils
 interop: packages toolchain

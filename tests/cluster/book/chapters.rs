@@ -111,7 +111,9 @@ fn errors_are_as_the_book_shows_them() {
 #[test]
 fn clients_and_files_of_lxd_are_taken() {
     with_cluster(1, "fake", |lab| {
-        follow(lab, Page::read("docs/lxd-and-incus.md"));
+        for heading in ["LXD's client", "Checking their preseed files"] {
+            follow(lab, Page::section("docs/lxd-and-incus.md", heading));
+        }
         let mut page = Page::read("docs/access.md");
         page.run_until(lab, "seedbed config trust add");
         let token = page.run(&lab.nodes[0], "seedbed config trust add");

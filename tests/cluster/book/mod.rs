@@ -22,6 +22,7 @@ mod chapters;
 mod examples;
 mod markdown;
 mod page;
+mod real_lxd;
 mod remote;
 mod rules;
 mod setup;
