@@ -37,9 +37,9 @@ pub use registry::resolve::{effective_key_of, inputs_of, is_local, local_of};
 pub use registry::seeded_rng::SeededRng;
 pub use registry::{
     ActOutcome, Actuator, AnyActuator, Column, Completion, Export, Form, Handling, Input, InputContent, Inputs, Intent,
-    Kind, Local, MemberAddress, Need, Notice, ObjectChange, OtherObjects, Parent, Problem, Prune, Rename, Requirements,
-    Resource, Rng, Routes, Scope, Spot, StartOrder, Strength, Texts, TypedSpec, UnknownFields, ValueChange, Variants,
-    Words, Work, lenient, unless_held,
+    Kind, KindNames, Local, MemberAddress, Need, Notice, ObjectChange, OtherObjects, Parent, Problem, Prune, Rename,
+    Requirements, Resource, Rng, Routes, Scope, Spot, StartOrder, Strength, Texts, TypedSpec, UnknownFields,
+    ValueChange, Variants, Work, lenient, unless_held,
 };
 
 use crate::model::{Key, ProjectName, Spec};

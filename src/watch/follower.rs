@@ -8,8 +8,8 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::hints::Hints;
-use super::tracker::{Action, Counters, Event, Pace, Seen, Tracker, Verdict};
-use super::tree::{Digest, Look, Outcome, Tree, look};
+use super::tracker::{Action, Event, Observation, Tracker, TrackerCounters, Verdict, WatchTiming};
+use super::tree::{Digest, ReadOutcome, Tree, TreeRead, look};
 
 /// How often a tree is read in a row because new directories keep appearing. The next round covers the rest.
 const LOOKS_MAX: usize = 3;
@@ -23,7 +23,7 @@ pub enum Round {
     Load(Tree),
     /// Nothing can be loaded, with the reason. Reported once for each reason.
     Nothing(String),
-    /// The files keep changing for longer than [`Pace::settle_max`], with the reason. Reported once for each reason.
+    /// The files keep changing for longer than [`WatchTiming::settle_max`], with the reason. Reported once for each reason.
     Moving(String),
     /// The tree is the applied set again, after another result was reported.
     Unchanged(Digest),
@@ -41,22 +41,22 @@ pub struct Roots {
 
 impl Roots {
     /// Reads the roots, with a time limit.
-    pub async fn look(&self) -> Option<Look> {
+    pub async fn look(&self) -> Option<TreeRead> {
         match timeout(LOOK_LIMIT, self.begin()).await {
             Ok(look) => look.ok(),
             Err(_) => Some(too_slow()),
         }
     }
 
-    fn begin(&self) -> JoinHandle<Look> {
+    fn begin(&self) -> JoinHandle<TreeRead> {
         let Self { paths, top } = self.clone();
         tokio::task::spawn_blocking(move || look(&paths, top.as_deref()))
     }
 }
 
-fn too_slow() -> Look {
+fn too_slow() -> TreeRead {
     let why = format!("its file system did not answer within {} s", LOOK_LIMIT.as_secs());
-    Look { watch: BTreeSet::new(), outcome: Outcome::Nothing(why) }
+    TreeRead { watch: BTreeSet::new(), outcome: ReadOutcome::Nothing(why) }
 }
 
 /// Follows one set of roots.
@@ -69,14 +69,14 @@ pub struct Follower {
     tree: Option<Tree>,
     reported: Option<String>,
     moving_since: Option<Instant>,
-    pace: Pace,
+    pace: WatchTiming,
     /// The read in progress. One that hangs is awaited again, never started twice.
-    pending_read: Option<JoinHandle<Look>>,
+    pending_read: Option<JoinHandle<TreeRead>>,
 }
 
 impl Follower {
     /// Follows these directories or files. `known` is the digest of the set that is applied already.
-    pub fn new(roots: Roots, pace: Pace, known: Option<Digest>) -> Self {
+    pub fn new(roots: Roots, pace: WatchTiming, known: Option<Digest>) -> Self {
         Self {
             roots,
             pending_read: None,
@@ -98,7 +98,7 @@ impl Follower {
     }
 
     /// Counters since the start.
-    pub fn counters(&self) -> Counters {
+    pub fn counters(&self) -> TrackerCounters {
         self.tracker.counters()
     }
 
@@ -155,30 +155,30 @@ impl Follower {
             seen = self.read().await?;
         }
         match seen.outcome {
-            Outcome::Whole(tree) => {
+            ReadOutcome::Whole(tree) => {
                 self.moving_since = None;
                 let digest = tree.digest.clone();
                 self.tree = Some(tree);
-                self.step(Event::Seen(Seen::Whole(digest.clone())));
+                self.step(Event::Seen(Observation::Whole(digest.clone())));
                 let is_at_rest = self.tracker.is_known(&digest) && self.due != Action::Load;
                 let was_reported = is_at_rest && self.reported.take().is_some();
                 was_reported.then_some(Round::Unchanged(digest))
             }
-            Outcome::Moving(why) => {
-                self.step(Event::Seen(Seen::Moving));
+            ReadOutcome::Moving(why) => {
+                self.step(Event::Seen(Observation::Moving));
                 let since = *self.moving_since.get_or_insert_with(Instant::now);
                 let is_long = since.elapsed() >= self.pace.settle_max;
                 (is_long && self.is_news(&why)).then_some(Round::Moving(why))
             }
-            Outcome::Nothing(why) => {
+            ReadOutcome::Nothing(why) => {
                 self.moving_since = None;
-                self.step(Event::Seen(Seen::Nothing));
+                self.step(Event::Seen(Observation::Nothing));
                 self.is_news(&why).then_some(Round::Nothing(why))
             }
         }
     }
 
-    async fn read(&mut self) -> Option<Look> {
+    async fn read(&mut self) -> Option<TreeRead> {
         let pending_read = self.pending_read.get_or_insert_with(|| self.roots.begin());
         let done = timeout(LOOK_LIMIT, pending_read).await;
         if done.is_ok() {

@@ -31,7 +31,7 @@ pub struct Header {
 /// One line of a reply.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Said {
+pub enum ReplyLine {
     /// The child starts to parse the file with this number, counted through all roots; `null` means the rules for the
     /// whole set.
     Reading(Option<usize>),
@@ -119,16 +119,16 @@ pub fn serve(input: &mut impl Read, output: impl Write + Send) -> io::Result<()>
         roots.push(files);
     }
     let output = Mutex::new(BufWriter::new(output));
-    let send = |message: &Said| {
+    let send = |message: &ReplyLine| {
         let mut output = output.lock();
         serde_json::to_writer(&mut *output, message)?;
         output.write_all(b"\n")?;
         output.flush()
     };
     // An error here means that the daemon is gone; the last line reports it.
-    let report = |path: &str| drop(send(&Said::Reading(numbers.get(path).copied())));
+    let report = |path: &str| drop(send(&ReplyLine::Reading(numbers.get(path).copied())));
     let answer = Answer::from(load_with_progress(roots, &recipe, &report));
-    send(&Said::Read(answer))
+    send(&ReplyLine::Read(answer))
 }
 
 #[cfg(test)]
@@ -139,7 +139,7 @@ mod tests {
         RawSource { path: path.to_owned(), bytes: text.as_bytes().to_vec() }
     }
 
-    fn reply(roots: &[Vec<RawSource>], recipe: &Recipe) -> Vec<Said> {
+    fn reply(roots: &[Vec<RawSource>], recipe: &Recipe) -> Vec<ReplyLine> {
         let mut input = Header::of(roots, recipe).bytes().expect("a header");
         input.extend(roots.iter().flatten().flat_map(|file| file.bytes.clone()));
         let mut output = Vec::new();
@@ -150,7 +150,7 @@ mod tests {
 
     fn answer(roots: &[Vec<RawSource>], recipe: &Recipe) -> Answer {
         match reply(roots, recipe).pop() {
-            Some(Said::Read(answer)) => answer,
+            Some(ReplyLine::Read(answer)) => answer,
             other => panic!("no answer but {other:?}"),
         }
     }
@@ -176,8 +176,8 @@ mod tests {
         let reported: Vec<Option<usize>> = reply(&roots, &Recipe::default())
             .into_iter()
             .filter_map(|message| match message {
-                Said::Reading(number) => Some(number),
-                Said::Read(_) => None,
+                ReplyLine::Reading(number) => Some(number),
+                ReplyLine::Read(_) => None,
             })
             .collect();
         assert_eq!(reported.first(), Some(&Some(0)));

@@ -11,9 +11,9 @@ mod hints;
 mod ignored;
 mod program;
 mod resolve;
+mod scan;
 mod secret;
 mod set;
-mod survey;
 mod tracker;
 mod tree;
 
@@ -21,8 +21,8 @@ pub use follower::{Follower, Roots, Round};
 pub use program::RunAs;
 pub use secret::{Exec, Resolver, SecretFiles, SecretNames, resolve as resolve_secrets};
 pub use set::{Recipe, load, load_with_progress};
-pub use tracker::{Action, Counters, Elapsed, Event, Pace, Seen, Tracker, Verdict};
-pub use tree::{Digest, Look, Outcome, RawSource, Tree};
+pub use tracker::{Action, Elapsed, Event, Observation, Tracker, TrackerCounters, Verdict, WatchTiming};
+pub use tree::{Digest, RawSource, ReadOutcome, Tree, TreeRead};
 
 #[cfg(test)]
 mod tests;

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use tokio::time::timeout;
 
-use super::survey::is_temporary;
+use super::scan::is_temporary;
 use super::tree::look;
-use super::{Follower, Outcome, Pace, Recipe, Roots, Round, Tree, Verdict, load};
+use super::{Follower, ReadOutcome, Recipe, Roots, Round, Tree, Verdict, WatchTiming, load};
 
 /// Time limit for a result that must come.
 const PATIENCE: Duration = Duration::from_secs(90);
@@ -17,8 +17,8 @@ const PATIENCE: Duration = Duration::from_secs(90);
 const SILENCE: Duration = Duration::from_millis(600);
 
 /// Notifications only: the first poll is an hour away.
-fn by_hints() -> Pace {
-    Pace { quiet: Duration::from_millis(60), poll: Duration::from_secs(3600), ..Pace::default() }
+fn by_hints() -> WatchTiming {
+    WatchTiming { quiet: Duration::from_millis(60), poll: Duration::from_secs(3600), ..WatchTiming::default() }
 }
 
 fn roots(paths: &[PathBuf]) -> Roots {
@@ -167,7 +167,7 @@ async fn a_tree_is_not_loaded_while_files_still_come_in() {
     // A busy machine makes pauses that look like the end of the writes. The test is repeated then.
     for _ in 0..20 {
         let (shown, pause_max) = written_slowly().await;
-        if pause_max < Pace::default().quiet / 2 {
+        if pause_max < WatchTiming::default().quiet / 2 {
             assert_eq!(shown.matches("=new").count(), 40, "{shown}");
             return;
         }
@@ -179,7 +179,7 @@ async fn a_tree_is_not_loaded_while_files_still_come_in() {
 async fn written_slowly() -> (String, Duration) {
     let fixture = Fixture::new();
     fixture.write("site/00.yaml", "old");
-    let pace = Pace { quiet: Pace::default().quiet, ..by_hints() };
+    let pace = WatchTiming { quiet: WatchTiming::default().quiet, ..by_hints() };
     let mut follower = Follower::new(roots(&[fixture.path("site")]), pace, None);
     loaded(&mut follower).await;
     let site = fixture.path("site");
@@ -260,7 +260,7 @@ async fn a_single_file_and_its_replacement_are_followed() {
 async fn polling_goes_on_without_notifications() {
     let fixture = Fixture::new();
     fixture.write("site/a.yaml", "one");
-    let pace = Pace { poll: Duration::from_millis(100), ..by_hints() };
+    let pace = WatchTiming { poll: Duration::from_millis(100), ..by_hints() };
     let mut follower = Follower::new(roots(&[fixture.path("site")]), pace, None);
     loaded(&mut follower).await;
     // No content changes and no event comes: only the number of reads shows the polls.
@@ -273,7 +273,7 @@ async fn polling_goes_on_without_notifications() {
 fn names_and_contents_make_the_digest_and_times_do_not() {
     let fixture = Fixture::new();
     let digest = |name: &str| match look(&[fixture.path(name)], None).outcome {
-        Outcome::Whole(tree) => tree.digest,
+        ReadOutcome::Whole(tree) => tree.digest,
         other => panic!("{other:?}"),
     };
     fixture.write("one/ab.yaml", "c");
@@ -291,7 +291,7 @@ fn a_file_that_is_no_text_is_a_finding_and_keeps_its_place_in_the_digest() {
     let fixture = Fixture::new();
     fs::create_dir_all(fixture.path("site")).expect("a directory");
     fs::write(fixture.path("site/a.yaml"), b"caf\xe9").expect("a file");
-    let Outcome::Whole(tree) = look(&[fixture.path("site")], None).outcome else { panic!("no tree") };
+    let ReadOutcome::Whole(tree) = look(&[fixture.path("site")], None).outcome else { panic!("no tree") };
     let findings = load(tree, &Recipe::default()).findings;
     let reported: Vec<_> = findings.iter().map(|it| (it.code.as_str(), it.is_error())).collect();
     assert_eq!(reported.first(), Some(&("SB002", true)), "{reported:?}");
@@ -316,7 +316,7 @@ fn files_in_a_seedbedignore_are_not_read() {
     fixture.write("site/.seedbedignore", "k8s.yaml\ndrafts/\nsub/*\n");
     fixture.write("site/sub/.seedbedignore", "!keep.yaml\n");
     let read = || match look(&[fixture.path("site")], None).outcome {
-        Outcome::Whole(tree) => tree
+        ReadOutcome::Whole(tree) => tree
             .roots
             .iter()
             .flatten()
@@ -338,8 +338,8 @@ fn links_are_followed_below_the_root_and_nowhere_else() {
     fixture.write("shadow", "root:$6$hash");
     fixture.write("base/b.yaml", "base");
     let read = |top: Option<&Path>| match look(&[fixture.path("site")], top).outcome {
-        Outcome::Whole(tree) => shown(&tree),
-        Outcome::Moving(why) | Outcome::Nothing(why) => why,
+        ReadOutcome::Whole(tree) => shown(&tree),
+        ReadOutcome::Moving(why) | ReadOutcome::Nothing(why) => why,
     };
     let link = |target: &str| {
         let _absent = fs::remove_file(fixture.path("site/x.yaml"));
@@ -375,11 +375,11 @@ fn a_root_of_a_source_does_not_lead_out_of_it() {
     symlink(fixture.path("other/a.yaml"), fixture.path("site/b.yaml")).expect("a link");
     for name in ["prod", "b.yaml"] {
         let seen = look(&[fixture.path("site/base"), fixture.path("site").join(name)], Some(&fixture.path("site")));
-        let Outcome::Nothing(why) = seen.outcome else { panic!("{name} was read") };
+        let ReadOutcome::Nothing(why) = seen.outcome else { panic!("{name} was read") };
         assert!(why.contains("leads out of"), "{why}");
     }
     let own = look(&[fixture.path("site/b.yaml")], Some(&fixture.path("site/b.yaml")));
-    assert!(matches!(own.outcome, Outcome::Nothing(_)), "a link must not widen what a source may read");
+    assert!(matches!(own.outcome, ReadOutcome::Nothing(_)), "a link must not widen what a source may read");
 }
 
 #[test]
@@ -388,6 +388,6 @@ fn a_file_without_end_is_not_read_to_its_end() {
     let path = fixture.path("site/a.yaml");
     fs::create_dir_all(fixture.path("site")).expect("a directory");
     fs::File::create(&path).expect("a file").set_len(300 << 20).expect("a sparse file");
-    let Outcome::Nothing(why) = look(&[fixture.path("site")], None).outcome else { panic!("it was read") };
+    let ReadOutcome::Nothing(why) = look(&[fixture.path("site")], None).outcome else { panic!("it was read") };
     assert_eq!(why, "the manifests are larger than 64 MiB together");
 }

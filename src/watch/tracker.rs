@@ -14,7 +14,7 @@ pub type Elapsed = Duration;
 
 /// The waiting times of a tracker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Pace {
+pub struct WatchTiming {
     /// Debounce: a changed tree is read after this long without notifications.
     pub quiet: Duration,
     /// A tree that keeps changing is read after this long anyway.
@@ -25,7 +25,7 @@ pub struct Pace {
     pub retry: Duration,
 }
 
-impl Default for Pace {
+impl Default for WatchTiming {
     fn default() -> Self {
         Self {
             quiet: Duration::from_millis(700),
@@ -46,14 +46,14 @@ pub enum Event {
     /// The user requests a round now, even if nothing changed.
     Requested,
     /// The tree was read.
-    Seen(Seen),
+    Seen(Observation),
     /// The load has ended.
     Took(Verdict),
 }
 
 /// The result of a read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Seen {
+pub enum Observation {
     /// The whole tree, which did not change during the read.
     Whole(Digest),
     /// The tree changed during the read, or git is at work in it.
@@ -87,7 +87,7 @@ pub enum Action {
 /// The state of one watched tree.
 #[derive(Debug)]
 pub struct Tracker {
-    pace: Pace,
+    pace: WatchTiming,
     state: State,
     /// The last set that was loaded with a final verdict. Another load would change nothing.
     known: Option<Digest>,
@@ -95,12 +95,12 @@ pub struct Tracker {
     is_requested: bool,
     /// Temporary failures in a row.
     failures: u32,
-    counters: Counters,
+    counters: TrackerCounters,
 }
 
 /// Counters since the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counters {
+pub struct TrackerCounters {
     /// Reads of the tree.
     pub reads: u64,
     /// Reads that found the applied set.
@@ -132,13 +132,13 @@ enum Rest {
 
 impl Tracker {
     /// A tracker that reads at once. `known` is the digest of the applied set.
-    pub fn new(pace: Pace, known: Option<Digest>) -> Self {
+    pub fn new(pace: WatchTiming, known: Option<Digest>) -> Self {
         let state = State::Resting { until: Elapsed::ZERO };
-        Self { pace, state, known, is_requested: false, failures: 0, counters: Counters::default() }
+        Self { pace, state, known, is_requested: false, failures: 0, counters: TrackerCounters::default() }
     }
 
     /// Counters since the start.
-    pub fn counters(&self) -> Counters {
+    pub fn counters(&self) -> TrackerCounters {
         self.counters
     }
 
@@ -200,24 +200,24 @@ impl Tracker {
         Action::Look
     }
 
-    fn seen(&mut self, now: Elapsed, seen: Seen) -> Action {
+    fn seen(&mut self, now: Elapsed, seen: Observation) -> Action {
         let State::Looking { since, rest, is_stale } = self.state.clone() else { return self.next(now) };
         match seen {
-            Seen::Moving => self.settle_again(now, since, rest),
-            Seen::Nothing => {
+            Observation::Moving => self.settle_again(now, since, rest),
+            Observation::Nothing => {
                 self.is_requested = false;
                 self.rest(now, is_stale)
             }
-            Seen::Whole(digest) if self.known.as_ref() == Some(&digest) && !self.is_requested => {
+            Observation::Whole(digest) if self.known.as_ref() == Some(&digest) && !self.is_requested => {
                 self.counters.unchanged += 1;
                 self.failures = 0;
                 self.rest(now, is_stale)
             }
             // The read was complete, but changes go on: it is read again, until `settle_max` has passed.
-            Seen::Whole(_) if is_stale && now < since + self.pace.settle_max => {
+            Observation::Whole(_) if is_stale && now < since + self.pace.settle_max => {
                 self.settle_again(now, since, Rest::ByEvents)
             }
-            Seen::Whole(digest) => match rest {
+            Observation::Whole(digest) => match rest {
                 Rest::ByDigest(before) if before.as_ref() != Some(&digest) && self.known.as_ref() != Some(&digest) => {
                     self.state = State::Settling { since: now, news: now, rest: Rest::ByDigest(Some(digest)) };
                     self.next(now)
@@ -284,12 +284,12 @@ mod tests {
     }
 
     fn whole(text: &str) -> Event {
-        Event::Seen(Seen::Whole(digest(text)))
+        Event::Seen(Observation::Whole(digest(text)))
     }
 
     /// A tracker with `content` applied, at rest since 0.
     fn resting(content: &str) -> Tracker {
-        let mut tracker = Tracker::new(Pace::default(), Some(digest(content)));
+        let mut tracker = Tracker::new(WatchTiming::default(), Some(digest(content)));
         assert_eq!(tracker.step(ms(0), Event::Clock), Action::Look);
         assert_eq!(tracker.step(ms(0), whole(content)), Action::Wait(ms(20_000)));
         tracker
@@ -315,7 +315,7 @@ mod tests {
         let mut tracker = resting("same");
         let end = play(&mut tracker, &[(1_000, Event::Hint), (1_700, Event::Clock), (1_700, whole("same"))]);
         assert_eq!(end, Action::Wait(ms(21_700)));
-        assert_eq!(tracker.counters(), Counters { reads: 2, unchanged: 2, loads: 0 });
+        assert_eq!(tracker.counters(), TrackerCounters { reads: 2, unchanged: 2, loads: 0 });
     }
 
     #[test]
@@ -336,7 +336,7 @@ mod tests {
         tracker.step(ms(1_000), Event::Hint);
         for at in (2_000..60_000).step_by(1_000) {
             assert_eq!(tracker.step(ms(at), Event::Clock), Action::Look, "at {at}");
-            assert_eq!(tracker.step(ms(at), Event::Seen(Seen::Moving)), Action::Wait(ms(at + 700)));
+            assert_eq!(tracker.step(ms(at), Event::Seen(Observation::Moving)), Action::Wait(ms(at + 700)));
         }
     }
 
@@ -352,7 +352,7 @@ mod tests {
 
     #[test]
     fn the_first_look_must_read_the_same_twice_too() {
-        let mut tracker = Tracker::new(Pace::default(), None);
+        let mut tracker = Tracker::new(WatchTiming::default(), None);
         assert_eq!(tracker.step(ms(0), Event::Clock), Action::Look);
         assert_eq!(tracker.step(ms(0), whole("new")), Action::Wait(ms(700)));
         assert_eq!(play(&mut tracker, &[(700, Event::Clock), (700, whole("new"))]), Action::Load);
@@ -395,7 +395,7 @@ mod tests {
     #[test]
     fn a_vanished_tree_loads_nothing_and_is_looked_for_again() {
         let mut tracker = resting("old");
-        let gone = [(1_000, Event::Hint), (1_700, Event::Clock), (1_700, Event::Seen(Seen::Nothing))];
+        let gone = [(1_000, Event::Hint), (1_700, Event::Clock), (1_700, Event::Seen(Observation::Nothing))];
         assert_eq!(play(&mut tracker, &gone), Action::Wait(ms(21_700)));
         let back = play(&mut tracker, &[(2_000, Event::Hint), (2_700, Event::Clock), (2_700, whole("old"))]);
         assert_eq!(back, Action::Wait(ms(22_700)), "the same content is back: nothing to do");

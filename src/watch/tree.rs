@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use sha2::{Digest as _, Sha256};
 
-use super::survey::{Failed, Mark, Root, Survey, Unread};
+use super::scan::{Failed, FileStamp, Root, Scan, Unread};
 use crate::manifest::{open_regular, open_regular_below, read_at_most};
 use crate::model::is_sha256_hex;
 
@@ -26,16 +26,16 @@ pub struct Digest(String);
 
 /// The result of one read.
 #[derive(Debug)]
-pub struct Look {
+pub struct TreeRead {
     /// The real directories to watch.
     pub watch: BTreeSet<PathBuf>,
     /// The outcome.
-    pub outcome: Outcome,
+    pub outcome: ReadOutcome,
 }
 
 /// The outcome of a read.
 #[derive(Debug)]
-pub enum Outcome {
+pub enum ReadOutcome {
     /// A consistent snapshot.
     Whole(Tree),
     /// The files are changing, with the reason.
@@ -108,7 +108,7 @@ impl Tree {
     }
 }
 
-impl From<Unread> for Outcome {
+impl From<Unread> for ReadOutcome {
     fn from(unread: Unread) -> Self {
         match unread {
             Unread::Moving(why) => Self::Moving(why),
@@ -119,15 +119,15 @@ impl From<Unread> for Outcome {
 
 /// Reads all manifests below these roots (directories or files) as one snapshot. A file outside of `top` is never read,
 /// not even through links. Without `top`, the limit is each root that is a directory. Blocks.
-pub fn look(roots: &[PathBuf], top: Option<&Path>) -> Look {
+pub fn look(roots: &[PathBuf], top: Option<&Path>) -> TreeRead {
     match try_look(roots, top) {
-        Ok((watch, tree)) => Look { watch, outcome: Outcome::Whole(tree) },
-        Err((watch, unread)) => Look { watch, outcome: unread.into() },
+        Ok((watch, tree)) => TreeRead { watch, outcome: ReadOutcome::Whole(tree) },
+        Err((watch, unread)) => TreeRead { watch, outcome: unread.into() },
     }
 }
 
 fn try_look(roots: &[PathBuf], top: Option<&Path>) -> Result<(BTreeSet<PathBuf>, Tree), Failed> {
-    let before = Survey::of(roots, top)?;
+    let before = Scan::of(roots, top)?;
     let watch = before.watch();
     let fail = |unread| (watch.clone(), unread);
     if let Some(busy) = before.roots.iter().find_map(|root| git_at_work(&root.way.real)) {
@@ -140,18 +140,18 @@ fn try_look(roots: &[PathBuf], top: Option<&Path>) -> Result<(BTreeSet<PathBuf>,
     }
     let tree = read(roots, &before).map_err(fail)?;
     // The second list shows what changed during the read. Later changes raise a notification.
-    match Survey::of(roots, top) {
+    match Scan::of(roots, top) {
         Ok(after) if after == before => Ok((watch, tree)),
         Ok(_) | Err(_) => Err(fail(Unread::Moving("files changed while they were read".to_owned()))),
     }
 }
 
-fn read(roots: &[PathBuf], survey: &Survey) -> Result<Tree, Unread> {
-    let bytes: u64 = survey.roots.iter().flat_map(|root| root.files.values()).map(|mark| mark.size).sum();
+fn read(roots: &[PathBuf], scan: &Scan) -> Result<Tree, Unread> {
+    let bytes: u64 = scan.roots.iter().flat_map(|root| root.files.values()).map(|mark| mark.size).sum();
     let mut left = BYTES_MAX.checked_sub(bytes).map(|_| BYTES_MAX).ok_or_else(too_large)?;
     let mut hash = Sha256::new();
     let mut tree = Tree { digest: Digest(String::new()), roots: Vec::new() };
-    for (path, root) in roots.iter().zip(&survey.roots) {
+    for (path, root) in roots.iter().zip(&scan.roots) {
         let mut sources = Vec::with_capacity(root.files.len());
         hash.update([0]);
         for (below, mark) in &root.files {
@@ -172,7 +172,7 @@ fn read(roots: &[PathBuf], survey: &Survey) -> Result<Tree, Unread> {
 }
 
 // The file may have grown since its size was read.
-fn content(root: &Root, mark: &Mark, shown: &Path, left: u64) -> Result<Vec<u8>, Unread> {
+fn content(root: &Root, mark: &FileStamp, shown: &Path, left: u64) -> Result<Vec<u8>, Unread> {
     let read = open_regular_below(&root.bound, &mark.real).and_then(|file| read_at_most(file, left));
     match read {
         Ok(Some(content)) => Ok(content),

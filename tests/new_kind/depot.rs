@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use seedbed::host::{Host, HostError, PoolAsk, PoolMedium, PoolSeen, PoolStep, StepContext};
-use seedbed::kinds::{Actuator, AnyActuator, Intent, Local, Resource, Words, lenient};
+use seedbed::kinds::{Actuator, AnyActuator, Intent, KindNames, Local, Resource, lenient};
 use seedbed::model::{Config, PlacementPolicy};
 use serde::{Deserialize, Serialize};
 
@@ -24,8 +24,8 @@ pub struct DepotSpec {
 impl Resource for Depot {
     type Spec = DepotSpec;
 
-    const WORDS: Words =
-        Words { kind: "depot", section: "depots", collection: "depots", noun: "depot", spoken: "depot" };
+    const WORDS: KindNames =
+        KindNames { kind: "depot", section: "depots", collection: "depots", noun: "depot", spoken: "depot" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Everywhere;
 
     fn entities(&self, _: &DepotSpec) -> Vec<&'static str> {

@@ -1,7 +1,7 @@
 //! A kind that is only a record: where the disks of a pool stand.
 
 use schemars::JsonSchema;
-use seedbed::kinds::{Need, Resource, Words, lenient};
+use seedbed::kinds::{KindNames, Need, Resource, lenient};
 use seedbed::model::{Key, PlacementPolicy};
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +21,8 @@ pub struct RackSpec {
 impl Resource for Rack {
     type Spec = RackSpec;
 
-    const WORDS: Words = Words { kind: "rack", section: "racks", collection: "racks", noun: "rack", spoken: "rack" };
+    const WORDS: KindNames =
+        KindNames { kind: "rack", section: "racks", collection: "racks", noun: "rack", spoken: "rack" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const NAMES: &'static [&'static str] = &["storage-pool"];
 

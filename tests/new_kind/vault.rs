@@ -1,6 +1,6 @@
 //! A kind that lives on one member, which the scheduler chooses unless somebody names it: a directory like that of a depot.
 
-use seedbed::kinds::{AnyActuator, Resource, Words};
+use seedbed::kinds::{AnyActuator, KindNames, Resource};
 use seedbed::model::PlacementPolicy;
 
 use crate::depot::{DepotNode, DepotSpec};
@@ -10,8 +10,8 @@ pub struct Vault;
 impl Resource for Vault {
     type Spec = DepotSpec;
 
-    const WORDS: Words =
-        Words { kind: "vault", section: "vaults", collection: "vaults", noun: "vault", spoken: "vault" };
+    const WORDS: KindNames =
+        KindNames { kind: "vault", section: "vaults", collection: "vaults", noun: "vault", spoken: "vault" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::One;
 
     fn entities(&self, _: &DepotSpec) -> Vec<&'static str> {

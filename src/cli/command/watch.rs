@@ -20,7 +20,7 @@ use crate::client::ClientError;
 use crate::manifest::{self, Loaded, Source};
 use crate::model::Severity;
 use crate::plan::Plan;
-use crate::watch::{Follower, Pace, Recipe, Roots, Round, Tree, Verdict, load};
+use crate::watch::{Follower, Recipe, Roots, Round, Tree, Verdict, WatchTiming, load};
 
 /// The arguments of `seedbed watch`.
 #[derive(Args, Debug)]
@@ -51,7 +51,7 @@ pub struct WatchArgs {
 /// # Errors
 /// When standard output cannot be written. Errors of a set or of the daemon are reported, and the apply is tried again.
 pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
-    let pace = Pace { poll: args.interval.max(Duration::from_millis(500)), ..Pace::default() };
+    let pace = WatchTiming { poll: args.interval.max(Duration::from_millis(500)), ..WatchTiming::default() };
     let paths = args.paths.iter().chain(&args.layers.overlays).map(PathBuf::from).collect();
     let mut follower = Follower::new(Roots { paths, top: None }, pace, None);
     let mut watch = Watch { args, session, last_shown: String::new() };

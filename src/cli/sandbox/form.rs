@@ -22,10 +22,10 @@ const READY_LIMIT: Duration = Duration::from_secs(20);
 const JOIN_LIMIT: Duration = Duration::from_secs(60);
 
 /// The members as the manifest declares them: each daemon takes its own part.
-pub type Declared = Vec<DeclaredMember>;
+pub type DeclaredMembers = Vec<DeclaredMember>;
 
 /// A daemon that was started.
-pub struct Running {
+pub struct StartedDaemon {
     /// Its address and its directories.
     pub member: SandboxMember,
     /// The session with it.
@@ -34,7 +34,7 @@ pub struct Running {
     started: Instant,
 }
 
-impl Running {
+impl StartedDaemon {
     /// Starts a member's daemon.
     ///
     /// # Errors
@@ -77,7 +77,7 @@ impl Running {
     ///
     /// # Errors
     /// An error of its daemon.
-    pub async fn bootstrap(&self, members: &Declared) -> Result<(), Failure> {
+    pub async fn bootstrap(&self, members: &DeclaredMembers) -> Result<(), Failure> {
         self.init(ClusterSection { members: members.clone(), ..ClusterSection::default() }).await
     }
 
@@ -85,7 +85,7 @@ impl Running {
     ///
     /// # Errors
     /// An error of one of the two daemons.
-    pub async fn join(&self, first: &Running, members: &Declared) -> Result<(), Failure> {
+    pub async fn join(&self, first: &StartedDaemon, members: &DeclaredMembers) -> Result<(), Failure> {
         let body = json!({ "server_name": self.member.name });
         let operation: Operation = first.session.client.post(paths::MEMBERS, &body).await.map_err(failure)?;
         let cluster_token = Secret::new(cluster::token(&operation)?);

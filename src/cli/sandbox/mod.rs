@@ -22,9 +22,9 @@ use super::failure::Failure;
 use super::input::Input;
 use super::screen::Screen;
 use crate::manifest;
-use form::Running;
+use form::StartedDaemon;
 use member::Isolation;
-use record::Record;
+use record::SandboxRecord;
 
 /// The arguments of `seedbed sandbox`.
 #[derive(Args, Debug)]
@@ -67,12 +67,12 @@ enum HostChoice {
 /// When a member cannot be started, or the manifest cannot be applied. Everything that was made is removed again.
 pub async fn run(args: &SandboxArgs, screen: Screen) -> Result<Exit, Failure> {
     if let Some(dir) = &args.stop {
-        Record::read(dir)?.tear_down(dir).await?;
+        SandboxRecord::read(dir)?.tear_down(dir).await?;
         screen.say(&format!("The sandbox in {} has ended, and everything that it made is removed.", dir.display()));
         return Ok(Exit::Done);
     }
     let dir = make_dir()?;
-    let mut sandbox = Sandbox { args, screen, dir: &dir, record: Record::default() };
+    let mut sandbox = Sandbox { args, screen, dir: &dir, record: SandboxRecord::default() };
     let played = tokio::select! {
         played = sandbox.play() => played,
         name = stopped() => Err(Failure::new(Exit::NotConverged, format!("stopped by {name}"))),
@@ -94,7 +94,7 @@ struct Sandbox<'a> {
     args: &'a SandboxArgs,
     screen: Screen,
     dir: &'a Path,
-    record: Record,
+    record: SandboxRecord,
 }
 
 impl Sandbox<'_> {
@@ -132,7 +132,11 @@ impl Sandbox<'_> {
     }
 
     // Every process and namespace is recorded before anything can fail, so that it can be removed.
-    async fn start(&mut self, isolation: Isolation, members: &form::Declared) -> Result<Vec<Running>, Failure> {
+    async fn start(
+        &mut self,
+        isolation: Isolation,
+        members: &form::DeclaredMembers,
+    ) -> Result<Vec<StartedDaemon>, Failure> {
         let begun = Instant::now();
         let host = match isolation {
             Isolation::Namespaces => "linux",
@@ -145,12 +149,12 @@ impl Sandbox<'_> {
         }
         let mut running = Vec::new();
         for member in self.record.members.clone() {
-            let daemon = Running::start(member, host, self.screen)?;
+            let daemon = StartedDaemon::start(member, host, self.screen)?;
             self.record.pids.push(daemon.pid());
             running.push(daemon);
         }
         self.record.write(self.dir)?;
-        let ready = futures_util::future::try_join_all(running.iter_mut().map(Running::ready)).await?;
+        let ready = futures_util::future::try_join_all(running.iter_mut().map(StartedDaemon::ready)).await?;
         if let Some((first, others)) = running.split_first() {
             first.bootstrap(members).await?;
             for other in others {

@@ -13,7 +13,7 @@ const FILE: &str = "sandbox.json";
 
 /// Everything that a sandbox made outside its directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Record {
+pub struct SandboxRecord {
     /// The namespace of the bridge that connects the others.
     pub bridge_namespace: Option<String>,
     /// The members.
@@ -22,7 +22,7 @@ pub struct Record {
     pub pids: Vec<u32>,
 }
 
-impl Record {
+impl SandboxRecord {
     /// Writes it to the sandbox's directory.
     ///
     /// # Errors

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::form::Running;
+use super::form::StartedDaemon;
 use super::member::Isolation;
-use super::record::Record;
+use super::record::SandboxRecord;
 use crate::api::ClusterMember;
 use crate::cli::apply;
 use crate::cli::command::status;
@@ -38,7 +38,12 @@ pub fn opening(screen: Screen, isolation: Isolation, members: usize) {
 }
 
 /// Shows the members with their roles.
-pub async fn members(screen: Screen, running: &[Running], ready: &[Duration], begun: Instant) -> Result<(), Failure> {
+pub async fn members(
+    screen: Screen,
+    running: &[StartedDaemon],
+    ready: &[Duration],
+    begun: Instant,
+) -> Result<(), Failure> {
     let Some(first) = running.first() else { return Ok(()) };
     let listed = settled(&first.session).await?;
     let formed = begun.elapsed();
@@ -103,7 +108,7 @@ pub async fn ending(exit: Exit, invocation: &apply::Invocation, session: &Sessio
 }
 
 /// Says how to use and how to end a sandbox that was kept.
-pub fn kept(screen: Screen, sandbox_dir: &Path, record: &Record) {
+pub fn kept(screen: Screen, sandbox_dir: &Path, record: &SandboxRecord) {
     let Some(state_dir) = record.state_dirs().next() else { return };
     let dir = state_dir.display();
     screen.say("");

@@ -16,7 +16,7 @@ pub struct Healing {
 
 /// The result of a check.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Seen {
+pub enum DriftCheck {
     /// All objects are as the source applied them, or nothing has changed since the last check.
     AsApplied,
     /// An object differs, or is gone.
@@ -27,18 +27,18 @@ pub enum Seen {
 
 impl Healing {
     /// Checks the objects of the source `name`.
-    pub fn look(&mut self, server: &Server, name: &str) -> Seen {
+    pub fn look(&mut self, server: &Server, name: &str) -> DriftCheck {
         let revision = *server.replica.store().applied().borrow();
         let before = std::mem::replace(&mut self.revision, revision);
         if before == revision || !self.may_concern(server, name, before) {
-            return Seen::AsApplied;
+            return DriftCheck::AsApplied;
         }
         match since_source(server, name, &self.owned) {
             Ok(since) => self.evaluate(since),
             Err(error) => {
                 tracing::warn!(source = name, %error, "cannot look for drift");
                 self.revision = Revision::default();
-                Seen::AsApplied
+                DriftCheck::AsApplied
             }
         }
     }
@@ -53,15 +53,15 @@ impl Healing {
         since.objects.iter().any(|(key, object)| self.owned.contains(key) || object.as_ref().is_some_and(is_its))
     }
 
-    fn evaluate(&mut self, since: SinceSource) -> Seen {
+    fn evaluate(&mut self, since: SinceSource) -> DriftCheck {
         let SinceSource { changes, owned, is_one_gone } = since;
         self.owned = owned;
         let severe = changes.iter().filter(|change| change.impact == Impact::Restart);
         let severe: Vec<String> = severe.map(|change| format!("{} ({})", change.key, change.restarts)).collect();
         match (severe.is_empty(), is_one_gone || !changes.is_empty()) {
-            (false, _) => Seen::Severe(severe.join(", ")),
-            (true, true) => Seen::Drifted,
-            (true, false) => Seen::AsApplied,
+            (false, _) => DriftCheck::Severe(severe.join(", ")),
+            (true, true) => DriftCheck::Drifted,
+            (true, false) => DriftCheck::AsApplied,
         }
     }
 }
@@ -85,10 +85,13 @@ mod tests {
     #[test]
     fn drift_is_repaired_unless_that_would_stop_something() {
         let mut healing = Healing::default();
-        assert_eq!(healing.evaluate(since(Vec::new(), false)), Seen::AsApplied);
-        assert_eq!(healing.evaluate(since(Vec::new(), true)), Seen::Drifted);
-        assert_eq!(healing.evaluate(since(vec![changed(Impact::Live)], false)), Seen::Drifted);
+        assert_eq!(healing.evaluate(since(Vec::new(), false)), DriftCheck::AsApplied);
+        assert_eq!(healing.evaluate(since(Vec::new(), true)), DriftCheck::Drifted);
+        assert_eq!(healing.evaluate(since(vec![changed(Impact::Live)], false)), DriftCheck::Drifted);
         let severe = vec![changed(Impact::Live), changed(Impact::Restart)];
-        assert_eq!(healing.evaluate(since(severe, true)), Seen::Severe("network/br0 (its DHCP server)".to_owned()));
+        assert_eq!(
+            healing.evaluate(since(severe, true)),
+            DriftCheck::Severe("network/br0 (its DHCP server)".to_owned())
+        );
     }
 }

@@ -29,7 +29,7 @@ use super::super::options::SourceReading;
 use super::unread::{Unread, Why};
 use crate::host::linux::{Bounds, User};
 use crate::watch::git::{is_open_to_all, needs_no_files};
-use crate::watch::handed::{Answer, Header, Said};
+use crate::watch::handed::{Answer, Header, ReplyLine};
 use crate::watch::{RawSource, Recipe, RunAs, Tree, load};
 
 /// The running program, even if its file was replaced, and readable for every user.
@@ -235,8 +235,8 @@ async fn listen(from: Option<impl AsyncRead + Unpin>) -> (Option<usize>, Result<
             return (at, if is_cut { Err(Why::TooMuch(ANSWER_BYTES_MAX)) } else { Ok(None) });
         }
         match serde_json::from_slice(&line) {
-            Ok(Said::Reading(number)) => at = number,
-            Ok(Said::Read(answer)) => return (at, Ok(Some(answer))),
+            Ok(ReplyLine::Reading(number)) => at = number,
+            Ok(ReplyLine::Read(answer)) => return (at, Ok(Some(answer))),
             Err(cause) => return (at, Err(Why::Garbled(cause.to_string()))),
         }
     }

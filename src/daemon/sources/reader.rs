@@ -7,14 +7,14 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
-use super::healing::{Healing, Seen};
+use super::healing::{DriftCheck, Healing};
 use super::loader::Loader;
 use super::round::{Round, is_open};
 use crate::kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use crate::model::{Generation, Heal, Object};
 use crate::service::{Server, set_source_status, source_status};
 use crate::watch::git::{self, Checkout, GitError, Remote};
-use crate::watch::{Digest, Follower, Outcome, Pace, Roots, Round as Told, Tree, Verdict};
+use crate::watch::{Digest, Follower, ReadOutcome, Roots, Round as Told, Tree, Verdict, WatchTiming};
 
 /// The pause before a status is written again.
 const RETRY: Duration = Duration::from_secs(1);
@@ -100,7 +100,7 @@ impl Reader {
         let poll = Duration::from_millis(self.spec.interval_ms());
         let known = Digest::read(&self.status.digest).filter(|_| is_known);
         let top = PathBuf::from(&self.spec.path);
-        let mut follower = Follower::new(self.roots(&top), Pace { poll, ..Pace::default() }, known);
+        let mut follower = Follower::new(self.roots(&top), WatchTiming { poll, ..WatchTiming::default() }, known);
         let mut tick = interval(poll.min(HEAL_LOOK));
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -194,12 +194,12 @@ impl Reader {
     async fn evaluate_commit(&mut self, checkout: &Checkout) -> Option<Verdict> {
         let seen = self.roots(&checkout.dir).look().await?;
         match seen.outcome {
-            Outcome::Whole(tree) => {
+            ReadOutcome::Whole(tree) => {
                 let tree = tree.shown_below(&checkout.dir);
                 Some(self.evaluate(tree, &checkout.commit, &checkout.dir).await)
             }
             // Only this reader writes to the checkout, so a set that keeps changing counts as missing.
-            Outcome::Moving(why) | Outcome::Nothing(why) => {
+            ReadOutcome::Moving(why) | ReadOutcome::Nothing(why) => {
                 let why = why.replace(&checkout.dir.display().to_string(), &checkout.commit[..12]);
                 self.stand(self.status.clone(), SourceState::Stalled, Reason::SourceMissing, &why).await;
                 None
@@ -251,9 +251,9 @@ impl Reader {
             return false;
         }
         match self.healing.look(&self.server, &self.name) {
-            Seen::AsApplied => false,
-            Seen::Drifted => true,
-            Seen::Severe(why) => {
+            DriftCheck::AsApplied => false,
+            DriftCheck::Drifted => true,
+            DriftCheck::Severe(why) => {
                 let message = format!("{}; not healed, as something would stop: {why}", self.evaluated.message);
                 if message != self.status.message {
                     let status = self.status.clone();

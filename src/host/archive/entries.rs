@@ -7,7 +7,7 @@ use std::path::{Component, Path, PathBuf};
 use tar::Header;
 
 use super::pax::About;
-use super::sparse::{self, Part};
+use super::sparse::{self, DataExtent};
 use super::{ArchiveError, shown};
 
 const BLOCK: u64 = 512;
@@ -54,7 +54,7 @@ pub enum EntryKind {
         /// The size.
         size: u64,
         /// What is not a hole.
-        parts: Vec<Part>,
+        parts: Vec<DataExtent>,
     },
     /// A directory.
     Directory,

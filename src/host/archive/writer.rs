@@ -7,7 +7,7 @@ use bzip2::write::BzEncoder;
 use flate2::write::GzEncoder;
 use tar::{EntryType, GnuExtSparseHeader, GnuSparseHeader, Header};
 
-use super::sparse::Part;
+use super::sparse::DataExtent;
 use super::{Entry, EntryKind};
 
 const BLOCK: usize = 512;
@@ -175,7 +175,7 @@ fn record(key: &str, value: &[u8]) -> Vec<u8> {
 }
 
 /// Lists the parts of a file in its header. Returns the blocks with those that do not fit.
-fn set_parts(header: &mut Header, size: u64, parts: &[Part]) -> Vec<GnuExtSparseHeader> {
+fn set_parts(header: &mut Header, size: u64, parts: &[DataExtent]) -> Vec<GnuExtSparseHeader> {
     header.set_size(parts.iter().map(|(_, length)| length).sum());
     let Some(gnu) = header.as_gnu_mut() else { return Vec::new() };
     // GNU tar gives a file its size when it meets an empty part.

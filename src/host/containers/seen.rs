@@ -43,7 +43,7 @@ pub struct ContainerSeen {
     pub is_limited: bool,
     /// Whether it has the devices that are asked for. Of one that does not run: whether nothing is left of them.
     pub has_devices: bool,
-    /// What of it is otherwise until it is started again, as [`ContainerAsk::needs_restart`](super::ContainerAsk::needs_restart)
+    /// What differs until it is started again, as [`ContainerAsk::needs_restart`](super::ContainerAsk::needs_restart)
     /// names it.
     pub needs_restart: Vec<String>,
     /// How it ended; `None` while it runs, when it has never run, and when it ended with the machine.

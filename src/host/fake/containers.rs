@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use super::Faults;
 use super::files::FakeFiles;
 use super::kept::Kept;
-use super::programs::{self, Surroundings};
+use super::programs::{self, ProgramContext};
 use crate::host::{
     ContainerAsk, ContainerEntry, ContainerLog, ContainerMedium, ContainerSeen, ContainerState, ContainerStep,
     Containers, Disturbance, Ending, Engine, ExecAsk, Execution, FoundFile, HostError, HostFuture, IdRange, Link, Mac,
@@ -276,7 +276,7 @@ impl Containers for FakeContainers {
             let FakeContainer { asked, .. } = self.running("exec", name)?;
             let (hostname, mut environment) = (asked.hostname, asked.environment);
             environment.extend(program.environment.clone());
-            Ok(programs::run(program, Surroundings { hostname, environment }))
+            Ok(programs::run(program, ProgramContext { hostname, environment }))
         })
     }
 
@@ -284,7 +284,7 @@ impl Containers for FakeContainers {
         Box::pin(async move {
             let FakeContainer { asked, .. } = self.running("console", name)?;
             let echo = ExecAsk { command: vec!["cat".to_owned()], terminal: Some(size), ..ExecAsk::default() };
-            Ok(programs::run(&echo, Surroundings { hostname: asked.hostname, environment: BTreeMap::new() }))
+            Ok(programs::run(&echo, ProgramContext { hostname: asked.hostname, environment: BTreeMap::new() }))
         })
     }
 

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use crate::host::{ByteStream, ExecAsk, Execution, ExecutionControl, HostError, HostFuture, TerminalSize};
 
 /// What a program finds around it.
-pub struct Surroundings {
+pub struct ProgramContext {
     /// The name of the container.
     pub hostname: String,
     /// Its variables.
@@ -21,7 +21,7 @@ const BUFFER: usize = 1 << 16;
 
 /// Runs one of `true`, `false`, `echo`, `env`, `hostname`, `pwd`, `id`, `cat` and `sleep`, which waits for a signal. There are no
 /// others.
-pub fn run(ask: &ExecAsk, around: Surroundings) -> Execution {
+pub fn run(ask: &ExecAsk, around: ProgramContext) -> Execution {
     let (input, stdin) = duplex(BUFFER);
     let (stdout, output) = duplex(BUFFER);
     let (stderr, errors) = duplex(BUFFER);
@@ -43,7 +43,7 @@ pub fn run(ask: &ExecAsk, around: Surroundings) -> Execution {
 
 struct Program {
     ask: ExecAsk,
-    around: Surroundings,
+    around: ProgramContext,
     stdin: DuplexStream,
     stdout: DuplexStream,
     stderr: DuplexStream,

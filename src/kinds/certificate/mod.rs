@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{
-    Export, Handling, MemberAddress, Need, ObjectChange, Problem, Prune, Resource, Routes, UnknownFields, Words,
+    Export, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem, Prune, Resource, Routes, UnknownFields,
     lenient,
 };
 use crate::model::{Config, Key, MemberName, PlacementPolicy, is_sha256_hex};
@@ -59,7 +59,7 @@ pub enum CertificateUsage {
 impl Resource for Certificate {
     type Spec = CertificateSpec;
 
-    const WORDS: Words = Words {
+    const WORDS: KindNames = KindNames {
         kind: "certificate",
         section: "certificates",
         collection: "certificates",

@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::declared_object::DeclaredObject;
-use super::registry::{Column, Form, Handling, Problem, Resource, Routes, Spot, Texts, UnknownFields, Words, lenient};
+use super::registry::{
+    Column, Form, Handling, KindNames, Problem, Resource, Routes, Spot, Texts, UnknownFields, lenient,
+};
 use super::tables::value;
 use crate::model::{Config, Finding, Key, MemberName, Object, PlacementPolicy};
 
@@ -52,7 +54,7 @@ pub fn naming<'a>(groups: impl IntoIterator<Item = &'a Object>, member: &MemberN
 impl Resource for ClusterGroup {
     type Spec = ClusterGroupSpec;
 
-    const WORDS: Words = Words {
+    const WORDS: KindNames = KindNames {
         kind: "cluster-group",
         section: "cluster_groups",
         collection: "cluster/groups",

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::registry::{Handling, Problem, Resource, UnknownFields, Words, lenient};
+use super::registry::{Handling, KindNames, Problem, Resource, UnknownFields, lenient};
 use crate::model::{Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
 
 /// The kind.
@@ -68,7 +68,8 @@ pub fn outdated(holds: &[Object], now: Timestamp) -> Vec<&Object> {
 impl Resource for Hold {
     type Spec = HoldSpec;
 
-    const WORDS: Words = Words { kind: "hold", section: "", collection: "holds", noun: "hold list", spoken: "hold" };
+    const WORDS: KindNames =
+        KindNames { kind: "hold", section: "", collection: "holds", noun: "hold list", spoken: "hold" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const HANDLING: Handling = Handling { in_lxd: false, ..Handling::USUAL };
 

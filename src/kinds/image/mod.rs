@@ -10,7 +10,7 @@ mod actuator;
 use std::collections::BTreeMap;
 
 use super::image_spec::alias_fault;
-use super::registry::{AnyActuator, Export, Handling, Problem, Prune, Resource, Routes, Scope, Words};
+use super::registry::{AnyActuator, Export, Handling, KindNames, Problem, Prune, Resource, Routes, Scope};
 use crate::host::Fingerprint;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
@@ -25,7 +25,7 @@ const COPIES: u32 = 3;
 impl Resource for Image {
     type Spec = ImageSpec;
 
-    const WORDS: Words = Words {
+    const WORDS: KindNames = KindNames {
         kind: "image",
         // A manifest has no bytes: its `images` are another kind.
         section: "",

@@ -53,8 +53,8 @@ use serde_json::json;
 use super::declared_object::DeclaredObject;
 use super::device;
 use super::registry::{
-    AnyActuator, Column, Completion, Form, Handling, Need, OtherObjects, Problem, Prune, Requirements, Resource,
-    Routes, Scope, Texts, UnknownFields, Words, lenient,
+    AnyActuator, Column, Completion, Form, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
+    Resource, Routes, Scope, Texts, UnknownFields, lenient,
 };
 use super::snapshots::RestoreRequest;
 use super::tables::restricted;
@@ -161,8 +161,13 @@ fn stop_requests(_: &mut SchemaGenerator) -> Schema {
 impl Resource for Instance {
     type Spec = InstanceSpec;
 
-    const WORDS: Words =
-        Words { kind: "instance", section: "instances", collection: "instances", noun: "instance", spoken: "instance" };
+    const WORDS: KindNames = KindNames {
+        kind: "instance",
+        section: "instances",
+        collection: "instances",
+        noun: "instance",
+        spoken: "instance",
+    };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::One;
     const SCOPE: Scope = Scope::OWN_PROJECT;
     // No image: as in LXD it can be deleted once the root is made.

@@ -131,7 +131,7 @@ pub fn started_again(state: Option<PowerState>, own: &mut Config) -> Option<Powe
 
 /// What a member knows of the power that an instance is to have.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Wish<'a> {
+pub struct DesiredPower<'a> {
     /// What is asked for; `None` when it is left alone.
     pub state: Option<PowerState>,
     /// How it is to be stopped.
@@ -144,7 +144,7 @@ pub struct Wish<'a> {
     pub last: Option<&'a str>,
 }
 
-impl Wish<'_> {
+impl DesiredPower<'_> {
     /// What is to be done with a container. `ended` is how it ended, if it does not run.
     pub fn steps(&self, power: Power, ended: Option<Ending>) -> Vec<ContainerStep> {
         match (self.state, power) {
@@ -193,7 +193,7 @@ impl Wish<'_> {
 mod tests {
     use super::*;
 
-    const WISH: Wish<'_> = Wish {
+    const WISH: DesiredPower<'_> = DesiredPower {
         state: None,
         stop: StopRequest { force: false, timeout_s: None, restart: false },
         is_declared: false,
@@ -201,7 +201,7 @@ mod tests {
         last: None,
     };
 
-    fn words(wish: Wish<'_>, power: Power, ended: Option<Ending>) -> String {
+    fn words(wish: DesiredPower<'_>, power: Power, ended: Option<Ending>) -> String {
         wish.steps(power, ended).iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
     }
 
@@ -209,12 +209,12 @@ mod tests {
     fn what_is_asked_for_is_done_once() {
         let (running, frozen) = (Some(PowerState::Running), Some(PowerState::Frozen));
         for (wish, power, ended, expected) in [
-            (Wish { state: running, ..WISH }, Power::Stopped, None, "start it"),
-            (Wish { state: running, last: Some(OFF), ..WISH }, Power::Stopped, Some(Ending::Halt), "start it"),
-            (Wish { state: running, ..WISH }, Power::Frozen, None, "let it go on"),
-            (Wish { state: running, last: Some(UP), ..WISH }, Power::Running, None, ""),
-            (Wish { state: frozen, ..WISH }, Power::Running, None, "freeze it"),
-            (Wish { state: frozen, ..WISH }, Power::Stopped, None, "start it, freeze it"),
+            (DesiredPower { state: running, ..WISH }, Power::Stopped, None, "start it"),
+            (DesiredPower { state: running, last: Some(OFF), ..WISH }, Power::Stopped, Some(Ending::Halt), "start it"),
+            (DesiredPower { state: running, ..WISH }, Power::Frozen, None, "let it go on"),
+            (DesiredPower { state: running, last: Some(UP), ..WISH }, Power::Running, None, ""),
+            (DesiredPower { state: frozen, ..WISH }, Power::Running, None, "freeze it"),
+            (DesiredPower { state: frozen, ..WISH }, Power::Stopped, None, "start it, freeze it"),
             (WISH, Power::Stopped, None, ""),
             (WISH, Power::Running, None, ""),
         ] {
@@ -224,8 +224,9 @@ mod tests {
 
     #[test]
     fn it_is_stopped_as_it_is_asked() {
-        let stopped = Wish { state: Some(PowerState::Stopped), ..WISH };
-        let stop = |force, timeout_s| Wish { stop: StopRequest { force, timeout_s, restart: false }, ..stopped };
+        let stopped = DesiredPower { state: Some(PowerState::Stopped), ..WISH };
+        let stop =
+            |force, timeout_s| DesiredPower { stop: StopRequest { force, timeout_s, restart: false }, ..stopped };
         assert_eq!(words(stopped, Power::Running, None), "stop it within 30 s");
         assert_eq!(words(stop(false, Some(5)), Power::Frozen, None), "stop it within 5 s");
         assert_eq!(words(stop(true, Some(5)), Power::Running, None), "end it at once");
@@ -234,25 +235,25 @@ mod tests {
 
     #[test]
     fn what_ends_by_itself_stays_off_unless_it_was_restarted_or_is_declared() {
-        let up = Wish { state: Some(PowerState::Running), last: Some(UP), ..WISH };
+        let up = DesiredPower { state: Some(PowerState::Running), last: Some(UP), ..WISH };
         assert_eq!(words(up, Power::Stopped, Some(Ending::Halt)), "");
         assert_eq!(up.followed(Power::Stopped), ENDED);
-        let ended = Wish { last: Some(ENDED), ..up };
+        let ended = DesiredPower { last: Some(ENDED), ..up };
         assert_eq!(words(ended, Power::Stopped, Some(Ending::Halt)), "");
         assert_eq!(words(ended, Power::Stopped, None), "", "not when the machine is restarted either");
-        let always = Wish { autostart: Some(true), ..ended };
+        let always = DesiredPower { autostart: Some(true), ..ended };
         assert_eq!(words(always, Power::Stopped, Some(Ending::Halt)), "");
         assert_eq!(words(always, Power::Stopped, None), "start it");
-        assert_eq!(words(Wish { is_declared: true, ..ended }, Power::Stopped, None), "start it");
-        assert_eq!(words(Wish { state: None, ..up }, Power::Stopped, Some(Ending::Reboot)), "start it");
+        assert_eq!(words(DesiredPower { is_declared: true, ..ended }, Power::Stopped, None), "start it");
+        assert_eq!(words(DesiredPower { state: None, ..up }, Power::Stopped, Some(Ending::Reboot)), "start it");
     }
 
     #[test]
     fn what_ran_runs_again_after_a_restart_of_the_machine_unless_it_is_not_to() {
         for state in [None, Some(PowerState::Running)] {
-            let ran = Wish { state, last: Some(UP), ..WISH };
+            let ran = DesiredPower { state, last: Some(UP), ..WISH };
             assert_eq!(words(ran, Power::Stopped, None), "start it");
-            assert_eq!(words(Wish { autostart: Some(false), ..ran }, Power::Stopped, None), "");
+            assert_eq!(words(DesiredPower { autostart: Some(false), ..ran }, Power::Stopped, None), "");
         }
     }
 

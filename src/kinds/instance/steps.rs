@@ -12,7 +12,7 @@ use super::autostart::Autostart;
 use super::check::is_on;
 use super::expand::expand;
 use super::origin::Origin;
-use super::power::{LAST_POWER, PowerState, Wish};
+use super::power::{DesiredPower, LAST_POWER, PowerState};
 use super::snapshots;
 use crate::host::transfer::Transfer;
 use crate::host::{
@@ -101,10 +101,10 @@ impl Observed {
 }
 
 /// What is wanted of the power of an instance, and what is known of it.
-pub fn wish(local: &Local<InstanceSpec>) -> Wish<'_> {
+pub fn wish(local: &Local<InstanceSpec>) -> DesiredPower<'_> {
     let declared = local.declared.as_ref().map(|declared| declared.text("state")).unwrap_or_default();
     let is_up = |state: PowerState| state != PowerState::Stopped && state.word() == declared;
-    Wish {
+    DesiredPower {
         // What is asked for stays open until the move is over.
         state: local.spec.state.filter(|_| !local.inputs.is_moving()),
         stop: local.spec.stop.unwrap_or_default(),

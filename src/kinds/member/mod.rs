@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::registry::{Export, Handling, Problem, Prune, Resource, Routes, UnknownFields, Words, lenient};
+use super::registry::{Export, Handling, KindNames, Problem, Prune, Resource, Routes, UnknownFields, lenient};
 use super::tables::value;
 use crate::model::{Config, Key, MemberId, MemberName, Object, PlacementPolicy};
 
@@ -116,7 +116,7 @@ pub fn id_of(record: &Object) -> MemberId {
 impl Resource for Members {
     type Spec = Member;
 
-    const WORDS: Words = Words {
+    const WORDS: KindNames = KindNames {
         kind: Key::MEMBER,
         section: "cluster.members",
         collection: "cluster/members",

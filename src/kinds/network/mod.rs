@@ -23,8 +23,8 @@ use serde_json::{Value, json};
 
 use super::declared_object::DeclaredObject;
 use super::registry::{
-    AnyActuator, Column, Completion, Form, Handling, MemberAddress, ObjectChange, Problem, Rename, Resource, Scope,
-    Texts, UnknownFields, Variants, Words, lenient,
+    AnyActuator, Column, Completion, Form, Handling, KindNames, MemberAddress, ObjectChange, Problem, Rename, Resource,
+    Scope, Texts, UnknownFields, Variants, lenient,
 };
 pub use crate::host::{Cidr, Family};
 use crate::model::{Config, Finding, Key, MemberName, PlacementPolicy};
@@ -104,8 +104,8 @@ fn types(_: &mut SchemaGenerator) -> Schema {
 impl Resource for Network {
     type Spec = NetworkSpec;
 
-    const WORDS: Words =
-        Words { kind: "network", section: "networks", collection: "networks", noun: "network", spoken: "network" };
+    const WORDS: KindNames =
+        KindNames { kind: "network", section: "networks", collection: "networks", noun: "network", spoken: "network" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Everywhere;
     const SCOPE: Scope = Scope::Project { feature: "features.networks" };
     const LOOKS_AT: &'static [&'static str] = &["network", "member"];

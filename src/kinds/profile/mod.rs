@@ -9,7 +9,9 @@ use serde_json::{Value, json};
 
 use super::declared_object::DeclaredObject;
 use super::device;
-use super::registry::{Column, Handling, Need, Problem, Rename, Resource, Scope, Texts, UnknownFields, Words, lenient};
+use super::registry::{
+    Column, Handling, KindNames, Need, Problem, Rename, Resource, Scope, Texts, UnknownFields, lenient,
+};
 use super::tables::{restricted, value};
 use crate::model::{Config, Finding, Key, MemberName, PlacementPolicy, ProjectName};
 
@@ -41,8 +43,8 @@ pub struct ProfileSpec {
 impl Resource for Profile {
     type Spec = ProfileSpec;
 
-    const WORDS: Words =
-        Words { kind: "profile", section: "profiles", collection: "profiles", noun: "profile", spoken: "profile" };
+    const WORDS: KindNames =
+        KindNames { kind: "profile", section: "profiles", collection: "profiles", noun: "profile", spoken: "profile" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const SCOPE: Scope = Scope::Project { feature: "features.profiles" };
     const NAMES: &'static [&'static str] = &["network", "storage-pool", "storage-volume"];

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::registry::effective_project::has_feature;
 use super::registry::{
-    Column, Completion, Form, Handling, Need, Problem, Rename, Resource, Texts, UnknownFields, Words, lenient,
+    Column, Completion, Form, Handling, KindNames, Need, Problem, Rename, Resource, Texts, UnknownFields, lenient,
 };
 use super::tables::value;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
@@ -87,8 +87,8 @@ pub fn with_default_features(mut config: Config) -> Config {
 impl Resource for Project {
     type Spec = ProjectSpec;
 
-    const WORDS: Words =
-        Words { kind: "project", section: "projects", collection: "projects", noun: "project", spoken: "project" };
+    const WORDS: KindNames =
+        KindNames { kind: "project", section: "projects", collection: "projects", noun: "project", spoken: "project" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const NAMES: &'static [&'static str] = &["network", "storage-pool"];
     const HANDLING: Handling = Handling { rename: Rename::InBackground("Renaming project"), ..Handling::USUAL };

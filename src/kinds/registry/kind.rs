@@ -11,7 +11,7 @@ use super::completion::{Completion, OtherObjects};
 use super::empty_values::drop_empty;
 use super::handling::Handling;
 use super::lockout::{MemberAddress, ObjectChange};
-use super::names::{Scope, Texts, Variants, Words};
+use super::names::{KindNames, Scope, Texts, Variants};
 use super::need::Need;
 use super::problem::Problem;
 use super::requirements::Requirements;
@@ -24,7 +24,7 @@ use crate::model::{ClusterState, Config, Finding, Key, MemberName, Object, Place
 /// empty result, unless noted.
 pub trait Kind: Send + Sync {
     /// See [`Resource::WORDS`].
-    fn words(&self) -> Words;
+    fn words(&self) -> KindNames;
     /// See [`Resource::PLACEMENT_POLICY`].
     fn placement_policy(&self) -> PlacementPolicy;
     /// See [`Resource::SCOPE`].
@@ -161,7 +161,7 @@ fn write<S: Serialize>(spec: &S) -> Spec {
 }
 
 impl<R: Resource> Kind for R {
-    fn words(&self) -> Words {
+    fn words(&self) -> KindNames {
         R::WORDS
     }
 

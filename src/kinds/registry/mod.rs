@@ -31,7 +31,7 @@ pub use handling::{Export, Handling, Parent, Prune, Rename, Routes};
 pub use inputs::{Input, InputContent, Inputs};
 pub use kind::{Kind, TypedSpec};
 pub use lockout::{MemberAddress, ObjectChange, ValueChange};
-pub use names::{Scope, Texts, Variants, Words};
+pub use names::{KindNames, Scope, Texts, Variants};
 pub use need::{Need, Strength};
 pub use problem::{Problem, Spot};
 pub use requirements::Requirements;

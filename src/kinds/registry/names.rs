@@ -2,7 +2,7 @@
 
 /// The names of a kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Words {
+pub struct KindNames {
     /// In keys and on screens: `storage-pool`.
     pub kind: &'static str,
     /// The section of a manifest: `storage_pools`. Empty when manifests cannot declare the kind.

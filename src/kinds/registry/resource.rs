@@ -12,7 +12,7 @@ use super::column::Column;
 use super::completion::{Completion, OtherObjects};
 use super::handling::Handling;
 use super::lockout::{MemberAddress, ObjectChange};
-use super::names::{Scope, Texts, Variants, Words};
+use super::names::{KindNames, Scope, Texts, Variants};
 use super::need::Need;
 use super::problem::Problem;
 use super::requirements::Requirements;
@@ -25,7 +25,7 @@ pub trait Resource: Send + Sync + 'static {
     type Spec: DeserializeOwned + Serialize + JsonSchema + Send + Sync + 'static;
 
     /// Its names in keys, manifests, paths and commands.
-    const WORDS: Words;
+    const WORDS: KindNames;
     /// Its name in keys.
     const KIND: &'static str = Self::WORDS.kind;
     /// The members on which its objects are realised.

@@ -8,7 +8,7 @@ use schemars::{JsonSchema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::names::Words;
+use super::names::KindNames;
 use super::problem::Problem;
 use crate::model::Spec;
 
@@ -27,7 +27,7 @@ static FIELDS: Mutex<BTreeMap<&'static str, &'static [String]>> = Mutex::new(BTr
 ///
 /// # Errors
 /// The first unknown field.
-pub fn refuse<S: JsonSchema>(words: Words, spec: &Spec, held: Option<&Spec>) -> Result<(), Problem> {
+pub fn refuse<S: JsonSchema>(words: KindNames, spec: &Spec, held: Option<&Spec>) -> Result<(), Problem> {
     let known = fields::<S>(words.kind);
     let is_held = |field: &str, value: &Value| held.is_some_and(|held| held.0.get(field) == Some(value));
     let strange = spec.0.iter().find(|(field, value)| !known.contains(*field) && !is_held(field, value));

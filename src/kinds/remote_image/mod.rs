@@ -8,7 +8,7 @@ mod actuator;
 use std::collections::BTreeMap;
 
 use super::image_spec::{DeclaredImageSpec, alias_fault};
-use super::registry::{AnyActuator, Column, Form, Handling, Problem, Resource, Scope, Words};
+use super::registry::{AnyActuator, Column, Form, Handling, KindNames, Problem, Resource, Scope};
 use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
 /// The kind.
@@ -17,7 +17,7 @@ pub struct DeclaredImage;
 impl Resource for DeclaredImage {
     type Spec = DeclaredImageSpec;
 
-    const WORDS: Words = Words {
+    const WORDS: KindNames = KindNames {
         kind: "remote-image",
         section: "images",
         collection: "remote-images",

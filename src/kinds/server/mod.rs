@@ -7,7 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{
-    Handling, MemberAddress, ObjectChange, Problem, Prune, Resource, Texts, UnknownFields, ValueChange, Words, lenient,
+    Handling, KindNames, MemberAddress, ObjectChange, Problem, Prune, Resource, Texts, UnknownFields, ValueChange,
+    lenient,
 };
 use super::tables::key_table::{self, KeyScope};
 use super::tables::value;
@@ -39,8 +40,8 @@ pub struct ServerSpec {
 impl Resource for Server {
     type Spec = ServerSpec;
 
-    const WORDS: Words =
-        Words { kind: "config", section: "config", collection: "", noun: "config", spoken: "server configuration" };
+    const WORDS: KindNames =
+        KindNames { kind: "config", section: "config", collection: "", noun: "config", spoken: "server configuration" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Everywhere;
     const HANDLING: Handling = Handling { prune: Prune::Never, ..Handling::USUAL };
     const TEXTS: Texts = Texts { undeletable: "The server configuration cannot be deleted", ..Texts::USUAL };

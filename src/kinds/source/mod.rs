@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::registry::{Handling, Need, Problem, Resource, UnknownFields, Words, lenient};
+use super::registry::{Handling, KindNames, Need, Problem, Resource, UnknownFields, lenient};
 use super::tables::{key_table, value};
 use crate::model::{Canary, Config, Heal, Key, MemberName, PlacementPolicy, Spec, Timestamp, millis, read_duration};
 use window::Window;
@@ -156,8 +156,8 @@ impl SourceSpec {
 impl Resource for Source {
     type Spec = SourceSpec;
 
-    const WORDS: Words =
-        Words { kind: "source", section: "sources", collection: "sources", noun: "source", spoken: "source" };
+    const WORDS: KindNames =
+        KindNames { kind: "source", section: "sources", collection: "sources", noun: "source", spoken: "source" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const NAMES: &'static [&'static str] = &[Key::MEMBER];
     const HANDLING: Handling = Handling { in_lxd: false, ..Handling::USUAL };

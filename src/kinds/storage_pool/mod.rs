@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{
-    AnyActuator, Column, Form, Handling, Problem, Prune, Resource, Texts, UnknownFields, Variants, Words, lenient,
+    AnyActuator, Column, Form, Handling, KindNames, Problem, Prune, Resource, Texts, UnknownFields, Variants, lenient,
 };
 use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
@@ -61,7 +61,7 @@ const DRIVERS: [(&str, &str); 14] = [
 impl Resource for StoragePool {
     type Spec = StoragePoolSpec;
 
-    const WORDS: Words = Words {
+    const WORDS: KindNames = KindNames {
         kind: "storage-pool",
         section: "storage_pools",
         collection: "storage-pools",

@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 
 use super::custom_volume::VolumeName;
 use super::registry::{
-    AnyActuator, Completion, Handling, Need, Parent, Problem, Prune, Resource, Routes, Scope, Texts, UnknownFields,
-    Words, lenient,
+    AnyActuator, Completion, Handling, KindNames, Need, Parent, Problem, Prune, Resource, Routes, Scope, Texts,
+    UnknownFields, lenient,
 };
 use super::snapshots::{RestoreRequest, SnapshotRecord};
 use super::tables::{key_table, value};
@@ -80,7 +80,7 @@ const NAME_BYTES_MAX: usize = 200;
 impl Resource for StorageVolume {
     type Spec = StorageVolumeSpec;
 
-    const WORDS: Words = Words {
+    const WORDS: KindNames = KindNames {
         kind: "storage-volume",
         section: "storage_volumes",
         collection: "storage-volumes",

@@ -5,8 +5,8 @@
 use std::sync::LazyLock;
 
 use super::form::Form;
+use super::fx_hash::FxHashMap;
 use super::key_table::{self, KeyInfo};
-use super::quick::QuickMap;
 
 /// A product whose preseed format a manifest may follow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,13 +76,13 @@ impl Gap {
 
 #[derive(Default)]
 struct Gaps {
-    sections: QuickMap<&'static str, Gap>,
+    sections: FxHashMap<&'static str, Gap>,
     /// By section.
-    fields: QuickMap<&'static str, QuickMap<&'static str, Gap>>,
+    fields: FxHashMap<&'static str, FxHashMap<&'static str, Gap>>,
     /// By entity.
-    keys: QuickMap<&'static str, QuickMap<&'static str, Gap>>,
+    keys: FxHashMap<&'static str, FxHashMap<&'static str, Gap>>,
     /// Restrictions on the values of a key, by entity and key.
-    values: QuickMap<(&'static str, &'static str), Vec<Narrower>>,
+    values: FxHashMap<(&'static str, &'static str), Vec<Narrower>>,
 }
 
 /// A restriction: some products accept fewer values of a key than the key table.

@@ -5,7 +5,7 @@
 use std::sync::{LazyLock, OnceLock};
 
 use super::form::{Base, Form};
-use super::quick::QuickMap;
+use super::fx_hash::FxHashMap;
 
 /// One configuration key of one entity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,7 +83,7 @@ const MEANT_BYTES_MAX: usize = 100;
 /// The entities, ordered by name, with their positions.
 struct Table {
     entities: Vec<Entity>,
-    places: QuickMap<&'static str, usize>,
+    places: FxHashMap<&'static str, usize>,
 }
 
 /// The keys of one entity. They are parsed on first use, because a manifest needs only a few entities.
@@ -97,7 +97,7 @@ struct Keys {
     /// Ordered by key.
     exact: Vec<KeyInfo>,
     /// The position of each key. It is a hash map because every key of every manifest is looked up several times.
-    places: QuickMap<&'static str, usize>,
+    places: FxHashMap<&'static str, usize>,
     patterns: Vec<KeyInfo>,
 }
 

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::registry::{Handling, Prune, Resource, Routes, UnknownFields, Words, lenient};
+use super::registry::{Handling, KindNames, Prune, Resource, Routes, UnknownFields, lenient};
 use crate::model::{MemberName, PlacementPolicy, Spec, Timestamp};
 
 /// The kind.
@@ -63,7 +63,7 @@ pub fn admits(made_for: &str, name: &str) -> bool {
 impl Resource for Token {
     type Spec = TokenSpec;
 
-    const WORDS: Words = Words {
+    const WORDS: KindNames = KindNames {
         kind: "token",
         section: "",
         collection: "cluster/tokens",

@@ -12,7 +12,7 @@ use hyper::Uri;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::registry::{Handling, Problem, Resource, UnknownFields, Words, lenient};
+use super::registry::{Handling, KindNames, Problem, Resource, UnknownFields, lenient};
 use super::tables::value;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
@@ -130,8 +130,8 @@ impl WebhookSpec {
 impl Resource for Webhook {
     type Spec = WebhookSpec;
 
-    const WORDS: Words =
-        Words { kind: "webhook", section: "", collection: "webhooks", noun: "webhook list", spoken: "webhook" };
+    const WORDS: KindNames =
+        KindNames { kind: "webhook", section: "", collection: "webhooks", noun: "webhook list", spoken: "webhook" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const HANDLING: Handling = Handling { in_lxd: false, ..Handling::USUAL };
 

@@ -6,7 +6,7 @@
 
 use serde_json::{Map, Value as Json};
 
-use crate::kinds::tables::quick::QuickMap;
+use crate::kinds::tables::fx_hash::FxHashMap;
 use crate::manifest::yaml::dom::{Value, YamlNode};
 
 /// The maximum number of invalid values that are passed to the full validation. It is higher than the maximum number of
@@ -20,7 +20,7 @@ const ANNOTATIONS: [&str; 7] = ["$schema", "title", "description", "default", "d
 #[derive(Debug, Default)]
 pub struct FastSchema {
     types: Types,
-    properties: QuickMap<String, FastSchema>,
+    properties: FxHashMap<String, FastSchema>,
     required: Vec<String>,
     additional: Option<Box<FastSchema>>,
     items: Option<Box<FastSchema>>,

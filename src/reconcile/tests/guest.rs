@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::host::{Host, HostError, StepContext};
-use crate::kinds::{self, Actuator, AnyActuator, Inputs, Intent, Kind, Local, Need, Resource, Words};
+use crate::kinds::{self, Actuator, AnyActuator, Inputs, Intent, Kind, KindNames, Local, Need, Resource};
 use crate::model::{Key, PlacementPolicy};
 
 pub const GUEST: &str = "guest";
@@ -34,7 +34,8 @@ pub struct GuestSpec {
 
 impl Resource for Guest {
     type Spec = GuestSpec;
-    const WORDS: Words = Words { kind: GUEST, section: "guests", collection: "guests", noun: "guest", spoken: "guest" };
+    const WORDS: KindNames =
+        KindNames { kind: GUEST, section: "guests", collection: "guests", noun: "guest", spoken: "guest" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Everywhere;
     const NAMES: &'static [&'static str] = &["storage-pool"];
 

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::catalog::{self, Catalog};
-use super::remote::{Progress, Remote};
+use super::remote::{OnProgress, Remote};
 use super::settings::{HOUR_MS, Settings};
 use super::simplestreams::ListedImage;
 use super::{add, project_of, update};
@@ -31,7 +31,7 @@ pub struct Pull<'a> {
     /// The project that has the images, which may be another one than that of the settings.
     project: ProjectName,
     settings: Settings,
-    progress: Progress<'a>,
+    progress: OnProgress<'a>,
 }
 
 /// The image of another server that a request names.
@@ -58,7 +58,12 @@ impl<'a> Pull<'a> {
     ///
     /// # Errors
     /// 404 without the project.
-    pub fn new(server: &'a Server, by: &'a str, named: &ProjectName, progress: Progress<'a>) -> Result<Self, ApiError> {
+    pub fn new(
+        server: &'a Server,
+        by: &'a str,
+        named: &ProjectName,
+        progress: OnProgress<'a>,
+    ) -> Result<Self, ApiError> {
         let project = project_of(&server.replica.store(), named.clone())?;
         Ok(Self { server, by, project, settings: Settings::of(&server.replica, named)?, progress })
     }

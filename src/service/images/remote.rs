@@ -9,7 +9,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::time::{Instant, timeout};
 
 use super::settings::Settings;
-use super::simplestreams::{INDEX, Index, ListedImage, Stream};
+use super::simplestreams::{INDEX, ListedImage, Stream, StreamIndex};
 use crate::api::ApiError;
 use crate::client::{DownloadError, Downloader};
 use crate::host::{ImagePart, ImageUpload, RemoteImage};
@@ -30,7 +30,7 @@ const RATE_MIN: u64 = 16 << 10;
 const CONNECTIONS_MAX: usize = 5;
 
 /// Is told how many bytes have arrived, and of how many.
-pub type Progress<'a> = &'a (dyn Fn(u64, u64) + Sync);
+pub type OnProgress<'a> = &'a (dyn Fn(u64, u64) + Sync);
 
 /// What is being done while bytes arrive.
 pub const PULLING: &str = "pulling the image";
@@ -55,7 +55,7 @@ impl Remote {
     /// 404 when that is nothing, 502 when the server cannot be reached or understood.
     pub async fn find(&self) -> Result<ListedImage, ApiError> {
         let RemoteImage { alias, architecture, .. } = &self.image;
-        let index = self.document(INDEX, |index: Index| index).await?;
+        let index = self.document(INDEX, |index: StreamIndex| index).await?;
         let streams = index.streams();
         if streams.len() > STREAMS_MAX {
             return Err(self.error(format!("the server has more than {STREAMS_MAX} streams of images")));
@@ -80,7 +80,7 @@ impl Remote {
         &self,
         image: &ListedImage,
         upload: &mut dyn ImageUpload,
-        progress: Progress<'_>,
+        progress: OnProgress<'_>,
     ) -> Result<(), ApiError> {
         let (first, root) = (image.files.metadata.size, image.files.root.as_ref().map_or(0, |root| root.size));
         if first.saturating_add(root) > self.bytes_max {
@@ -101,7 +101,7 @@ impl Remote {
         path: &str,
         (part, size): (ImagePart, u64),
         upload: &mut dyn ImageUpload,
-        progress: Progress<'_>,
+        progress: OnProgress<'_>,
     ) -> Result<(), ApiError> {
         let (mut done, mut chunk) = (0, vec![0; CHUNK_BYTES]);
         let begun = Instant::now();

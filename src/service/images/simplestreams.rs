@@ -14,7 +14,7 @@ pub const INDEX: &str = "streams/v1/index.json";
 
 /// The index of a server.
 #[derive(Deserialize)]
-pub struct Index {
+pub struct StreamIndex {
     index: BTreeMap<String, IndexEntry>,
 }
 
@@ -68,7 +68,7 @@ pub struct ListedImage {
     pub paths: Vec<String>,
 }
 
-impl Index {
+impl StreamIndex {
     /// The paths of the streams with images to download.
     pub fn streams(&self) -> BTreeSet<&str> {
         let entries = self.index.values().filter(|entry| entry.datatype == "image-downloads");

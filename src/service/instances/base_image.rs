@@ -14,7 +14,7 @@ use crate::service::commit::{self, commit_changes};
 use crate::service::error::store_failed;
 use crate::service::images::project_of;
 use crate::service::images::pull::{Pull, remote_of};
-use crate::service::images::remote::{Progress, progress_text};
+use crate::service::images::remote::{OnProgress, progress_text};
 use crate::service::objects::path::ObjectPath;
 use crate::service::objects::records;
 use crate::service::operations::handle::OperationHandle;
@@ -101,7 +101,7 @@ pub async fn resolve(
     server: &Server,
     by: &str,
     (key, name): (&Key, &str),
-    progress: Progress<'_>,
+    progress: OnProgress<'_>,
 ) -> Result<(), ApiError> {
     let store = server.replica.store();
     let local = if RemoteImage::is_meant_by(name) {

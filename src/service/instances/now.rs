@@ -44,26 +44,26 @@ pub struct ContainerNow {
 }
 
 /// The containers of each member by their names; `None` for a member that could not be asked.
-pub struct Standing(BTreeMap<MemberName, Option<BTreeMap<String, ContainerNow>>>);
+pub struct ContainersByMember(BTreeMap<MemberName, Option<BTreeMap<String, ContainerNow>>>);
 
 /// What is known of one instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Known {
+pub enum RuntimeState {
     /// Its container; the default for one that has none yet.
     Now(ContainerNow),
     /// Its member could not be asked.
     Unknown,
 }
 
-impl Standing {
+impl ContainersByMember {
     /// What is known of an instance on this member.
-    pub fn of(&self, object: &Object, member: Option<&MemberName>) -> Known {
+    pub fn of(&self, object: &Object, member: Option<&MemberName>) -> RuntimeState {
         match member.and_then(|member| self.0.get(member)) {
             Some(Some(containers)) => {
                 let own = containers.get(&machine_name(&object.key)).filter(|it| it.uid == Some(object.uid));
-                Known::Now(own.cloned().unwrap_or_default())
+                RuntimeState::Now(own.cloned().unwrap_or_default())
             }
-            Some(None) | None => Known::Unknown,
+            Some(None) | None => RuntimeState::Unknown,
         }
     }
 }
@@ -72,7 +72,7 @@ impl Standing {
 ///
 /// # Errors
 /// When the members cannot be read.
-pub async fn everywhere(server: &Server, detail: Detail) -> Result<Standing, ApiError> {
+pub async fn everywhere(server: &Server, detail: Detail) -> Result<ContainersByMember, ApiError> {
     let path = match detail {
         Detail::Power => internal::INSTANCES.to_owned(),
         Detail::State => format!("{}?recursion=1", internal::INSTANCES),
@@ -81,26 +81,31 @@ pub async fn everywhere(server: &Server, detail: Detail) -> Result<Standing, Api
     let by_name = |containers: Vec<ContainerNow>| {
         containers.into_iter().map(|container| (container.name.clone(), container)).collect()
     };
-    Ok(Standing(answers.into_iter().map(|(member, answer)| (member, answer.ok().map(by_name))).collect()))
+    Ok(ContainersByMember(answers.into_iter().map(|(member, answer)| (member, answer.ok().map(by_name))).collect()))
 }
 
 /// What is known of an instance of this member.
-pub async fn one(server: &Server, instance: &Object) -> Known {
+pub async fn one(server: &Server, instance: &Object) -> RuntimeState {
     let containers = &server.host.containers;
     let name = machine_name(&instance.key);
     match containers.state(&name).await {
         Ok(state) if state.power != Power::Stopped => {
-            Known::Now(ContainerNow { name, uid: Some(instance.uid), power: state.power, state: Some(state) })
+            RuntimeState::Now(ContainerNow { name, uid: Some(instance.uid), power: state.power, state: Some(state) })
         }
         // One that does not run may not be there at all.
         Ok(_) => {
             let all = containers.list().await.unwrap_or_default();
             let is_there = all.iter().any(|entry| entry.name == name && entry.uid == Some(instance.uid));
-            Known::Now(ContainerNow { name, uid: is_there.then_some(instance.uid), power: Power::Stopped, state: None })
+            RuntimeState::Now(ContainerNow {
+                name,
+                uid: is_there.then_some(instance.uid),
+                power: Power::Stopped,
+                state: None,
+            })
         }
         Err(error) => {
             tracing::debug!(%error, instance = %instance.key, "its state is not known");
-            Known::Unknown
+            RuntimeState::Unknown
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Rebuilds: an instance keeps its configuration, addresses, volumes and snapshots, and gets a new root.
 
-use super::now::{self, Known};
+use super::now::{self, RuntimeState};
 use super::view::View;
 use super::{base_image, create, progress};
 use crate::api::{ApiError, InstanceSource, SourceType};
@@ -26,8 +26,10 @@ pub async fn check(server: &Server, instance: &Object) -> Result<(), ApiError> {
         return Err(ApiError::new(403, "Instance is protected: set security.protection.delete to false first"));
     }
     match now::one(server, instance).await {
-        Known::Now(now) if now.power == Power::Stopped => Ok(()),
-        Known::Now(_) | Known::Unknown => Err(ApiError::bad_request("Instance must be stopped to be rebuilt")),
+        RuntimeState::Now(now) if now.power == Power::Stopped => Ok(()),
+        RuntimeState::Now(_) | RuntimeState::Unknown => {
+            Err(ApiError::bad_request("Instance must be stopped to be rebuilt"))
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use super::now::{ContainerNow, Known};
+use super::now::{ContainerNow, RuntimeState};
 use super::place::member_of;
 use crate::api::{
     ApiError, CpuUsage, Instance, InstanceInterface, InstancePut, InstanceSnapshot, InstanceState, InstanceStatus,
@@ -46,7 +46,7 @@ impl View {
     ///
     /// # Errors
     /// When it cannot be read.
-    pub fn show(&self, object: &Object, known: &Known, has_state: bool) -> Result<Instance, ApiError> {
+    pub fn show(&self, object: &Object, known: &RuntimeState, has_state: bool) -> Result<Instance, ApiError> {
         let spec: InstanceSpec = typed(object)?;
         let Expanded { config: expanded_config, devices: expanded_devices } = expand(&spec, &self.inputs(object)?);
         let status = status_of(object, known);
@@ -169,8 +169,8 @@ fn given(object: &Object, spec: &InstanceSpec) -> Config {
     given
 }
 
-fn status_of(object: &Object, known: &Known) -> InstanceStatus {
-    let Known::Now(ContainerNow { uid, power, .. }) = known else { return InstanceStatus::Error };
+fn status_of(object: &Object, known: &RuntimeState) -> InstanceStatus {
+    let RuntimeState::Now(ContainerNow { uid, power, .. }) = known else { return InstanceStatus::Error };
     let member: Option<&MemberName> = member_of(object);
     let placement = member.and_then(|member| object.placements.get(member));
     let has_failed = placement.is_none_or(|placement| placement.phase == PlacementPhase::Errored);
@@ -183,10 +183,10 @@ fn status_of(object: &Object, known: &Known) -> InstanceStatus {
 }
 
 /// What an instance uses, in the form of LXD's API.
-pub fn state_of(status: InstanceStatus, known: &Known) -> InstanceState {
+pub fn state_of(status: InstanceStatus, known: &RuntimeState) -> InstanceState {
     let now = match known {
-        Known::Now(ContainerNow { state: Some(state), .. }) => state.clone(),
-        Known::Now(_) | Known::Unknown => ContainerState::default(),
+        RuntimeState::Now(ContainerNow { state: Some(state), .. }) => state.clone(),
+        RuntimeState::Now(_) | RuntimeState::Unknown => ContainerState::default(),
     };
     let (usage, usage_peak, swap_usage) = (now.memory.used, now.memory.peak, now.memory.swap);
     InstanceState {

@@ -19,7 +19,7 @@ pub mod file {
 }
 
 /// The user and group that the server runs as once it listens.
-pub struct RunAs<'a> {
+pub struct ServerUser<'a> {
     /// The user.
     pub user: &'a str,
     /// The group.
@@ -27,7 +27,7 @@ pub struct RunAs<'a> {
 }
 
 /// The command line of the server.
-pub fn arguments(bridge: &str, service: &Service, dir: &Path, run_as: &RunAs<'_>) -> Vec<String> {
+pub fn arguments(bridge: &str, service: &Service, dir: &Path, run_as: &ServerUser<'_>) -> Vec<String> {
     let path = |name: &str| dir.join(name).display().to_string();
     let mut all: Vec<String> = [
         "--keep-in-foreground",
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
     use crate::host::Dns;
 
-    const NOBODY: RunAs<'_> = RunAs { user: "nobody", group: "nogroup" };
+    const NOBODY: ServerUser<'_> = ServerUser { user: "nobody", group: "nogroup" };
 
     fn listed(service: &Service) -> String {
         arguments("br0", service, Path::new("/state/networks/br0"), &NOBODY).join("\n")

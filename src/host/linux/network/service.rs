@@ -10,7 +10,7 @@ use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 use tokio::process::{Child, Command};
 
-use super::arguments::{RunAs, arguments, file};
+use super::arguments::{ServerUser, arguments, file};
 use super::digest;
 use super::watch::Watch;
 use crate::host::linux::SEARCH_PATH;
@@ -160,7 +160,7 @@ fn fingerprint(files: &Files, bridge: &str, service: &Service, index: Option<u32
 pub fn line(files: &Files, bridge: &str, service: &Service) -> Vec<String> {
     let groups = fs::read_to_string("/etc/group").unwrap_or_default();
     let has_nogroup = groups.lines().any(|line| line.starts_with("nogroup:"));
-    let run_as = RunAs { user: "nobody", group: if has_nogroup { "nogroup" } else { "nobody" } };
+    let run_as = ServerUser { user: "nobody", group: if has_nogroup { "nogroup" } else { "nobody" } };
     arguments(bridge, service, files.dir(), &run_as)
 }
 

@@ -20,11 +20,11 @@ pub struct Watch {
     ended: Notify,
     watched: Mutex<BTreeSet<Process>>,
     /// The bridges that the daemon has made and not removed, by name.
-    standing: Mutex<BTreeMap<String, Standing>>,
+    standing: Mutex<BTreeMap<String, WatchedBridge>>,
 }
 
 /// A bridge that is watched.
-struct Standing {
+struct WatchedBridge {
     /// The index of its interface.
     index: u32,
     /// The addresses that the daemon has added to it.
@@ -56,7 +56,7 @@ impl Watch {
 
     /// Watches a bridge and these of its addresses.
     pub fn watch_bridge(&self, bridge: &str, index: u32, addresses: Vec<Cidr>) {
-        self.standing().insert(bridge.to_owned(), Standing { index, addresses });
+        self.standing().insert(bridge.to_owned(), WatchedBridge { index, addresses });
     }
 
     /// Stops watching addresses that the daemon removes.
@@ -93,7 +93,7 @@ impl Watch {
         self.ended.notified().await;
     }
 
-    fn standing(&self) -> parking_lot::MutexGuard<'_, BTreeMap<String, Standing>> {
+    fn standing(&self) -> parking_lot::MutexGuard<'_, BTreeMap<String, WatchedBridge>> {
         self.standing.lock()
     }
 

@@ -35,7 +35,7 @@ pub(super) const READY: &str = "ready";
 
 /// What it reads from its standard input.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Order {
+pub(super) struct ProxyConfig {
     pub proxy: Proxy,
     /// The first process of the container.
     pub init: Process,
@@ -49,7 +49,7 @@ pub(super) struct Order {
 /// Why it cannot listen or go on. The daemon expects that as a line of the standard output.
 pub fn serve() -> io::Result<()> {
     close_inherited()?;
-    let order: Order = serde_json::from_reader(io::stdin().lock())?;
+    let order: ProxyConfig = serde_json::from_reader(io::stdin().lock())?;
     let container = order.init.handle()?.ok_or_else(|| io::Error::other("the container has ended"))?;
     let listeners = if order.proxy.mode == ProxyMode::Outbound {
         namespaces::on_own_thread(|| listen_inside(&order, &container))?
@@ -65,7 +65,7 @@ pub fn serve() -> io::Result<()> {
     runtime.block_on(relay(&order.proxy, listeners, container))
 }
 
-fn listen_inside(Order { proxy, init, ids }: &Order, container: &OwnedFd) -> io::Result<Vec<Listener>> {
+fn listen_inside(ProxyConfig { proxy, init, ids }: &ProxyConfig, container: &OwnedFd) -> io::Result<Vec<Listener>> {
     let owner = ids.outside(proxy.socket_owner.uid).zip(ids.outside(proxy.socket_owner.gid));
     let (uid, gid) = owner.ok_or_else(|| io::Error::other("the container has no such `uid` or `gid`"))?;
     move_into_thread_name_spaces(container.as_fd(), ThreadNameSpaceType::NETWORK)?;

@@ -5,7 +5,7 @@ use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
 use std::path::Path;
 
 use super::files::{make_directory, remove_file, sync_names};
-use super::site::Site;
+use super::site::PoolContext;
 use crate::host::linux::{Command, Doing, disk_full};
 use crate::host::{HostError, PoolMedium};
 use crate::model::ByteSize;
@@ -42,7 +42,7 @@ pub fn make_image(path: &Path, size: ByteSize) -> Result<(), HostError> {
 }
 
 /// Enlarges a loop file, and its loop device when there is one.
-pub async fn grow_image(site: &Site<'_>, path: &Path, size: u64) -> Result<Option<String>, HostError> {
+pub async fn grow_image(site: &PoolContext<'_>, path: &Path, size: u64) -> Result<Option<String>, HostError> {
     let file = OpenOptions::new().write(true).open(path).doing("open", path)?;
     let now = file.metadata().doing("look at", path)?.len();
     if now < size {
@@ -61,21 +61,21 @@ pub fn remove_image(path: &Path) -> Result<(), HostError> {
 }
 
 /// The loop device of a file. The kernel finds it by inode, in every mount namespace.
-pub async fn loop_device(site: &Site<'_>, image: &Path) -> Result<Option<String>, HostError> {
+pub async fn loop_device(site: &PoolContext<'_>, image: &Path) -> Result<Option<String>, HostError> {
     let image = image.to_string_lossy();
     let text = site.run("losetup", ["-j", &image, "-n", "-O", "NAME"]).await?;
     Ok(text.lines().map(str::trim).find(|line| !line.is_empty()).map(str::to_owned))
 }
 
 /// Sets up a loop device for a file, or returns the existing one.
-pub async fn attach(site: &Site<'_>, image: &Path) -> Result<String, HostError> {
+pub async fn attach(site: &PoolContext<'_>, image: &Path) -> Result<String, HostError> {
     let image = image.to_string_lossy();
     let text = site.run("losetup", ["--find", "--show", "--nooverlap", &image]).await?;
     Ok(text.trim().to_owned())
 }
 
 /// Detaches the loop device of a file.
-pub async fn detach(site: &Site<'_>, image: &Path) -> Result<(), HostError> {
+pub async fn detach(site: &PoolContext<'_>, image: &Path) -> Result<(), HostError> {
     match loop_device(site, image).await? {
         Some(device) => site.run("losetup", ["-d", &device]).await.map(|_| ()),
         None => Ok(()),
@@ -83,7 +83,7 @@ pub async fn detach(site: &Site<'_>, image: &Path) -> Result<(), HostError> {
 }
 
 /// The content of a device or file, by its signatures.
-pub async fn probe(site: &Site<'_>, path: &Path) -> Result<Option<Contents>, HostError> {
+pub async fn probe(site: &PoolContext<'_>, path: &Path) -> Result<Option<Contents>, HostError> {
     let command = Command::new("blkid", ["-p", "-o", "export", &path.to_string_lossy()]);
     let doing = format!("{}: run `{command}`", site.doing("look at"));
     let output = site.machine.runner.run(command).await?;
@@ -113,7 +113,7 @@ fn read_probe(text: &str) -> Option<Contents> {
 }
 
 /// Fails when a device is mounted, or used by another device or pool.
-pub fn must_be_unused(site: &Site<'_>, device: &Path) -> Result<(), HostError> {
+pub fn must_be_unused(site: &PoolContext<'_>, device: &Path) -> Result<(), HostError> {
     let flags = i32::try_from(rustix::fs::OFlags::EXCL.bits()).unwrap_or_default();
     match OpenOptions::new().read(true).custom_flags(flags).open(device) {
         Ok(_) => Ok(()),
@@ -127,7 +127,7 @@ pub fn must_be_unused(site: &Site<'_>, device: &Path) -> Result<(), HostError> {
 
 /// Makes sure that a device is empty. A device with data is wiped when `source.wipe` is set, and refused otherwise.
 /// `token` is the UUID that an interrupted attempt may have written to it.
-pub async fn must_be_empty(site: &Site<'_>, device: &Path, token: Option<&str>) -> Result<(), HostError> {
+pub async fn must_be_empty(site: &PoolContext<'_>, device: &Path, token: Option<&str>) -> Result<(), HostError> {
     match must_be_free(site, device, token).await? {
         Free::Empty => Ok(()),
         Free::Deletable => wipe(site, device).await,
@@ -143,7 +143,7 @@ pub enum Free {
 }
 
 /// Fails when a device is in use, or holds data that may not be deleted. The check changes nothing.
-pub async fn must_be_free(site: &Site<'_>, device: &Path, token: Option<&str>) -> Result<Free, HostError> {
+pub async fn must_be_free(site: &PoolContext<'_>, device: &Path, token: Option<&str>) -> Result<Free, HostError> {
     must_be_unused(site, device)?;
     let Some(found) = probe(site, device).await? else { return Ok(Free::Empty) };
     let is_own = token.is_some() && found.uuid.as_deref() == token;
@@ -154,7 +154,7 @@ pub async fn must_be_free(site: &Site<'_>, device: &Path, token: Option<&str>) -
 }
 
 /// The owner of the data on a device; `None` when `source.wipe` allows to delete it.
-pub fn refused(site: &Site<'_>, device: &Path, found: &Contents) -> Option<PoolMedium> {
+pub fn refused(site: &PoolContext<'_>, device: &Path, found: &Contents) -> Option<PoolMedium> {
     (!site.ask.flag("source.wipe", false)).then(|| PoolMedium::Foreign {
         what: format!("`{}` holds {}", device.display(), found.what),
         hint: "to delete what is on it, set source.wipe=true; or choose another device".to_owned(),
@@ -162,12 +162,12 @@ pub fn refused(site: &Site<'_>, device: &Path, found: &Contents) -> Option<PoolM
 }
 
 /// Removes all signatures from a device.
-pub async fn wipe(site: &Site<'_>, device: &Path) -> Result<(), HostError> {
+pub async fn wipe(site: &PoolContext<'_>, device: &Path) -> Result<(), HostError> {
     site.run("wipefs", ["-a", "-q", &device.to_string_lossy()]).await.map(|_| ())
 }
 
 /// The error of a source that is neither a device nor anything else that the driver accepts.
-pub fn no_source(site: &Site<'_>, source: &str, wanted: &str) -> HostError {
+pub fn no_source(site: &PoolContext<'_>, source: &str, wanted: &str) -> HostError {
     let exists = Path::new(source).exists();
     if exists {
         site.lasting("make", "InvalidSource", format!("the source `{source}` is not {wanted}"))

@@ -4,8 +4,8 @@
 use std::path::{Path, PathBuf};
 
 use super::block;
-use super::record::{Form, Marker, Record, RecordState};
-use super::site::{self, Machine, Site};
+use super::record::{Form, Marker, PoolRecord, RecordState};
+use super::site::{self, PoolContext, StorageTools};
 use super::{Driver, conflicting, state_of};
 use crate::host::linux::{Command, Doing};
 use crate::host::{BTRFS_MOUNT_OPTIONS, DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
@@ -21,13 +21,13 @@ const MIXED_BELOW: ByteSize = ByteSize::mib(256);
 const RESIZED_FROM: ByteSize = ByteSize::mib(256);
 
 impl Driver for Btrfs {
-    async fn state(&self, machine: Machine<'_>) -> DriverState {
+    async fn state(&self, machine: StorageTools<'_>) -> DriverState {
         let (program, kernel) = ("the program `btrfs` (Debian package btrfs-progs)", "the kernel module `btrfs`");
         state_of("btrfs", tool_version(machine).await, program, || has_kernel_support(machine), kernel)
     }
 
-    async fn look(&self, site: Site<'_>) -> Result<Option<PoolSeen>, HostError> {
-        match Record::compare(site.record()?, site.ask) {
+    async fn look(&self, site: PoolContext<'_>) -> Result<Option<PoolSeen>, HostError> {
+        match PoolRecord::compare(site.record()?, site.ask) {
             RecordState::Conflicting(record) => Ok(Some(conflicting(&site, &record))),
             RecordState::Made(record) => made(&site, &record, PoolMedium::Ours).await.map(Some),
             RecordState::Earlier(record) => made(&site, &record, PoolMedium::Leftover).await.map(Some),
@@ -40,11 +40,11 @@ impl Driver for Btrfs {
         }
     }
 
-    fn judge(&self, site: Site<'_>, source: &Path) -> Result<(), HostError> {
+    fn judge(&self, site: PoolContext<'_>, source: &Path) -> Result<(), HostError> {
         if source.exists() { must_be_free(&site, source, None) } else { Ok(()) }
     }
 
-    async fn make(&self, site: Site<'_>, begun: Option<Record>) -> Result<(), HostError> {
+    async fn make(&self, site: PoolContext<'_>, begun: Option<PoolRecord>) -> Result<(), HostError> {
         self.must_be_there(&site).await?;
         site.make_mount_point()?;
         if site.is_mount_point() {
@@ -61,7 +61,7 @@ impl Driver for Btrfs {
         record.write(site.state, site.name())
     }
 
-    async fn mount(&self, site: Site<'_>, mut record: Record) -> Result<(), HostError> {
+    async fn mount(&self, site: PoolContext<'_>, mut record: PoolRecord) -> Result<(), HostError> {
         self.must_be_there(&site).await?;
         site.make_mount_point()?;
         record.mount_options = options(&site, record.form);
@@ -74,14 +74,14 @@ impl Driver for Btrfs {
         record.write(site.state, site.name())
     }
 
-    async fn remount(&self, site: Site<'_>, mut record: Record, options: &str) -> Result<(), HostError> {
+    async fn remount(&self, site: PoolContext<'_>, mut record: PoolRecord, options: &str) -> Result<(), HostError> {
         let at = site.mount_point();
         site.run("mount", ["-o", &format!("remount,{options}"), &at.to_string_lossy()]).await?;
         record.mount_options = Some(options.to_owned());
         record.write(site.state, site.name())
     }
 
-    async fn grow(&self, site: Site<'_>, mut record: Record, to: u64) -> Result<(), HostError> {
+    async fn grow(&self, site: PoolContext<'_>, mut record: PoolRecord, to: u64) -> Result<(), HostError> {
         if ByteSize(to) < RESIZED_FROM {
             let cause = format!("btrfs cannot be resized to less than {RESIZED_FROM}");
             return Err(site.lasting("grow", "CannotGrow", cause).hinting("give a larger size"));
@@ -93,15 +93,15 @@ impl Driver for Btrfs {
         record.write(site.state, site.name())
     }
 
-    async fn furnish(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn furnish(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         site.furnish(&record)
     }
 
-    async fn must_be_empty(&self, site: Site<'_>, _record: &Record, verb: &str) -> Result<(), HostError> {
+    async fn must_be_empty(&self, site: PoolContext<'_>, _record: &PoolRecord, verb: &str) -> Result<(), HostError> {
         site.must_be_empty(verb)
     }
 
-    async fn remove(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         let source = PathBuf::from(&record.source);
         if record.form == Form::Directory && is_mounted(&site, &record) {
             site.clear(&site.mount_point())?;
@@ -124,13 +124,13 @@ impl Driver for Btrfs {
         site.remove_mount_point()
     }
 
-    async fn usage(&self, site: Site<'_>) -> Result<PoolUsage, HostError> {
+    async fn usage(&self, site: PoolContext<'_>) -> Result<PoolUsage, HostError> {
         site::usage(&site.mount_point())
     }
 }
 
 impl Btrfs {
-    async fn must_be_there(&self, site: &Site<'_>) -> Result<(), HostError> {
+    async fn must_be_there(&self, site: &PoolContext<'_>) -> Result<(), HostError> {
         if !has_kernel_support(site.machine) {
             return Err(site
                 .lasting("use", "MissingKernelModule", "the kernel has no btrfs")
@@ -140,14 +140,14 @@ impl Btrfs {
     }
 }
 
-async fn tool_version(machine: Machine<'_>) -> Result<String, HostError> {
+async fn tool_version(machine: StorageTools<'_>) -> Result<String, HostError> {
     let text = machine.runner.run(Command::new("btrfs", ["--version"])).await?.checked("ask btrfs for its version")?;
     let version = text.lines().next().unwrap_or_default().trim();
     Ok(version.trim_start_matches("btrfs-progs").trim().trim_start_matches('v').to_owned())
 }
 
 // A module that is installed counts, because mounting loads it.
-fn has_kernel_support(machine: Machine<'_>) -> bool {
+fn has_kernel_support(machine: StorageTools<'_>) -> bool {
     let listed = machine.read("proc/filesystems");
     if listed.lines().any(|line| line.trim() == "btrfs") {
         return true;
@@ -157,7 +157,7 @@ fn has_kernel_support(machine: Machine<'_>) -> bool {
 }
 
 /// The form of the source. A path that does not exist yet becomes a subvolume.
-fn form(site: &Site<'_>) -> Result<Form, HostError> {
+fn form(site: &PoolContext<'_>) -> Result<Form, HostError> {
     let Some(given) = site.given() else { return Ok(Form::Loop) };
     let path = Path::new(given);
     if path == site.image() {
@@ -173,12 +173,12 @@ fn form(site: &Site<'_>) -> Result<Form, HostError> {
 }
 
 /// The desired mount options; `None` for a directory, which has those of its file system.
-fn options(site: &Site<'_>, form: Form) -> Option<String> {
+fn options(site: &PoolContext<'_>, form: Form) -> Option<String> {
     let wanted = site.ask.config.value("btrfs.mount_options").unwrap_or(BTRFS_MOUNT_OPTIONS);
     matches!(form, Form::Loop | Form::Device).then(|| wanted.to_owned())
 }
 
-async fn made(site: &Site<'_>, record: &Record, medium: PoolMedium) -> Result<PoolSeen, HostError> {
+async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<PoolSeen, HostError> {
     let mounted = is_mounted(site, record);
     let is_there = match record.form {
         _ if mounted => true,
@@ -213,11 +213,11 @@ fn foreign_image(image: &Path) -> PoolMedium {
 }
 
 /// Whether the pool's file system is mounted, which its marker shows.
-fn is_mounted(site: &Site<'_>, record: &Record) -> bool {
+fn is_mounted(site: &PoolContext<'_>, record: &PoolRecord) -> bool {
     Marker::is_of(&site.mount_point(), record)
 }
 
-async fn make_loop(site: &Site<'_>, begun: Option<&Record>) -> Result<Record, HostError> {
+async fn make_loop(site: &PoolContext<'_>, begun: Option<&PoolRecord>) -> Result<PoolRecord, HostError> {
     let image = site.image();
     if image.exists() && begun.is_none() {
         foreign_image(&image).refuse(site.doing("make"))?;
@@ -231,7 +231,7 @@ async fn make_loop(site: &Site<'_>, begun: Option<&Record>) -> Result<Record, Ho
     Ok(record)
 }
 
-async fn make_device(site: &Site<'_>, begun: Option<&Record>) -> Result<Record, HostError> {
+async fn make_device(site: &PoolContext<'_>, begun: Option<&PoolRecord>) -> Result<PoolRecord, HostError> {
     let device = PathBuf::from(site.given().unwrap_or_default());
     let token = begun.map(|record| record.token.as_str());
     block::must_be_empty(site, &device, token).await?;
@@ -241,7 +241,7 @@ async fn make_device(site: &Site<'_>, begun: Option<&Record>) -> Result<Record, 
     Ok(record)
 }
 
-async fn make_subvolume(site: &Site<'_>, begun: Option<&Record>) -> Result<Record, HostError> {
+async fn make_subvolume(site: &PoolContext<'_>, begun: Option<&PoolRecord>) -> Result<PoolRecord, HostError> {
     let path = PathBuf::from(site.given().unwrap_or_default());
     let exists = path.exists();
     let on = if exists { path.as_path() } else { path.parent().unwrap_or(Path::new("/")) };
@@ -258,7 +258,7 @@ async fn make_subvolume(site: &Site<'_>, begun: Option<&Record>) -> Result<Recor
     Ok(record)
 }
 
-fn must_be_btrfs(site: &Site<'_>, on: &Path, path: &Path) -> Result<(), HostError> {
+fn must_be_btrfs(site: &PoolContext<'_>, on: &Path, path: &Path) -> Result<(), HostError> {
     if !on.is_dir() {
         let wanted = "a block device, or a directory on a btrfs file system";
         return Err(block::no_source(site, &path.to_string_lossy(), wanted));
@@ -273,7 +273,7 @@ fn must_be_btrfs(site: &Site<'_>, on: &Path, path: &Path) -> Result<(), HostErro
     Err(site.lasting("make", "InvalidSource", cause).hinting(hint))
 }
 
-fn must_be_free(site: &Site<'_>, path: &Path, begun: Option<&Record>) -> Result<(), HostError> {
+fn must_be_free(site: &PoolContext<'_>, path: &Path, begun: Option<&PoolRecord>) -> Result<(), HostError> {
     let marker = Marker::read(path);
     let is_begun = marker.as_ref().zip(begun).is_some_and(|(marker, record)| marker.token == record.token);
     let found = site::contents(path)?;
@@ -285,14 +285,14 @@ fn must_be_free(site: &Site<'_>, path: &Path, begun: Option<&Record>) -> Result<
     medium.refuse(site.doing("make"))
 }
 
-fn begin(site: &Site<'_>, source: &Path, form: Form, owned: bool) -> Record {
+fn begin(site: &PoolContext<'_>, source: &Path, form: Form, owned: bool) -> PoolRecord {
     // Each attempt has a new token, because mkfs refuses a UUID that a loop device still has.
-    let mut record = Record::begin(site.ask, source.to_string_lossy(), form, owned);
+    let mut record = PoolRecord::begin(site.ask, source.to_string_lossy(), form, owned);
     record.mount_options = options(site, form);
     record
 }
 
-async fn format(site: &Site<'_>, path: &Path, record: &Record, mixed: bool) -> Result<(), HostError> {
+async fn format(site: &PoolContext<'_>, path: &Path, record: &PoolRecord, mixed: bool) -> Result<(), HostError> {
     let path = path.to_string_lossy();
     let mut args = vec!["-q", "-L", site.name(), "-U", &record.token];
     if mixed {
@@ -303,7 +303,7 @@ async fn format(site: &Site<'_>, path: &Path, record: &Record, mixed: bool) -> R
     site.run("mkfs.btrfs", args).await.map(|_| ())
 }
 
-async fn mount(site: &Site<'_>, record: &Record) -> Result<(), HostError> {
+async fn mount(site: &PoolContext<'_>, record: &PoolRecord) -> Result<(), HostError> {
     let at = site.mount_point();
     let at = at.to_string_lossy();
     let options = record.mount_options.as_deref().unwrap_or(BTRFS_MOUNT_OPTIONS);
@@ -326,7 +326,7 @@ async fn mount(site: &Site<'_>, record: &Record) -> Result<(), HostError> {
 }
 
 // The device is found by the UUID of its file system, because device names change.
-async fn find_device(site: &Site<'_>, record: &Record) -> Result<Option<String>, HostError> {
+async fn find_device(site: &PoolContext<'_>, record: &PoolRecord) -> Result<Option<String>, HostError> {
     let device = Path::new(&record.source);
     let found = if block::is_device(device) { block::probe(site, device).await? } else { None };
     if found.is_some_and(|found| found.uuid.as_deref() == Some(&record.token)) {
@@ -336,11 +336,11 @@ async fn find_device(site: &Site<'_>, record: &Record) -> Result<Option<String>,
     Ok(Some(output.stdout.trim().to_owned()).filter(|name| output.is_good() && !name.is_empty()))
 }
 
-async fn unmount(site: &Site<'_>) -> Result<(), HostError> {
+async fn unmount(site: &PoolContext<'_>) -> Result<(), HostError> {
     site.run("umount", [&*site.mount_point().to_string_lossy()]).await.map(|_| ())
 }
 
-async fn wipe_ours(site: &Site<'_>, device: &Path, record: &Record) -> Result<(), HostError> {
+async fn wipe_ours(site: &PoolContext<'_>, device: &Path, record: &PoolRecord) -> Result<(), HostError> {
     if !block::is_device(device) {
         return Ok(());
     }

@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::record::{Form, Marker, Record, RecordState};
-use super::site::{self, Machine, Site};
+use super::record::{Form, Marker, PoolRecord, RecordState};
+use super::site::{self, PoolContext, StorageTools};
 use super::{Driver, conflicting};
 use crate::host::linux::Doing;
 use crate::host::{DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
@@ -13,12 +13,12 @@ use crate::host::{DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
 pub struct Dir;
 
 impl Driver for Dir {
-    async fn state(&self, _machine: Machine<'_>) -> DriverState {
+    async fn state(&self, _machine: StorageTools<'_>) -> DriverState {
         DriverState { name: "dir".to_owned(), version: "1".to_owned(), missing: None }
     }
 
-    async fn look(&self, site: Site<'_>) -> Result<Option<PoolSeen>, HostError> {
-        match Record::compare(site.record()?, site.ask) {
+    async fn look(&self, site: PoolContext<'_>) -> Result<Option<PoolSeen>, HostError> {
+        match PoolRecord::compare(site.record()?, site.ask) {
             RecordState::Conflicting(record) => Ok(Some(conflicting(&site, &record))),
             RecordState::Made(record) => made(&site, &record, PoolMedium::Ours).map(Some),
             RecordState::Earlier(record) => made(&site, &record, PoolMedium::Leftover).map(Some),
@@ -33,11 +33,11 @@ impl Driver for Dir {
         }
     }
 
-    fn judge(&self, site: Site<'_>, source: &Path) -> Result<(), HostError> {
+    fn judge(&self, site: PoolContext<'_>, source: &Path) -> Result<(), HostError> {
         if source == site.mount_point() { Ok(()) } else { must_be_usable(&site, source) }
     }
 
-    async fn make(&self, site: Site<'_>, begun: Option<Record>) -> Result<(), HostError> {
+    async fn make(&self, site: PoolContext<'_>, begun: Option<PoolRecord>) -> Result<(), HostError> {
         let path = source(&site);
         let is_own = path == site.mount_point();
         if !is_own {
@@ -47,7 +47,7 @@ impl Driver for Dir {
             return medium.refuse(site.doing("make"));
         }
         let form = if is_own { Form::Own } else { Form::Directory };
-        let mut record = Record::begin(site.ask, path.to_string_lossy(), form, is_own);
+        let mut record = PoolRecord::begin(site.ask, path.to_string_lossy(), form, is_own);
         if !is_own {
             record.write(site.state, site.name())?;
         }
@@ -58,24 +58,24 @@ impl Driver for Dir {
         record.write(site.state, site.name())
     }
 
-    async fn mount(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn mount(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         site.make_mount_point()?;
         bind(Path::new(&record.source), &site.mount_point())
     }
 
-    async fn remount(&self, _site: Site<'_>, _record: Record, _options: &str) -> Result<(), HostError> {
+    async fn remount(&self, _site: PoolContext<'_>, _record: PoolRecord, _options: &str) -> Result<(), HostError> {
         Ok(())
     }
 
-    async fn grow(&self, _site: Site<'_>, _record: Record, _to: u64) -> Result<(), HostError> {
+    async fn grow(&self, _site: PoolContext<'_>, _record: PoolRecord, _to: u64) -> Result<(), HostError> {
         Ok(())
     }
 
-    async fn furnish(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn furnish(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         site.furnish(&record)
     }
 
-    async fn must_be_empty(&self, site: Site<'_>, record: &Record, verb: &str) -> Result<(), HostError> {
+    async fn must_be_empty(&self, site: PoolContext<'_>, record: &PoolRecord, verb: &str) -> Result<(), HostError> {
         if is_ours(Path::new(&record.source), record) {
             let volumes = site::contents(Path::new(&record.source))?;
             if !volumes.is_empty() {
@@ -85,7 +85,7 @@ impl Driver for Dir {
         site.must_be_empty(verb)
     }
 
-    async fn remove(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         let path = PathBuf::from(&record.source);
         let at = site.mount_point();
         if path != at && site::is_same(&path, &at) {
@@ -98,21 +98,21 @@ impl Driver for Dir {
         site.remove_mount_point()
     }
 
-    async fn usage(&self, site: Site<'_>) -> Result<PoolUsage, HostError> {
+    async fn usage(&self, site: PoolContext<'_>) -> Result<PoolUsage, HostError> {
         site::usage(&site.mount_point())
     }
 }
 
 /// The directory with the pool's data: the given one, or the mount point.
-fn source(site: &Site<'_>) -> PathBuf {
+fn source(site: &PoolContext<'_>) -> PathBuf {
     site.given().map_or_else(|| site.mount_point(), PathBuf::from)
 }
 
-fn is_ours(path: &Path, record: &Record) -> bool {
+fn is_ours(path: &Path, record: &PoolRecord) -> bool {
     Marker::is_of(path, record)
 }
 
-fn made(site: &Site<'_>, record: &Record, medium: PoolMedium) -> Result<PoolSeen, HostError> {
+fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<PoolSeen, HostError> {
     let path = Path::new(&record.source);
     let is_own = record.form == Form::Own;
     // Only the daemon uses its own directory, so that it can be made again.
@@ -141,7 +141,7 @@ fn lost(path: &Path) -> PoolMedium {
 }
 
 /// The owner of the data in a directory that is to become a pool; `None` when the directory is free.
-fn foreign(site: &Site<'_>, path: &Path, begun: Option<&Record>) -> Result<Option<PoolMedium>, HostError> {
+fn foreign(site: &PoolContext<'_>, path: &Path, begun: Option<&PoolRecord>) -> Result<Option<PoolMedium>, HostError> {
     let found = if path.is_dir() { site::contents(path)? } else { Vec::new() };
     let other = Marker::read(path).filter(|marker| {
         let is_begun = begun.is_some_and(|record| record.token == marker.token);
@@ -154,7 +154,7 @@ fn foreign(site: &Site<'_>, path: &Path, begun: Option<&Record>) -> Result<Optio
     Ok((!found.is_empty()).then(|| PoolMedium::not_empty(&path.display().to_string(), &found)))
 }
 
-fn must_be_usable(site: &Site<'_>, path: &Path) -> Result<(), HostError> {
+fn must_be_usable(site: &PoolContext<'_>, path: &Path) -> Result<(), HostError> {
     if !path.is_absolute() {
         let cause = format!("the source `{}` is not an absolute path", path.display());
         return Err(site.lasting("make", "InvalidSource", cause));

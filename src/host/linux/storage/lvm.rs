@@ -4,8 +4,8 @@
 use std::path::{Path, PathBuf};
 
 use super::block;
-use super::record::{Form, Record};
-use super::site::{self, Machine, Site};
+use super::record::{Form, PoolRecord};
+use super::site::{self, PoolContext, StorageTools};
 use super::{Driver, Inspection, inspect_record, state_of};
 use crate::host::linux::Command;
 use crate::host::{DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
@@ -23,20 +23,20 @@ const TAG: &str = "seedbed_";
 const VOLUMES: [&str; 4] = ["containers_", "custom_", "images_", "virtual-machines_"];
 
 impl Driver for Lvm {
-    async fn state(&self, machine: Machine<'_>) -> DriverState {
+    async fn state(&self, machine: StorageTools<'_>) -> DriverState {
         let (program, kernel) =
             ("the program `lvm` (Debian package lvm2)", "the kernel's device mapper (module `dm_mod`)");
         state_of("lvm", tool_version(machine).await, program, || has_device_mapper(machine), kernel)
     }
 
-    async fn look(&self, site: Site<'_>) -> Result<Option<PoolSeen>, HostError> {
+    async fn look(&self, site: PoolContext<'_>) -> Result<Option<PoolSeen>, HostError> {
         match inspect_record(&site)? {
             Inspection::Seen(seen) => Ok(seen),
             Inspection::Made(record, medium) => made(&site, &record, medium).await.map(Some),
         }
     }
 
-    async fn make(&self, site: Site<'_>, begun: Option<Record>) -> Result<(), HostError> {
+    async fn make(&self, site: PoolContext<'_>, begun: Option<PoolRecord>) -> Result<(), HostError> {
         must_be_there(&site).await?;
         let form = form(&site);
         let mut record = begin(&site, form, begun.as_ref());
@@ -54,7 +54,7 @@ impl Driver for Lvm {
         record.write(site.state, site.name())
     }
 
-    async fn mount(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn mount(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         must_be_there(&site).await?;
         site.make_mount_point()?;
         let name = vg_name(&record);
@@ -69,11 +69,11 @@ impl Driver for Lvm {
         }
     }
 
-    async fn remount(&self, _site: Site<'_>, _record: Record, _options: &str) -> Result<(), HostError> {
+    async fn remount(&self, _site: PoolContext<'_>, _record: PoolRecord, _options: &str) -> Result<(), HostError> {
         Ok(())
     }
 
-    async fn grow(&self, site: Site<'_>, mut record: Record, to: u64) -> Result<(), HostError> {
+    async fn grow(&self, site: PoolContext<'_>, mut record: PoolRecord, to: u64) -> Result<(), HostError> {
         let path = PathBuf::from(&record.source);
         let device = match block::grow_image(&site, &path, to).await? {
             Some(device) => device,
@@ -88,16 +88,16 @@ impl Driver for Lvm {
         record.write(site.state, site.name())
     }
 
-    async fn furnish(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn furnish(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         site.furnish(&record)
     }
 
-    async fn must_be_empty(&self, site: Site<'_>, record: &Record, verb: &str) -> Result<(), HostError> {
+    async fn must_be_empty(&self, site: PoolContext<'_>, record: &PoolRecord, verb: &str) -> Result<(), HostError> {
         let found = volumes(record, &logical_volumes(&site, &vg_name(record)).await?);
         if found.is_empty() { site.must_be_empty(verb) } else { Err(site::in_use(&site, verb, &found)) }
     }
 
-    async fn remove(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         let name = vg_name(&record);
         let tag = format!("{TAG}{}", record.token);
         let is_ours = group(&site, &name).await?.is_some_and(|group| group.tags.contains(&tag));
@@ -112,7 +112,7 @@ impl Driver for Lvm {
         site.remove_mount_point()
     }
 
-    async fn usage(&self, site: Site<'_>) -> Result<PoolUsage, HostError> {
+    async fn usage(&self, site: PoolContext<'_>) -> Result<PoolUsage, HostError> {
         let record = site.record()?.unwrap_or_else(|| begin(&site, form(&site), None));
         let name = vg_name(&record);
         match record.keys.value("lvm.thinpool_name") {
@@ -135,18 +135,18 @@ struct Group {
     tags: Vec<String>,
 }
 
-async fn tool_version(machine: Machine<'_>) -> Result<String, HostError> {
+async fn tool_version(machine: StorageTools<'_>) -> Result<String, HostError> {
     let output = machine.runner.run(Command::new("lvm", ["version"])).await?;
     let version = output.stdout.lines().find_map(|line| line.trim().strip_prefix("LVM version:"));
     Ok(version.unwrap_or_default().split_whitespace().next().unwrap_or_default().to_owned())
 }
 
-fn has_device_mapper(machine: Machine<'_>) -> bool {
+fn has_device_mapper(machine: StorageTools<'_>) -> bool {
     machine.root.join("sys/class/misc/device-mapper").exists()
         || machine.read("proc/misc").lines().any(|line| line.trim().ends_with("device-mapper"))
 }
 
-async fn must_be_there(site: &Site<'_>) -> Result<(), HostError> {
+async fn must_be_there(site: &PoolContext<'_>) -> Result<(), HostError> {
     tool_version(site.machine).await?;
     if site.ask.flag("lvm.use_thinpool", true) {
         site.machine.runner.run(Command::new("thin_check", ["--version"])).await?;
@@ -159,7 +159,7 @@ async fn must_be_there(site: &Site<'_>) -> Result<(), HostError> {
         .hinting("load it: modprobe dm_mod dm_thin_pool"))
 }
 
-fn form(site: &Site<'_>) -> Form {
+fn form(site: &PoolContext<'_>) -> Form {
     match site.given() {
         None => Form::Loop,
         Some(given) if Path::new(given) == site.image() => Form::Loop,
@@ -168,7 +168,7 @@ fn form(site: &Site<'_>) -> Form {
     }
 }
 
-fn begin(site: &Site<'_>, form: Form, begun: Option<&Record>) -> Record {
+fn begin(site: &PoolContext<'_>, form: Form, begun: Option<&PoolRecord>) -> PoolRecord {
     let source = match form {
         Form::Loop => site.image().to_string_lossy().into_owned(),
         _ => site.given().unwrap_or_default().to_owned(),
@@ -178,7 +178,7 @@ fn begin(site: &Site<'_>, form: Form, begun: Option<&Record>) -> Record {
         (_, Some(name)) => name.to_owned(),
         _ => site.name().to_owned(),
     };
-    let mut record = Record::begin(site.ask, source, form, form != Form::Named);
+    let mut record = PoolRecord::begin(site.ask, source, form, form != Form::Named);
     record.keys.insert("lvm.vg_name".to_owned(), name);
     if site.ask.flag("lvm.use_thinpool", true) {
         let thin = site.ask.config.value("lvm.thinpool_name").unwrap_or(THIN_POOL);
@@ -192,12 +192,12 @@ fn begin(site: &Site<'_>, form: Form, begun: Option<&Record>) -> Record {
     record
 }
 
-fn vg_name(record: &Record) -> String {
+fn vg_name(record: &PoolRecord) -> String {
     record.keys.value("lvm.vg_name").unwrap_or(&record.source).to_owned()
 }
 
 /// The columns of an LVM report with one line.
-async fn report(site: &Site<'_>, tool: &'static str, columns: &str, of: &str) -> Result<Vec<String>, HostError> {
+async fn report(site: &PoolContext<'_>, tool: &'static str, columns: &str, of: &str) -> Result<Vec<String>, HostError> {
     let args = ["--noheadings", "--nosuffix", "--units", "b", "--separator", "|", "-o", columns, of];
     let text = site.run(tool, args).await?;
     let line = text.lines().map(str::trim).find(|line| !line.is_empty()).unwrap_or_default();
@@ -217,7 +217,7 @@ fn thin_usage(cells: &[String]) -> PoolUsage {
     PoolUsage { used: u64::try_from(used).unwrap_or(total), total, ..PoolUsage::default() }
 }
 
-async fn group(site: &Site<'_>, name: &str) -> Result<Option<Group>, HostError> {
+async fn group(site: &PoolContext<'_>, name: &str) -> Result<Option<Group>, HostError> {
     let command = Command::new("vgs", ["--noheadings", "-o", "vg_tags", name]);
     let doing = format!("{}: run `{command}`", site.doing("look at"));
     let output = site.machine.runner.run(command).await?;
@@ -229,13 +229,13 @@ async fn group(site: &Site<'_>, name: &str) -> Result<Option<Group>, HostError> 
     Ok(Some(Group { tags }))
 }
 
-async fn logical_volumes(site: &Site<'_>, name: &str) -> Result<Vec<String>, HostError> {
+async fn logical_volumes(site: &PoolContext<'_>, name: &str) -> Result<Vec<String>, HostError> {
     let text = site.run("lvs", ["--noheadings", "-o", "lv_name", name]).await?;
     Ok(text.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect())
 }
 
 /// The volumes of users in the pool. In a volume group of others, only names with LXD's prefixes count.
-fn volumes(record: &Record, all: &[String]) -> Vec<String> {
+fn volumes(record: &PoolRecord, all: &[String]) -> Vec<String> {
     let thin = record.keys.value("lvm.thinpool_name");
     let is_volume = |name: &String| match record.owned {
         true => thin != Some(name),
@@ -244,7 +244,7 @@ fn volumes(record: &Record, all: &[String]) -> Vec<String> {
     all.iter().filter(|name| is_volume(name)).cloned().collect()
 }
 
-async fn made(site: &Site<'_>, record: &Record, medium: PoolMedium) -> Result<PoolSeen, HostError> {
+async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<PoolSeen, HostError> {
     let name = vg_name(record);
     let seen = PoolSeen { recorded: true, keys: record.keys(), size: record.size, ..PoolSeen::default() };
     match group(site, &name).await? {
@@ -269,19 +269,19 @@ fn taken(name: &str) -> PoolMedium {
     }
 }
 
-fn lost(record: &Record) -> PoolMedium {
+fn lost(record: &PoolRecord) -> PoolMedium {
     PoolMedium::Lost {
         what: format!("the volume group on `{}`, which holds the pool's data, is not there any more", record.source),
         hint: "restore it; or delete the pool and create it again, which loses what was in it".to_owned(),
     }
 }
 
-fn no_group(site: &Site<'_>, record: &Record) -> HostError {
+fn no_group(site: &PoolContext<'_>, record: &PoolRecord) -> HostError {
     let cause = format!("there is no volume group `{}`", vg_name(record));
     site.lasting("make", "MissingSource", cause).hinting("create it, or give a block device as `source`")
 }
 
-async fn make_group(site: &Site<'_>, record: &mut Record, is_begun: bool) -> Result<(), HostError> {
+async fn make_group(site: &PoolContext<'_>, record: &mut PoolRecord, is_begun: bool) -> Result<(), HostError> {
     let path = PathBuf::from(&record.source);
     let device = match record.form {
         Form::Loop => {
@@ -304,7 +304,7 @@ async fn make_group(site: &Site<'_>, record: &mut Record, is_begun: bool) -> Res
     site.run("vgcreate", ["--addtag", &tag, &vg_name(record), &device]).await.map(|_| ())
 }
 
-fn make_image(site: &Site<'_>, record: &mut Record, path: &Path, is_begun: bool) -> Result<(), HostError> {
+fn make_image(site: &PoolContext<'_>, record: &mut PoolRecord, path: &Path, is_begun: bool) -> Result<(), HostError> {
     if path.exists() && !is_begun {
         let medium = PoolMedium::Foreign {
             what: format!("there is already a file `{}`", path.display()),
@@ -319,13 +319,13 @@ fn make_image(site: &Site<'_>, record: &mut Record, path: &Path, is_begun: bool)
 }
 
 /// Whether a device is a physical volume without a group.
-async fn is_bare_volume(site: &Site<'_>, device: &str) -> Result<bool, HostError> {
+async fn is_bare_volume(site: &PoolContext<'_>, device: &str) -> Result<bool, HostError> {
     let command = Command::new("pvs", ["--noheadings", "-o", "vg_name", device]);
     let output = site.machine.runner.run(command).await?;
     Ok(output.is_good() && output.stdout.trim().is_empty())
 }
 
-async fn take_group(site: &Site<'_>, record: &Record, group: &Group) -> Result<(), HostError> {
+async fn take_group(site: &PoolContext<'_>, record: &PoolRecord, group: &Group) -> Result<(), HostError> {
     let name = vg_name(record);
     if group.tags.iter().any(|tag| tag.starts_with(TAG)) {
         return taken(&name).refuse(site.doing("make"));
@@ -339,7 +339,7 @@ async fn take_group(site: &Site<'_>, record: &Record, group: &Group) -> Result<(
     site.run("vgchange", ["--addtag", &format!("{TAG}{}", record.token), &name]).await.map(|_| ())
 }
 
-async fn make_thin_pool(site: &Site<'_>, record: &mut Record) -> Result<(), HostError> {
+async fn make_thin_pool(site: &PoolContext<'_>, record: &mut PoolRecord) -> Result<(), HostError> {
     let Some(thin) = record.keys.value("lvm.thinpool_name").map(str::to_owned) else { return Ok(()) };
     let name = vg_name(record);
     if logical_volumes(site, &name).await?.contains(&thin) {
@@ -360,7 +360,7 @@ async fn make_thin_pool(site: &Site<'_>, record: &mut Record) -> Result<(), Host
     site.run("lvcreate", args).await.map(|_| ())
 }
 
-async fn remove_group(site: &Site<'_>, record: &Record, name: &str, tag: &str) -> Result<(), HostError> {
+async fn remove_group(site: &PoolContext<'_>, record: &PoolRecord, name: &str, tag: &str) -> Result<(), HostError> {
     let have = logical_volumes(site, name).await?;
     for part in record.parts.iter().filter(|part| have.contains(part)) {
         site.run("lvremove", ["-f", &format!("{name}/{part}")]).await?;

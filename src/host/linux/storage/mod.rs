@@ -19,8 +19,8 @@ use super::Runner;
 use crate::host::{
     Disturbance, DriverState, HostError, HostFuture, PoolAsk, PoolMedium, PoolSeen, PoolStep, PoolUsage, Storage,
 };
-use record::{Record, RecordState};
-use site::{Machine, Site};
+use record::{PoolRecord, RecordState};
+use site::{PoolContext, StorageTools};
 use watch::RootWatch;
 
 pub use files::make_directory;
@@ -69,8 +69,8 @@ impl LinuxStorage {
         Self { state: state_dir.to_owned(), runner, root: PathBuf::from("/"), watch: RootWatch::default() }
     }
 
-    fn site<'a>(&'a self, ask: &'a PoolAsk) -> Site<'a> {
-        Site { ask, state: &self.state, machine: self.machine() }
+    fn site<'a>(&'a self, ask: &'a PoolAsk) -> PoolContext<'a> {
+        PoolContext { ask, state: &self.state, machine: self.machine() }
     }
 
     fn look_now<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, Option<PoolSeen>> {
@@ -88,66 +88,75 @@ impl LinuxStorage {
         match site.record()? {
             Some(record) if !record.made && !record.has_source_of(pool) => {
                 self.discard_now(pool, &record).await?;
-                Record::remove(site.state, site.name())
+                PoolRecord::remove(site.state, site.name())
             }
             _ => Ok(()),
         }
     }
 
-    fn discard_now<'a>(&'a self, pool: &'a PoolAsk, record: &'a Record) -> HostFuture<'a, ()> {
+    fn discard_now<'a>(&'a self, pool: &'a PoolAsk, record: &'a PoolRecord) -> HostFuture<'a, ()> {
         let earlier = PoolAsk { driver: record.driver.clone(), ..pool.clone() };
         with_driver!(&earlier, |driver| driver.remove(self.site(pool), record.clone()))
     }
 
-    fn machine(&self) -> Machine<'_> {
-        Machine { runner: self.runner.as_ref(), root: &self.root }
+    fn machine(&self) -> StorageTools<'_> {
+        StorageTools { runner: self.runner.as_ref(), root: &self.root }
     }
 }
 
 /// The operations of a storage driver on one pool. Each of them depends on the pool's record.
 trait Driver {
     /// Its version, or what it lacks on this machine.
-    fn state(&self, machine: Machine<'_>) -> impl Future<Output = DriverState> + Send;
+    fn state(&self, machine: StorageTools<'_>) -> impl Future<Output = DriverState> + Send;
     /// The state of the pool; `None` when nothing of it exists.
-    fn look(&self, site: Site<'_>) -> impl Future<Output = Result<Option<PoolSeen>, HostError>> + Send;
+    fn look(&self, site: PoolContext<'_>) -> impl Future<Output = Result<Option<PoolSeen>, HostError>> + Send;
     /// Fails when a source that is not a device cannot become the pool. The check changes nothing, and runs no tools of
     /// the driver: what only they can find is reported when the pool is made.
-    fn judge(&self, site: Site<'_>, source: &Path) -> Result<(), HostError> {
+    fn judge(&self, site: PoolContext<'_>, source: &Path) -> Result<(), HostError> {
         let _ = (site, source);
         Ok(())
     }
     /// See [`PoolStep::Make`]. `begun` is the record of an interrupted attempt.
-    fn make(&self, site: Site<'_>, begun: Option<Record>) -> impl Future<Output = Result<(), HostError>> + Send;
+    fn make(
+        &self,
+        site: PoolContext<'_>,
+        begun: Option<PoolRecord>,
+    ) -> impl Future<Output = Result<(), HostError>> + Send;
     /// See [`PoolStep::Mount`].
-    fn mount(&self, site: Site<'_>, record: Record) -> impl Future<Output = Result<(), HostError>> + Send;
+    fn mount(&self, site: PoolContext<'_>, record: PoolRecord) -> impl Future<Output = Result<(), HostError>> + Send;
     /// See [`PoolStep::Remount`].
     fn remount(
         &self,
-        site: Site<'_>,
-        record: Record,
+        site: PoolContext<'_>,
+        record: PoolRecord,
         options: &str,
     ) -> impl Future<Output = Result<(), HostError>> + Send;
     /// See [`PoolStep::Grow`].
-    fn grow(&self, site: Site<'_>, record: Record, to: u64) -> impl Future<Output = Result<(), HostError>> + Send;
+    fn grow(
+        &self,
+        site: PoolContext<'_>,
+        record: PoolRecord,
+        to: u64,
+    ) -> impl Future<Output = Result<(), HostError>> + Send;
     /// See [`PoolStep::Furnish`].
-    fn furnish(&self, site: Site<'_>, record: Record) -> impl Future<Output = Result<(), HostError>> + Send;
+    fn furnish(&self, site: PoolContext<'_>, record: PoolRecord) -> impl Future<Output = Result<(), HostError>> + Send;
     /// Fails when the pool holds volumes.
     fn must_be_empty(
         &self,
-        site: Site<'_>,
-        record: &Record,
+        site: PoolContext<'_>,
+        record: &PoolRecord,
         verb: &str,
     ) -> impl Future<Output = Result<(), HostError>> + Send;
     /// Unmounts the pool and removes what [`Driver::make`] made. The pool is empty; the caller removes its record
     /// afterwards.
-    fn remove(&self, site: Site<'_>, record: Record) -> impl Future<Output = Result<(), HostError>> + Send;
+    fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> impl Future<Output = Result<(), HostError>> + Send;
     /// Its disk usage.
-    fn usage(&self, site: Site<'_>) -> impl Future<Output = Result<PoolUsage, HostError>> + Send;
+    fn usage(&self, site: PoolContext<'_>) -> impl Future<Output = Result<PoolUsage, HostError>> + Send;
 }
 
 // The kind has checked the settings already. The member checks those that become paths or arguments again, because they
 // come from another member.
-fn must_be_safe(site: &Site<'_>) -> Result<(), HostError> {
+fn must_be_safe(site: &PoolContext<'_>) -> Result<(), HostError> {
     let name = site.name();
     let is_path = name.contains('/') || name == "." || name == "..";
     let keys = ["source", "zfs.pool_name", "lvm.vg_name", "lvm.thinpool_name"];
@@ -159,9 +168,9 @@ fn must_be_safe(site: &Site<'_>) -> Result<(), HostError> {
     }
 }
 
-async fn act<D: Driver>(driver: D, site: Site<'_>, step: &PoolStep) -> Result<(), HostError> {
+async fn act<D: Driver>(driver: D, site: PoolContext<'_>, step: &PoolStep) -> Result<(), HostError> {
     must_be_safe(&site)?;
-    let state = Record::compare(site.record()?, site.ask);
+    let state = PoolRecord::compare(site.record()?, site.ask);
     match (step, state) {
         (PoolStep::Make, RecordState::New) => {
             let made = driver.make(site, None).await;
@@ -177,7 +186,7 @@ async fn act<D: Driver>(driver: D, site: Site<'_>, step: &PoolStep) -> Result<()
         }
         (PoolStep::Adopt, RecordState::Earlier(record)) => {
             driver.must_be_empty(site, &record, "take over").await?;
-            Record { uid: site.ask.uid, ..record }.write(site.state, site.name())
+            PoolRecord { uid: site.ask.uid, ..record }.write(site.state, site.name())
         }
         (PoolStep::Mount, RecordState::Made(record) | RecordState::Earlier(record)) => {
             driver.mount(site, record.clone()).await?;
@@ -192,7 +201,7 @@ async fn act<D: Driver>(driver: D, site: Site<'_>, step: &PoolStep) -> Result<()
                 driver.must_be_empty(site, &record, "remove").await?;
             }
             driver.remove(site, record).await?;
-            Record::remove(site.state, site.name())
+            PoolRecord::remove(site.state, site.name())
         }
         (PoolStep::Remove, RecordState::New) => Ok(()),
         (step, _) => Err(HostError::passing(
@@ -203,9 +212,9 @@ async fn act<D: Driver>(driver: D, site: Site<'_>, step: &PoolStep) -> Result<()
     }
 }
 
-async fn judge<D: Driver>(driver: D, site: Site<'_>) -> Result<(), HostError> {
+async fn judge<D: Driver>(driver: D, site: PoolContext<'_>) -> Result<(), HostError> {
     must_be_safe(&site)?;
-    if !matches!(Record::compare(site.record()?, site.ask), RecordState::New) {
+    if !matches!(PoolRecord::compare(site.record()?, site.ask), RecordState::New) {
         return Ok(());
     }
     let Some(source) = site.given().map(PathBuf::from) else { return Ok(()) };
@@ -239,11 +248,11 @@ enum Inspection {
     /// The record has the complete state.
     Seen(Option<PoolSeen>),
     /// The pool was made: the driver has to inspect it.
-    Made(Record, PoolMedium),
+    Made(PoolRecord, PoolMedium),
 }
 
-fn inspect_record(site: &Site<'_>) -> Result<Inspection, HostError> {
-    Ok(match Record::compare(site.record()?, site.ask) {
+fn inspect_record(site: &PoolContext<'_>) -> Result<Inspection, HostError> {
+    Ok(match PoolRecord::compare(site.record()?, site.ask) {
         RecordState::New => Inspection::Seen(None),
         RecordState::Begun(_) => Inspection::Seen(Some(PoolSeen { recorded: true, ..PoolSeen::default() })),
         RecordState::Conflicting(record) => Inspection::Seen(Some(conflicting(site, &record))),
@@ -252,7 +261,7 @@ fn inspect_record(site: &Site<'_>) -> Result<Inspection, HostError> {
     })
 }
 
-fn conflicting(site: &Site<'_>, record: &Record) -> PoolSeen {
+fn conflicting(site: &PoolContext<'_>, record: &PoolRecord) -> PoolSeen {
     let what = format!("an earlier storage pool `{}` left its data in `{}`", site.name(), record.source);
     let record = site.state.join("pools").join(format!("{}.json", site.name()));
     let hint = format!("when the data is not needed any more, remove it and `{}`", record.display());

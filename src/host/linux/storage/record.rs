@@ -17,7 +17,7 @@ use crate::model::{Config, Revision};
 
 /// A pool that this member made or began to make.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Record {
+pub struct PoolRecord {
     /// The random token that the marker in the pool has, too: a UUID.
     pub token: String,
     /// The object that it was made for.
@@ -71,16 +71,16 @@ pub enum RecordState {
     /// There is no record.
     New,
     /// An attempt to make a pool of this name was interrupted.
-    Begun(Record),
+    Begun(PoolRecord),
     /// This pool was made.
-    Made(Record),
+    Made(PoolRecord),
     /// An earlier pool of the same name and source was made.
-    Earlier(Record),
+    Earlier(PoolRecord),
     /// An earlier pool of the same name has another source, and its data still exists.
-    Conflicting(Record),
+    Conflicting(PoolRecord),
 }
 
-impl Record {
+impl PoolRecord {
     /// The record of a pool that is about to be made.
     pub fn begin(ask: &PoolAsk, source: impl Into<String>, form: Form, owned: bool) -> Self {
         Self {
@@ -195,7 +195,7 @@ impl Marker {
     pub const FILE: &str = ".seedbed-pool";
 
     /// The marker of a recorded pool.
-    pub fn of(record: &Record, pool: &str, state: &Path) -> Self {
+    pub fn of(record: &PoolRecord, pool: &str, state: &Path) -> Self {
         Self { token: record.token.clone(), pool: pool.to_owned(), state: state.to_owned() }
     }
 
@@ -209,7 +209,7 @@ impl Marker {
     ///
     /// A power failure can leave an incomplete marker. The pool that began to write it owned the directory, so that the
     /// record alone proves the owner then.
-    pub fn is_of(root: &Path, record: &Record) -> bool {
+    pub fn is_of(root: &Path, record: &PoolRecord) -> bool {
         Self::read(root).map_or_else(|| Self::is_damaged(root), |marker| marker.token == record.token)
     }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::files::{make_directory, remove_empty};
-use super::record::{Marker, Record};
+use super::record::{Marker, PoolRecord};
 use crate::host::linux::mounts::mount_points;
 use crate::host::linux::volumes::is_marked;
 use crate::host::linux::{Command, Doing, Runner};
@@ -35,32 +35,32 @@ const TOOL_LIMIT: Duration = Duration::from_secs(600);
 
 /// The context of an operation on one pool.
 #[derive(Clone, Copy)]
-pub struct Site<'a> {
+pub struct PoolContext<'a> {
     /// The desired state.
     pub ask: &'a PoolAsk,
     /// The state directory.
     pub state: &'a Path,
     /// The machine that it is on.
-    pub machine: Machine<'a>,
+    pub machine: StorageTools<'a>,
 }
 
 /// The tools and the kernel of the machine.
 #[derive(Clone, Copy)]
-pub struct Machine<'a> {
+pub struct StorageTools<'a> {
     /// The runner for tools.
     pub runner: &'a dyn Runner,
     /// The root directory, with `/proc` and `/sys` below it.
     pub root: &'a Path,
 }
 
-impl Machine<'_> {
+impl StorageTools<'_> {
     /// The content of a file of the kernel; empty when it does not exist.
     pub fn read(&self, path: &str) -> String {
         std::fs::read_to_string(self.root.join(path)).unwrap_or_default()
     }
 }
 
-impl<'a> Site<'a> {
+impl<'a> PoolContext<'a> {
     /// The pool's name.
     pub fn name(&self) -> &'a str {
         &self.ask.name
@@ -92,8 +92,8 @@ impl<'a> Site<'a> {
     }
 
     /// The record of the pool on this member.
-    pub fn record(&self) -> Result<Option<Record>, HostError> {
-        Record::read(self.state, self.name())
+    pub fn record(&self) -> Result<Option<PoolRecord>, HostError> {
+        PoolRecord::read(self.state, self.name())
     }
 
     /// Runs a tool that must succeed.
@@ -132,7 +132,7 @@ impl<'a> Site<'a> {
     }
 
     /// Makes what is [missing](Self::missing) below the mount point.
-    pub fn furnish(&self, record: &Record) -> Result<(), HostError> {
+    pub fn furnish(&self, record: &PoolRecord) -> Result<(), HostError> {
         let at = self.mount_point();
         if Marker::is_damaged(&at) {
             Marker::of(record, self.name(), self.state).claim(&at, &self.doing("repair the marker of"))?;
@@ -180,7 +180,7 @@ pub fn pool_mount_point(state: &Path, pool: &str) -> PathBuf {
 }
 
 /// The error of removing or taking over a pool that is in use.
-pub fn in_use(site: &Site<'_>, verb: &str, volumes: &[String]) -> HostError {
+pub fn in_use(site: &PoolContext<'_>, verb: &str, volumes: &[String]) -> HostError {
     let first: Vec<&str> = volumes.iter().take(3).map(String::as_str).collect();
     let more = if volumes.len() > 3 { " and more" } else { "" };
     site.lasting(verb, "PoolInUse", format!("it still holds `{}`{more}", first.join("`, `")))

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::record::{Marker, Record};
+use super::record::{Marker, PoolRecord};
 use super::site::pool_mount_point;
 use crate::host::HostError;
 
@@ -12,7 +12,7 @@ use crate::host::HostError;
 /// When there is none of this name, or its files are not there now: what is looked for in it is not lost.
 pub fn pool_driver(state: &Path, pool: &str) -> Result<String, HostError> {
     let doing = format!("use storage pool `{pool}`");
-    match Record::read(state, pool)?.filter(|record| record.made) {
+    match PoolRecord::read(state, pool)?.filter(|record| record.made) {
         None => Err(HostError::passing(doing, "PoolMissing", "it is not there (yet)")),
         // Those that are known by name have no files of ours.
         Some(record) if matches!(record.driver.as_str(), "zfs" | "lvm") => Ok(record.driver),

@@ -30,7 +30,7 @@ impl TestMachine {
     }
 
     fn token(&self) -> String {
-        let record = Record::read(&self.state(), "data").expect("read");
+        let record = PoolRecord::read(&self.state(), "data").expect("read");
         record.map_or_else(|| "TOKEN".to_owned(), |record| record.token)
     }
 

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use super::block;
-use super::record::{Form, Record};
-use super::site::{self, Machine, Site};
+use super::record::{Form, PoolRecord};
+use super::site::{self, PoolContext, StorageTools};
 use super::{Driver, Inspection, inspect_record, state_of};
 use crate::host::linux::Command;
 use crate::host::{DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
@@ -29,20 +29,20 @@ pub const DATASETS: [&str; 9] = [
 ];
 
 impl Driver for Zfs {
-    async fn state(&self, machine: Machine<'_>) -> DriverState {
+    async fn state(&self, machine: StorageTools<'_>) -> DriverState {
         let (program, kernel) =
             ("the program `zfs` (Debian package zfsutils-linux)", "the kernel module `zfs` (Debian package zfs-dkms)");
         state_of("zfs", tool_version(machine).await, program, || has_module(machine), kernel)
     }
 
-    async fn look(&self, site: Site<'_>) -> Result<Option<PoolSeen>, HostError> {
+    async fn look(&self, site: PoolContext<'_>) -> Result<Option<PoolSeen>, HostError> {
         match inspect_record(&site)? {
             Inspection::Seen(seen) => Ok(seen),
             Inspection::Made(record, medium) => made(&site, &record, medium).await.map(Some),
         }
     }
 
-    async fn make(&self, site: Site<'_>, begun: Option<Record>) -> Result<(), HostError> {
+    async fn make(&self, site: PoolContext<'_>, begun: Option<PoolRecord>) -> Result<(), HostError> {
         must_be_there(&site).await?;
         let form = form(&site);
         let mut record = begin(&site, form, begun.as_ref());
@@ -57,7 +57,7 @@ impl Driver for Zfs {
         record.write(site.state, site.name())
     }
 
-    async fn mount(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn mount(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         must_be_there(&site).await?;
         site.make_mount_point()?;
         let name = pool_name(&record);
@@ -77,11 +77,11 @@ impl Driver for Zfs {
         }
     }
 
-    async fn remount(&self, _site: Site<'_>, _record: Record, _options: &str) -> Result<(), HostError> {
+    async fn remount(&self, _site: PoolContext<'_>, _record: PoolRecord, _options: &str) -> Result<(), HostError> {
         Ok(())
     }
 
-    async fn grow(&self, site: Site<'_>, mut record: Record, to: u64) -> Result<(), HostError> {
+    async fn grow(&self, site: PoolContext<'_>, mut record: PoolRecord, to: u64) -> Result<(), HostError> {
         let name = pool_name(&record);
         block::grow_image(&site, Path::new(&record.source), to).await?;
         site.run("zpool", ["set", "autoexpand=on", &name]).await?;
@@ -91,7 +91,7 @@ impl Driver for Zfs {
         record.write(site.state, site.name())
     }
 
-    async fn furnish(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn furnish(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         let name = pool_name(&record);
         let have = datasets(&site, &name).await?;
         for dataset in DATASETS.iter().filter(|dataset| !have.iter().any(|name| name == *dataset)) {
@@ -106,12 +106,12 @@ impl Driver for Zfs {
         site.furnish(&record)
     }
 
-    async fn must_be_empty(&self, site: Site<'_>, record: &Record, verb: &str) -> Result<(), HostError> {
+    async fn must_be_empty(&self, site: PoolContext<'_>, record: &PoolRecord, verb: &str) -> Result<(), HostError> {
         let volumes = volumes(&datasets(&site, &pool_name(record)).await?);
         if volumes.is_empty() { site.must_be_empty(verb) } else { Err(site::in_use(&site, verb, &volumes)) }
     }
 
-    async fn remove(&self, site: Site<'_>, record: Record) -> Result<(), HostError> {
+    async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         let name = pool_name(&record);
         let is_ours = owner(&site, &name).await?.is_some_and(|owner| owner == record.token);
         if is_ours && record.form == Form::Named {
@@ -128,7 +128,7 @@ impl Driver for Zfs {
         site.remove_mount_point()
     }
 
-    async fn usage(&self, site: Site<'_>) -> Result<PoolUsage, HostError> {
+    async fn usage(&self, site: PoolContext<'_>) -> Result<PoolUsage, HostError> {
         let name = site.record()?.map_or_else(|| dataset(&site), |record| pool_name(&record));
         let text = site.run("zfs", ["get", "-H", "-p", "-o", "value", "used,available", &name]).await?;
         let mut numbers = text.lines().map(|line| line.trim().parse::<u64>().unwrap_or_default());
@@ -137,18 +137,18 @@ impl Driver for Zfs {
     }
 }
 
-async fn tool_version(machine: Machine<'_>) -> Result<String, HostError> {
+async fn tool_version(machine: StorageTools<'_>) -> Result<String, HostError> {
     let output = machine.runner.run(Command::new("zfs", ["version"])).await?;
     let line = output.stdout.lines().next().unwrap_or_default().trim().to_owned();
     Ok(line.trim_start_matches("zfs-").to_owned())
 }
 
-fn has_module(machine: Machine<'_>) -> bool {
+fn has_module(machine: StorageTools<'_>) -> bool {
     let listed = machine.read("proc/filesystems");
     machine.root.join("sys/module/zfs").exists() || listed.lines().any(|line| line.ends_with("\tzfs"))
 }
 
-async fn must_be_there(site: &Site<'_>) -> Result<(), HostError> {
+async fn must_be_there(site: &PoolContext<'_>) -> Result<(), HostError> {
     tool_version(site.machine).await?;
     if has_module(site.machine) {
         return Ok(());
@@ -158,7 +158,7 @@ async fn must_be_there(site: &Site<'_>) -> Result<(), HostError> {
         .hinting("load it: modprobe zfs (Debian package zfs-dkms, in contrib)"))
 }
 
-fn form(site: &Site<'_>) -> Form {
+fn form(site: &PoolContext<'_>) -> Form {
     match site.given() {
         None => Form::Loop,
         Some(given) if Path::new(given) == site.image() => Form::Loop,
@@ -168,7 +168,7 @@ fn form(site: &Site<'_>) -> Form {
 }
 
 /// The root data set of the pool: the zpool itself, or a data set in it.
-fn dataset(site: &Site<'_>) -> String {
+fn dataset(site: &PoolContext<'_>) -> String {
     match (form(site), site.given(), site.ask.config.value("zfs.pool_name")) {
         (Form::Named, Some(given), _) => given.to_owned(),
         (_, _, Some(name)) => name.to_owned(),
@@ -176,16 +176,16 @@ fn dataset(site: &Site<'_>) -> String {
     }
 }
 
-fn pool_name(record: &Record) -> String {
+fn pool_name(record: &PoolRecord) -> String {
     record.keys.value("zfs.pool_name").unwrap_or(&record.source).to_owned()
 }
 
-fn begin(site: &Site<'_>, form: Form, begun: Option<&Record>) -> Record {
+fn begin(site: &PoolContext<'_>, form: Form, begun: Option<&PoolRecord>) -> PoolRecord {
     let source = match form {
         Form::Loop => site.image().to_string_lossy().into_owned(),
         _ => site.given().unwrap_or_default().to_owned(),
     };
-    let mut record = Record::begin(site.ask, source, form, begun.is_some_and(|record| record.owned));
+    let mut record = PoolRecord::begin(site.ask, source, form, begun.is_some_and(|record| record.owned));
     record.keys.insert("zfs.pool_name".to_owned(), dataset(site));
     if let Some(begun) = begun {
         record.token.clone_from(&begun.token);
@@ -195,7 +195,7 @@ fn begin(site: &Site<'_>, form: Form, begun: Option<&Record>) -> Record {
 }
 
 /// The token of the pool that owns a data set; `-` when it has none, and `None` when the data set does not exist.
-async fn owner(site: &Site<'_>, dataset: &str) -> Result<Option<String>, HostError> {
+async fn owner(site: &PoolContext<'_>, dataset: &str) -> Result<Option<String>, HostError> {
     let command = Command::new("zfs", ["get", "-H", "-o", "value", OWNER, dataset]);
     let doing = format!("{}: run `{command}`", site.doing("look at"));
     let output = site.machine.runner.run(command).await?;
@@ -206,7 +206,7 @@ async fn owner(site: &Site<'_>, dataset: &str) -> Result<Option<String>, HostErr
 }
 
 /// The data sets below the pool's root, relative to it.
-async fn datasets(site: &Site<'_>, root: &str) -> Result<Vec<String>, HostError> {
+async fn datasets(site: &PoolContext<'_>, root: &str) -> Result<Vec<String>, HostError> {
     let text = site.run("zfs", ["list", "-H", "-r", "-t", "filesystem,volume", "-o", "name", root]).await?;
     let below = format!("{root}/");
     Ok(text.lines().filter_map(|line| line.trim().strip_prefix(&below)).map(str::to_owned).collect())
@@ -216,7 +216,7 @@ fn volumes(datasets: &[String]) -> Vec<String> {
     datasets.iter().filter(|name| !DATASETS.contains(&name.as_str())).cloned().collect()
 }
 
-async fn made(site: &Site<'_>, record: &Record, medium: PoolMedium) -> Result<PoolSeen, HostError> {
+async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<PoolSeen, HostError> {
     let name = pool_name(record);
     let seen = PoolSeen { recorded: true, keys: record.keys(), size: record.size, ..PoolSeen::default() };
     match owner(site, &name).await? {
@@ -242,14 +242,14 @@ fn taken(dataset: &str) -> PoolMedium {
     }
 }
 
-fn lost(record: &Record) -> PoolMedium {
+fn lost(record: &PoolRecord) -> PoolMedium {
     PoolMedium::Lost {
         what: format!("the zpool on `{}`, which holds the pool's data, is not there any more", record.source),
         hint: "restore it; or delete the pool and create it again, which loses what was in it".to_owned(),
     }
 }
 
-async fn make_zpool(site: &Site<'_>, record: &mut Record, is_begun: bool) -> Result<(), HostError> {
+async fn make_zpool(site: &PoolContext<'_>, record: &mut PoolRecord, is_begun: bool) -> Result<(), HostError> {
     let path = PathBuf::from(&record.source);
     match record.form {
         Form::Loop => {
@@ -280,7 +280,7 @@ fn foreign_image(image: &Path) -> PoolMedium {
     }
 }
 
-async fn take_dataset(site: &Site<'_>, record: &mut Record, owner: Option<String>) -> Result<(), HostError> {
+async fn take_dataset(site: &PoolContext<'_>, record: &mut PoolRecord, owner: Option<String>) -> Result<(), HostError> {
     let name = pool_name(record);
     let mark = format!("{OWNER}={}", record.token);
     match owner {
@@ -305,7 +305,7 @@ async fn take_dataset(site: &Site<'_>, record: &mut Record, owner: Option<String
     }
 }
 
-async fn release_dataset(site: &Site<'_>, record: &Record, name: &str) -> Result<(), HostError> {
+async fn release_dataset(site: &PoolContext<'_>, record: &PoolRecord, name: &str) -> Result<(), HostError> {
     let have = datasets(site, name).await?;
     for dataset in DATASETS.iter().rev().filter(|dataset| have.iter().any(|name| name == *dataset)) {
         site.run("zfs", ["destroy", &format!("{name}/{dataset}")]).await?;

@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
-use super::Site;
+use super::VolumeContext;
 use super::driver::Driver;
 use super::mark::Mark;
-use super::place::Place;
+use super::place::VolumePaths;
 use crate::host::linux::Doing;
 use crate::host::linux::locks::Held;
 use crate::host::{HostError, StepContext, VolumeStep};
 
 /// Takes over the volume that had this name. Its snapshots go first, so that they are found whenever the volume is.
-pub fn rename(site: Site<'_>, place: &Place, from: &str) -> Result<(), HostError> {
+pub fn rename(site: VolumeContext<'_>, place: &VolumePaths, from: &str) -> Result<(), HostError> {
     let doing = site.doing(&VolumeStep::Rename { from: from.to_owned() });
     let earlier = place.named(from)?;
     let is_ours = |mark: Option<Mark>| mark.is_some_and(|mark| mark.uid == site.ask.uid);
@@ -32,13 +32,13 @@ pub fn rename(site: Site<'_>, place: &Place, from: &str) -> Result<(), HostError
     take(&earlier.volume(), &place.volume(), &site)
 }
 
-fn take(from: &Path, to: &Path, site: &Site<'_>) -> Result<(), HostError> {
+fn take(from: &Path, to: &Path, site: &VolumeContext<'_>) -> Result<(), HostError> {
     Mark { uid: site.ask.uid, ..Mark::read(from).unwrap_or_default() }.write(from)?;
     std::fs::rename(from, to).doing("name", to)
 }
 
 /// Lets a volume hold as much as is asked for.
-pub async fn resize(site: Site<'_>, driver: &Driver<'_>, place: &Place) -> Result<(), HostError> {
+pub async fn resize(site: VolumeContext<'_>, driver: &Driver<'_>, place: &VolumePaths) -> Result<(), HostError> {
     let (at, size) = (place.volume(), site.ask.size);
     let Some(mark) = Mark::read(&at) else { return Ok(()) };
     driver.set_limit(&at, (mark.size, size), &site.doing(&VolumeStep::Resize)).await?;
@@ -46,7 +46,12 @@ pub async fn resize(site: Site<'_>, driver: &Driver<'_>, place: &Place) -> Resul
 }
 
 /// Removes a volume and all that belongs to it.
-pub async fn remove(driver: &Driver<'_>, place: &Place, context: &StepContext, held: &Held) -> Result<(), HostError> {
+pub async fn remove(
+    driver: &Driver<'_>,
+    place: &VolumePaths,
+    context: &StepContext,
+    held: &Held,
+) -> Result<(), HostError> {
     let (at, beside) = (place.volume(), place.beside());
     if at.exists() {
         // It is gone at once, and nobody finds half of it.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::mark::{Mark, Owners};
 use super::pack::Packer;
 use super::pipe::{CHUNK_BYTES, PipeWriter, pipe};
-use super::place::{Place, files};
+use super::place::{VolumePaths, files};
 use crate::host::archive::{Entry, EntryKind, Section, Writer};
 use crate::host::linux::containers::user_of;
 use crate::host::linux::io_failure;
@@ -18,7 +18,7 @@ const METADATA: &str = "metadata.yaml";
 
 /// Begins to write the archive. `held` keeps the volume and its snapshots where they are until it is written.
 pub fn export(state: &Path, ask: &VolumeAsk, export: VolumeExport, held: Held) -> Result<ByteStream, HostError> {
-    let place = Place::of(state, &ask.id)?;
+    let place = VolumePaths::of(state, &ask.id)?;
     let job = Export { state: state.to_owned(), id: ask.id.clone(), place, export };
     let (at, mark) = job.find(&Section::volume(""))?;
     if mark.uid != ask.uid {
@@ -44,7 +44,7 @@ pub fn export(state: &Path, ask: &VolumeAsk, export: VolumeExport, held: Held) -
 struct Export {
     state: PathBuf,
     id: VolumeId,
-    place: Place,
+    place: VolumePaths,
     export: VolumeExport,
 }
 

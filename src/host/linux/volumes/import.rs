@@ -10,8 +10,8 @@ use super::driver::Driver;
 use super::make::{close, make_snapshots, must_be_free};
 use super::mark::Mark;
 use super::pipe::pipe;
-use super::place::{Place, files};
-use super::{Site, change};
+use super::place::{VolumePaths, files};
+use super::{VolumeContext, change};
 use crate::host::archive::{self, Entry, EntryKind, Layout};
 use crate::host::linux::Doing;
 use crate::host::linux::background::{Task, in_background};
@@ -21,15 +21,15 @@ use crate::host::transfer::{VolumeImport, bad_archive};
 use crate::host::{ByteStream, HostError, MetadataFile, StepContext, VolumeKind};
 
 /// A volume that is being received.
-pub struct Import<'a> {
-    pub(super) site: Site<'a>,
+pub struct VolumeReceiver<'a> {
+    pub(super) site: VolumeContext<'a>,
     pub(super) driver: Driver<'a>,
-    pub(super) place: Place,
+    pub(super) place: VolumePaths,
     pub(super) context: &'a StepContext,
     pub(super) held: Held,
 }
 
-impl Import<'_> {
+impl VolumeReceiver<'_> {
     /// Makes the volume, unless it is there.
     pub async fn run(&self, import: VolumeImport, archive: ByteStream) -> Result<(), HostError> {
         must_be_free(&self.site, &self.place, &self.doing())?;

@@ -3,10 +3,10 @@
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use super::Site;
+use super::VolumeContext;
 use super::driver::Driver;
 use super::mark::Mark;
-use super::place::{Place, files};
+use super::place::{VolumePaths, files};
 use crate::host::linux::Doing;
 use crate::host::linux::images::{Unpack, unpack};
 use crate::host::linux::locks::Held;
@@ -14,9 +14,9 @@ use crate::host::{Fingerprint, HostError, StepContext, VolumeId, VolumeKind, Vol
 
 /// Makes a volume.
 pub async fn make(
-    site: Site<'_>,
+    site: VolumeContext<'_>,
     driver: &Driver<'_>,
-    place: &Place,
+    place: &VolumePaths,
     source: &VolumeSource,
     context: &StepContext,
     held: &Held,
@@ -41,14 +41,14 @@ pub async fn make(
             Mark::default()
         }
         VolumeSource::Volume { of, snapshots } => {
-            let other = Place::of(site.state, of)?;
+            let other = VolumePaths::of(site.state, of)?;
             if *snapshots {
                 copy_snapshots(&site, driver, place, &other, context, held).await?;
             }
             copied(driver, &other.volume(), &beside, &doing, context).await?
         }
         VolumeSource::Snapshot { of, snapshot } => {
-            let other = Place::of(site.state, of)?.snapshot(snapshot)?;
+            let other = VolumePaths::of(site.state, of)?.snapshot(snapshot)?;
             copied(driver, &other, &beside, &doing, context).await?
         }
     };
@@ -76,7 +76,7 @@ pub fn close(volume: &Path) -> Result<(), HostError> {
 }
 
 /// Refuses a place where a volume of somebody else stands, or its snapshots alone.
-pub fn must_be_free(site: &Site<'_>, place: &Place, doing: &str) -> Result<(), HostError> {
+pub fn must_be_free(site: &VolumeContext<'_>, place: &VolumePaths, doing: &str) -> Result<(), HostError> {
     let found = [Some(place.volume()), place.snapshots()].into_iter().flatten().filter(|at| at.exists());
     for at in found {
         let mark = Mark::read(&at);
@@ -104,10 +104,10 @@ async fn copied(
 }
 
 async fn copy_snapshots(
-    site: &Site<'_>,
+    site: &VolumeContext<'_>,
     driver: &Driver<'_>,
-    place: &Place,
-    other: &Place,
+    place: &VolumePaths,
+    other: &VolumePaths,
     context: &StepContext,
     held: &Held,
 ) -> Result<(), HostError> {
@@ -127,20 +127,20 @@ async fn copy_snapshots(
 }
 
 /// Makes the directory of a volume's snapshots, marked as the volume is.
-pub fn make_snapshots(place: &Place, uid: crate::model::Revision) -> Result<(), HostError> {
+pub fn make_snapshots(place: &VolumePaths, uid: crate::model::Revision) -> Result<(), HostError> {
     place.make_snapshots()?;
     place.snapshots().map_or(Ok(()), |at| Mark { uid, ..Mark::default() }.write(&at))
 }
 
 /// The volume of an unpacked image. It is made for the first that asks; all others copy it.
 pub async fn unpacked(
-    site: Site<'_>,
+    site: VolumeContext<'_>,
     driver: &Driver<'_>,
     image: &Fingerprint,
     context: &StepContext,
 ) -> Result<PathBuf, HostError> {
     let id = VolumeId { kind: VolumeKind::Image, name: image.to_string(), ..site.ask.id.clone() };
-    let place = Place::of(site.state, &id)?;
+    let place = VolumePaths::of(site.state, &id)?;
     let held = site.locks.hold(&id.to_string()).await;
     let (at, beside) = (place.volume(), place.beside());
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();

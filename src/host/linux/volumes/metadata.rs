@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{AtFlags, Dir, FileType, Mode, OFlags, mkdirat, open, openat, renameat, statat, unlinkat};
 
-use super::place::Place;
+use super::place::VolumePaths;
 use crate::host::linux::Doing;
 use crate::host::linux::background::in_background;
 use crate::host::{HostFuture, MetadataFile, MetadataFiles, StepContext, VolumeId};
@@ -86,14 +86,14 @@ fn if_there<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 impl MetadataFiles for LinuxMetadata {
     fn read<'a>(&'a self, root: &'a VolumeId, file: &'a MetadataFile) -> HostFuture<'a, Option<Vec<u8>>> {
         Box::pin(async move {
-            let volume = Place::of(&self.state, root)?.volume();
+            let volume = VolumePaths::of(&self.state, root)?.volume();
             if_there(read(&volume, file)).doing("read", &volume.join(file.to_string()))
         })
     }
 
     fn write<'a>(&'a self, root: &'a VolumeId, file: &'a MetadataFile, bytes: Option<&'a [u8]>) -> HostFuture<'a, ()> {
         Box::pin(async move {
-            let volume = Place::of(&self.state, root)?.volume();
+            let volume = VolumePaths::of(&self.state, root)?.volume();
             let (at, file, bytes) = (volume.join(file.to_string()), file.clone(), bytes.map(<[u8]>::to_vec));
             let change = move |_: &_| match bytes {
                 Some(bytes) => write(&volume, &file, &bytes).doing("write", &at),
@@ -105,7 +105,7 @@ impl MetadataFiles for LinuxMetadata {
 
     fn templates<'a>(&'a self, root: &'a VolumeId) -> HostFuture<'a, Vec<String>> {
         Box::pin(async move {
-            let volume = Place::of(&self.state, root)?.volume();
+            let volume = VolumePaths::of(&self.state, root)?.volume();
             if_there(templates(&volume)).map(Option::unwrap_or_default).doing("list the templates of", &volume)
         })
     }

@@ -28,7 +28,7 @@ use crate::host::{
 };
 use driver::Driver;
 use mark::Mark;
-use place::Place;
+use place::VolumePaths;
 
 pub use mark::is_marked;
 pub use metadata::LinuxMetadata;
@@ -44,7 +44,7 @@ pub struct LinuxVolumes {
 
 /// One volume at hand.
 #[derive(Clone, Copy)]
-struct Site<'a> {
+struct VolumeContext<'a> {
     state: &'a Path,
     runner: &'a dyn Runner,
     locks: &'a Locks,
@@ -62,7 +62,7 @@ impl LinuxVolumes {
     }
 
     async fn look_now(&self, ask: &VolumeAsk) -> Result<Option<VolumeSeen>, HostError> {
-        let place = Place::of(&self.state, &ask.id)?;
+        let place = VolumePaths::of(&self.state, &ask.id)?;
         // Where the pool does not stand, an empty directory would look like a lost volume.
         self.driver(&ask.id.pool)?;
         let at = place.volume();
@@ -80,11 +80,11 @@ impl LinuxVolumes {
     }
 
     async fn act_now(&self, ask: &VolumeAsk, step: &VolumeStep, context: &StepContext) -> Result<(), HostError> {
-        let place = Place::of(&self.state, &ask.id)?;
+        let place = VolumePaths::of(&self.state, &ask.id)?;
         let driver = self.driver(&ask.id.pool)?;
         // The lock goes along with what works in the background.
         let held = self.locks.hold(&ask.id.to_string()).await;
-        let site = Site { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, ask };
+        let site = VolumeContext { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, ask };
         site.must_be_ours(&place, step)?;
         site.must_be_unused(step)?;
         // Under the lock, whatever stands there was left by a crash.
@@ -113,13 +113,13 @@ impl LinuxVolumes {
     }
 }
 
-impl Site<'_> {
+impl VolumeContext<'_> {
     fn doing(&self, step: &VolumeStep) -> String {
         format!("{step} (volume `{}`)", self.ask.id)
     }
 
     // Making and renaming look for themselves.
-    fn must_be_ours(&self, place: &Place, step: &VolumeStep) -> Result<(), HostError> {
+    fn must_be_ours(&self, place: &VolumePaths, step: &VolumeStep) -> Result<(), HostError> {
         let at = place.volume();
         if matches!(step, VolumeStep::Make(_) | VolumeStep::Rename { .. }) || !at.exists() {
             return Ok(());
@@ -199,16 +199,17 @@ impl Volumes for LinuxVolumes {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
         Box::pin(async move {
-            let (place, driver) = (Place::of(&self.state, &volume.id)?, self.driver(&volume.id.pool)?);
+            let (place, driver) = (VolumePaths::of(&self.state, &volume.id)?, self.driver(&volume.id.pool)?);
             let held = self.locks.hold(&volume.id.to_string()).await;
-            let site = Site { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, ask: volume };
-            import::Import { site, driver, place, context, held }.run(import, archive).await
+            let site =
+                VolumeContext { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, ask: volume };
+            import::VolumeReceiver { site, driver, place, context, held }.run(import, archive).await
         })
     }
 
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
         Box::pin(async move {
-            let at = Place::of(&self.state, volume)?.volume();
+            let at = VolumePaths::of(&self.state, volume)?.volume();
             self.driver(&volume.pool)?.usage(&at).await
         })
     }

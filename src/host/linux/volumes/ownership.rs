@@ -7,7 +7,7 @@ use std::path::Path;
 use rustix::fs::{Gid, Mode, Uid, XattrFlags, lgetxattr, lsetxattr};
 
 use super::mark::{Mark, Owners};
-use super::place::{Place, files};
+use super::place::{VolumePaths, files};
 use crate::host::linux::background::{Task, in_background};
 use crate::host::linux::bind_mount::BindMount;
 use crate::host::linux::{Doing, namespaces};
@@ -19,7 +19,7 @@ pub const CAPABILITY: &str = "security.capability";
 /// Gives the files of a volume to a container with these numbers. Returns whether the kernel translates them, which is `known`
 /// where it was tried out before in the same pool.
 pub async fn give(state: &Path, id: &VolumeId, ids: IdRange, known: Option<bool>) -> Result<bool, HostError> {
-    let place = Place::of(state, id)?;
+    let place = VolumePaths::of(state, id)?;
     let (volume, files) = (place.volume(), place.volume().join(files(id.kind)));
     if !files.is_dir() {
         return Err(HostError::passing(format!("use the volume `{id}`"), "VolumeMissing", "it is not there (yet)"));
@@ -36,7 +36,7 @@ pub async fn give(state: &Path, id: &VolumeId, ids: IdRange, known: Option<bool>
 
 /// The numbers of the machine that the files of a volume have; `None` where they have those of the container.
 pub fn shifted(state: &Path, id: &VolumeId) -> Option<IdRange> {
-    match Mark::read(&Place::of(state, id).ok()?.volume())?.owners {
+    match Mark::read(&VolumePaths::of(state, id).ok()?.volume())?.owners {
         Owners::Inside => None,
         Owners::Machine(ids) => Some(ids),
     }

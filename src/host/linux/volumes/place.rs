@@ -7,7 +7,7 @@ use crate::host::linux::storage::{make_directory, names_in, pool_mount_point};
 use crate::host::{HostError, VolumeId, VolumeKind};
 
 /// Where a volume is, and what belongs to it.
-pub struct Place {
+pub struct VolumePaths {
     pool: PathBuf,
     id: VolumeId,
 }
@@ -17,7 +17,7 @@ const NAME_MAX: usize = 200;
 
 /// Where the files of a volume are that a container sees.
 pub fn files_of(state: &Path, id: &VolumeId) -> Result<PathBuf, HostError> {
-    Ok(Place::of(state, id)?.volume().join(files(id.kind)))
+    Ok(VolumePaths::of(state, id)?.volume().join(files(id.kind)))
 }
 
 /// The directory of a volume's files within its own.
@@ -39,7 +39,7 @@ pub fn list(state: &Path, pool: &str) -> Result<Vec<VolumeId>, HostError> {
     Ok(found)
 }
 
-impl Place {
+impl VolumePaths {
     /// Where a volume is.
     ///
     /// # Errors

@@ -4,11 +4,11 @@ use std::fs::File;
 
 use rustix::fs::{CWD, RenameFlags, renameat_with, syncfs};
 
-use super::Site;
+use super::VolumeContext;
 use super::driver::Driver;
 use super::make::{close, unpacked};
 use super::mark::Mark;
-use super::place::{Place, files};
+use super::place::{VolumePaths, files};
 use crate::host::linux::Doing;
 use crate::host::linux::background::{Task, in_background};
 use crate::host::linux::locks::Held;
@@ -18,9 +18,9 @@ use crate::model::Revision;
 
 /// Replaces all that is in a volume by an image, or by nothing. Its snapshots stay.
 pub async fn rebuild(
-    site: Site<'_>,
+    site: VolumeContext<'_>,
     driver: &Driver<'_>,
-    place: &Place,
+    place: &VolumePaths,
     (image, request): (Option<&Fingerprint>, Revision),
     context: &StepContext,
     held: &Held,

@@ -2,11 +2,11 @@
 
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 
-use super::Site;
+use super::VolumeContext;
 use super::driver::Driver;
 use super::make::{close, make_snapshots};
 use super::mark::Mark;
-use super::place::Place;
+use super::place::VolumePaths;
 use crate::host::linux::Doing;
 use crate::host::linux::locks::Held;
 use crate::host::{HostError, StepContext, VolumeStep};
@@ -14,9 +14,9 @@ use crate::model::Revision;
 
 /// Keeps how the volume is now.
 pub async fn make(
-    site: Site<'_>,
+    site: VolumeContext<'_>,
     driver: &Driver<'_>,
-    place: &Place,
+    place: &VolumePaths,
     (name, request): (&str, Revision),
     context: &StepContext,
     held: &Held,
@@ -36,9 +36,9 @@ pub async fn make(
 
 /// Brings back how the volume was.
 pub async fn restore(
-    site: Site<'_>,
+    site: VolumeContext<'_>,
     driver: &Driver<'_>,
-    place: &Place,
+    place: &VolumePaths,
     (snapshot, request): (&str, Revision),
     context: &StepContext,
     held: &Held,
@@ -58,7 +58,7 @@ pub async fn restore(
 }
 
 /// Gives a snapshot another name.
-pub fn rename(place: &Place, from: &str, to: &str) -> Result<(), HostError> {
+pub fn rename(place: &VolumePaths, from: &str, to: &str) -> Result<(), HostError> {
     let (from, to) = (place.snapshot(from)?, place.snapshot(to)?);
     if to.exists() {
         let is_done = !from.exists();

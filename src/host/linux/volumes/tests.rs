@@ -144,7 +144,7 @@ async fn an_image_that_a_loss_of_power_may_have_torn_is_unpacked_again() {
     let [first, second, third] = ["c1", "c2", "c3"].map(|name| root(&ask(name)));
     done(&lab.host, &first, make.clone()).await;
     let id = VolumeId { kind: VolumeKind::Image, name: lab.image().await.to_string(), ..first.id.clone() };
-    let (image, file) = (Place::of(&lab.state(), &id).expect("a place").volume(), "rootfs/etc/passwd");
+    let (image, file) = (VolumePaths::of(&lab.state(), &id).expect("a place").volume(), "rootfs/etc/passwd");
     while Mark::read(&image).expect("marked").unsaved.is_some() {
         tokio::time::sleep(std::time::Duration::from_millis(5)).await;
     }
@@ -153,7 +153,7 @@ async fn an_image_that_a_loss_of_power_may_have_torn_is_unpacked_again() {
     Mark { unsaved: Some("an earlier life".to_owned()), ..Mark::default() }.write(&image).expect("marked");
     done(&lab.host, &third, make).await;
     let read = |volume: &VolumeAsk| {
-        let at = Place::of(&lab.state(), &volume.id).expect("a place").volume();
+        let at = VolumePaths::of(&lab.state(), &volume.id).expect("a place").volume();
         std::fs::read_to_string(at.join(file)).expect("there").len()
     };
     assert_eq!((read(&second), read(&third) > 0), (0, true));

@@ -17,7 +17,7 @@ use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
 use crate::model::{Key, Object, PartialState};
 use crate::plan::{lxd, read_set};
-use crate::service::instances::now::{self, Known};
+use crate::service::instances::now::{self, RuntimeState};
 use crate::service::instances::place::{self, Place};
 use crate::service::instances::view::{View, tagged};
 use crate::service::instances::{power, progress, snapshots, subject, update};
@@ -33,7 +33,7 @@ pub async fn show(
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
     let path = place::path(query.project(), &name);
-    let (instance, known): (Object, Known) = match place::find(&server, &caller, &path).await {
+    let (instance, known): (Object, RuntimeState) = match place::find(&server, &caller, &path).await {
         Ok(Place::There(member)) if server.replica.liveness().is_reachable(&member) => {
             return forwarding::to_member(&server, &member, &caller, request).await;
         }
@@ -42,7 +42,7 @@ pub async fn show(
             (*instance, known)
         }
         // What is stored of it is shown nevertheless.
-        Ok(Place::There(_)) | Err(_) => (path.object(&server.replica.store())?, Known::Unknown),
+        Ok(Place::There(_)) | Err(_) => (path.object(&server.replica.store())?, RuntimeState::Unknown),
     };
     let shown = View::new(&server.replica)?.show(&instance, &known, query.wants_objects())?;
     Ok(ApiResponse::of(&shown)?.tagged(&tagged(&shown.put)).into_response())

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::scope::Scope;
+use super::scope::TemplateScope;
 use crate::host::archive::shown;
 
 /// Parentheses and calls are nested no deeper.
@@ -14,7 +14,7 @@ type Evaluated = Result<Value, String>;
 ///
 /// # Errors
 /// What is malformed or not supported, and that the budget is spent.
-pub fn evaluate(text: &str, scope: &mut Scope<'_>) -> Evaluated {
+pub fn evaluate(text: &str, scope: &mut TemplateScope<'_>) -> Evaluated {
     scope.budget.spend(text.len())?;
     let mut reader = Reader { rest: text, scope, depth: 0 };
     let value = reader.expression()?;
@@ -52,7 +52,7 @@ fn is_of_name(letter: char) -> bool {
 
 struct Reader<'a, 's> {
     rest: &'a str,
-    scope: &'a mut Scope<'s>,
+    scope: &'a mut TemplateScope<'s>,
     depth: usize,
 }
 

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::expression::{evaluate, is_true, text_of};
-use super::scope::{Budget, Scope};
-use super::syntax::{Node, parse};
+use super::scope::{Budget, TemplateScope};
+use super::syntax::{TemplateNode, parse};
 
 /// Renders a template. Nothing is escaped.
 ///
@@ -13,17 +13,17 @@ use super::syntax::{Node, parse};
 pub fn render(template: &str, values: &Value, budget: &mut Budget) -> Result<String, String> {
     budget.spend(template.len())?;
     let mut text = String::new();
-    write(&parse(template)?, &mut Scope { values, locals: Vec::new(), budget }, &mut text)?;
+    write(&parse(template)?, &mut TemplateScope { values, locals: Vec::new(), budget }, &mut text)?;
     Ok(text)
 }
 
-fn write<'a>(nodes: &[Node<'a>], scope: &mut Scope<'a>, into: &mut String) -> Result<(), String> {
+fn write<'a>(nodes: &[TemplateNode<'a>], scope: &mut TemplateScope<'a>, into: &mut String) -> Result<(), String> {
     for node in nodes {
         match node {
-            Node::Text(text) => scope.budget.spend(text.len()).map(|()| into.push_str(text))?,
-            Node::Print(expression) => into.push_str(text_of(&evaluate(expression, scope)?)),
-            Node::If(branches) => write_first(branches, scope, into)?,
-            Node::For { names, map, body } => {
+            TemplateNode::Text(text) => scope.budget.spend(text.len()).map(|()| into.push_str(text))?,
+            TemplateNode::Print(expression) => into.push_str(text_of(&evaluate(expression, scope)?)),
+            TemplateNode::If(branches) => write_first(branches, scope, into)?,
+            TemplateNode::For { names, map, body } => {
                 for (key, value) in entries(evaluate(map, scope)?)? {
                     scope.locals.extend([(names.0, key.into()), (names.1, value)]);
                     write(body, scope, into)?;
@@ -36,7 +36,11 @@ fn write<'a>(nodes: &[Node<'a>], scope: &mut Scope<'a>, into: &mut String) -> Re
 }
 
 /// Writes the first body whose condition holds.
-fn write_first<'a>(branches: &[(&str, Vec<Node<'a>>)], scope: &mut Scope<'a>, into: &mut String) -> Result<(), String> {
+fn write_first<'a>(
+    branches: &[(&str, Vec<TemplateNode<'a>>)],
+    scope: &mut TemplateScope<'a>,
+    into: &mut String,
+) -> Result<(), String> {
     for (condition, body) in branches {
         if is_true(&evaluate(condition, scope)?) {
             return write(body, scope, into);

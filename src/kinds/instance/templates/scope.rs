@@ -27,7 +27,7 @@ impl Budget {
 }
 
 /// The variables of a template.
-pub struct Scope<'a> {
+pub struct TemplateScope<'a> {
     /// Those that it is given.
     pub values: &'a Value,
     /// Those of its loops, the innermost last.
@@ -36,7 +36,7 @@ pub struct Scope<'a> {
     pub budget: &'a mut Budget,
 }
 
-impl Scope<'_> {
+impl TemplateScope<'_> {
     /// The value at a path such as `instance.name`; null when there is none.
     pub fn get(&self, path: &str) -> Value {
         let mut steps = path.split('.');

@@ -6,13 +6,13 @@ use crate::host::archive::shown;
 const DEPTH_MAX: usize = 16;
 
 /// One part of a template. Expressions stay text until they are needed.
-pub enum Node<'a> {
+pub enum TemplateNode<'a> {
     /// Written as it is.
     Text(&'a str),
     /// `{{ expression }}`.
     Print(&'a str),
     /// `{% if %}` with its `elif` and `else`: conditions, each with its body.
-    If(Vec<(&'a str, Vec<Node<'a>>)>),
+    If(Vec<(&'a str, Vec<TemplateNode<'a>>)>),
     /// `{% for key, value in map %}`.
     For {
         /// The variables for the key and the value; the second may be empty.
@@ -20,7 +20,7 @@ pub enum Node<'a> {
         /// The expression of the map.
         map: &'a str,
         /// What is repeated.
-        body: Vec<Node<'a>>,
+        body: Vec<TemplateNode<'a>>,
     },
 }
 
@@ -31,7 +31,7 @@ type Tag<'a> = (&'a str, &'a str);
 ///
 /// # Errors
 /// What is malformed or not supported, with its line.
-pub fn parse(text: &str) -> Result<Vec<Node<'_>>, String> {
+pub fn parse(text: &str) -> Result<Vec<TemplateNode<'_>>, String> {
     let mut parser = Parser { rest: text };
     let parsed = parser.block(&[""], 0).map(|(nodes, _)| nodes);
     parsed
@@ -44,7 +44,7 @@ struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     /// Everything up to one of these tags, and that tag.
-    fn block(&mut self, ends: &[&str], depth: usize) -> Result<(Vec<Node<'a>>, Tag<'a>), String> {
+    fn block(&mut self, ends: &[&str], depth: usize) -> Result<(Vec<TemplateNode<'a>>, Tag<'a>), String> {
         if depth > DEPTH_MAX {
             return Err("blocks are nested too deeply".to_owned());
         }
@@ -61,25 +61,25 @@ impl<'a> Parser<'a> {
     }
 
     /// The next tag. What comes before it is added to `nodes`.
-    fn next_tag(&mut self, nodes: &mut Vec<Node<'a>>) -> Result<Tag<'a>, String> {
+    fn next_tag(&mut self, nodes: &mut Vec<TemplateNode<'a>>) -> Result<Tag<'a>, String> {
         while let Some((at, close)) = opening(self.rest) {
             let (before, opened) = (&self.rest[..at], &self.rest[at + 2..]);
             self.rest = opened;
             let (inner, after) = opened.split_once(close).ok_or_else(|| format!("`{close}` is missing"))?;
-            nodes.push(Node::Text(if inner.starts_with('-') { before.trim_end() } else { before }));
+            nodes.push(TemplateNode::Text(if inner.starts_with('-') { before.trim_end() } else { before }));
             self.rest = if inner.ends_with('-') { after.trim_start() } else { after };
             match (close, inner.trim_matches('-').trim()) {
-                ("}}", expression) => nodes.push(Node::Print(expression)),
+                ("}}", expression) => nodes.push(TemplateNode::Print(expression)),
                 ("%}", "") => return Err("a tag has no name".to_owned()),
                 ("%}", tag) => return Ok(tag.split_once(char::is_whitespace).unwrap_or((tag, ""))),
                 _comment => {}
             }
         }
-        nodes.push(Node::Text(std::mem::take(&mut self.rest)));
+        nodes.push(TemplateNode::Text(std::mem::take(&mut self.rest)));
         Ok(("", ""))
     }
 
-    fn branches(&mut self, mut condition: &'a str, depth: usize) -> Result<Node<'a>, String> {
+    fn branches(&mut self, mut condition: &'a str, depth: usize) -> Result<TemplateNode<'a>, String> {
         let mut branches = Vec::new();
         loop {
             let (body, end) = self.block(&["endif", "elif", "else"], depth)?;
@@ -88,17 +88,17 @@ impl<'a> Parser<'a> {
                 ("elif", next) => next,
                 ("else", "") => "true",
                 ("else", _) => return Err("`else` takes no condition: write `elif`".to_owned()),
-                _ => return Ok(Node::If(branches)),
+                _ => return Ok(TemplateNode::If(branches)),
             };
         }
     }
 
-    fn repetition(&mut self, head: &'a str, depth: usize) -> Result<Node<'a>, String> {
+    fn repetition(&mut self, head: &'a str, depth: usize) -> Result<TemplateNode<'a>, String> {
         let (names, map) = head.split_once(" in ").ok_or("a loop is written `for KEY, VALUE in MAP`")?;
         let (key, value) = names.split_once(',').unwrap_or((names, ""));
         let (body, _) = self.block(&["endfor"], depth)?;
         // Maps are always sorted here.
-        Ok(Node::For { names: (key.trim(), value.trim()), map: map.trim_end_matches(" sorted"), body })
+        Ok(TemplateNode::For { names: (key.trim(), value.trim()), map: map.trim_end_matches(" sorted"), body })
     }
 }
 

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::keys::{self, Definitions};
-use super::known::Known;
+use super::known::DocumentedKey;
 use super::values;
 use crate::kinds::device::{self, Shape};
 use crate::kinds::tables::key_table;
@@ -85,7 +85,8 @@ fn common(field: &str, shape: &Shape) -> Value {
 // The rules accept these keys for any device where they have no effect.
 fn not_offered(field: &str) -> Value {
     let info = key_table::lookup("network-bridge", field);
-    let mut schema = info.map_or_else(values::free, |info| values::value(&Known { key: field.to_owned(), info }));
+    let mut schema =
+        info.map_or_else(values::free, |info| values::value(&DocumentedKey { key: field.to_owned(), info }));
     schema["doNotSuggest"] = json!(true);
     schema
 }

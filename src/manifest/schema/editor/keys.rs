@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use super::known::Known;
+use super::known::DocumentedKey;
 use super::{text, values};
 use crate::kinds::Resource as _;
 use crate::kinds::instance::Instance;
@@ -43,7 +43,7 @@ impl Definitions {
     }
 
     /// A reference to the map of these keys.
-    pub fn map_of(&mut self, name: &str, keys: Vec<Known>) -> Value {
+    pub fn map_of(&mut self, name: &str, keys: Vec<DocumentedKey>) -> Value {
         self.define(name, || closed(keys))
     }
 
@@ -55,7 +55,7 @@ impl Definitions {
 }
 
 /// The keys of several entities without duplicates. The first entity with a key provides its description.
-pub fn merged(entities: &[&'static str], wanted: impl Fn(&KeyInfo) -> bool) -> Vec<Known> {
+pub fn merged(entities: &[&'static str], wanted: impl Fn(&KeyInfo) -> bool) -> Vec<DocumentedKey> {
     let mut keys: BTreeMap<String, &'static KeyInfo> = BTreeMap::new();
     for entity in entities {
         let own = key_table::keys_of(entity).map(|info| (info.key.to_owned(), info));
@@ -65,7 +65,7 @@ pub fn merged(entities: &[&'static str], wanted: impl Fn(&KeyInfo) -> bool) -> V
     }
     // Only instances have volatile keys; profiles and devices do not.
     let is_settable = |info: &KeyInfo| !(info.entity == Instance::KIND && info.key.starts_with("volatile."));
-    keys.into_iter().filter(|(_, info)| is_settable(info)).map(|(key, info)| Known { key, info }).collect()
+    keys.into_iter().filter(|(_, info)| is_settable(info)).map(|(key, info)| DocumentedKey { key, info }).collect()
 }
 
 // `volume.KEY` of a pool is the default for KEY of its volumes.
@@ -81,8 +81,8 @@ fn volume_defaults(entity: &str) -> impl Iterator<Item = (String, &'static KeyIn
 }
 
 /// A map with only these keys.
-pub fn closed(keys: Vec<Known>) -> Value {
-    let (families, exact): (Vec<Known>, Vec<Known>) =
+pub fn closed(keys: Vec<DocumentedKey>) -> Value {
+    let (families, exact): (Vec<DocumentedKey>, Vec<DocumentedKey>) =
         keys.into_iter().partition(|known| key_table::is_pattern(known.info.key));
     let properties: Map<String, Value> = exact.iter().map(|known| (known.key.clone(), values::value(known))).collect();
     let patterns: Map<String, Value> =

@@ -3,7 +3,7 @@
 use crate::kinds::tables::key_table::KeyInfo;
 
 /// One key as it may be written, and what is known of it.
-pub struct Known {
+pub struct DocumentedKey {
     /// The key, or the pattern of a family.
     pub key: String,
     /// Its row.

@@ -2,13 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::known::Known;
+use super::known::DocumentedKey;
 use crate::kinds::tables::form::Base;
 use crate::kinds::tables::key_table::{self, KeyInfo, KeyScope};
 use crate::kinds::tables::{meaning, value};
 
 /// The description of a key, with its default, its scope and the products that have it.
-pub fn describe(known: &Known) -> String {
+pub fn describe(known: &DocumentedKey) -> String {
     let info = known.info;
     let mut text = match known.key.strip_prefix("volume.").filter(|_| known.key != info.key) {
         Some(_) => format!("Default for volumes: {}", meaning::of(info).text),

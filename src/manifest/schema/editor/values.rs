@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::known::Known;
+use super::known::DocumentedKey;
 use super::text;
 use crate::kinds::tables::form::{Base, Form, Range};
 use crate::kinds::tables::key_table::KeyInfo;
@@ -14,7 +14,7 @@ pub fn free() -> Value {
 }
 
 /// The valid values of the key, with its description.
-pub fn value(known: &Known) -> Value {
+pub fn value(known: &DocumentedKey) -> Value {
     let info = known.info;
     let mut schema = formed(info);
     schema["description"] = json!(text::describe(known));

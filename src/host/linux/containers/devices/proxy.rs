@@ -10,7 +10,7 @@ use tokio::process::{Child, Command};
 use crate::host::linux::containers::endings::Endings;
 use crate::host::linux::containers::record::Folder;
 use crate::host::linux::process::Process;
-use crate::host::linux::proxy::{COMMAND, Order, READY, remove_if_stale};
+use crate::host::linux::proxy::{COMMAND, ProxyConfig, READY, remove_if_stale};
 use crate::host::{HostError, IdRange, Proxy, ProxyMode};
 
 const START_MAX: Duration = Duration::from_secs(30);
@@ -29,7 +29,7 @@ pub async fn start(
     if let Some(process) = child.id().and_then(|pid| Process::find(pid.cast_signed())) {
         folder.remember_proxy(name, process)?;
     }
-    let order = Order { proxy: proxy.clone(), init, ids };
+    let order = ProxyConfig { proxy: proxy.clone(), init, ids };
     let answer = tokio::time::timeout(START_MAX, give(&mut child, &order)).await;
     let Err(cause) = answer.unwrap_or_else(|late| Err(late.into())) else { return Ok(()) };
     let _it_may_have_ended = child.start_kill();
@@ -67,7 +67,7 @@ fn spawn(container: &str, device: &str) -> io::Result<Child> {
     command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()
 }
 
-async fn give(child: &mut Child, order: &Order) -> io::Result<()> {
+async fn give(child: &mut Child, order: &ProxyConfig) -> io::Result<()> {
     let (mut input, output) = child.stdin.take().zip(child.stdout.take()).ok_or(io::ErrorKind::BrokenPipe)?;
     input.write_all(&serde_json::to_vec(order)?).await?;
     drop(input);

@@ -25,12 +25,12 @@ pub enum Unread {
     Nothing(String),
 }
 
-/// Why a survey failed, after the directories to watch until that changes.
+/// Why a scan failed, after the directories to watch until that changes.
 pub type Failed = (BTreeSet<PathBuf>, Unread);
 
 /// The files of all roots.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Survey {
+pub struct Scan {
     /// In the order in which they were given.
     pub roots: Vec<Root>,
 }
@@ -43,9 +43,9 @@ pub struct Root {
     /// The real directory that must contain all of its files.
     pub bound: PathBuf,
     /// The manifests by their path below the root, which is empty for a root that is a file.
-    pub files: BTreeMap<PathBuf, Mark>,
+    pub files: BTreeMap<PathBuf, FileStamp>,
     /// The `.seedbedignore` files.
-    ignore_files: BTreeMap<PathBuf, Mark>,
+    ignore_files: BTreeMap<PathBuf, FileStamp>,
     /// The directories below the root, itself included.
     dirs: BTreeSet<PathBuf>,
     /// The directories that hold links to files, or the files behind them.
@@ -54,7 +54,7 @@ pub struct Root {
 
 /// Identity, size and times of a file. They change with every write.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mark {
+pub struct FileStamp {
     /// The real path.
     pub real: PathBuf,
     file: (u64, u64),
@@ -64,16 +64,16 @@ pub struct Mark {
     changed: (i64, i64),
 }
 
-impl Survey {
+impl Scan {
     /// Lists these roots. A file outside of `top` is never listed, not even through links. Without `top`, the limit is
     /// each root that is a directory.
     pub fn of(roots: &[PathBuf], top: Option<&Path>) -> Result<Self, Failed> {
-        let mut survey = Self { roots: Vec::with_capacity(roots.len()) };
+        let mut scan = Self { roots: Vec::with_capacity(roots.len()) };
         let mut watch = BTreeSet::new();
         let mut failed = None;
         for path in roots {
             match Root::of(path, top) {
-                Ok(root) => survey.roots.push(root),
+                Ok(root) => scan.roots.push(root),
                 Err((dirs, why)) => {
                     watch.extend(dirs);
                     failed = failed.or(Some(why));
@@ -81,9 +81,9 @@ impl Survey {
             }
         }
         match failed {
-            None => Ok(survey),
+            None => Ok(scan),
             // The other roots are watched all the same.
-            Some(why) => Err((watch.into_iter().chain(survey.watch()).collect(), why)),
+            Some(why) => Err((watch.into_iter().chain(scan.watch()).collect(), why)),
         }
     }
 
@@ -114,80 +114,80 @@ impl Root {
         if leads_out {
             let why =
                 format!("`{}` cannot be read: it is a link that leads out of {}", path.display(), root.bound.display());
-            return Err((Survey { roots: vec![root] }.watch(), Unread::Nothing(why)));
+            return Err((Scan { roots: vec![root] }.watch(), Unread::Nothing(why)));
         }
         let real = root.way.real.clone();
         let nothing = Ignored::default();
         let listed = if real.is_dir() { root.list(&real, Path::new(""), 0, &nothing) } else { root.only(&real) };
         match listed {
             Ok(()) => Ok(root),
-            Err(Trouble { at, cause }) => {
+            Err(ScanError { at, cause }) => {
                 let why = match cause.kind() {
                     // It was there a moment ago.
                     io::ErrorKind::NotFound => Unread::Moving(format!("`{}` has just gone", at.display())),
                     _ => Unread::Nothing(format!("`{}` cannot be read: {cause}", at.display())),
                 };
-                Err((Survey { roots: vec![root] }.watch(), why))
+                Err((Scan { roots: vec![root] }.watch(), why))
             }
         }
     }
 
     // A file is replaced by renaming another over it: its directory must be watched.
-    fn only(&mut self, real: &Path) -> Result<(), Trouble> {
-        let mark = Mark::of(real).map_err(|cause| Trouble::new(real, cause))?;
+    fn only(&mut self, real: &Path) -> Result<(), ScanError> {
+        let mark = FileStamp::of(real).map_err(|cause| ScanError::new(real, cause))?;
         self.dirs.extend(real.parent().map(Path::to_owned));
         self.files.insert(PathBuf::new(), mark);
         Ok(())
     }
 
-    fn list(&mut self, dir: &Path, below: &Path, depth: usize, above: &Ignored) -> Result<(), Trouble> {
+    fn list(&mut self, dir: &Path, below: &Path, depth: usize, above: &Ignored) -> Result<(), ScanError> {
         self.dirs.insert(dir.to_owned());
-        let (ignored, file) = above.within(dir, &self.bound).map_err(|cause| Trouble::new(dir, cause))?;
+        let (ignored, file) = above.within(dir, &self.bound).map_err(|cause| ScanError::new(dir, cause))?;
         if let Some(file) = file {
-            let mark = Mark::of(&file).map_err(|cause| Trouble::new(&file, cause))?;
+            let mark = FileStamp::of(&file).map_err(|cause| ScanError::new(&file, cause))?;
             self.ignore_files.insert(file, mark);
         }
-        let entries = fs::read_dir(dir).map_err(|cause| Trouble::new(dir, cause))?;
+        let entries = fs::read_dir(dir).map_err(|cause| ScanError::new(dir, cause))?;
         for entry in entries {
-            let entry = entry.map_err(|cause| Trouble::new(dir, cause))?;
+            let entry = entry.map_err(|cause| ScanError::new(dir, cause))?;
             let (name, path) = (entry.file_name(), entry.path());
             let shown = name.to_string_lossy();
             if is_temporary(&shown) {
                 continue;
             }
-            let kind = entry.file_type().map_err(|cause| Trouble::new(&path, cause))?;
+            let kind = entry.file_type().map_err(|cause| ScanError::new(&path, cause))?;
             if ignored.has(&path, kind.is_dir()) {
                 continue;
             }
             let is_manifest = shown.ends_with(".yaml") || shown.ends_with(".yml");
             if kind.is_dir() {
                 if depth >= DEPTH_MAX {
-                    return Err(Trouble::new(&path, io::Error::other("directories are nested too deep")));
+                    return Err(ScanError::new(&path, io::Error::other("directories are nested too deep")));
                 }
                 self.list(&path, &below.join(&name), depth + 1, &ignored)?;
             } else if is_manifest && kind.is_symlink() {
                 self.link(&path, below.join(&name))?;
             } else if is_manifest && kind.is_file() {
-                let mark = Mark::of(&path).map_err(|cause| Trouble::new(&path, cause))?;
+                let mark = FileStamp::of(&path).map_err(|cause| ScanError::new(&path, cause))?;
                 self.files.insert(below.join(&name), mark);
             }
             if self.files.len() > FILES_MAX {
-                return Err(Trouble::new(dir, io::Error::other(format!("it holds more than {FILES_MAX} manifests"))));
+                return Err(ScanError::new(dir, io::Error::other(format!("it holds more than {FILES_MAX} manifests"))));
             }
         }
         Ok(())
     }
 
     // A link to a directory is not followed, because it may lead to a loop. Mounted volumes consist of links to files.
-    fn link(&mut self, path: &Path, below: PathBuf) -> Result<(), Trouble> {
-        let way = resolve(path).map_err(|lost| Trouble { at: path.to_owned(), cause: lost.cause })?;
+    fn link(&mut self, path: &Path, below: PathBuf) -> Result<(), ScanError> {
+        let way = resolve(path).map_err(|lost| ScanError { at: path.to_owned(), cause: lost.cause })?;
         if way.real.is_dir() {
             return Ok(());
         }
         if let Some(why) = stray(&self.bound, &way.real) {
-            return Err(Trouble::new(path, io::Error::other(why)));
+            return Err(ScanError::new(path, io::Error::other(why)));
         }
-        let mark = Mark::of(&way.real).map_err(|cause| Trouble::new(path, cause))?;
+        let mark = FileStamp::of(&way.real).map_err(|cause| ScanError::new(path, cause))?;
         self.link_dirs.extend(way.link_dirs);
         self.link_dirs.extend(way.real.parent().map(Path::to_owned));
         self.files.insert(below, mark);
@@ -201,18 +201,18 @@ pub fn is_temporary(name: &str) -> bool {
     name.starts_with('.') || name == "4913" || name.starts_with('#') || ENDINGS.iter().any(|end| name.ends_with(end))
 }
 
-struct Trouble {
+struct ScanError {
     at: PathBuf,
     cause: io::Error,
 }
 
-impl Trouble {
+impl ScanError {
     fn new(at: &Path, cause: io::Error) -> Self {
         Self { at: at.to_owned(), cause }
     }
 }
 
-impl Mark {
+impl FileStamp {
     fn of(path: &Path) -> io::Result<Self> {
         let metadata = fs::symlink_metadata(path)?;
         if !metadata.is_file() {
