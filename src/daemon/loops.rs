@@ -16,9 +16,10 @@ use crate::model::{Key, MemberName, Object};
 use crate::reconcile::{Activity, run_leader, run_member};
 use crate::service::SystemRng;
 use crate::service::health::monitor;
-use crate::service::instances::{ephemeral, expiry, schedule};
+use crate::service::instances::ephemeral;
 use crate::service::maintenance::evacuator;
 use crate::service::roles::shutdown::announce_start;
+use crate::service::snapshots::{expiry, schedule};
 use crate::service::transfer::cleanup;
 use crate::service::{HTTPS_ADDRESS, LocalMember, Server, changes_of_trust};
 

@@ -32,6 +32,7 @@ pub(crate) mod replica;
 pub(crate) mod rng;
 pub(crate) mod roles;
 pub(crate) mod server;
+pub(crate) mod snapshots;
 pub(crate) mod sources;
 pub(crate) mod steps;
 pub(crate) mod telemetry;

@@ -14,10 +14,10 @@ use crate::host::transfer::{BackupFiles, VolumeExport};
 use crate::host::{Held, VolumeAsk};
 use crate::model::{Key, Object, Revision, Timestamp};
 use crate::service::events::rfc3339;
-use crate::service::instances::snapshots::moment;
 use crate::service::instances::view::NEVER;
 use crate::service::machine::failed;
 use crate::service::server::Server;
+use crate::service::snapshots::moment;
 
 /// How the names of records end.
 pub const RECORD: &str = ".json";

@@ -23,13 +23,13 @@ use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
 use crate::service::instances::place;
 use crate::service::instances::progress::follow_existing;
-use crate::service::instances::snapshots::moment;
 use crate::service::machine::failed;
 use crate::service::objects::path::ObjectPath;
 use crate::service::objects::{change, records};
 use crate::service::operations::handle::OperationHandle;
 use crate::service::rng::SystemRng;
 use crate::service::server::Server;
+use crate::service::snapshots::moment;
 
 /// What a client says of a backup that it sends.
 pub struct ImportRequest {

@@ -13,11 +13,11 @@ use crate::model::{ByteSize, Object, ProjectName};
 use crate::service::images::add::{ImageRequest, add};
 use crate::service::images::project_of;
 use crate::service::images::update::check_profiles;
-use crate::service::instances::snapshots::moment;
 use crate::service::machine::failed;
 use crate::service::objects::records::typed;
 use crate::service::operations::handle::{OperationHandle, Outcome};
 use crate::service::server::Server;
+use crate::service::snapshots::moment;
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// The progress is shown each time that so much more is packed.

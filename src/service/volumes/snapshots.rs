@@ -1,5 +1,5 @@
-//! Snapshots of custom volumes. They are made, renamed and deleted as [those of instances](crate::service::instances::snapshots)
-//! are; a restore brings back the files alone, as in LXD.
+//! Snapshots of custom volumes. [`crate::service::snapshots`] makes, renames and deletes them.
+//! A restore brings back the files alone, as in LXD.
 
 use crate::api::{ApiError, StorageVolumeSnapshot};
 use crate::kinds::custom_volume::VolumeName;
@@ -13,12 +13,12 @@ use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
 use crate::service::instances::place::member_of;
-use crate::service::instances::snapshots::revise;
 use crate::service::instances::view::View;
 use crate::service::objects::change;
 use crate::service::objects::path::ObjectPath;
 use crate::service::objects::records::typed;
 use crate::service::server::Server;
+use crate::service::snapshots::revise;
 
 /// The snapshots of a volume, the oldest first.
 ///

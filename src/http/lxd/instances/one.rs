@@ -20,9 +20,10 @@ use crate::plan::{lxd, read_set};
 use crate::service::instances::now::{self, RuntimeState};
 use crate::service::instances::place::{self, Place};
 use crate::service::instances::view::{View, tagged};
-use crate::service::instances::{power, progress, snapshots, subject, update};
+use crate::service::instances::{power, progress, subject, update};
 use crate::service::objects::change;
 use crate::service::server::Server;
+use crate::service::snapshots;
 use crate::service::transfer::backups;
 use crate::service::wire::parse;
 

@@ -15,10 +15,10 @@ use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::plan::lxd::SnapshotChange;
 use crate::service::access::caller::Caller;
-use crate::service::instances::snapshots::{begin, moment, revise};
 use crate::service::instances::view::View;
 use crate::service::instances::{place, progress, subject};
 use crate::service::server::Server;
+use crate::service::snapshots::{begin, moment, revise};
 use crate::service::wire::{check_match, parse};
 
 /// The parts of a request for one snapshot.
@@ -42,7 +42,7 @@ pub async fn create((State(server), Extension(caller), Path(name), query): Objec
     caller.trusted()?;
     let post: InstanceSnapshotsPost = parse(&body)?;
     let new = begin(&server, &caller, &place::path(query.project(), &name), &post).await?;
-    let (subject, here) = (subject(&server, "Snapshotting instance", &new.instance), Arc::clone(&server));
+    let (subject, here) = (subject(&server, "Snapshotting instance", &new.parent), Arc::clone(&server));
     let operation = server
         .operations
         .start(subject, async move |handle| new.finish(&here, &caller, &handle).await.map(|()| Map::new()));

@@ -14,10 +14,10 @@ use crate::api::{ApiError, InstanceSnapshotPost, StorageVolumeSnapshot, paths};
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::plan::lxd::SnapshotChange;
-use crate::service::instances::snapshots::{begin, moment, revise};
 use crate::service::objects::path::ObjectPath;
 use crate::service::operations::handle::OperationHandle;
 use crate::service::server::Server;
+use crate::service::snapshots::{begin, moment, revise};
 use crate::service::volumes::{VolumeRequest, snapshots};
 use crate::service::wire::{check_match, parse, patched};
 

@@ -8,9 +8,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::place::member_of;
-use super::view::View;
-use super::{power, snapshots};
+use super::begin;
 use crate::api::{ApiError, InstanceSnapshotsPost};
 use crate::host::Power;
 use crate::kinds::Resource as _;
@@ -22,6 +20,9 @@ use crate::model::{Config, Key, Object, Phase, Timestamp, read_bool};
 use crate::service::access::caller::Caller;
 use crate::service::commit::settle;
 use crate::service::error::store_failed;
+use crate::service::instances::place::member_of;
+use crate::service::instances::power;
+use crate::service::instances::view::View;
 use crate::service::objects::path::ObjectPath;
 use crate::service::server::Server;
 
@@ -85,7 +86,7 @@ async fn take(server: &Server, Object { key, .. }: &Object, config: &Config) -> 
     }
     let Some(path) = ObjectPath::of(key) else { return Ok(()) };
     let caller = Caller::Member(server.replica.node().name.clone());
-    let snapshot = snapshots::begin(server, &caller, &path, &InstanceSnapshotsPost::default()).await?;
+    let snapshot = begin(server, &caller, &path, &InstanceSnapshotsPost::default()).await?;
     let Err(error) = settle(&server.replica.store(), std::slice::from_ref(key), SNAPSHOT_MAX).await else {
         return Ok(());
     };

@@ -6,8 +6,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::place::member_of;
-use super::snapshots;
+use super::revise;
 use crate::kinds::Resource as _;
 use crate::kinds::instance::Instance;
 use crate::kinds::snapshots::WithSnapshots;
@@ -15,6 +14,7 @@ use crate::kinds::storage_volume::StorageVolume;
 use crate::model::{MemberName, Object, Timestamp};
 use crate::plan::lxd::SnapshotChange;
 use crate::service::access::caller::Caller;
+use crate::service::instances::place::member_of;
 use crate::service::objects::path::ObjectPath;
 use crate::service::replica::LocalMember;
 use crate::service::server::Server;
@@ -44,7 +44,7 @@ async fn remove_expired(server: &Server, objects: &[Object], me: &MemberName) {
         let Some(path) = ObjectPath::of(&object.key) else { continue };
         for name in expired(object, server.replica.now()) {
             let change = SnapshotChange::Remove { name };
-            if let Err(error) = snapshots::revise(server, &Caller::Member(me.clone()), &path, &change).await {
+            if let Err(error) = revise(server, &Caller::Member(me.clone()), &path, &change).await {
                 let (object, error) = (&object.key, error.message);
                 tracing::warn!(%object, %error, "a snapshot whose time is over cannot be deleted yet");
             }

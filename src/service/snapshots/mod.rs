@@ -1,7 +1,8 @@
-//! Snapshots, as clients use them: what is asked for is committed, and the member of the instance does it.
+//! Snapshots of instances and of custom volumes: a request is committed, and the member that has the object carries it out.
 
-use super::progress::follow;
-use super::view::View;
+pub mod expiry;
+pub mod schedule;
+
 use crate::api::{ApiError, InstanceSnapshotsPost};
 use crate::host::{VolumeAsk, VolumeId, VolumeKind};
 use crate::kinds::Resource as _;
@@ -11,6 +12,8 @@ use crate::model::{Key, Timestamp};
 use crate::plan::lxd::{self, SnapshotChange};
 use crate::plan::read_set;
 use crate::service::access::caller::Caller;
+use crate::service::instances::progress::follow;
+use crate::service::instances::view::View;
 use crate::service::objects::change;
 use crate::service::objects::path::ObjectPath;
 use crate::service::operations::handle::OperationHandle;
@@ -18,8 +21,8 @@ use crate::service::server::Server;
 
 /// A snapshot that was asked for.
 pub struct NewSnapshot {
-    /// Its instance.
-    pub instance: Key,
+    /// Its instance or volume.
+    pub parent: Key,
     path: ObjectPath,
     name: String,
 }
@@ -27,7 +30,7 @@ pub struct NewSnapshot {
 /// Asks for a snapshot, without waiting for it.
 ///
 /// # Errors
-/// When it cannot have this name, and when the member of the instance is offline.
+/// When it cannot have this name, and when the member of its parent is offline.
 pub async fn begin(
     server: &Server,
     caller: &Caller,
@@ -50,8 +53,8 @@ pub async fn begin(
         name = if post.name.is_empty() { lxd::next_snapshot_name(ask, pattern) } else { post.name.clone() };
         lxd::change_snapshots(ask, &SnapshotChange::Add { name: name.clone(), expires_at })
     };
-    let instance = change::begin(server, caller, path, &read_set::of_snapshots, decide).await?;
-    Ok(NewSnapshot { instance, path: path.clone(), name })
+    let parent = change::begin(server, caller, path, &read_set::of_snapshots, decide).await?;
+    Ok(NewSnapshot { parent, path: path.clone(), name })
 }
 
 impl NewSnapshot {
@@ -61,7 +64,7 @@ impl NewSnapshot {
     /// # Errors
     /// Why it cannot be made.
     pub async fn finish(&self, server: &Server, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
-        let Err(error) = follow(server, &self.instance, handle).await else { return Ok(()) };
+        let Err(error) = follow(server, &self.parent, handle).await else { return Ok(()) };
         self.take_back(server, caller, error).await
     }
 
@@ -96,10 +99,10 @@ impl NewSnapshot {
     }
 }
 
-/// Changes or deletes a snapshot, without waiting for the member of the instance. Returns the instance's key.
+/// Changes or deletes a snapshot, without waiting for the member of its parent. Returns the parent's key.
 ///
 /// # Errors
-/// When there is no such snapshot, and when the member of the instance is offline.
+/// When there is no such snapshot, and when the member of its parent is offline.
 pub async fn revise(
     server: &Server,
     caller: &Caller,
