@@ -64,7 +64,7 @@ pub use storage::{BTRFS_MOUNT_OPTIONS, DriverState, PoolAsk, PoolMedium, PoolSee
 pub use unfit::Unfit;
 pub use volumes::{
     VolumeAbilities, VolumeAsk, VolumeId, VolumeKind, VolumeMedium, VolumeSeen, VolumeSource, VolumeStep, Volumes,
-    no_quota,
+    no_quota, no_volumes,
 };
 
 /// The future of a host call. It is boxed, so that the traits can be used as `dyn`.

@@ -253,6 +253,13 @@ impl fmt::Display for VolumeStep {
     }
 }
 
+/// The refusal to use a pool whose driver keeps no volumes.
+pub fn no_volumes(pool: &str, driver: &str) -> HostError {
+    let cause = format!("storage pools of the driver `{driver}` keep no containers, images and volumes yet");
+    HostError::lasting(format!("use storage pool `{pool}`"), "VolumesUnsupported", cause)
+        .hinting("use a pool of the driver dir or btrfs")
+}
+
 /// The refusal to limit a volume in a pool that cannot.
 pub fn no_quota(doing: impl Into<String>, driver: &str, size: u64) -> HostError {
     let cause = format!("a storage pool of the driver `{driver}` cannot limit a volume to {}", ByteSize(size));

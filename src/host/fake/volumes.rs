@@ -12,7 +12,7 @@ use super::{FakeImages, FakeStorage, Faults, archives};
 use crate::host::transfer::{VolumeExport, VolumeImport, bad_archive};
 use crate::host::{
     ByteStream, HostError, HostFuture, Images, StepContext, VolumeAbilities, VolumeAsk, VolumeId, VolumeKind,
-    VolumeMedium, VolumeSeen, VolumeSource, VolumeStep, Volumes, no_quota,
+    VolumeMedium, VolumeSeen, VolumeSource, VolumeStep, Volumes, no_quota, no_volumes,
 };
 use crate::model::Revision;
 
@@ -55,10 +55,7 @@ impl FakeVolumes {
             None => Err(HostError::passing(doing(), "PoolMissing", "it is not there (yet)")),
             Some("btrfs") => Ok(VolumeAbilities { is_copy_on_write: true, has_quotas: true }),
             Some("dir") => Ok(VolumeAbilities::default()),
-            Some(other) => {
-                let cause = format!("storage pools of the driver `{other}` keep no containers, images and volumes yet");
-                Err(HostError::lasting(doing(), "VolumesUnsupported", cause))
-            }
+            Some(other) => Err(no_volumes(pool, other)),
         }
     }
 

@@ -11,7 +11,7 @@ use crate::host::linux::locks::Held;
 use crate::host::linux::mounts::must_hold_none;
 use crate::host::linux::storage::{pool_driver, pool_mount_point};
 use crate::host::linux::{Command, Doing, Runner};
-use crate::host::{HostError, StepContext, VolumeAbilities, no_quota};
+use crate::host::{HostError, StepContext, VolumeAbilities, no_quota, no_volumes};
 
 /// Copying large volumes takes its time.
 const PATIENCE: Duration = Duration::from_secs(24 * 3600);
@@ -38,11 +38,7 @@ impl<'a> Driver<'a> {
         let form = match pool_driver(state, pool)?.as_str() {
             "dir" => Form::Directory,
             "btrfs" => Form::Btrfs,
-            other => {
-                let cause = format!("storage pools of the driver `{other}` keep no containers, images and volumes yet");
-                return Err(HostError::lasting(format!("use storage pool `{pool}`"), "VolumesUnsupported", cause)
-                    .hinting("use a pool of the driver dir or btrfs"));
-            }
+            other => return Err(no_volumes(pool, other)),
         };
         Ok(Self { runner, pool: pool_mount_point(state, pool), form })
     }
