@@ -8,12 +8,12 @@
 //! # The layers
 //!
 //! The folders of `src` are the layers. A layer may import only the layers in its last column; `tests/architecture.rs`
-//! fails on anything else.
+//! fails on anything else, and when this table differs from its own or from the folders.
 //!
 //! | layer | what it is | may use |
 //! |---|---|---|
 //! | [`model`] | the nouns: key, object, placement, phase, condition, finding, command | nothing |
-//! | [`host`] | what one machine can do, as traits; `linux` does it, `fake` imagines it | model |
+//! | [`host`] | what one machine can do, as traits; `linux` does it, `fake` simulates it | model |
 //! | [`api`] | LXD's wire: paths, envelope, errors, events; server and client share it | model |
 //! | [`kinds`] | the registry, and one folder for each kind of resource | model, host |
 //! | [`manifest`] | YAML text to documents with positions to a validated desired state | model, kinds |
@@ -21,13 +21,16 @@
 //! | [`store`] | Raft and SQLite; it knows no kind | model |
 //! | [`reconcile`] | the loops: leader (phases, membership) and member (observe, steps, act, report) | model, host, kinds, plan, store |
 //! | [`client`] | the typed HTTP client | model, api |
-//! | [`watch`] | watched directories and git checkouts: when to read them, and how to read them whole | model, host, kinds, manifest, plan, store |
-//! | `service` | the application layer: commits, objects, plans, instances, images, volumes, joins, trust, peers | model, host, api, kinds, manifest, plan, store, client |
+//! | [`watch`] | watched directories and git checkouts: when to read them, and how to read them whole | model, host, kinds, manifest |
+//! | [`service`] | the application layer: commits, objects, plans, instances, images, volumes, joins, trust, peers | model, host, api, kinds, manifest, plan, store, client |
 //! | [`status`] | stored objects to what the terminal and the web page say of them | model, api, kinds, plan |
 //! | [`ui`] | the web page: templates over what the API answers | model, api, kinds, plan, status |
-//! | `http` | the server: routes from the registry, envelope, authentication, streaming | model, host, api, kinds, plan, store, client, service, status, ui |
-//! | `daemon` | the composition root: the only place that picks `linux` or `fake` | all above |
+//! | [`http`] | the server: routes from the registry, envelope, authentication, streaming | model, host, api, kinds, plan, store, client, service, status, ui |
+//! | [`daemon`] | the composition root: the only place that picks `linux` or `fake` | all above |
 //! | [`cli`] | one file for each command, screens, exit codes | all above |
+//!
+//! `status` is a layer so that the terminal and the web page say the same. `ui` reads through the API instead of calling
+//! `service`, so a page shows only what its visitor may read. `http` reads the store directly, and serves Raft's calls.
 //!
 //! # How one manifest flows
 //!
@@ -38,7 +41,7 @@
 //! | plan | [`plan::plan`] | desired and [`model::ClusterState`] | [`plan::Plan`]: every change spelled out, for each member |
 //! | commit | [`store`] | the plan as one [`model::Command`] | an entry of the Raft log, refused when an object has moved since |
 //! | apply | [`store`] | the entry | [`model::Object`]s and their [`model::Placement`]s in SQLite, on every member |
-//! | reconcile | [`reconcile`] | what is stored and what stands on the host | [`kinds::Actuator::steps`], done one after the other |
+//! | reconcile | [`reconcile`] | what is stored and what the host has | [`kinds::Actuator::steps`], done one after the other |
 //! | report | [`reconcile`] | how it went | a [`model::Condition`] for each placement |
 //! | roll up | [`store`] | all conditions of an object | its [`model::Phase`]: Pending, Created, Errored |
 //! | show | [`cli`] | objects with placements | the screen of `seedbed status` |
@@ -58,8 +61,8 @@
 //! # What holds everywhere
 //!
 //! - **Deciding is pure, effects are thin.** `plan`, `steps` and `apply` are functions of values. Clock, randomness,
-//!   network, disk and host are arguments, so that `tests/simulation` runs the production code from a seed: the loops on an
-//!   imagined log, and the store with the real one.
+//!   network, disk and host are arguments, so that `tests/simulation` runs the production code from a seed: the loops on a
+//!   simulated log, and the store with the real one.
 //! - **A plan is a value; carrying it out makes no choices.** `seedbed plan` shows exactly what an apply commits, as one
 //!   entry. Addresses and members are chosen while planning. The entry is refused when an object that it changes or
 //!   relies on has another generation than in the plan, or when somebody has begun to use an object that it removes.

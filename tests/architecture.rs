@@ -20,6 +20,8 @@ mod lessons;
 mod literals;
 #[path = "architecture/pitfalls.rs"]
 mod pitfalls;
+#[path = "architecture/tour.rs"]
+mod tour;
 
 /// A folder of `src` and what it may import of the others, bottom-up: the table of `src/lib.rs`.
 const LAYERS: &[(&str, &[&str])] = &[
@@ -32,8 +34,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("store", &["model"]),
     ("reconcile", &["model", "host", "kinds", "plan", "store"]),
     ("client", &["model", "api"]),
-    ("remote", &["model", "api", "kinds", "plan", "client"]),
-    ("watch", &["model", "host", "kinds", "manifest", "plan", "store"]),
+    ("watch", &["model", "host", "kinds", "manifest"]),
     ("service", &["model", "host", "api", "kinds", "manifest", "plan", "store", "client"]),
     ("status", &["model", "api", "kinds", "plan"]),
     ("ui", &["model", "api", "kinds", "plan", "status"]),
