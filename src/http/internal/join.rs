@@ -1,5 +1,6 @@
 //! The routes of a join, in the order in which a joiner uses them: challenge, hello, preview, offer and commit; and undo.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use axum::Extension;
@@ -63,20 +64,43 @@ pub async fn hello(State(server): State<Arc<Server>>, Extension(caller): Extensi
     ApiResponse::of(&JoinWelcome { proof })
 }
 
+/// A join request that the leader has checked.
+struct Admitted {
+    request: JoinRequest,
+    /// The fingerprint of the joiner.
+    joiner: String,
+    authorized: Authorized,
+}
+
+/// Checks a join request on the leader. Any other member forwards it to `path`, and breaks with the leader's response.
+async fn admit(
+    server: &Server,
+    caller: &Caller,
+    path: &str,
+    body: Bytes,
+) -> Result<ControlFlow<Response, Admitted>, ApiError> {
+    let request: JoinRequest = parse(&body)?;
+    let joiner = joiner_fingerprint(caller, &request)?;
+    if let Some(answer) = forward::to_leader(server, Method::POST, path, &joiner, body).await? {
+        return Ok(ControlFlow::Break(relayed(answer)));
+    }
+    let authorized = authorize(server, &request, &joiner)?;
+    admission::check(server, &request)?;
+    Ok(ControlFlow::Continue(Admitted { request, joiner, authorized }))
+}
+
 /// `POST /internal/cluster/join/preview`: what the request would lead to.
 pub async fn preview(
     State(server): State<Arc<Server>>,
     Extension(caller): Extension<Caller>,
     body: Bytes,
 ) -> Result<Response, ApiError> {
-    let request: JoinRequest = parse(&body)?;
-    let joiner = joiner_fingerprint(&caller, &request)?;
-    if let Some(answer) = forward::to_leader(&server, Method::POST, internal::JOIN_PREVIEW, &joiner, body).await? {
-        return Ok(relayed(answer));
+    match admit(&server, &caller, internal::JOIN_PREVIEW, body).await? {
+        ControlFlow::Break(response) => Ok(response),
+        ControlFlow::Continue(Admitted { request, .. }) => {
+            Ok(ApiResponse::of(&joining::preview::preview(&server.replica, &request)?)?.into_response())
+        }
     }
-    authorize(&server, &request, &joiner)?;
-    admission::check(&server, &request)?;
-    Ok(ApiResponse::of(&joining::preview::preview(&server.replica, &request)?)?.into_response())
 }
 
 /// `POST /internal/cluster/join`: checks the request, stores the pending member, and responds with the offer.
@@ -85,13 +109,11 @@ pub async fn offer(
     Extension(caller): Extension<Caller>,
     body: Bytes,
 ) -> Result<Response, ApiError> {
-    let request: JoinRequest = parse(&body)?;
-    let joiner = joiner_fingerprint(&caller, &request)?;
-    if let Some(answer) = forward::to_leader(&server, Method::POST, internal::JOIN_OFFER, &joiner, body).await? {
-        return Ok(relayed(answer));
-    }
-    let Authorized { earlier, token } = authorize(&server, &request, &joiner)?;
-    admission::check(&server, &request)?;
+    let Admitted { request, joiner, authorized } = match admit(&server, &caller, internal::JOIN_OFFER, body).await? {
+        ControlFlow::Break(response) => return Ok(response),
+        ControlFlow::Continue(admitted) => admitted,
+    };
+    let Authorized { earlier, token } = authorized;
     agreement::check(&server.replica, &request.desired, agreement::CANNOT_JOIN)?;
     if let Some(earlier) = earlier {
         remove_earlier(&server, &caller, &earlier).await?;
