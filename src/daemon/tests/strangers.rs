@@ -77,7 +77,7 @@ fn out_of_time(from: i32, until: i32) -> Pair {
     Pair { certificate, key: Secret::new(key.serialize_pem()) }
 }
 
-/// Starts a join with a token.
+/// Starts a join with a token, as a release with other API extensions: only the level counts.
 async fn begin_to_join(machine: &Machine, pair: &Pair) {
     let asked = json!({"server_name": "joiner"});
     let operation: crate::api::Operation = machine.client.post("/1.0/cluster/members", &asked).await.expect("a token");
@@ -92,8 +92,8 @@ async fn begin_to_join(machine: &Machine, pair: &Pair) {
         architecture: String::new(),
         version: String::new(),
         schema: crate::model::Level::NEWEST.0,
-        api_extensions: EXTENSIONS.count,
-        extensions_digest: EXTENSIONS.digest.clone(),
+        api_extensions: EXTENSIONS.count - 1,
+        extensions_digest: "of another release".to_owned(),
         failure_domain: String::new(),
     };
     let client = showing(Some(pair), machine);

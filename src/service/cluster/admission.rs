@@ -10,7 +10,7 @@ use crate::plan::{self, read_set};
 use crate::service::access::tokens;
 use crate::service::commit::{Changes, commit_changes};
 use crate::service::error::store_failed;
-use crate::service::extensions::EXTENSIONS;
+use crate::service::maintenance::release::Release;
 use crate::service::objects::records;
 use crate::service::replica::Replica;
 use crate::service::server::Server;
@@ -19,22 +19,24 @@ use crate::service::server::Server;
 /// request to commit, and use it again.
 pub const JOIN_TOKEN: &str = "join_token";
 
-/// Refuses a join request that cannot succeed.
-pub fn check(server: &Server, request: &JoinRequest) -> Result<(), ApiError> {
+/// Refuses a joiner that does not speak the level of the cluster.
+pub fn check_level(server: &Server, request: &JoinRequest) -> Result<(), ApiError> {
     // A newer member speaks what the others do; an older one would stop at the first entry that it cannot read.
+    // API extensions do not count: during an upgrade the members themselves differ in them.
     let common = server.replica.store().level();
     if Level(request.schema) < common {
-        let ours = env!("CARGO_PKG_VERSION");
+        let (ours, theirs) = (&Release::running().version, request.schema);
         return Err(ApiError::bad_request(format!(
-            "The joining server version doesn't match (expected {ours} with DB schema {common})"
+            "The joining server version doesn't match (expected {ours} with DB schema {common}): it speaks level \
+             {theirs}, which the cluster has left. Upgrade it, then let it join"
         )));
     }
-    if request.api_extensions != EXTENSIONS.count {
-        let (ours, count) = (env!("CARGO_PKG_VERSION"), EXTENSIONS.count);
-        return Err(ApiError::bad_request(format!(
-            "The joining server version doesn't match (expected {ours} with API count {count})"
-        )));
-    }
+    Ok(())
+}
+
+/// Refuses a join request that cannot succeed.
+pub fn check(server: &Server, request: &JoinRequest) -> Result<(), ApiError> {
+    check_level(server, request)?;
     if request.certificate.trim() == server.credentials.presented().certificate.trim() {
         return Err(ApiError::bad_request("the certificate that all members share cannot be that of a new member"));
     }

@@ -177,6 +177,8 @@ pub async fn follow_and_commit(
     joiner: &str,
 ) -> Result<crate::model::Revision, ApiError> {
     check_pending(&server.replica.store(), &request.server_name, id, joiner)?;
+    // An upgrade may have come to its end since the offer.
+    admission::check_level(server, request)?;
     server.peers.close_address(&request.address);
     let peer = Peer { id, address: request.address.clone() };
     server.replica.store().add_learner(peer, Level(request.schema)).await.map_err(store_failed)?;

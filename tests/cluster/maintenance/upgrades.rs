@@ -182,3 +182,29 @@ fn a_rolling_restart_can_be_cancelled_outlives_a_crash_and_is_not_held_up_by_the
         wait_instances(one, AT_HOME);
     });
 }
+
+#[test]
+fn a_machine_joins_when_it_speaks_the_level_of_the_cluster_whatever_the_others_run() {
+    with_three(|lab| {
+        for (node, program) in lab.nodes.iter_mut().zip([Program::Current, Program::Next, Program::Current]) {
+            program.start(node);
+        }
+        lab.nodes.iter().for_each(Node::wait_ready);
+        let members = lab.list(&["node1", "node2", "node3"]);
+        let init = ["init", "--preseed", members.as_str()];
+        lab.nodes[0].run_ok(&init);
+        lab.nodes[0].run_ok(&["config", "set", "cluster.upgrade=manual"]);
+        lab.nodes[0].stop();
+        Program::Next.start(&mut lab.nodes[0]);
+        let (one, three) = (&lab.nodes[0], &lab.nodes[2]);
+        wait_for("a newer leader", PATIENCE, || upgrade(one)["members"][0]["level"] == NEW);
+        lab.nodes[1].run_ok(&init);
+        three.run_ok(&init);
+        wait_levels(lab, OLD, [NEW, NEW, OLD]);
+
+        one.run_ok(&["cluster", "remove", "node3"]);
+        one.run_ok(&["cluster", "upgrade", "--finalize"]);
+        wait_for("the next level", PATIENCE, || upgrade(one)["level"] == NEW);
+        refused(three, &init.join(" "), 1, "Upgrade it, then let it join");
+    });
+}
