@@ -12,7 +12,7 @@ profiles:
 ";
 
 const LISTS: &str = "list, status, history, drift, explain, get network, cluster list, cluster list-tokens, \
-    cluster group list, config trust list, config trust list-tokens, image list, image alias list, storage list, \
+    cluster group list, cluster upgrade, config trust list, config trust list-tokens, image list, image alias list, storage list, \
     project list, source list, hold list, audit list, audit verify, operation list, warning list, webhook list";
 
 #[test]
@@ -38,6 +38,8 @@ fn lists_are_filtered_sorted_and_cut_in_every_format_and_fit_a_narrow_terminal()
         };
         assert_eq!(json(&[]), serde_json::json!([node.get("/1.0/profiles/web2")]));
         assert_eq!(json(&["--columns", "description"]), serde_json::json!([{"description": "front"}]));
+        assert_eq!(node.run_ok(&["cluster", "upgrade", "--columns", "member"]), "MEMBER\nnode1\n");
+        assert!(typed(node, "seedbed cluster upgrade --all --filter node2").ends_with("exit 64\n"));
         for list in LISTS.split(", ") {
             let text = typed(node, &format!("seedbed {list} --sort colour"));
             assert!(text.contains("has no column `colour`, but ") && text.ends_with("exit 64\n"), "{list}: {text}");

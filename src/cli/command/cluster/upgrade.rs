@@ -10,7 +10,7 @@ use crate::api::paths;
 use crate::cli::duration;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
-use crate::cli::screen::{Format, Table};
+use crate::cli::screen::{Format, Screen, Table};
 use crate::cli::session::{Session, failure};
 use crate::kinds::instance::EvacuationPolicy;
 use crate::status::upgrade::{rank, state, way_back};
@@ -123,7 +123,7 @@ fn show(status: &UpgradeStatus, session: &Session) -> Result<(), Failure> {
     if session.screen.format != Format::Table {
         return session.screen.write_table(&table, &json!(status));
     }
-    session.screen.write(&table.aligned(session.screen.data))?;
+    Screen { format: Format::Compact, ..session.screen }.write_table(&table, &json!(status))?;
     match &status.restart {
         Some(RestartStatus::Running(progress)) => session.screen.say(&format!("Rolling restart: {progress}")),
         Some(RestartStatus::Failed(error)) => {

@@ -7,7 +7,7 @@ const OPTIONS: [&str; 3] = ["columns", "sort", "filter"];
 /// Commands that show a list without being called so.
 const OTHER_LISTS: [&str; 7] = ["audit verify", "doctor", "drift", "explain", "get", "history", "status"];
 
-/// Adds the options to these commands, and to every command that is called `list` or `list-…`.
+/// Adds the options to these commands, to `cluster upgrade`, and to every command that is called `list` or `list-…`.
 pub fn with_list_options(program: Command) -> Command {
     below(program, "")
 }
@@ -15,6 +15,11 @@ pub fn with_list_options(program: Command) -> Command {
 fn below(parent: Command, prefix: &str) -> Command {
     parent.mut_subcommands(|command| {
         let path = format!("{prefix}{}", command.get_name());
+        if path == "cluster upgrade" {
+            // Only while it shows: `--all --filter` would seem to restart some members, and restart all.
+            // Their group cannot be named, because completions are made without groups.
+            return command.args(options().map(|it| it.conflicts_with_all(["members", "all", "cancel", "finalize"])));
+        }
         let is_list = command.get_name().split('-').next() == Some("list") || OTHER_LISTS.contains(&path.as_str());
         let command = below(command, &format!("{path} "));
         if is_list { command.args(options()) } else { command }
