@@ -13,9 +13,6 @@ use crate::model::{Config, MemberId, MemberName, Secret};
 use crate::service::Pair;
 use crate::store::DirLock;
 
-/// The name for the old database of a member that has found out that it was removed.
-const KEPT: &str = "database.removed";
-
 /// The directory of one daemon, locked until the daemon has stopped.
 #[derive(Debug)]
 pub struct StateDir {
@@ -166,12 +163,21 @@ impl StateDir {
         durable::remove_tree(&self.dropped())
     }
 
-    /// Renames the database, so that it can be examined later, and returns the new name. Earlier copies are kept.
+    /// Renames the database, images and backups of a removed member, and returns the new name of the database. Earlier
+    /// copies are kept.
     pub fn set_database_aside(&self) -> Result<String, DaemonError> {
-        let number = (2_u64..).map(|number| format!("{KEPT}.{number}"));
-        let mut names = std::iter::once(KEPT.to_owned()).chain(number);
-        let name = names.find(|name| !self.path(name).exists()).unwrap_or_else(|| KEPT.to_owned());
-        durable::rename(&self.database(), &self.path(&name))?;
+        // These go first: beside an empty database they would be removed as unused.
+        self.set_aside("images")?;
+        self.set_aside("backups")?;
+        self.set_aside("database")
+    }
+
+    fn set_aside(&self, directory: &str) -> Result<String, DaemonError> {
+        let first = format!("{directory}.removed");
+        let numbered = (2_u64..).map(|number| format!("{first}.{number}"));
+        let mut names = std::iter::once(first.clone()).chain(numbered);
+        let name = names.find(|name| !self.path(name).exists()).unwrap_or_else(|| first.clone());
+        durable::rename_if_there(&self.path(directory), &self.path(&name))?;
         Ok(name)
     }
 }
@@ -190,13 +196,13 @@ mod tests {
     fn a_database_that_is_set_aside_does_not_replace_earlier_ones() {
         let (_place, dir) = opened();
         for (content, name) in
-            ["first", "second", "third"].iter().zip([KEPT, "database.removed.2", "database.removed.3"])
+            ["first", "second", "third"].iter().zip(["database.removed", "database.removed.2", "database.removed.3"])
         {
             durable::make_dir(&dir.database()).expect("a database");
             durable::write(&dir.database().join("state.db"), content, 0o600).expect("written");
             assert_eq!(dir.set_database_aside().expect("kept"), name);
         }
-        let kept = read(&dir.path(KEPT).join("state.db")).expect("readable");
+        let kept = read(&dir.path("database.removed").join("state.db")).expect("readable");
         assert_eq!(kept.as_deref(), Some("first"));
     }
 

@@ -93,6 +93,7 @@ fn a_removed_member_is_told_so_and_never_runs_an_old_root_after_it_has_joined_ag
         furnish(lab);
         run(&lab.nodes[0], "launch busybox c1 --target node3");
         ok(lab, &lab.nodes[0], "exec c1 -- sh -c 'echo outdated > /root/old'");
+        ok(lab, &lab.nodes[0], r#"query --wait -X POST -d '{"name": "b1"}' /1.0/instances/c1/backups"#);
         lab.nodes[2].kill9();
         wait_silent(lab);
         let mut page = Page::section("docs/operating/joining.md", "When a removed member comes back");
@@ -113,5 +114,10 @@ fn a_removed_member_is_told_so_and_never_runs_an_old_root_after_it_has_joined_ag
             format!("cat {}/storage-pools/data/containers/c1.removed-*/rootfs/root/old", three.state_dir.display());
         assert_eq!(three.shell(&kept), "outdated\n");
         assert!(exists(three, "database.removed") && !exists(three, "removed.txt"));
+        let image = get(one, "images/aliases/busybox")["target"].as_str().expect("a fingerprint").to_owned();
+        let digest = three.shell(&format!("sha256sum {}/images.removed/{image}", three.state_dir.display()));
+        assert!(digest.starts_with(&image), "{digest}");
+        let backups = std::fs::read_dir(three.state_dir.join("backups.removed")).expect("its backups");
+        assert_eq!(backups.count(), 2, "the archive and its record");
     });
 }
