@@ -1,5 +1,6 @@
 //! How machines come into a cluster, change their names and leave it.
 
+mod disks;
 mod init;
 mod join;
 mod leave;
