@@ -96,6 +96,8 @@ impl LivenessReport {
     /// Takes over what lasts from the report before: the conditions, and since when members are silent.
     pub fn continue_from(&mut self, before: &Self) {
         self.conditions = before.conditions.clone();
+        // Those of a removed member must not pass to its replacement.
+        self.conditions.retain(|name, _| self.members.contains_key(name));
         for (name, seen) in self.members.iter().filter(|(_, seen)| !seen.reachable) {
             let since = before.silent_since.get(name).copied().unwrap_or(earlier(self.at, seen.silent_ms));
             self.silent_since.insert(name.clone(), since);

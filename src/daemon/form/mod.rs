@@ -61,20 +61,12 @@ pub async fn init(
         ask @ (Ask::Bootstrap | Ask::Join(_)) => ask,
     };
     if !new_cluster && !matches!(ask, Ask::Join(_)) {
-        refuse_second_cluster(daemon, &part).await?;
+        second_cluster::refuse(&daemon.dir, server, &part).await?;
     }
     match ask {
         Ask::Bootstrap | Ask::Found(_) => bootstrap::bootstrap(daemon, server, &part, desired, by, timeout_ms).await,
         Ask::Join(endpoints) => join::join(daemon, server, &part, &endpoints, desired, timeout_ms).await,
     }
-}
-
-async fn refuse_second_cluster(daemon: &DaemonContext, part: &Part) -> Result<(), ApiError> {
-    if let Some(notice) = removal_notice::read(&daemon.dir)? {
-        return Err(ApiError::conflict(format!("no second cluster is formed without --new-cluster: {notice}")));
-    }
-    // The first member of a list has asked the others.
-    if matches!(part.ask, Ask::Bootstrap) { second_cluster::refuse_if_called(part).await } else { Ok(()) }
 }
 
 /// Checks the join that a preseed asks for, without changing anything.
@@ -129,14 +121,7 @@ pub async fn put(
         member_config: request.member_config,
         ..ClusterSection::default()
     };
-    // Whoever enables clustering asks for a new cluster in so many words.
-    init(
-        daemon,
-        server,
-        InitRequest { desired, cluster: Some(section), new_cluster: true, ..InitRequest::default() },
-        by,
-    )
-    .await
+    init(daemon, server, InitRequest { desired, cluster: Some(section), ..InitRequest::default() }, by).await
 }
 
 fn nothing() -> Declared {

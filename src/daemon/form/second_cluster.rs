@@ -1,5 +1,5 @@
-//! Keeps a machine from forming a second cluster with a file that lists no members to ask. When its disk is new, the
-//! only trace of its cluster is that the other members keep calling its address.
+//! Keeps a machine from forming a second cluster. When its disk is new and it has no members to ask, the only trace of
+//! its cluster is that the other members keep calling its address.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -8,29 +8,47 @@ use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 
-use super::part::Part;
+use super::part::{Ask, Part};
+use super::removal_notice;
 use crate::api::{ApiError, MEMBER_NAME};
+use crate::daemon::state_dir::StateDir;
 use crate::kinds::tables::value::is_loopback;
+use crate::service::Server;
 
 /// A leader calls several times a second, and a member without one every second.
 const LISTEN_FOR: Duration = Duration::from_millis(1200);
 const HELLO_LIMIT: Duration = Duration::from_millis(300);
+const OVERRIDE: &str = "To form a cluster all the same: seedbed init --preseed --new-cluster FILE";
 
-/// Refuses to form a cluster at an address at which another one misses a member.
-pub async fn refuse_if_called(part: &Part) -> Result<(), ApiError> {
-    let Part { name, address, .. } = part;
-    // No other machine can call there.
-    if is_loopback(address) {
-        return Ok(());
+/// Refuses to form a cluster on a machine that was removed by force, or at an address at which another cluster misses
+/// a member.
+pub async fn refuse(dir: &StateDir, server: &Server, part: &Part) -> Result<(), ApiError> {
+    if let Some(notice) = removal_notice::read(dir)? {
+        return Err(ApiError::conflict(format!("no second cluster is formed: {notice}\n{OVERRIDE}")));
     }
-    // The bootstrap itself reports a port that cannot be opened.
-    let Ok(listener) = TcpListener::bind(address.as_str()).await else { return Ok(()) };
-    let Ok(Some(caller)) = timeout(LISTEN_FOR, calling_member(&listener)).await else { return Ok(()) };
+    let caller = match server.strangers.misdirected.recent_caller() {
+        // The first member of a list has asked the others, and need not listen.
+        None if matches!(part.ask, Ask::Bootstrap) => listen(&part.address).await,
+        known => known,
+    };
+    let Some(caller) = caller else { return Ok(()) };
+    let Part { name, address, .. } = part;
     Err(ApiError::conflict(format!(
         "a cluster has a member at {address} already, for {caller} keeps calling it: no second one is formed. If this \
          machine has lost its state: `seedbed cluster replace {name}` on {caller}, then `seedbed cluster join TOKEN` \
-         here. To form a cluster all the same: --new-cluster"
+         here. {OVERRIDE}"
     )))
+}
+
+/// Opens a port that is still closed for a moment, and returns a member that calls there.
+async fn listen(address: &str) -> Option<IpAddr> {
+    // No other machine can call there.
+    if is_loopback(address) {
+        return None;
+    }
+    // The bootstrap itself reports a port that cannot be opened.
+    let listener = TcpListener::bind(address).await.ok()?;
+    timeout(LISTEN_FOR, calling_member(&listener)).await.ok()?
 }
 
 /// The first caller whose TLS client hello asks for a member. That proves nothing, and only ever leads to a refusal.

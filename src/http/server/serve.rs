@@ -10,18 +10,19 @@ use axum::extract::Request;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use rustls::ServerConfig;
+use rustls::server::Acceptor;
+use rustls::{AlertDescription, ServerConfig};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream, UnixListener};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
 use tower::ServiceExt;
 
 use super::main_runtime::AbortOnDrop;
-use crate::api::internal;
+use crate::api::{MEMBER_NAME, internal};
 use crate::model::Origin;
 use crate::service::access::caller::{Caller, PeerCertificate};
 use crate::service::access::connection_limits::Slot;
@@ -71,7 +72,6 @@ pub async fn serve_tls(
     config: Arc<ServerConfig>,
     mut stop: watch::Receiver<bool>,
 ) {
-    let acceptor = TlsAcceptor::from(config);
     let refused = Summary::new("connections were closed: strangers have too many open");
     loop {
         let accepted = tokio::select! {
@@ -90,11 +90,12 @@ pub async fn serve_tls(
             refused.note(Some(address.ip()));
             continue;
         };
-        let (server, acceptor, stop) = (Arc::clone(&server), acceptor.clone(), stop.clone());
+        let (server, config, stop) = (Arc::clone(&server), Arc::clone(&config), stop.clone());
         let service = (router.clone(), clients.clone());
         let runtime = if is_member { &server.peer_runtime } else { &clients };
         runtime.clone().spawn(async move {
-            match timeout(HANDSHAKE_LIMIT, handshake(&acceptor, stream)).await {
+            let outcome = timeout(HANDSHAKE_LIMIT, handshake(&server, config, stream, address)).await;
+            match outcome {
                 Ok(Ok(stream)) => serve_one(server, service, stream, (slot, address), stop),
                 Ok(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),
                 Err(_) => tracing::debug!(%address, "a TLS handshake did not come to its end"),
@@ -103,9 +104,26 @@ pub async fn serve_tls(
     }
 }
 
-async fn handshake(acceptor: &TlsAcceptor, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
+async fn handshake(
+    server: &Server,
+    config: Arc<ServerConfig>,
+    stream: TcpStream,
+    from: SocketAddr,
+) -> io::Result<TlsStream<TcpStream>> {
     stream.set_nodelay(true)?;
-    acceptor.accept(stream).await
+    let start = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
+    let is_for_member = start.client_hello().server_name() == Some(MEMBER_NAME);
+    let outcome = start.into_stream(config).await;
+    if is_for_member && outcome.as_ref().is_err_and(is_certificate_refused) {
+        server.strangers.misdirected.note(from.ip());
+    }
+    outcome
+}
+
+/// Whether the client has sent the alert with which ours refuses a certificate that it has not pinned.
+fn is_certificate_refused(error: &io::Error) -> bool {
+    let cause = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
+    matches!(cause, Some(rustls::Error::AlertReceived(AlertDescription::AccessDenied)))
 }
 
 fn serve_one(

@@ -1,6 +1,7 @@
 //! Conditions of a member: what needs the attention of an operator. They are never stored, and end with their cause.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -22,6 +23,31 @@ pub struct MemberCondition {
 }
 
 impl MemberCondition {
+    /// The condition of a member at whose address another server answers.
+    pub fn identity_mismatch(member: &MemberName) -> Self {
+        Self {
+            reason: MemberConditionReason::IdentityMismatch,
+            message: "a server with another certificate answers at its address".to_owned(),
+            remedy: format!(
+                "If {member} has lost its disk, it may have formed a second cluster: see seedbed status there. To take \
+                 it back: seedbed cluster replace {member}"
+            ),
+        }
+    }
+
+    /// The condition of a member that `caller` takes for one of another cluster.
+    pub fn address_claimed(caller: IpAddr) -> Self {
+        Self {
+            reason: MemberConditionReason::AddressClaimed,
+            message: format!("another cluster has a member at its address, for {caller} keeps calling it"),
+            remedy: format!(
+                "Check with seedbed cluster list on {caller}. If this machine has lost its disk and belongs there: set \
+                 its database aside, seedbed cluster replace there, and join (docs/operating/joining.md). Otherwise \
+                 remove it there"
+            ),
+        }
+    }
+
     /// The condition of `member` on a screen: what is wrong, and below it what to do.
     pub fn lines(&self, member: &str) -> [String; 2] {
         [format!("{member}: {}.", self.message), format!("  {}", self.remedy)]
@@ -43,6 +69,10 @@ pub enum MemberConditionReason {
     ClusterCertificateExpiry,
     /// Its scheduled backup of the database is due, and has failed.
     BackupFailed,
+    /// A server with another certificate answers at its address.
+    IdentityMismatch,
+    /// Another cluster has a member at its address.
+    AddressClaimed,
     /// A reason of a newer version.
     #[serde(other)]
     Other,

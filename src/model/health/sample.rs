@@ -1,5 +1,7 @@
 //! What a member measures on its machine, and the limits beyond which that becomes a condition.
 
+use std::net::IpAddr;
+
 use serde::{Deserialize, Serialize};
 
 use super::condition::{MemberCondition, MemberConditionReason};
@@ -26,6 +28,8 @@ pub struct HealthSample {
     pub cluster_certificate_until: Option<Timestamp>,
     /// Whether its last attempt at a scheduled backup has failed.
     pub backup_has_failed: bool,
+    /// A member of another cluster that expects one of its own at this address.
+    pub claimed_by: Option<IpAddr>,
 }
 
 /// The space of a file system.
@@ -66,7 +70,11 @@ impl HealthSample {
             message: "its scheduled backup of the database fails".to_owned(),
             remedy: format!("The log of {member} says why. It tries again every minute"),
         });
-        [self.disk_pressure(member), self.clock_skew(member, now), own, shared, backup].into_iter().flatten().collect()
+        let claimed = self.claimed_by.map(MemberCondition::address_claimed);
+        [claimed, self.disk_pressure(member), self.clock_skew(member, now), own, shared, backup]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     fn disk_pressure(&self, member: &MemberName) -> Option<MemberCondition> {

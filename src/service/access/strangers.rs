@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use super::rate_limit::{Rate, RateLimit};
 use super::summary::Summary;
 use crate::api::{ApiError, internal, paths};
+use crate::service::health::misdirected_calls::MisdirectedCalls;
 use crate::service::peers::request_origin;
 
 /// The requests of a join.
@@ -30,6 +31,8 @@ const GUESSES_OF_ALL: Rate = Rate { burst: 60.0, per_second: 1.0 };
 
 /// The rate limits for strangers, and the joiners that have proven themselves.
 pub struct Strangers {
+    /// Those that took this server for a member of their cluster.
+    pub misdirected: MisdirectedCalls,
     requests: RateLimit,
     guesses: RateLimit,
     wrong: Summary,
@@ -39,6 +42,7 @@ pub struct Strangers {
 impl Default for Strangers {
     fn default() -> Self {
         Self {
+            misdirected: MisdirectedCalls::default(),
             requests: RateLimit::new(REQUESTS_OF_ADDRESS, REQUESTS_OF_ALL),
             guesses: RateLimit::new(GUESSES_OF_ADDRESS, GUESSES_OF_ALL),
             wrong: Summary::new("strangers gave a wrong trust password or token"),

@@ -1,6 +1,5 @@
 //! The leader's loop that samples all members.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,13 +9,16 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::sample::measure;
 use crate::api::internal;
-use crate::model::{HealthSample, MemberName, Object, Timestamp, millis};
+use crate::client::ClientError;
+use crate::model::{HealthSample, MemberCondition, MemberConditionReason, MemberName, Object, Timestamp, millis};
 use crate::service::peers::connections::Channel;
 use crate::service::server::Server;
 
 const SAMPLE_EVERY: Duration = Duration::from_secs(5);
 /// A clock is known to within half the time that its sample takes, so a slower one is not used.
 const SAMPLE_LIMIT: Duration = Duration::from_secs(2);
+
+type Answer = Result<HealthSample, ClientError>;
 
 /// Keeps the conditions in the liveness report current while this member leads, until `stop`.
 pub async fn run(server: Arc<Server>, mut stop: watch::Receiver<bool>) {
@@ -40,28 +42,39 @@ async fn update(server: &Server) {
     let Ok(members) = server.replica.members() else { return };
     let (begun, own) = (Instant::now(), server.replica.machine_time());
     let calls: Vec<_> = members.iter().map(|member| sample_at(server, member, begun)).collect();
-    let samples: BTreeMap<MemberName, HealthSample> = join_all(calls).await.into_iter().flatten().collect();
-    let now = HealthSample::common_time(&samples.values().copied().collect::<Vec<_>>(), own);
+    let answers: Vec<Option<Answer>> = join_all(calls).await;
+    let samples: Vec<HealthSample> = answers.iter().flatten().flatten().copied().collect();
+    let now = HealthSample::common_time(&samples, own);
     server.replica.liveness_report.send_modify(|last| {
         let all = &mut last.report.conditions;
-        all.extend(samples.iter().map(|(name, sample)| (name.clone(), sample.conditions(name, now))));
+        for (member, answer) in members.iter().zip(answers) {
+            let name = MemberName(member.key.name.clone());
+            let conditions = all.entry(name.clone()).or_default();
+            match answer {
+                Some(Ok(sample)) => *conditions = sample.conditions(&name, now),
+                Some(Err(ClientError::WrongCertificate { .. })) => {
+                    *conditions = vec![MemberCondition::identity_mismatch(&name)];
+                }
+                Some(Err(_)) | None => conditions.retain(|it| it.reason != MemberConditionReason::IdentityMismatch),
+            }
+        }
         all.retain(|name, conditions| !conditions.is_empty() && members.iter().any(|it| it.key.name == name.as_str()));
     });
 }
 
 /// The sample of a member, with its clock as it was at `begun`.
-async fn sample_at(server: &Server, member: &Object, begun: Instant) -> Option<(MemberName, HealthSample)> {
-    let sample = timeout(SAMPLE_LIMIT, fetch(server, member)).await.ok()??;
+async fn sample_at(server: &Server, member: &Object, begun: Instant) -> Option<Answer> {
+    let answer = timeout(SAMPLE_LIMIT, fetch(server, member)).await.ok()??;
     let took = begun.elapsed();
-    let clock = Timestamp(sample.clock.0.saturating_sub_unsigned(millis(took / 2)));
+    let earlier = |clock: Timestamp| Timestamp(clock.0.saturating_sub_unsigned(millis(took / 2)));
     // A process that has stood still finds the answer before it finds that the time is over.
-    (took <= SAMPLE_LIMIT).then(|| (MemberName(member.key.name.clone()), HealthSample { clock, ..sample }))
+    (took <= SAMPLE_LIMIT).then(|| answer.map(|sample| HealthSample { clock: earlier(sample.clock), ..sample }))
 }
 
-async fn fetch(server: &Server, member: &Object) -> Option<HealthSample> {
+async fn fetch(server: &Server, member: &Object) -> Option<Answer> {
     if member.key.name == server.replica.node().name.as_str() {
-        return Some(measure(server).await);
+        return Some(Ok(measure(server).await));
     }
     let client = server.peers.client(member.spec.text("address"), Channel::Liveness).ok()?;
-    client.get::<HealthSample>(internal::HEALTH).await.ok()
+    Some(client.get::<HealthSample>(internal::HEALTH).await)
 }

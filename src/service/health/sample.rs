@@ -13,7 +13,10 @@ pub async fn measure(server: &Server) -> HealthSample {
     // The database may have a disk of its own.
     let disk = server.host.hardware.disk_space(server.host.dirs.state.join("database")).await;
     let (own, presented) = (server.credentials.server(), server.credentials.presented());
+    // A member of its own cluster may not have heard yet that this machine has replaced another.
+    let claimed_by = server.strangers.misdirected.recent_caller().filter(|from| !server.trust.is_member_at(*from));
     HealthSample {
+        claimed_by,
         backup_has_failed: server.backup_has_failed.load(Ordering::Relaxed),
         clock: server.replica.machine_time(),
         disk: disk.inspect_err(|error| tracing::debug!(%error, "the free space is unknown")).ok(),

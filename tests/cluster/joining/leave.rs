@@ -104,6 +104,8 @@ fn a_removed_member_is_told_so_and_never_runs_an_old_root_after_it_has_joined_ag
         wait_said(three, "status", "node3 was removed from its cluster");
         let alone = lab.write("alone.yaml", &FIRST.replace("0.1", "0.3"));
         says(three, &format!("init --preseed {alone}"), 5, "no second cluster");
+        run(three, "config set core.https_address=10.93.0.3:8443");
+        says(three, "cluster enable node3", 1, "no second cluster");
         take_token(&mut page, lab, "seedbed cluster add");
         page.run_rest(lab);
         one.wait_members(3, "Online");

@@ -5,6 +5,7 @@ mod init;
 mod join;
 mod leave;
 mod rename;
+mod second_cluster;
 mod terminal;
 
 use std::time::Duration;
