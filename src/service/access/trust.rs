@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -32,6 +32,9 @@ const EXPIRY_LOOK: Duration = Duration::from_secs(30);
 #[derive(Default)]
 pub struct Trust {
     known: RwLock<Arc<TrustedCertificates>>,
+    /// Held during a refresh. Otherwise a slow one could overwrite a later one, and bring back a removed certificate.
+    /// Revisions cannot order them: a join or a restore replaces the store.
+    refreshing: Mutex<()>,
     changes: watch::Sender<()>,
 }
 
@@ -170,6 +173,7 @@ impl Trust {
 
     /// Reads the trusted certificates from the store.
     pub fn refresh(&self, store: &Store) {
+        let _refreshing = self.refreshing.lock();
         // The revision is read first, so that a change during the read causes another one.
         let revision = changes(store).look();
         match read(store) {
