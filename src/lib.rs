@@ -29,8 +29,8 @@
 //! | [`daemon`] | the composition root: the only place that picks `linux` or `fake` | all above |
 //! | [`cli`] | one file for each command, screens, exit codes | all above |
 //!
-//! `status` is a layer so that the terminal and the web page say the same. `ui` reads through the API instead of calling
-//! `service`, so a page shows only what its visitor may read. `http` reads the store directly, and serves Raft's calls.
+//! `status` is a layer so that the terminal and the web page say the same. `ui` cannot reach `service`: it asks a
+//! backend in `http/ui`, which acts in the name of the visitor. `http` reads the store directly, and serves Raft's calls.
 //!
 //! # How one manifest flows
 //!
@@ -67,7 +67,8 @@
 //!   entry. Addresses and members are chosen while planning. The entry is refused when an object that it changes or
 //!   relies on has another generation than in the plan, or when somebody has begun to use an object that it removes.
 //! - **One way to commit.** `service/commit` decides on the current state, submits, decides again when another entry came
-//!   first, and waits for the members. Applies, single objects, joins and sources all use it.
+//!   first, and waits for the members. Applies, single objects, joins and sources all use it. The loops submit by
+//!   themselves, and try again in their next round.
 //! - **The log knows no kinds, and every command has a level.** [`model::Command`] is a small closed enum. Members of
 //!   different versions replay it, so commands are written at the level that all members speak, and at one level a
 //!   command never changes its effect: golden files and a recorded history of each level hold that.
