@@ -1,6 +1,6 @@
 //! Seedbed's own endpoints: manifests as JSON, plans, objects with their placements, forming clusters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -205,6 +205,9 @@ pub struct ObjectsReply {
     /// The liveness of the members, as the leader sees it.
     #[serde(default)]
     pub liveness: BTreeMap<MemberName, LastSeen>,
+    /// The members that have been silent for `cluster.offline_threshold`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub offline: BTreeSet<MemberName>,
     /// Why the response may be outdated; `None` while it is current.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outdated: Option<Outdated>,
@@ -238,7 +241,7 @@ impl ObjectsReply {
         self.objects = known.into_values().collect();
         (self.revision, self.last_log_index) = (newer.revision, newer.last_log_index);
         (self.liveness, self.outdated, self.log_troubles) = (newer.liveness, newer.outdated, newer.log_troubles);
-        self.conditions = newer.conditions;
+        (self.conditions, self.offline) = (newer.conditions, newer.offline);
     }
 }
 

@@ -21,8 +21,12 @@ impl StatusView {
             _ => objects.push_str(&format!(", {open} wait")),
         }
         let mut members = plural(self.members.len(), "member");
-        if !self.silent.is_empty() {
-            members.push_str(&format!(", {} offline", self.silent.len()));
+        let offline = self.silent.keys().filter(|member| self.offline.contains(*member)).count();
+        if offline > 0 {
+            members.push_str(&format!(", {offline} offline"));
+        }
+        if self.silent.len() > offline {
+            members.push_str(&format!(", {} silent", self.silent.len() - offline));
         }
         if !self.log_troubles.is_empty() {
             members.push_str(&format!(", {} degraded", self.log_troubles.len()));
@@ -107,6 +111,14 @@ impl StatusView {
             1 => "1 object waits for it and continues when it is back.".to_owned(),
             _ => format!("{waiting} objects wait for it and continue when it is back."),
         };
+        vec![format!("{member} has been silent for {since}. {what}"), self.remedy_for_silence(member)]
+    }
+
+    /// A removal cannot be undone, and a member that is not offline yet may only be restarting.
+    fn remedy_for_silence(&self, member: &MemberName) -> String {
+        if !self.offline.contains(member) {
+            return format!("  If that lasts, on {member}: seedbed doctor");
+        }
         let is_only_there =
             |row: &&Row| row.cells.len() == 1 && row.cells.contains_key(member) && self.members.len() > 1;
         let lost: Vec<String> = self.rows.iter().filter(is_only_there).map(|row| row.key.to_string()).collect();
@@ -114,10 +126,7 @@ impl StatusView {
             true => String::new(),
             false => format!(", which loses {}; switch the machine off first", lost.join(", ")),
         };
-        vec![
-            format!("{member} has been silent for {since}. {what}"),
-            format!("  To continue without it: seedbed cluster remove {member} --force{first}"),
-        ]
+        format!("  To continue without it: seedbed cluster remove {member} --force{first}")
     }
 }
 

@@ -28,6 +28,8 @@ pub struct StatusView {
     pub members: Vec<MemberName>,
     /// Members that do not answer, with the time of their last sign of life.
     pub silent: BTreeMap<MemberName, Timestamp>,
+    /// Those of them that have been silent for `cluster.offline_threshold`.
+    pub offline: BTreeSet<MemberName>,
     /// Why the data is outdated, if it is.
     pub outdated: Option<Outdated>,
     /// Members that answer, with trouble in their log.
@@ -113,8 +115,8 @@ impl StatusView {
         let notices = if keys.is_empty() { Notice::of(&reply.objects, &reply.liveness) } else { Vec::new() };
         let log_troubles = reply.log_troubles.clone();
         let conditions = if keys.is_empty() { reply.conditions.clone() } else { MemberConditions::new() };
-        let steps = Vec::new();
-        Self { revision: reply.revision, members, silent, outdated, log_troubles, conditions, rows, notices, steps }
+        let (revision, offline, steps) = (reply.revision, reply.offline.clone(), Vec::new());
+        Self { revision, members, silent, offline, outdated, log_troubles, conditions, rows, notices, steps }
     }
 
     /// The same view with those of these steps that concern its objects. They are not part of the stored state.

@@ -50,7 +50,8 @@ fn reply(objects: Vec<Object>, silent: &[&str]) -> ObjectsReply {
         (name.into(), LastSeen { heard: Timestamp(NOW.0 - if reachable { 500 } else { 38_000 }), reachable })
     };
     let liveness: BTreeMap<_, _> = ["node1", "node2", "node3"].map(seen).into();
-    ObjectsReply { revision: Revision(12), objects, liveness, ..ObjectsReply::default() }
+    let offline = silent.iter().map(|name| crate::model::MemberName::from(*name)).collect();
+    ObjectsReply { revision: Revision(12), objects, liveness, offline, ..ObjectsReply::default() }
 }
 
 fn screen(objects: Vec<Object>, silent: &[&str]) -> String {

@@ -124,6 +124,7 @@ fn completed(server: &Server, reply: ObjectsReply) -> Result<ObjectsReply, ApiEr
         last_log_index: server.replica.store().last_log_index(),
         objects: reply.objects.into_iter().map(without_secrets).collect(),
         liveness,
+        offline: server.replica.offline_members().into_iter().filter(is_member).collect(),
         outdated: server.replica.outdated(),
         log_troubles,
         conditions,

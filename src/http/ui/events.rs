@@ -37,6 +37,7 @@ pub fn version(replica: &Replica) -> String {
     let revision = store.applied().borrow().0;
     let term = store.leadership().borrow().term.0;
     (revision, term, replica.outdated().is_some(), replica.log_troubles().len()).hash(&mut hasher);
+    replica.offline_members().hash(&mut hasher);
     for (member, seen) in replica.liveness().members {
         (member, seen.reachable).hash(&mut hasher);
     }

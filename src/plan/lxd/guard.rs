@@ -45,7 +45,8 @@ pub fn require_reachable(request: &ApiRequest<'_>, members: &[MemberName]) -> Re
     let names: Vec<&str> = silent.iter().map(|silent| silent.member.as_str()).collect();
     let since = first.silent_ms.map_or_else(String::new, |ms| format!(" (silent for {} s)", ms / 1000));
     Err(Refusal::new(503, format!("peer node {address} is down")).hinting(format!(
-        "nothing was changed; bring {}{since} back and try again, or continue without it: seedbed cluster remove {} --force",
+        "nothing was changed; bring {}{since} back and try again. Only if it is OFFLINE and lost for good: \
+         seedbed cluster remove {} --force",
         names.join(", "),
         first.member
     )))

@@ -1,7 +1,7 @@
 //! Freshness and liveness: the age of this member's replica, and the members that are online. Both are computed on
 //! demand.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::configuration::offline_after_ms;
 use crate::api::ApiError;
@@ -38,6 +38,17 @@ impl Replica {
             None | Some(Outdated { lack: Lack::Quorum, .. }) => table,
             Some(Outdated { member, age_ms, .. }) => table.lost(&member, age_ms),
         }
+    }
+
+    /// The members that have been silent for `cluster.offline_threshold`. Empty without a leader.
+    pub fn offline_members(&self) -> BTreeSet<MemberName> {
+        let Liveness { at, mut members } = self.liveness();
+        members.retain(|_, seen| !seen.reachable);
+        if members.is_empty() || self.outdated().is_some() {
+            return BTreeSet::new();
+        }
+        let limit_ms = offline_after_ms(self).unwrap_or(u64::MAX);
+        members.into_iter().filter(|(_, seen)| at.since_ms(seen.heard) >= limit_ms).map(|(name, _)| name).collect()
     }
 
     /// The members with log troubles, from the report of the leader. Empty without a leader.

@@ -25,6 +25,9 @@ fn a_silent_member_is_offline_on_all_others_loses_its_vote_and_catches_up_before
             wait_role(node, "database", &["node1", "node2", "node4"]);
             wait_all_heard(node, 3);
             assert_refuses_what_needs_node3(node);
+            wait_for("the advice to remove it", PATIENCE, || {
+                String::from_utf8_lossy(&node.run(&["status"]).stdout).contains("seedbed cluster remove node3 --force")
+            });
         }
         page.run_rest(lab);
 

@@ -35,9 +35,10 @@ fn top_shows_the_worst_first_follows_the_cluster_and_never_shows_old_data_as_the
         terminal.shows(&["> network/br7 Errored 2/3 ready", "q quit"]);
         terminal.resize("100", "24");
 
+        lab.nodes[0].run_ok(&["config", "set", "cluster.offline_threshold=600"]);
         lab.nodes[2].kill9();
         terminal.press(&["4"]);
-        terminal.shows(&["node3 has been silent", "seedbed cluster remove node3"]);
+        terminal.shows(&["node3 has been silent", "on node3: seedbed doctor"]);
         lab.nodes[1].kill9();
         terminal.press(&["1"]);
         terminal.shows(&["as node1 last knew them", "network/br7 unknown ready ? ?"]);

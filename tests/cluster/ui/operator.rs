@@ -93,10 +93,11 @@ fn a_plan_is_applied_kept_and_taken_back(lab: &Lab, browser: &mut Browser) {
 
 /// The page is never opened again here: all of it arrives by events.
 fn members_fail(lab: &mut Lab, watcher: usize, browser: &mut Browser) {
+    lab.nodes[watcher].run_ok(&["config", "set", "cluster.offline_threshold=600"]);
     let first = Some(lab.leader()).filter(|leader| *leader != watcher).unwrap_or((watcher + 1) % 3);
     lab.nodes[first].kill9();
     browser.sees(&format!("{} does not answer.", lab.nodes[first].name));
-    browser.sees(&format!("seedbed cluster remove {} --force", lab.nodes[first].name));
+    browser.sees(&format!("on {}: seedbed doctor", lab.nodes[first].name));
     browser.wait(&format!("/(?<!{}):8443 · leader/.test(document.body.innerText)", lab.nodes[first].address));
     browser.audit();
     lab.nodes[3 - watcher - first].kill9();
