@@ -83,13 +83,14 @@ pub enum StoreError {
     /// This member was neither bootstrapped nor joined.
     #[error("this member is not part of a cluster yet: run `seedbed init` first")]
     NotFormed,
-    /// The cluster has no leader.
+    /// No leader answers this member.
     #[error(
-        "the cluster has had no leader for {silent_ms} ms: most voters must be reachable; see `seedbed cluster list`"
+        "no leader answers this member, whose data is at least {} s old: most voters must be reachable; see `seedbed cluster list`",
+        .age.as_secs()
     )]
     NoLeader {
-        /// How long this member has known no leader, in milliseconds.
-        silent_ms: u64,
+        /// The time since this member's copy was last current, or since its start.
+        age: std::time::Duration,
     },
     /// The call took too long.
     #[error("no answer after {waited_ms} ms")]

@@ -8,6 +8,7 @@ use openraft::async_runtime::Instant as _;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use tokio::time::Instant;
 
+use super::error::StoreError;
 use super::inner::Inner;
 use super::leader_contact::Moments;
 use super::raft::types::Config;
@@ -63,6 +64,12 @@ pub(super) fn freshness(store: &Inner) -> Freshness {
         _ => Some(Lack::Leader),
     };
     Freshness { age: present.map(|at| at.elapsed()), open_for: store.contact.opened.elapsed(), lack }
+}
+
+/// The error of a call that no leader has answered.
+pub(super) fn no_leader(store: &Inner) -> StoreError {
+    let Freshness { age, open_for, .. } = freshness(store);
+    StoreError::NoLeader { age: age.unwrap_or(open_for) }
 }
 
 /// When most voters last acknowledged this leader. While one set of voters replaces another, both need a majority.

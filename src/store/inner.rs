@@ -96,11 +96,6 @@ impl Inner {
         self.leadership.borrow().leader.is_some()
     }
 
-    /// The error of a call that found no leader.
-    pub(super) fn no_leader(&self) -> StoreError {
-        StoreError::NoLeader { silent_ms: millis(self.leadership.borrow().since.elapsed()) }
-    }
-
     /// Waits for a leader; `None` when there is none before the deadline.
     pub(super) async fn wait_for_leader(&self, deadline: Instant) -> Option<Peer> {
         let mut leadership = self.leadership.subscribe();

@@ -8,6 +8,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 
 use super::error::StoreError;
+use super::freshness::no_leader;
 use super::inner::{Inner, Owner};
 use super::raft::transport::Rpc;
 use super::raft::wire::{self, ReadIndex};
@@ -33,7 +34,7 @@ pub(super) async fn barrier(store: &Inner) -> Result<Revision, StoreError> {
         tokio::time::sleep(PAUSE).await;
     }
     store.check()?;
-    Err(store.no_leader())
+    Err(no_leader(store))
 }
 
 /// Answers readers until the store closes. Readers that arrive during a round share the next one: the index of a round

@@ -8,6 +8,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 
 use super::error::StoreError;
+use super::freshness::no_leader;
 use super::inner::{Inner, PendingProposal};
 use super::options::Peer;
 use super::raft::codec;
@@ -63,7 +64,7 @@ async fn send(store: &Inner, proposal: Proposal, is_sent: &mut bool) -> Result<R
     store.check()?;
     Err(match store.knows_leader() {
         true => StoreError::Timeout { waited_ms: millis(started.elapsed()) },
-        false => store.no_leader(),
+        false => no_leader(store),
     })
 }
 

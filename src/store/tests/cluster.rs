@@ -106,8 +106,12 @@ async fn without_a_majority_a_write_ends_with_a_clear_error() {
     cluster.store(1).set_voters([1, 2, 3].map(MemberId).into()).await.expect("all vote");
     cluster.stop(1).await;
     cluster.stop(3).await;
-    let refused = cluster.store(2).submit(write("r", profile("one"), "", None)).await;
+    let store = cluster.store(2);
+    let (refused, unread) = tokio::join!(store.submit(write("r", profile("one"), "", None)), store.barrier());
     assert!(matches!(refused, Err(StoreError::NoLeader { .. } | StoreError::Unknown { .. })), "{refused:?}");
+    let Err(StoreError::NoLeader { age }) = unread else { panic!("a read needs a leader") };
+    let now = store.freshness();
+    assert!(age <= now.age.unwrap_or(now.open_for), "the time under the last leader does not count");
 }
 
 #[tokio::test(flavor = "multi_thread")]
