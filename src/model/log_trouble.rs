@@ -74,10 +74,10 @@ impl LogTrouble {
                 "Whether anything was lost: seedbed audit verify. If its disk is not to be trusted: seedbed cluster remove \
                  {member}, and let it join again"
             ),
-            Self::Refused { .. } | Self::Stuck { .. } => format!(
-                "Start its daemon again; if that does not help: seedbed cluster remove {member} --force, and let it join \
-                 again"
-            ),
+            Self::Refused { .. } => format!("If its daemon ends at every start, on {member}: seedbed cluster resync"),
+            Self::Stuck { .. } => {
+                format!("Restart its daemon. If that does not help, stop it, and on {member}: seedbed cluster resync")
+            }
         }
     }
 }

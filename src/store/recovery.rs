@@ -93,6 +93,15 @@ impl DatabaseCopy {
         self.group.membership().voter_ids().any(|voter| voter == id.0)
     }
 
+    /// Whether it can replace `database` within an epoch: Raft relies on the votes and the entries of its member, so
+    /// none of them may be later than this copy.
+    ///
+    /// # Errors
+    /// When that log cannot be read.
+    pub fn supersedes(&self, database: &Path) -> Result<bool, StoreError> {
+        Ok(!log::offline::is_ahead_of(database, self.last)?)
+    }
+
     /// Makes `state` the first of `epoch`. Its revision must be later than all before it.
     ///
     /// # Errors

@@ -17,7 +17,7 @@ pub struct RestoreOptions {
 /// What a recovery or a restore does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RecoveryReport {
-    /// The member that votes alone afterwards.
+    /// The member whose database holds. After a recovery or a restore it votes alone.
     pub member: MemberName,
     /// The revision that the cluster goes on from.
     pub revision: Revision,

@@ -8,24 +8,22 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use super::install::Staged;
-use super::scratch::Scratch;
+use super::fetch::fetch;
 use super::survey::{Answer, survey};
-use super::{archive, switch};
-use crate::api::{ApiError, paths};
-use crate::client::{BodyReader, Client, body};
+use super::switch;
+use crate::api::ApiError;
+use crate::client::Client;
 use crate::daemon::context::DaemonContext;
 use crate::kinds::member::id_of;
 use crate::model::{MemberName, Object};
-use crate::service::recovery::rewrite::{members, name_of};
-use crate::service::{Channel, LeaveReason, Server, unreachable};
-use crate::store::{Epoch, apart};
+use crate::service::recovery::rewrite::name_of;
+use crate::service::{Channel, LeaveReason, Server};
+use crate::store::Epoch;
 
 /// A member that is switched off delays the start of the others by this time.
 const ASK_LIMIT: Duration = Duration::from_secs(2);
 const LOOK_EVERY: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(500);
-const FETCH_LIMIT: Duration = Duration::from_secs(300);
 
 /// Runs for ever.
 pub async fn run(daemon: &DaemonContext, server: &Arc<Server>) {
@@ -81,8 +79,7 @@ pub async fn look(
     }
     tracing::warn!(told_by = %member, "the cluster was recovered or restored: this member sets its database aside, and follows");
     switch::pause(daemon, server).await;
-    let fetched = timeout(FETCH_LIMIT, fetch(daemon, server, &client)).await;
-    let staged = fetched.map_err(|_| ApiError::unavailable(format!("{member} does not send its database")))??;
+    let (staged, _) = fetch(&daemon.dir, server.credentials.server(), &member, &client).await?;
     switch::replace(daemon, server, staged).await?;
     switch::resume(daemon, server).await
 }
@@ -92,19 +89,4 @@ pub fn others(server: &Server) -> Vec<(MemberName, Client)> {
     let (me, all) = (server.replica.node().id, server.replica.members().unwrap_or_default());
     let client = |it: &Object| Some((name_of(it), server.peers.client(it.spec.text("address"), Channel::Calls).ok()?));
     all.iter().filter(|member| id_of(member) != me).filter_map(client).collect()
-}
-
-async fn fetch(daemon: &DaemonContext, server: &Server, from: &Client) -> Result<Staged, ApiError> {
-    let request = hyper::Request::get(paths::DATABASE).body(body(bytes::Bytes::new()));
-    let request = request.map_err(|cause| ApiError::failed(cause.to_string()))?;
-    let answer = from.download(request).await.map_err(unreachable)?;
-    let (download, scratch) = (Scratch::beside(&daemon.dir)?, Scratch::beside(&daemon.dir)?);
-    let file = archive::receive(Box::pin(BodyReader::new(answer.into_body())), &download).await?;
-    apart(|| {
-        let (_, copy) = archive::unpack(&file, &scratch)?;
-        let own = server.credentials.server().certificate.as_str();
-        let me = members(copy.state()).into_iter().find(|member| member.spec.text("certificate") == own);
-        let me = me.ok_or_else(|| ApiError::unavailable("the recovered database does not list this member"))?;
-        Staged::new(&daemon.dir, scratch, &copy, me)
-    })
 }

@@ -7,10 +7,12 @@
 mod addresses;
 mod archive;
 mod control;
+mod fetch;
 mod follow;
 mod install;
 mod prepare;
 mod renumber;
+mod resync;
 mod schedule;
 mod scratch;
 mod stopped;

@@ -155,8 +155,7 @@ impl Preparer<'_> {
 
     /// Refuses when a member runs that would not follow this machine.
     async fn ask_others(&self, draft: &mut Draft) -> Result<Vec<Answer>, ApiError> {
-        let others = self.clients(&draft.state)?;
-        let answers = survey(others, of_cluster(&draft.state, CLUSTER_ID), ASK_LIMIT).await;
+        let answers = self.survey(&draft.state).await?;
         if let Some(Answer { member, .. }) = answers.iter().find(|answer| !answer.status.is_member) {
             return Err(ApiError::conflict(format!(
                 "{member} still runs, and does not know this machine: there would be two clusters. Do this on {member}, \
@@ -165,6 +164,12 @@ impl Preparer<'_> {
         }
         draft.known.extend(answers.iter().map(|answer| (Epoch(answer.status.epoch), answer.status.last_index)));
         Ok(answers)
+    }
+
+    /// The answers of the other members of `state`.
+    pub(super) async fn survey(&self, state: &ClusterState) -> Result<Vec<Answer>, ApiError> {
+        let others = self.clients(state)?;
+        Ok(survey(others, of_cluster(state, CLUSTER_ID), ASK_LIMIT).await)
     }
 
     fn clients(&self, state: &ClusterState) -> Result<Vec<(MemberName, Client)>, ApiError> {

@@ -166,6 +166,14 @@ impl StoppedMember {
         self.preparer().quorum_loss().await
     }
 
+    /// Prepares to go on with a copy of the cluster's database.
+    ///
+    /// # Errors
+    /// When no other member has a leader, or this one is ahead of them.
+    pub async fn prepare_resync(&self) -> Result<PreparedRecovery, ApiError> {
+        self.preparer().resync().await
+    }
+
     /// Carries out what was prepared.
     ///
     /// # Errors

@@ -17,6 +17,19 @@ pub fn differences(present: &ClusterState, restored: &ClusterState) -> Vec<Strin
     sentences.into_iter().flatten().collect()
 }
 
+/// What a member loses that gives up its `own` state for that of the `cluster`.
+pub fn divergence(own: &ClusterState, cluster: &ClusterState) -> Vec<String> {
+    let is_changed = |here: &Object| same(cluster, here).is_some_and(|there| there.spec != here.spec);
+    let files = "The files on this member of images and snapshots that the cluster does not know, and of backups of \
+                 instances and volumes that it does not know: they are deleted. Copy first what you need.";
+    let sentences = [
+        sentence("Known only here", own, |here| same(cluster, here).is_none()),
+        sentence("Different here", own, is_changed),
+        Some(files.to_owned()),
+    ];
+    sentences.into_iter().flatten().collect()
+}
+
 fn same<'a>(state: &'a ClusterState, object: &Object) -> Option<&'a Object> {
     state.get(&object.key).filter(|it| it.uid == object.uid)
 }

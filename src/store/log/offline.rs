@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{FILE, FORMAT, PURGED, VOTE, claim, read_entries};
+use super::{FILE, FORMAT, PURGED, VOTE, claim, load, read_entries};
 use crate::model::MemberId;
 use crate::store::disk;
 use crate::store::error::StoreError;
@@ -17,6 +17,15 @@ pub fn entries_after(dir: &Path, last: Option<LogId>) -> Result<Vec<Entry>, Stor
     // A snapshot may have replaced entries that are still in the file.
     let continuing = numbered.take_while(|(entry, index)| entry.log_id.index == *index && Some(entry.log_id) > last);
     Ok(continuing.map(|(entry, _)| entry).collect())
+}
+
+/// Whether the log has an entry or a vote that is later than `last`.
+pub fn is_ahead_of(dir: &Path, last: LogId) -> Result<bool, StoreError> {
+    let path = dir.join(FILE);
+    let own = load(&disk::open_reader(&path)?, &path)?;
+    let leader = (last.leader_id.term, last.leader_id.node_id);
+    let has_voted_since = own.vote.is_some_and(|vote| (vote.leader_id.term, vote.leader_id.node_id) > leader);
+    Ok(has_voted_since || own.last() > Some(last))
 }
 
 /// Creates the empty log of a member whose state has applied `last`.

@@ -106,8 +106,7 @@ fn apart(own: LogId, theirs: LogId, vote: Vote) -> String {
     format!(
         "this member has applied entry {} of term {}, and the leader, member {leader}, has another one of term {} there: \
          the others go on without something that was acknowledged, as after a member was put back to an old copy of its \
-         disk. Keep a copy of this state directory, compare `seedbed audit list` here and there, then remove this member \
-         from the cluster and let it join again",
+         disk. `seedbed cluster resync` on this member shows what differs, and heals it",
         own.index, own.leader_id.term, theirs.leader_id.term
     )
 }

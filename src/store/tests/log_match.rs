@@ -10,7 +10,7 @@ use super::kit::{Cluster, create, eventually, names, timing};
 use crate::model::{Level, LogTrouble, MemberId};
 use crate::store::raft::types::Vote;
 use crate::store::raft::{codec, wire};
-use crate::store::{Rpc, StoreError, Timing};
+use crate::store::{DatabaseCopy, Rpc, StoreError, Timing};
 
 fn copy(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).expect("a directory");
@@ -121,6 +121,22 @@ async fn a_member_that_applied_what_its_leader_does_not_have_stops_and_says_so()
     let refused = store.answer(Rpc::Append, body).await.expect_err("it does not follow");
     assert!(matches!(refused, StoreError::Stopped { .. }), "{refused:?}");
     let why = tokio::time::timeout(Duration::from_secs(5), store.stopped()).await.expect("it stops").to_string();
-    assert!(why.contains("another one of term 98") && why.contains("join again"), "{why}");
+    assert!(why.contains("another one of term 98") && why.contains("cluster resync"), "{why}");
     store.list("profile").expect_err("its copy is not shown as the present");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_copy_with_all_that_a_member_has_confirmed_supersedes_its_database() {
+    let mut cluster = Cluster::alone_with(timing()).await;
+    let database = cluster.dir(1);
+    let copy_now = || {
+        let dir = tempfile::tempdir().expect("a directory");
+        DatabaseCopy::of_whole_log(&database, dir.path(), Level::NEWEST).expect("a copy")
+    };
+    create(cluster.store(1), "first").await;
+    let old = copy_now();
+    create(cluster.store(1), "second").await;
+    cluster.stop(1).await;
+    assert!(!old.supersedes(&database).expect("it reads"));
+    assert!(copy_now().supersedes(&database).expect("it reads"));
 }

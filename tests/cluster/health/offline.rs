@@ -74,7 +74,7 @@ fn assert_refuses_what_needs_node3(node: &Node) {
 
 /// A restored member and one that lagged elect a leader that lacks a write. Only the third has it.
 #[test]
-fn a_log_that_cannot_be_healed_is_kept_and_named_with_what_to_do() {
+fn a_diverged_log_is_kept_named_and_healed_by_one_command() {
     with_members(3, |lab| {
         lab.nodes[2].kill9();
         lab.nodes[1].kill9();
@@ -84,6 +84,7 @@ fn a_log_that_cannot_be_healed_is_kept_and_named_with_what_to_do() {
         lab.nodes[0].run_ok(&["profile", "create", "forgotten"]);
         lab.nodes[1].kill9();
         lab.nodes[0].kill9();
+        assert!(lab.nodes[0].run_exit(&["cluster", "resync", "--yes"], 5).contains("start the others first"));
         restore_database(&lab.nodes[1]);
         lab.nodes[1].start_with(FAKE);
         lab.nodes[2].start_with(FAKE);
@@ -92,9 +93,22 @@ fn a_log_that_cannot_be_healed_is_kept_and_named_with_what_to_do() {
 
         lab.nodes[0].start_with(FAKE);
         lab.nodes[0].wait_dead();
-        assert!(lab.nodes[0].log().contains("Keep a copy of this state directory"));
+        assert!(lab.nodes[0].log().contains("seedbed cluster resync"));
         let node = &lab.nodes[2];
         wait_for("the condition", PATIENCE, || shown(node, "node1")["conditions"][0]["reason"] == "LogMismatch");
         Page::section("docs/operating/health.md", "A log that does not fit").run_rest(lab);
+
+        lab.nodes[0].start_with(FAKE);
+        catch_up(&lab.nodes[0]);
+        lab.nodes[2].wait_members(3, "Online");
+        let node = &lab.nodes[0];
+        assert!(node.get("/1.0/profiles/instead").is_some());
+        assert_eq!(node.request("GET", "/1.0/profiles/forgotten", None).0, 404);
+        wait_for("equal audit logs", PATIENCE, || node.run(&["audit", "verify"]).status.success());
+        let kept = node.type_in(&node.state_dir, "grep -q forgotten database-backups/replaced-*.tar");
+        assert!(kept.status.success(), "the backup has what only node1 knew");
+        // Its vote counts again.
+        lab.nodes[1].kill9();
+        catch_up(&lab.nodes[2]);
     });
 }

@@ -1,4 +1,4 @@
-//! `seedbed cluster renumber|list-database|recover-from-quorum-loss`, and `edit` without a member.
+//! `seedbed cluster renumber|list-database|recover-from-quorum-loss|resync`, and `edit` without a member.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::api::{MemberAddressPut, paths};
-use crate::cli::command::database::consent::{ask, carry_out, local_dir, refused};
+use crate::cli::command::database::consent::{ask, carry_out, local_dir, refused, show_under};
 use crate::cli::editor::edited;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
@@ -18,6 +18,8 @@ use crate::daemon::recovery::{DatabaseListing, StoppedMember, list_database};
 use crate::model::MemberName;
 
 const RENUMBER_LIMIT: Duration = Duration::from_secs(90);
+/// Longer than a daemon with a diverged log runs, and shorter than systemd waits before it starts the next one.
+const RESTART_PAUSE: Duration = Duration::from_secs(3);
 const OLD_ADDRESSES: &str = "Manifests, join tokens and clients that name an old address need the new one.";
 
 // A docstring here would replace the help of `seedbed cluster`.
@@ -42,6 +44,14 @@ pub enum RecoveryVerb {
         #[arg(long)]
         yes: bool,
     },
+    /// Give this stopped member a copy of the cluster's database, when its log does not fit
+    ///
+    /// It stays a member, with its instances and volumes. Its own database is kept as a backup.
+    Resync {
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
 }
 
 /// The text of `seedbed cluster edit`.
@@ -58,6 +68,7 @@ struct Addresses {
 pub async fn run(verb: &RecoveryVerb, session: &Session) -> Result<Exit, Failure> {
     match verb {
         RecoveryVerb::Renumber { members } => renumber(members, session).await?,
+        RecoveryVerb::Resync { yes } => resync(*yes, session).await?,
         RecoveryVerb::ListDatabase => list(session)?,
         RecoveryVerb::RecoverFromQuorumLoss { yes } => {
             let member = StoppedMember::open(local_dir(session)?).map_err(refused)?;
@@ -86,6 +97,24 @@ async fn renumber(members: &[(MemberName, String)], session: &Session) -> Result
         session.screen.say(&format!("{member} is at {address} now"));
     }
     session.screen.say(OLD_ADDRESSES);
+    Ok(())
+}
+
+async fn resync(yes: bool, session: &Session) -> Result<(), Failure> {
+    let dir = local_dir(session)?;
+    let mut member = StoppedMember::open(dir);
+    if member.as_ref().is_err_and(|error| error.status == 409) {
+        tokio::time::sleep(RESTART_PAUSE).await;
+        member = StoppedMember::open(dir);
+    }
+    let member = member.map_err(refused)?;
+    let prepared = member.prepare_resync().await.map_err(refused)?;
+    let report = &prepared.report;
+    let headline = format!("This member takes the database of {}, at revision {}.", report.member, report.revision);
+    show_under(&headline, report, session)?;
+    ask(yes, session)?;
+    member.recover(prepared).map_err(refused)?;
+    session.screen.say("Done. Start the daemon of this member, unless systemd does.");
     Ok(())
 }
 

@@ -33,13 +33,22 @@ pub fn refused(error: ApiError) -> Failure {
 /// # Errors
 /// Those of the output.
 pub fn show(report: &RecoveryReport, session: &Session) -> Result<(), Failure> {
+    let RecoveryReport { member, revision, .. } = report;
+    let headline = format!("The cluster goes on from revision {revision}. {member} votes alone until others follow.");
+    show_under(&headline, report, session)
+}
+
+/// The same under another first line.
+///
+/// # Errors
+/// Those of the output.
+pub fn show_under(headline: &str, report: &RecoveryReport, session: &Session) -> Result<(), Failure> {
     if session.screen.format.is_for_programs() {
         return session.screen.write_value(&json!(report));
     }
-    let RecoveryReport { member, revision, losses, effects } = report;
+    let RecoveryReport { losses, effects, .. } = report;
     session.screen.write(&format!(
-        "The cluster goes on from revision {revision}. {member} votes alone until others follow.\n\n\
-         What may be lost:\n  - {}\n\nWhat else happens:\n  - {}\n\n",
+        "{headline}\n\nWhat may be lost:\n  - {}\n\nWhat else happens:\n  - {}\n\n",
         losses.join("\n  - "),
         effects.join("\n  - ")
     ))
