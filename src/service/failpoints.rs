@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::host::AfterStep;
 
-/// A point of a join, or of the work on an object.
+/// A point of a join, a restore, a renumbering, or of the work on an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failpoint {
     /// The joiner has its offer and has stored nothing yet.
@@ -27,13 +27,23 @@ pub enum Failpoint {
     Seated,
     /// The leader has committed the join and has not responded yet.
     Admitted,
+    /// A restored database is ready beside the present one.
+    RestoreStaged,
+    /// It has replaced the present one, and is not open yet.
+    RestoreInstalled,
+    /// A member has noted its new address, and has told nobody.
+    RenumberNoted,
+    /// The others know the address, and the database does not.
+    RenumberTold,
+    /// The database has the address.
+    RenumberStored,
     /// A step is done that the file `crashed-steps` of the state directory does not list yet. It is added, so that daemons that
     /// follow each other die once after every step.
     NewStep,
 }
 
 impl Failpoint {
-    const ALL: [Self; 10] = [
+    const ALL: [Self; 15] = [
         Self::Offered,
         Self::Prepared,
         Self::Following,
@@ -43,6 +53,11 @@ impl Failpoint {
         Self::Recorded,
         Self::Seated,
         Self::Admitted,
+        Self::RestoreStaged,
+        Self::RestoreInstalled,
+        Self::RenumberNoted,
+        Self::RenumberTold,
+        Self::RenumberStored,
         Self::NewStep,
     ];
 
@@ -57,6 +72,11 @@ impl Failpoint {
             Self::Recorded => "join-recorded",
             Self::Seated => "join-seated",
             Self::Admitted => "join-admitted",
+            Self::RestoreStaged => "restore-staged",
+            Self::RestoreInstalled => "restore-installed",
+            Self::RenumberNoted => "renumber-noted",
+            Self::RenumberTold => "renumber-told",
+            Self::RenumberStored => "renumber-stored",
             Self::NewStep => "new-step",
         }
     }

@@ -19,7 +19,7 @@ use crate::service::commit::commit_changes;
 use crate::service::objects::records;
 use crate::service::peers::address_change::AddressChange;
 use crate::service::recovery::control::Run;
-use crate::service::{CLUSTER_ADDRESS, HTTPS_ADDRESS, Server, configuration, store_failed, unreachable};
+use crate::service::{CLUSTER_ADDRESS, Failpoint, HTTPS_ADDRESS, Server, configuration, store_failed, unreachable};
 use crate::store::{Peer, Role};
 
 const PROBE_LIMIT: Duration = Duration::from_secs(4);
@@ -48,11 +48,14 @@ pub async fn renumber(dir: &StateDir, server: &Server, address: &str, by: &str) 
         server.lifecycle.listen(&own).await?;
         return Err(error);
     }
+    server.crash.at(Failpoint::RenumberNoted);
     tell(online(server), &to, Run::Real).await;
+    server.crash.at(Failpoint::RenumberTold);
     let unfinished = |why: &str| {
         ApiError::unavailable(format!("{name} listens on {to}, and stores that by itself when it can: {why}"))
     };
     commit(server, &to, by).await.map_err(|error| unfinished(&error.message))?;
+    server.crash.at(Failpoint::RenumberStored);
     drop(turn);
     timeout(FINISH_LIMIT, finished(server, &to)).await.map_err(|_| unfinished("the leader is slow"))
 }

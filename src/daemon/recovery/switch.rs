@@ -6,7 +6,7 @@ use super::install::Staged;
 use crate::api::ApiError;
 use crate::daemon::context::{DaemonContext, api_error};
 use crate::model::LivenessReport;
-use crate::service::{HeardReport, Server, configuration};
+use crate::service::{Failpoint, HeardReport, Server, configuration};
 use crate::store::apart;
 
 /// Stops to answer clients and to act on the host, because the state is about to be replaced.
@@ -19,8 +19,10 @@ pub async fn pause(daemon: &DaemonContext, server: &Server) {
 
 /// Replaces the database of a paused daemon. After a failure the old one is open again.
 pub async fn replace(daemon: &DaemonContext, server: &Server, staged: Staged) -> Result<(), ApiError> {
+    server.crash.at(Failpoint::RestoreStaged);
     server.replica.store().shutdown().await;
     let installed = apart(|| staged.install(&daemon.dir, server.replica.machine_time()));
+    server.crash.at(Failpoint::RestoreInstalled);
     // Without any database an empty one would be made.
     daemon.dir.finish_recovery().map_err(|error| api_error(&error))?;
     server.credentials.set_cluster(daemon.dir.pair("cluster").map_err(|error| api_error(&error))?);

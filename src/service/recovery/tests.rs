@@ -83,6 +83,22 @@ fn nobody_who_was_shut_out_gets_in_again() {
 }
 
 #[test]
+fn a_restored_declaration_keeps_only_the_password_that_still_holds() {
+    let declaring = |config: Value| {
+        let (mut state, spec) = (cluster(&[("a", "a:1")], &[1]), Spec::of(&json!({ "config": config })).unwrap());
+        let server = state.objects.get_mut(&Key::server()).unwrap();
+        (server.spec, server.applied) = (spec.clone(), Some(spec));
+        state
+    };
+    let old = declaring(json!({"core.trust_password": "old", "user.kept": "yes"}));
+    let declared = |state: &ClusterState| state.objects[&Key::server()].applied.as_ref().unwrap().config();
+    for now in [json!({}), json!({"core.trust_password": "new"})] {
+        assert_eq!(declared(&with_present(old.clone(), &declaring(now), NOW)), Config::from([("user.kept", "yes")]));
+    }
+    assert_eq!(declared(&with_present(old.clone(), &old, NOW)), declared(&old));
+}
+
+#[test]
 fn no_disk_is_wiped_and_no_maintenance_goes_on() {
     let pool = Key::new("storage-pool", "data");
     let changes = vec![

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
+use crate::health::members::catch_up;
 use crate::lab::{Lab, Node, wait_for, with_three};
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -35,6 +36,13 @@ fn form(lab: &mut Lab) {
 fn start(nodes: &mut [Node]) {
     nodes.iter_mut().for_each(|node| node.start_with(&["--host", "fake"]));
     nodes.iter().for_each(|node| wait_for("a daemon", PATIENCE, || node.get("/1.0").is_some()));
+}
+
+/// Restarts a daemon as one that dies at this failpoint.
+fn restart_to_crash(node: &mut Node, failpoint: &str) {
+    node.kill9();
+    node.start_with(&["--host", "fake", "--crash-at", failpoint]);
+    catch_up(node);
 }
 
 /// Waits until three members vote and are online, and a new profile has reached them.

@@ -1,6 +1,6 @@
 //! New addresses for running and for stopped members.
 
-use super::{PATIENCE, create, has, ok, says, soon_says, start, wait_whole, with_cluster};
+use super::{PATIENCE, create, has, ok, restart_to_crash, says, soon_says, start, wait_whole, with_cluster};
 use crate::book::Page;
 use crate::lab::{Lab, Node, exists, wait_for};
 
@@ -67,5 +67,24 @@ fn stopped_members_find_each_other_in_another_network_and_lose_nothing() {
         start(&mut lab.nodes[2..]);
         wait_stored(lab, "10.94.0.3:9443", 1);
         wait_whole(&lab.nodes, "again");
+    });
+}
+
+#[test]
+fn a_member_that_is_killed_while_it_moves_arrives_by_itself() {
+    with_cluster(|lab| {
+        for (number, failpoint) in ["renumber-noted", "renumber-told", "renumber-stored"].into_iter().enumerate() {
+            let node = &mut lab.nodes[number];
+            let address = format!("{}:9443", node.address);
+            restart_to_crash(node, failpoint);
+            // An election may refuse an attempt.
+            wait_for(failpoint, PATIENCE, || {
+                node.run(&["cluster", "renumber", &format!("{}={address}", node.name)]);
+                node.has_died()
+            });
+            start(std::slice::from_mut(node));
+            wait_stored(lab, &address, 1);
+            wait_whole(&lab.nodes, failpoint);
+        }
     });
 }

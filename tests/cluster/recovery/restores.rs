@@ -1,9 +1,11 @@
 //! Restores onto the same members and onto new machines.
 
-use super::{PATIENCE, create, form, has, lacks, ok, says, soon_says, start, wait_whole, with_cluster};
+use super::{
+    PATIENCE, create, form, has, lacks, ok, restart_to_crash, says, soon_says, start, wait_whole, with_cluster,
+};
 use crate::book::Page;
 use crate::instances::{equip, lacking};
-use crate::lab::{wait_for, with, with_three};
+use crate::lab::{Node, exists, wait_for, with, with_three};
 use crate::skip::skip;
 
 #[test]
@@ -105,5 +107,34 @@ fn new_machines_with_other_addresses_take_the_places_of_all_members() {
         says(second, "seedbed cluster show node1", 0, "10.93.0.4:8443");
         create(second, "after");
         assert!(has(second, "before") && has(first, "after"));
+    });
+}
+
+#[test]
+fn a_restore_is_whole_or_undone_wherever_members_are_killed() {
+    const RESTORE: &str = "! seedbed restore --database cluster.tar --yes";
+    with_cluster(|lab| {
+        ok(&lab.nodes[0], "seedbed backup database cluster.tar");
+        create(&lab.nodes[0], "later");
+        restart_to_crash(&mut lab.nodes[1], "restore-staged");
+        restart_to_crash(&mut lab.nodes[2], "restore-installed");
+        restart_to_crash(&mut lab.nodes[0], "restore-staged");
+        ok(&lab.nodes[0], RESTORE);
+        lab.nodes[0].wait_dead();
+        restart_to_crash(&mut lab.nodes[0], "restore-installed");
+        assert!(lab.nodes.iter().all(|node| has(node, "later")) && !exists(&lab.nodes[0], "database.scratch"));
+
+        ok(&lab.nodes[0], RESTORE);
+        lab.nodes[0].wait_dead();
+        start(&mut lab.nodes[..1]);
+        // The others die while they follow.
+        lab.nodes[1..].iter_mut().for_each(Node::wait_dead);
+        start(&mut lab.nodes[1..]);
+        wait_for("all to follow", PATIENCE, || lab.nodes.iter().all(|node| lacks(node, "later")));
+        wait_whole(&lab.nodes, "restored");
+        for node in &lab.nodes {
+            assert!(has(node, "before"));
+            says(node, "seedbed backup list", 0, "replaced-");
+        }
     });
 }
