@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::skip::skip;
+use crate::soak::number_of;
 
 /// An image that is mounted where a member keeps its state. Unmounted with its value.
 pub struct Disk {
@@ -14,12 +15,15 @@ pub struct Disk {
     cuts: usize,
 }
 
-const BYTES: u64 = 96 << 20;
+/// The size of an image, which is sparse. In a long run the clients add objects and audit entries all the time.
+fn bytes() -> u64 {
+    (96 + number_of("SEEDBED_CHAOS_SECONDS").unwrap_or(0)) << 20
+}
 
 impl Disk {
     pub fn mounted(image: PathBuf, at: &Path) -> Self {
         let file = File::create(&image).expect("an image");
-        file.set_len(BYTES).expect("room for it");
+        file.set_len(bytes()).expect("room for it");
         run("mkfs.ext4", &["-q", "-F", &image.to_string_lossy()]);
         fs::create_dir_all(at).expect("a directory");
         let disk = Self { image, at: at.to_owned(), cuts: 0 };
@@ -50,7 +54,9 @@ impl Disk {
 
     /// Fills the disk to the last byte.
     pub fn fill(&self) {
-        let mut file = File::create(self.filler()).expect("a file");
+        // This fails, and keeps the blocks that it has got without writing them.
+        let _ = Command::new("fallocate").args(["-l", &bytes().to_string()]).arg(self.filler()).output();
+        let mut file = File::options().create(true).append(true).open(self.filler()).expect("a file");
         for size in [1 << 20, 4096, 1] {
             let block = vec![7; size];
             while file.write_all(&block).and_then(|()| file.sync_data()).is_ok() {}

@@ -127,6 +127,13 @@ fn play(lab: &mut Lab, disks: &mut [Disk], number: usize, fault: Fault, dice: &m
         }
         std::thread::sleep(before);
         fault.happen(lab, disks, length);
+        if matches!(fault, Fault::Fill(_)) {
+            // A daemon whose store has just failed takes a while to end, and has to be started again then.
+            wait_for("each daemon to end or to go on", PATIENCE, || {
+                none_has_died(lab, fault);
+                lab.nodes.iter().all(|node| !node.is_running() || members::is_current(node))
+            });
+        }
         none_has_died(lab, fault);
         heal(lab);
         std::thread::sleep(after);

@@ -73,12 +73,14 @@ pub fn wait_all_heard(node: &Node, count: usize) {
     });
 }
 
-/// Waits until this member has everything that was acknowledged. Planning waits for that.
+/// Waits until this member has everything that was acknowledged.
 pub fn catch_up(node: &Node) {
-    let nothing = json!({ "desired": { "objects": [] } });
-    wait_for(&format!("{} to catch up", node.name), PATIENCE, || {
-        node.request("POST", "/1.0/seedbed/plan", Some(&nothing)).0 == 200
-    });
+    wait_for(&format!("{} to catch up", node.name), PATIENCE, || is_current(node));
+}
+
+/// Whether it has: planning waits for that.
+pub fn is_current(node: &Node) -> bool {
+    node.request("POST", "/1.0/seedbed/plan", Some(&json!({ "desired": { "objects": [] } }))).0 == 200
 }
 
 /// Keeps a copy of the database of a member that does not run.
