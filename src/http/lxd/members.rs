@@ -23,6 +23,7 @@ use crate::service::cluster::removal;
 use crate::service::commit::commit_changes;
 use crate::service::objects::records;
 use crate::service::peers::forward;
+use crate::service::roles::quorum::require_quorum_without;
 use crate::service::server::Server;
 use crate::service::wire::{check_match, parse, patched};
 
@@ -124,6 +125,7 @@ pub async fn remove(
         if force == removal::Force::No {
             removal::refuse_if_in_use(&server.replica.store(), &name)?;
         }
+        require_quorum_without(&server, &name).await?;
         removal::hand_over(&server.replica).await?;
     }
     removal::refuse_last(&server.replica)?;

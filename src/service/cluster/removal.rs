@@ -16,6 +16,7 @@ use crate::service::error::store_failed;
 use crate::service::objects::records;
 use crate::service::peers::connections::Channel;
 use crate::service::replica::Replica;
+use crate::service::roles::quorum::require_quorum_without;
 use crate::service::server::Server;
 use crate::store::{PeerStatus, Role, Store};
 
@@ -57,6 +58,7 @@ pub async fn remove(server: &Server, caller: &Caller, name: &MemberName, force: 
             return Err(ApiError::unavailable(text));
         }
     }
+    require_quorum_without(server, name).await?;
     let address = record.spec.text("address").to_owned();
     let state = server.replica.store().part(&|_| placed()).map_err(store_failed)?;
     let held: Vec<Object> = match force {

@@ -75,3 +75,21 @@ fn of_two_voters_that_are_shut_down_together_one_stays() {
         third.run_ok(&["profile", "create", "still"]);
     });
 }
+
+#[test]
+fn a_voter_that_the_quorum_needs_is_not_removed() {
+    with_members(3, |lab| {
+        lab.nodes[2].kill9();
+        let node = &lab.nodes[0];
+        for path in ["node2?force=1", "node2", "node1"].map(|end| format!("/1.0/cluster/members/{end}")) {
+            // An election may give another refusal first.
+            wait_for("the refusal", PATIENCE, || {
+                let (status, text) = node.request("DELETE", &path, None);
+                assert!(status >= 400, "{path}: {status}");
+                status == 409 && text.to_string().contains("lose its quorum. First bring back, or remove: node3")
+            });
+        }
+        node.run_ok(&["cluster", "remove", "node3", "--force", "--yes"]);
+        node.wait_members(2, "Online");
+    });
+}

@@ -1,0 +1,58 @@
+//! Keeps a removal from taking the quorum along.
+
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+
+use super::assignment::voters;
+use crate::api::{ApiError, EpochStatus, internal};
+use crate::kinds::member::id_of;
+use crate::model::{MemberId, MemberName};
+use crate::service::peers::connections::Channel;
+use crate::service::server::Server;
+use crate::store::Peer;
+
+/// How long a voter may take to answer before it does not count.
+const ANSWER_LIMIT: Duration = Duration::from_secs(5);
+
+/// Refuses to remove a voter unless most of the others answer. They are asked, because the liveness report may miss a
+/// death of a moment ago, and a new leader has none yet.
+///
+/// # Errors
+/// 409 with the voters that are away, and 503 when the quorum is lost already.
+pub async fn require_quorum_without(server: &Server, name: &MemberName) -> Result<(), ApiError> {
+    let store = server.replica.store();
+    let mut unheard = voters(&store);
+    // A sole voter hands its vote over first.
+    if !unheard.remove(&id_of(&server.replica.member(name)?)) || unheard.is_empty() {
+        return Ok(());
+    }
+    let (n_staying, mut peers) = (unheard.len(), store.peers());
+    peers.retain(|it| unheard.contains(&it.peer.id));
+    let mut calls: FuturesUnordered<_> = peers.into_iter().map(|it| ask(server, it.peer)).collect();
+    while let Some(answer) = calls.next().await {
+        unheard.retain(|id| Some(*id) != answer);
+        if 2 * unheard.len() < n_staying {
+            return Ok(());
+        }
+    }
+    server.replica.require_current().await?;
+    let members = server.replica.members()?;
+    let away: Vec<&str> =
+        members.iter().filter(|it| unheard.contains(&id_of(it))).map(|it| it.key.name.as_str()).collect();
+    Err(ApiError::conflict(format!(
+        "{name} stays: without it the cluster would lose its quorum. First bring back, or remove: {}",
+        away.join(", ")
+    )))
+}
+
+/// The id of the peer, if it answers as a member of this cluster.
+async fn ask(server: &Server, peer: Peer) -> Option<MemberId> {
+    if peer.id != server.replica.node().id {
+        let client = server.peers.client(&peer.address, Channel::Calls).ok()?.with_timeout(ANSWER_LIMIT);
+        let path = format!("{}{}", internal::EPOCH, server.replica.cluster_id().ok()?);
+        client.get::<EpochStatus>(&path).await.ok()?;
+    }
+    Some(peer.id)
+}
