@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use tokio::sync::{Semaphore, mpsc, oneshot};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::error::StoreError;
 use super::freshness::no_leader;
@@ -21,6 +21,9 @@ use crate::model::{Command, Reply, millis};
 const BATCH_MAX: usize = 256;
 /// The most calls to the leader that run at once. Later commands share the next call.
 const CALLS_MAX: usize = 4;
+/// How many of those a batch of the leader itself counts as. It has no round trip to hide, and each batch costs every member
+/// a message, a sync and a transaction: fewer and larger ones commit more.
+const LOCAL_WEIGHT: u32 = 2;
 /// The pause before a retry.
 const PAUSE: Duration = Duration::from_millis(20);
 /// The time limit of one attempt: a dead leader must not use up the whole deadline.
@@ -69,9 +72,6 @@ async fn send(store: &Inner, proposal: Proposal, is_sent: &mut bool) -> Result<R
 }
 
 async fn attempt(store: &Inner, leader: Peer, proposal: Proposal) -> Result<Outcome, TransportError> {
-    if leader.id == store.me.id {
-        return Ok(propose(store, vec![Ok(proposal)]).await.pop().unwrap_or(Outcome::NotLeader));
-    }
     let (outcome, answer) = oneshot::channel();
     let gone = || TransportError::Unreachable("this member is stopping".to_owned());
     store.parcels.send(PendingProposal { leader, proposal, outcome }).map_err(|_| gone())?;
@@ -103,12 +103,13 @@ pub(super) async fn propose(store: &Inner, proposals: Vec<Result<Proposal, Strin
     outcomes
 }
 
-/// Forwards the commands of this member to the leader in batches, until the store closes.
+/// Group commit: passes the commands of this member to the leader in batches, until the store closes.
 pub(super) async fn forward(store: std::sync::Weak<Inner>, mut parcels: mpsc::UnboundedReceiver<PendingProposal>) {
     let calls = Arc::new(Semaphore::new(CALLS_MAX));
     let mut batch = Vec::new();
     while parcels.recv_many(&mut batch, BATCH_MAX).await > 0 {
-        let Ok(permit) = calls.clone().acquire_owned().await else { return };
+        let leads = store.upgrade().is_some_and(|store| store.leadership.borrow().is_me);
+        let Ok(permit) = calls.clone().acquire_many_owned(if leads { LOCAL_WEIGHT } else { 1 }).await else { return };
         // Adds the commands that arrived while all calls were running.
         while batch.len() < BATCH_MAX {
             match parcels.try_recv() {
@@ -126,10 +127,17 @@ pub(super) async fn forward(store: std::sync::Weak<Inner>, mut parcels: mpsc::Un
 }
 
 async fn deliver(store: &Inner, mut batch: Vec<PendingProposal>) {
+    // A caller that has given up has queued its command again, or has reported a failure.
+    batch.retain(|parcel| !parcel.outcome.is_closed());
     while let Some(leader) = batch.first().map(|parcel| parcel.leader.clone()) {
         let (mine, others): (Vec<_>, Vec<_>) = batch.into_iter().partition(|parcel| parcel.leader == leader);
         batch = others;
-        let outcomes = call(store, &leader, &mine).await;
+        let outcomes = tokio::select! {
+            biased;
+            outcomes = call(store, &leader, &mine) => outcomes,
+            // Calls to a leader that is cut off must not keep those to the next one waiting.
+            () = store.wait_for_other_leader(leader.clone()) => Ok(mine.iter().map(|_| Outcome::NotLeader).collect()),
+        };
         match outcomes {
             Ok(outcomes) => {
                 for (parcel, outcome) in mine.into_iter().zip(outcomes) {
@@ -147,6 +155,10 @@ async fn deliver(store: &Inner, mut batch: Vec<PendingProposal>) {
 }
 
 async fn call(store: &Inner, leader: &Peer, parcels: &[PendingProposal]) -> Result<Vec<Outcome>, TransportError> {
+    if leader.id == store.me.id {
+        let proposals = parcels.iter().map(|parcel| Ok(parcel.proposal.clone())).collect();
+        return timeout(ATTEMPT, propose(store, proposals)).await.map_err(|_| TransportError::Timeout);
+    }
     let failed = |error: StoreError| TransportError::Failed(error.to_string());
     let body = wire::submit(leader.id, parcels.iter().map(|parcel| &parcel.proposal)).map_err(failed)?;
     let answer = store.network.transport.call(leader, Rpc::Submit, body, ATTEMPT).await?;
