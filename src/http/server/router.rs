@@ -53,15 +53,18 @@ fn api_router(server: &Arc<Server>) -> Router {
         .merge(internal_routes())
         .fallback(unknown)
         .method_not_allowed_fallback(not_allowed)
-        .layer(map_response(response::enveloped))
-        // `access::control` has applied the limits for bodies.
-        .layer(DefaultBodyLimit::disable())
-        .layer(from_fn_with_state(Arc::clone(server), current_reads::catch_up))
-        .layer(from_fn_with_state(Arc::clone(server), blocked::refuse))
-        .layer(from_fn(uncancelled::run_to_end))
-        .layer(from_fn_with_state(Arc::clone(server), authorization::authorize))
-        .layer(from_fn_with_state(Arc::clone(server), access::control))
-        .layer(from_fn_with_state(Arc::clone(server), outdated_header::add))
+        // The outermost comes first. They are one layer because axum clones all inner layers at each layer of each request.
+        .layer((
+            from_fn_with_state(Arc::clone(server), outdated_header::add),
+            from_fn_with_state(Arc::clone(server), access::control),
+            from_fn_with_state(Arc::clone(server), authorization::authorize),
+            from_fn(uncancelled::run_to_end),
+            from_fn_with_state(Arc::clone(server), blocked::refuse),
+            from_fn_with_state(Arc::clone(server), current_reads::catch_up),
+            // `access::control` has applied the limits for bodies.
+            DefaultBodyLimit::disable(),
+            map_response(response::enveloped),
+        ))
         .with_state(Arc::clone(server))
 }
 
