@@ -24,19 +24,20 @@ pub async fn tell_changes(server: Arc<Server>, node: Arc<LocalMember>, mut stop:
         }
         let now = *applied.borrow_and_update();
         if server.events.is_heard()
-            && let Err(error) = send(&server, &node.store, &node.name, sent)
+            && let Err(error) = send(&server, &node.store, &node.name, &mut sent)
         {
             tracing::warn!(%error, "listeners miss events: the audit log cannot be read");
         }
-        sent = now;
+        // Entries that were applied during the read have been sent as well.
+        sent = sent.max(now);
     }
 }
 
-fn send(server: &Server, store: &Store, here: &MemberName, mut sent: Revision) -> Result<(), StoreError> {
+fn send(server: &Server, store: &Store, here: &MemberName, sent: &mut Revision) -> Result<(), StoreError> {
     loop {
-        let entries = store.audit_next(sent, BATCH)?;
+        let entries = store.audit_next(*sent, BATCH)?;
         for entry in &entries {
-            sent = entry.revision;
+            *sent = entry.revision;
             lifecycle_events(&entry.entry, here).into_iter().for_each(|event| server.events.pass_on(event));
         }
         if entries.len() < BATCH {

@@ -161,3 +161,19 @@ async fn a_listener_hears_of_its_project_and_of_the_types_that_it_wants() {
     assert_eq!((heard.project.as_str(), &heard.metadata["source"]), ("shop", &json!("/1.0/profiles/web?project=shop")));
     assert_eq!(next(&mut default).await.metadata["description"], "Testing");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn concurrent_changes_are_told_once_each() {
+    let machine = Machine::start().await;
+    let mut socket = listen(&machine).await;
+    let client = &machine.client;
+    let write = |writer: usize| async move {
+        for number in 0..25 {
+            let profile = json!({"name": format!("p{writer}-{number}")});
+            client.post::<Value>("/1.0/profiles", &profile).await.expect("a profile");
+        }
+    };
+    futures_util::future::join_all((0..8).map(write)).await;
+    client.delete::<Value>("/1.0/profiles/p0-0").await.expect("deleted");
+    assert_eq!(until(&mut socket, "profile-deleted").await.len(), 8 * 25 + 1);
+}
