@@ -134,3 +134,14 @@ fn a_single_server_is_set_up_by_options_or_by_the_default_answers() {
         }
     });
 }
+
+#[test]
+fn options_name_the_port_and_the_disk() {
+    with_machines(1, |lab| {
+        lab.start_imagined();
+        let (node, storage) = (&lab.nodes[0], "--storage-backend btrfs --storage-create-device /dev/vdc");
+        run(node, &format!("init --auto --network-address 10.93.0.1 --network-port 9443 {storage}"));
+        assert_eq!(run(node, "config get core.https_address"), "10.93.0.1:9443");
+        assert_eq!(run(node, "storage get default source"), "/dev/vdc");
+    });
+}

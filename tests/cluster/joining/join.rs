@@ -26,6 +26,12 @@ fn a_server_that_becomes_a_cluster_keeps_its_running_container_its_volume_and_it
         assert!(ok(lab, two, "list --format csv --columns nsL").contains("c1,RUNNING,node1"));
         assert_eq!(get(two, "instances/c1/state")["pid"], pid);
         assert_eq!(get(two, backups).as_array().map(Vec::len), Some(1));
+
+        // The tests of upgrades have no real containers.
+        run(one, "cluster upgrade node1 --no-evacuate --force");
+        assert!(one.log().contains("restarting as the installed program"));
+        assert_eq!(run(one, "exec c1 -- hostname"), "c1");
+        assert_eq!(get(one, "instances/c1/state")["pid"], pid);
     });
 }
 
@@ -51,6 +57,9 @@ fn a_token_admits_the_names_of_its_pattern_until_it_is_used_up_revoked_or_expire
         run(four, &format!("init --preseed {}", lab.write("db.yaml", &file)));
         assert!(!run(one, "cluster list-tokens").contains("db-"));
         two.wait_members(4, "Online");
+        run(one, "config set cluster.join_token_expiry=1S");
+        token(lab, "brief");
+        wait_for("the configured expiry", PATIENCE, || !run(one, "cluster list-tokens").contains("brief"));
     });
 }
 

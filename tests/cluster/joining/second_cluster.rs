@@ -55,6 +55,7 @@ fn a_second_cluster_beside_a_stopped_one_is_named_by_both_and_given_up() {
         for node in &lab.nodes[1..] {
             wait_for("its absence", PATIENCE, || get(node, "cluster/members/node1")["status"] == "Offline");
         }
+        says(two, "cluster remove node1", 4, "seedbed cluster remove node1 --force");
         let token = page.run(two, "seedbed cluster replace");
         page.replace("TOKEN", token.trim());
         page.run_rest(lab);
