@@ -132,8 +132,7 @@ bench-validate: packages toolchain
 
 # What one member does with 10,000 and with 100,000 objects: about ten minutes, and no root is needed. COUNTS and IDLE are the
 # knobs: see tests/bench/objects.py.
-bench-objects: toolchain
-	cargo build --release
+bench-objects: release
 	tests/bench/objects.py
 
 # New inputs stay in target/fuzz: what broke something belongs into tests/fuzz/corpus. Stable Rust has no sanitizers, but

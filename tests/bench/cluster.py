@@ -27,7 +27,7 @@ SEEDBED = {
     "sock": "{dir}/unix.socket", "cert": "{dir}/cluster.crt", "leader_role": "database-leader",
     "voter_role": "database", "join": "seed",
 }
-BIN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../target/release/seedbed")
+BIN = os.path.abspath(os.environ.get("PROGRAM") or os.path.join(os.path.dirname(__file__), "../../target/release/seedbed"))
 CONFIG = "config:\n  core.https_address: {addr}:8443\n  images.auto_update_interval: 15\n"
 BOOT = CONFIG + "  core.trust_password: sekret\n"
 BODY = """storage_pools:
@@ -146,7 +146,7 @@ class Node:
 
     def fmt(self, key, **kw):
         t = self.cl.impl.get(key)
-        return t and t.format(dir=self.dir, ns=self.ns, name=self.name, addr=self.addr, log=self.log, bin=os.path.normpath(BIN),
+        return t and t.format(dir=self.dir, ns=self.ns, name=self.name, addr=self.addr, log=self.log, bin=BIN,
                               sock=getattr(self, "sock", ""), **kw)
 
     def start(self):
