@@ -213,7 +213,8 @@ pub fn addresses(replica: &Replica) -> Result<Vec<String>, ApiError> {
 pub fn expiry_ms(replica: &Replica) -> Result<i64, ApiError> {
     let config = configuration(replica, &replica.node().name)?;
     let text = config.value("cluster.join_token_expiry").unwrap_or("3H");
-    Ok(read_expiry_ms(text).unwrap_or_default().max(60_000))
+    // Nobody could use a token that expires at once.
+    Ok(read_expiry_ms(text).filter(|expiry_ms| *expiry_ms > 0).unwrap_or(60_000))
 }
 
 pub fn hash(secret: &str) -> String {
