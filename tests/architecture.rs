@@ -14,6 +14,8 @@ use syn::visit::Visit;
 
 #[path = "architecture/circles.rs"]
 mod circles;
+#[path = "architecture/commits.rs"]
+mod commits;
 #[path = "architecture/lessons.rs"]
 mod lessons;
 #[path = "architecture/literals.rs"]
@@ -509,6 +511,7 @@ fn assert_none(faults: &[String]) {
 
 /// Rules for everything below `src`.
 const OF_SOURCES: &[Rule] = &[
+    commits::http_commits_nothing,
     layers_import_only_what_the_table_allows,
     kinds_refer_to_each_other_by_key_only,
     crates_stay_where_the_table_confines_them,

@@ -1,12 +1,16 @@
 //! Ownership of stored objects.
 
+use super::access::caller::Caller;
+use super::commit::commit_changes;
 use super::error::store_failed;
 use super::objects::records;
 use super::replica::Replica;
+use super::server::Server;
 use crate::api::{ApiError, ManageRequest};
 use crate::kinds::source::Source;
 use crate::kinds::{self, Resource as _};
-use crate::model::{Expect, Key, Management, Object, Phase};
+use crate::model::{Change, Expect, Key, Management, Object, Phase};
+use crate::plan;
 
 /// The precondition that the new owner, a source, still exists.
 pub fn expected_source(replica: &Replica, request: &ManageRequest) -> Result<Vec<Expect>, ApiError> {
@@ -33,4 +37,29 @@ pub fn management_after(object: &Object, request: &ManageRequest) -> Management 
         None => now.source.clone(),
     };
     Management { source, protect: request.protect.unwrap_or(now.protect), ..now }
+}
+
+/// Changes the owner or the protection of objects.
+///
+/// # Errors
+/// 400 for a request that asks nothing, 404 for a missing object or source, 409 for an object that is being removed.
+pub async fn manage(server: &Server, caller: &Caller, request: &ManageRequest) -> Result<(), ApiError> {
+    if request.keys.is_empty() || (request.source.is_none() && request.protect.is_none()) {
+        return Err(ApiError::bad_request("this names no object, or nothing to change of it"));
+    }
+    commit_changes(server, &caller.audit(), || {
+        let mut expect = expected_source(&server.replica, request)?;
+        let mut changes = Vec::new();
+        for key in &request.keys {
+            let object = find(&server.replica, key)?;
+            let management = management_after(&object, request);
+            if management != object.management {
+                expect.push(records::unchanged(&object));
+                changes.push(Change::Put(plan::with_management(&object, management)));
+            }
+        }
+        Ok((expect, changes))
+    })
+    .await?;
+    Ok(())
 }

@@ -5,6 +5,7 @@ use hyper::Method;
 use hyper::body::Bytes;
 use serde_json::Value;
 
+use super::access::caller::Caller;
 use super::commit::{Changes, commit_changes};
 use super::error::store_failed;
 use super::objects::path::ObjectPath;
@@ -16,7 +17,7 @@ use super::server::Server;
 use super::wire::parse;
 use crate::api::{ApiError, ApplyReply, ApplyRequest, Envelope, Kind, paths};
 use crate::kinds::source::{Source, SourceSpec, SourceStatus};
-use crate::model::{MemberName, Object, ProjectName};
+use crate::model::{MemberName, Object, ProjectName, Timestamp};
 use crate::store::Store;
 
 pub fn find(store: &Store, name: &str) -> Result<Object, ApiError> {
@@ -91,4 +92,58 @@ pub async fn hand_over(server: &Server, by: &str, request: &ApplyRequest) -> Res
     }
     serde_json::from_value(metadata)
         .map_err(|cause| ApiError::unavailable(format!("the leader's answer cannot be read: {cause}")))
+}
+
+/// Requests a sync now, and returns the status that has its number.
+///
+/// # Errors
+/// 404.
+pub async fn request_sync(server: &Server, caller: &Caller, name: &str) -> Result<SourceStatus, ApiError> {
+    if find(&server.replica.store(), name).is_err() {
+        // The source may have been added through another member just now.
+        server.replica.store().barrier().await.map_err(store_failed)?;
+        find(&server.replica.store(), name)?;
+    }
+    let ask = |status: SourceStatus| SourceStatus { requested: status.requested + 1, ..status };
+    set_source_status(server, name, &caller.audit(), ask).await
+}
+
+/// Suspends a source until a time.
+///
+/// # Errors
+/// 400 when that has passed, 404.
+pub async fn suspend(server: &Server, caller: &Caller, name: &str, until: Timestamp) -> Result<(), ApiError> {
+    if until <= server.replica.now() {
+        return Err(ApiError::bad_request("a source cannot be suspended until a moment that has passed"));
+    }
+    change(server, caller, name, |spec| spec.suspended_until = Some(until)).await
+}
+
+/// Ends the suspension of a source.
+///
+/// # Errors
+/// 404.
+pub async fn resume(server: &Server, caller: &Caller, name: &str) -> Result<(), ApiError> {
+    change(server, caller, name, |spec| spec.suspended_until = None).await
+}
+
+async fn change(
+    server: &Server,
+    caller: &Caller,
+    name: &str,
+    edit: impl Fn(&mut SourceSpec) + Send + Sync,
+) -> Result<(), ApiError> {
+    commit_changes(server, &caller.audit(), || {
+        let object = find(&server.replica.store(), name)?;
+        let mut spec: SourceSpec = records::typed(&object)?;
+        edit(&mut spec);
+        let put = records::revised(
+            &object,
+            records::revalidated(&object, records::spec_of(&spec)?)?,
+            object.member_configs(),
+        );
+        Ok((vec![records::unchanged(&object)], vec![put]))
+    })
+    .await?;
+    Ok(())
 }

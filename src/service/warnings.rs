@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 
 use sha2::{Digest as _, Sha256};
 
+use super::access::caller::Caller;
 use super::cluster::members::View;
-use super::commit::Changes;
+use super::commit::{Changes, commit_changes};
 use super::error::store_failed;
 use super::events::rfc3339;
 use super::objects::address::address;
 use super::objects::records;
 use super::replica::Replica;
-use crate::api::{ApiError, Warning, WarningStatus};
+use super::server::Server;
+use crate::api::{ApiError, Warning, WarningPut, WarningStatus};
 use crate::kinds::records::warning_marks::{WarningMark, WarningMarks};
 use crate::kinds::{self, Scope};
 use crate::model::{Condition, ConditionState, Expect, MemberName, Object, ReadSet, Timestamp};
@@ -113,4 +115,33 @@ impl Warnings {
         };
         self.all.insert(uuid, (warning, condition.since));
     }
+}
+
+/// Gives a warning the status that `edit` returns.
+///
+/// # Errors
+/// 404, and those of `edit`.
+pub async fn set_status(
+    server: &Server,
+    caller: &Caller,
+    uuid: &str,
+    edit: impl Fn(&WarningStatus) -> Result<WarningPut, ApiError> + Send + Sync,
+) -> Result<(), ApiError> {
+    commit_changes(server, &caller.audit(), || {
+        let warnings = Warnings::read(&server.replica)?;
+        let WarningPut { status } = edit(&warnings.find(uuid)?.status)?;
+        warnings.mark(uuid, (status == WarningStatus::Acknowledged).then_some(WarningMark::Acknowledged))
+    })
+    .await?;
+    Ok(())
+}
+
+/// Hides a warning for as long as its cause lasts.
+///
+/// # Errors
+/// 404.
+pub async fn remove(server: &Server, caller: &Caller, uuid: &str) -> Result<(), ApiError> {
+    let hide = || Warnings::read(&server.replica)?.mark(uuid, Some(WarningMark::Deleted));
+    commit_changes(server, &caller.audit(), hide).await?;
+    Ok(())
 }

@@ -11,14 +11,9 @@ use axum::{Extension, Router};
 use crate::api::{ClusterGroup, paths};
 use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, url};
-use crate::kinds::cluster_group;
-use crate::model::ProjectName;
 use crate::service::access::caller::Caller;
+use crate::service::cluster::group_changes;
 use crate::service::cluster::groups::{COLLECTION, Groups};
-use crate::service::commit::commit_changes;
-use crate::service::error::store_failed;
-use crate::service::objects::change;
-use crate::service::objects::path::ObjectPath;
 use crate::service::server::Server;
 use crate::service::wire::{check_match, parse, patched};
 
@@ -49,7 +44,7 @@ async fn show(
 async fn create(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let ClusterGroup { name, put } = parse(&body)?;
-    commit_changes(&server, &caller.audit(), || Groups::read(&server.replica)?.create(&name, put.clone())).await?;
+    group_changes::create(&server, &caller, &name, put).await?;
     ApiResponse::created(format!("{}/{}", paths::GROUPS, paths::escape(&name)))
 }
 
@@ -62,12 +57,9 @@ async fn replace(
     body: Bytes,
 ) -> ApiResult {
     caller.trusted()?;
-    commit_changes(&server, &caller.audit(), || {
-        let groups = Groups::read(&server.replica)?;
-        let now = groups.show(&name)?.put;
-        check_match(&headers, &now)?;
-        let put = if method == Method::PATCH { patched(&now, &body)? } else { parse(&body)? };
-        groups.replace(&name, put)
+    group_changes::replace(&server, &caller, &name, |now| {
+        check_match(&headers, now)?;
+        if method == Method::PATCH { patched(now, &body) } else { parse(&body) }
     })
     .await?;
     ApiResponse::done()
@@ -81,7 +73,7 @@ async fn rename(
 ) -> ApiResult {
     caller.trusted()?;
     let ClusterGroup { name: new, .. } = parse(&body)?;
-    commit_changes(&server, &caller.audit(), || Groups::read(&server.replica)?.rename(&name, &new)).await?;
+    group_changes::rename(&server, &caller, &name, &new).await?;
     ApiResponse::created(format!("{}/{}", paths::GROUPS, paths::escape(&new)))
 }
 
@@ -91,10 +83,6 @@ async fn remove(
     Path(name): Path<String>,
 ) -> ApiResult {
     caller.trusted()?;
-    // Another member may have just added one to the group.
-    server.replica.store().barrier().await.map_err(store_failed)?;
-    Groups::read(&server.replica)?.must_be_empty(&name)?;
-    let path = ObjectPath::new(&cluster_group::ClusterGroup, ProjectName::default(), &name);
-    change::delete(&server, &caller, &path).await?;
+    group_changes::remove(&server, &caller, &name).await?;
     ApiResponse::done()
 }

@@ -9,7 +9,7 @@ use axum::http::{HeaderMap, Method};
 use axum::response::{IntoResponse, Response};
 
 use crate::api::joining::ClusterMemberPost;
-use crate::api::{ApiError, ClusterMemberPut, paths};
+use crate::api::{ApiError, paths};
 use crate::http::server::query::RequestQuery;
 use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, relayed, url};
@@ -18,9 +18,9 @@ use crate::service::access::caller::Caller;
 use crate::service::cluster::groups::Groups;
 use crate::service::cluster::joining;
 use crate::service::cluster::lifecycle::LeaveReason;
-use crate::service::cluster::members::{COLLECTION, View, check_roles, editable, with_changes};
+use crate::service::cluster::member_changes;
+use crate::service::cluster::members::{COLLECTION, View, editable};
 use crate::service::cluster::removal;
-use crate::service::commit::commit_changes;
 use crate::service::objects::records;
 use crate::service::peers::forward;
 use crate::service::roles::quorum::require_quorum_without;
@@ -60,23 +60,9 @@ pub async fn replace(
     caller.trusted()?;
     let is_conditional = method == Method::PUT && headers.contains_key("if-match");
     let has_read = is_conditional && parse::<serde_json::Value>(&body).is_ok_and(|it| it.get("roles").is_some());
-    commit_changes(&server, &caller.audit(), || {
-        let object = server.replica.member(&name)?;
-        let groups = Groups::read(&server.replica)?;
-        let now = editable(&object, &groups)?;
-        check_match(&headers, &now)?;
-        let new = match method {
-            Method::PATCH => patched(&now, &body)?,
-            _ => parse(&body)?,
-        };
-        check_roles(&server.replica, &object, &new, has_read)?;
-        let (own, (mut expect, mut changes)) = groups.assign(&object, new.groups)?;
-        let spec = with_changes(&object, ClusterMemberPut { groups: own, ..new })?;
-        if spec != object.spec {
-            expect.push(records::unchanged(&object));
-            changes.push(records::revised(&object, spec, Default::default()));
-        }
-        Ok((expect, changes))
+    member_changes::replace(&server, &caller, &name, has_read, |now| {
+        check_match(&headers, now)?;
+        if method == Method::PATCH { patched(now, &body) } else { parse(&body) }
     })
     .await?;
     ApiResponse::done()

@@ -8,13 +8,11 @@ use axum::http::HeaderMap;
 use axum::routing::get;
 use axum::{Extension, Router};
 
-use crate::api::{WarningPut, WarningStatus, paths};
+use crate::api::paths;
 use crate::http::server::requests::{CollectionRequest, ObjectRequest};
 use crate::http::server::response::{ApiResponse, ApiResult, url};
-use crate::kinds::records::warning_marks::WarningMark;
-use crate::service::commit::commit_changes;
 use crate::service::server::Server;
-use crate::service::warnings::Warnings;
+use crate::service::warnings::{self, Warnings};
 use crate::service::wire::{check_match, parse};
 
 /// The routes.
@@ -42,11 +40,9 @@ async fn replace(
     body: Bytes,
 ) -> ApiResult {
     caller.trusted()?;
-    commit_changes(&server, &caller.audit(), || {
-        let warnings = Warnings::read(&server.replica)?;
-        check_match(&headers, &warnings.find(&uuid)?.status)?;
-        let WarningPut { status } = parse(&body)?;
-        warnings.mark(&uuid, (status == WarningStatus::Acknowledged).then_some(WarningMark::Acknowledged))
+    warnings::set_status(&server, &caller, &uuid, |now| {
+        check_match(&headers, now)?;
+        parse(&body)
     })
     .await?;
     ApiResponse::done()
@@ -54,7 +50,6 @@ async fn replace(
 
 async fn remove((State(server), Extension(caller), Path(uuid), _): ObjectRequest) -> ApiResult {
     caller.trusted()?;
-    let hide = || Warnings::read(&server.replica)?.mark(&uuid, Some(WarningMark::Deleted));
-    commit_changes(&server, &caller.audit(), hide).await?;
+    warnings::remove(&server, &caller, &uuid).await?;
     ApiResponse::done()
 }

@@ -8,19 +8,16 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 use serde_json::{Value, json};
 
-use crate::api::{ApiError, PlanRequest, SavePlanRequest, paths};
+use crate::api::{ApiError, paths};
 use crate::http::server::query::RequestQuery;
 use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::records::saved_plan::{EXPIRES_MS, SavedPlan, SavedWork};
-use crate::model::{Change, Object, Timestamp};
+use crate::kinds::records::saved_plan::SavedPlan;
+use crate::model::Object;
 use crate::service::access::caller::Caller;
-use crate::service::cluster::listen::MovedPorts;
-use crate::service::commit::commit_changes;
 use crate::service::events::rfc3339;
 use crate::service::objects::records;
-use crate::service::plans::apply::ApplyOptions;
-use crate::service::plans::saved::{self, file, find, make_room, own_address, records, usable};
-use crate::service::plans::{confirm, requests};
+use crate::service::plans::saved::{file, find, records, usable};
+use crate::service::plans::{confirm, saved_requests};
 use crate::service::server::Server;
 use crate::service::wire::parse;
 
@@ -57,35 +54,7 @@ async fn list(State(server): State<Arc<Server>>, Extension(caller): Extension<Ca
 /// `POST /1.0/seedbed/plans`: makes and saves a plan. The response is the plan file.
 async fn save(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
     caller.trusted()?;
-    let SavePlanRequest { request, name, title, expires_ms } = parse(&body)?;
-    // A plan with errors cannot be saved.
-    let plan = requests::planned(&server, PlanRequest { whole: false, ..request }).await?;
-    if plan.is_empty() {
-        // An empty plan is not saved.
-        return ApiResponse::of(&json!(plan));
-    }
-    let name = name.unwrap_or_else(|| uuid::Uuid::new_v4().simple().to_string().chars().take(12).collect());
-    let now = server.replica.now();
-    let lasts = i64::try_from(expires_ms.unwrap_or(EXPIRES_MS)).unwrap_or(i64::MAX);
-    let (expect, changes) = plan.write_parts();
-    let saved = SavedPlan {
-        title,
-        by: caller.audit(),
-        created_at: now,
-        expires_at: Timestamp(now.0.saturating_add(lasts)),
-        plan: json!(plan),
-        work: Some(SavedWork { expect, changes }),
-        used: None,
-    };
-    // The uid of a new record is the revision of its entry.
-    let uid = commit_changes(&server, &caller.audit(), || {
-        let (expect, mut changes) = make_room(&server.replica, &name, now)?;
-        changes.push(records::record(SavedPlan::key(&name), records::spec_of(&saved)?));
-        Ok((expect, changes))
-    })
-    .await?
-    .unwrap_or_default();
-    ApiResponse::of(&file(&server, (&name, uid), &saved)?)
+    ApiResponse::of(&saved_requests::save(&server, &caller, parse(&body)?).await?)
 }
 
 /// `GET /1.0/seedbed/plans/NAME`: the plan file.
@@ -106,11 +75,7 @@ async fn forget(
     Path(name): Path<String>,
 ) -> ApiResult {
     caller.trusted()?;
-    commit_changes(&server, &caller.audit(), || {
-        let record = find(&server.replica, &name)?;
-        Ok((vec![records::unchanged(&record)], vec![Change::Forget { key: record.key }]))
-    })
-    .await?;
+    saved_requests::forget(&server, &caller, &name).await?;
     ApiResponse::done()
 }
 
@@ -124,13 +89,7 @@ async fn apply(
 ) -> ApiResult {
     caller.trusted()?;
     let limit = confirm::limit(query.number("confirm_ms"))?;
-    let (record, saved, plan) = usable(&server, &name, &body).await?;
-    let by = caller.audit();
-    let options = ApplyOptions { by: &by, expect: None, confirm: limit };
-    let declared = own_address(&plan, &server.replica.node().name);
-    let ports = MovedPorts::open_declared(&server, declared.as_ref()).await?;
-    let outcome = saved::commit(&server, &plan, &record, saved, options).await;
-    ApiResponse::of(&MovedPorts::finish(ports, outcome).await?)
+    ApiResponse::of(&saved_requests::apply(&server, &caller, &name, &body, limit).await?)
 }
 
 /// `POST /1.0/seedbed/plans/NAME/check`: whether the apply would be refused, for instance because the file was changed.

@@ -9,16 +9,11 @@ use axum::{Extension, Router};
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::api::ApiError;
 use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::source::{SourceSpec, SourceStatus};
 use crate::model::Timestamp;
 use crate::service::access::caller::Caller;
-use crate::service::commit::commit_changes;
-use crate::service::error::store_failed;
-use crate::service::objects::records;
 use crate::service::server::Server;
-use crate::service::sources::{find, set_source_status, source_status_now};
+use crate::service::sources::{self, find, source_status_now};
 use crate::service::wire::parse;
 
 /// The routes of sources besides those of all objects.
@@ -51,13 +46,7 @@ async fn sync(
     Path(name): Path<String>,
 ) -> ApiResult {
     caller.trusted()?;
-    if find(&server.replica.store(), &name).is_err() {
-        // The source may have been added through another member just now.
-        server.replica.store().barrier().await.map_err(store_failed)?;
-        find(&server.replica.store(), &name)?;
-    }
-    let ask = |status: SourceStatus| SourceStatus { requested: status.requested + 1, ..status };
-    let status = set_source_status(&server, &name, &caller.audit(), ask).await?;
+    let status = sources::request_sync(&server, &caller, &name).await?;
     ApiResponse::of(&json!({ "requested": status.requested }))
 }
 
@@ -75,10 +64,8 @@ async fn suspend(
 ) -> ApiResult {
     caller.trusted()?;
     let SuspendRequest { until } = parse(&body)?;
-    if until <= server.replica.now() {
-        return Err(ApiError::bad_request("a source cannot be suspended until a moment that has passed"));
-    }
-    change(&server, &caller, &name, |spec| spec.suspended_until = Some(until)).await
+    sources::suspend(&server, &caller, &name, until).await?;
+    ApiResponse::done()
 }
 
 /// `POST /1.0/sources/NAME/resume`.
@@ -88,26 +75,6 @@ async fn resume(
     Path(name): Path<String>,
 ) -> ApiResult {
     caller.trusted()?;
-    change(&server, &caller, &name, |spec| spec.suspended_until = None).await
-}
-
-async fn change(
-    server: &Server,
-    caller: &Caller,
-    name: &str,
-    edit: impl Fn(&mut SourceSpec) + Send + Sync,
-) -> ApiResult {
-    commit_changes(server, &caller.audit(), || {
-        let object = find(&server.replica.store(), name)?;
-        let mut spec: SourceSpec = records::typed(&object)?;
-        edit(&mut spec);
-        let put = records::revised(
-            &object,
-            records::revalidated(&object, records::spec_of(&spec)?)?,
-            object.member_configs(),
-        );
-        Ok((vec![records::unchanged(&object)], vec![put]))
-    })
-    .await?;
+    sources::resume(&server, &caller, &name).await?;
     ApiResponse::done()
 }

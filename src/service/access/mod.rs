@@ -2,6 +2,7 @@
 
 pub mod bodies;
 pub mod caller;
+pub mod certificate_changes;
 pub mod certificate_names;
 pub mod certificates;
 pub mod client_tokens;

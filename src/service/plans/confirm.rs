@@ -4,16 +4,19 @@ use std::time::Duration;
 
 use crate::api::{ApiError, ConfirmState, LeftApply, LeftObject, PendingApply};
 use crate::kinds::records::confirmation::{
-    CONFIRM_MS_MAX, CONFIRM_MS_MIN, GIVEN_UP, IncompleteRollback, PendingConfirmation, UNCONFIRMED,
+    AppliedObjects, CONFIRM_MS_MAX, CONFIRM_MS_MIN, GIVEN_UP, IncompleteRollback, PendingConfirmation, UNCONFIRMED,
 };
 use crate::kinds::records::history::ApplyRecord;
-use crate::model::{ClusterState, Object, Revision, Timestamp, Write};
+use crate::model::{Change, ClusterState, Object, Revision, Timestamp, Write};
 use crate::plan::{Confirm, Plan, expect_no_pending};
+use crate::service::access::caller::Caller;
+use crate::service::commit::{commit_changes, commit_once};
 use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
 use crate::service::objects::records;
 use crate::service::peers::request_origin;
 use crate::service::replica::Replica;
+use crate::service::server::Server;
 
 /// Validates the time limit for a confirmation.
 pub fn limit(confirm_ms: Option<u64>) -> Result<Option<Duration>, ApiError> {
@@ -116,4 +119,49 @@ fn taken_back(replica: &Replica) -> Result<Option<Revision>, ApiError> {
     let Some(newest) = records.iter().max_by_key(|record| record.uid) else { return Ok(None) };
     let why = newest.spec.text("why");
     Ok([UNCONFIRMED, GIVEN_UP].iter().any(|said| why.starts_with(said)).then_some(newest.uid))
+}
+
+/// Confirms the pending apply, and returns it.
+///
+/// # Errors
+/// 404 when none waits, 409 over the connection that it came over.
+pub async fn confirm_pending(server: &Server, caller: &Caller) -> Result<PendingApply, ApiError> {
+    let (record, pending) = require_pending(&server.replica).await?;
+    let from = request_origin::now().map(|origin| origin.address).unwrap_or_default();
+    if !from.is_empty() && from == pending.from {
+        let text =
+            "this is the connection that the apply came over: it lives on whatever was applied; confirm over a new one";
+        return Err(ApiError::conflict(text));
+    }
+    let pending_apply = pending_apply(&server.replica, &pending)?;
+    let changes = [PendingConfirmation::key(), AppliedObjects::key()].map(|key| Change::Forget { key });
+    commit_once(server, &caller.audit(), (vec![records::unchanged(&record)], changes.to_vec())).await?;
+    Ok(pending_apply)
+}
+
+/// Has the pending apply reverted now, and returns it.
+///
+/// # Errors
+/// 404 when none waits.
+pub async fn revert_pending(server: &Server, caller: &Caller) -> Result<PendingApply, ApiError> {
+    let (record, pending) = require_pending(&server.replica).await?;
+    let pending_apply = pending_apply(&server.replica, &pending)?;
+    let given_up = PendingConfirmation { given_up_by: caller.audit(), ..pending };
+    let change = records::record(PendingConfirmation::key(), records::spec_of(&given_up)?);
+    commit_once(server, &caller.audit(), (vec![records::unchanged(&record)], vec![change])).await?;
+    Ok(pending_apply)
+}
+
+/// Dismisses the report on objects that could not be reverted.
+///
+/// # Errors
+/// 404 when there is none.
+pub async fn dismiss_report(server: &Server, caller: &Caller) -> Result<(), ApiError> {
+    commit_changes(server, &caller.audit(), || {
+        let found = server.replica.store().get(&IncompleteRollback::key()).map_err(store_failed)?;
+        let record = found.ok_or_else(|| ApiError::not_found("nothing was left of an apply that was taken back"))?;
+        Ok((vec![records::unchanged(&record)], vec![Change::Forget { key: IncompleteRollback::key() }]))
+    })
+    .await?;
+    Ok(())
 }

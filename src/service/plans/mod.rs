@@ -8,3 +8,4 @@ pub mod make;
 pub mod requests;
 pub mod resolve_drift;
 pub mod saved;
+pub mod saved_requests;

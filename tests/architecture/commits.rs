@@ -1,0 +1,32 @@
+//! `http` reads requests and writes responses; `service` decides and commits.
+
+use super::{Source, imports, planted};
+
+/// What `http` may use of `service::commit`: checks and waits, which write nothing.
+const READ_ONLY: [&str; 3] = ["host_check", "removal_check", "settle"];
+
+pub(super) fn http_commits_nothing(source: &Source) -> Vec<String> {
+    if !source.path.starts_with("src/http/") {
+        return Vec::new();
+    }
+    let committing = imports(source).into_iter().filter(|import| can_commit(&import.segments));
+    committing.map(|import| source.fault(import.at, "`http` commits: move the decision to `service`")).collect()
+}
+
+fn can_commit(path: &[String]) -> bool {
+    let has = |name: &str| path.iter().any(|segment| segment == name);
+    has("service") && (has("commit") || has("commit_once")) && !READ_ONLY.into_iter().any(has)
+}
+
+#[test]
+fn a_route_that_commits_is_caught() {
+    for (text, count) in [
+        ("use crate::service::commit::{commit_changes, submit};", 2),
+        ("use crate::service::commit;", 1),
+        ("fn f() { crate::service::commit_once(); }", 1),
+        ("use crate::service::commit::host_check::check_here;", 0),
+    ] {
+        assert_eq!(planted(http_commits_nothing, "src/http/lxd/root.rs", text), count, "{text}");
+        assert_eq!(planted(http_commits_nothing, "src/service/sources.rs", text), 0, "{text}");
+    }
+}
