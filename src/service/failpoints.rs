@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::host::AfterStep;
 
-/// A point of a join, a restore, a renumbering, or of the work on an object.
+/// A point of a join, a removal, a restore, a renumbering, or of the work on an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failpoint {
     /// The joiner has its offer and has stored nothing yet.
@@ -27,6 +27,8 @@ pub enum Failpoint {
     Seated,
     /// The leader has committed the join and has not responded yet.
     Admitted,
+    /// The leader has committed a removal, and the member is still in the Raft group.
+    RemovalCommitted,
     /// A restored database is ready beside the present one.
     RestoreStaged,
     /// It has replaced the present one, and is not open yet.
@@ -43,7 +45,7 @@ pub enum Failpoint {
 }
 
 impl Failpoint {
-    const ALL: [Self; 15] = [
+    const ALL: [Self; 16] = [
         Self::Offered,
         Self::Prepared,
         Self::Following,
@@ -53,6 +55,7 @@ impl Failpoint {
         Self::Recorded,
         Self::Seated,
         Self::Admitted,
+        Self::RemovalCommitted,
         Self::RestoreStaged,
         Self::RestoreInstalled,
         Self::RenumberNoted,
@@ -72,6 +75,7 @@ impl Failpoint {
             Self::Recorded => "join-recorded",
             Self::Seated => "join-seated",
             Self::Admitted => "join-admitted",
+            Self::RemovalCommitted => "removal-committed",
             Self::RestoreStaged => "restore-staged",
             Self::RestoreInstalled => "restore-installed",
             Self::RenumberNoted => "renumber-noted",

@@ -13,6 +13,7 @@ use crate::model::{Change, MemberId, MemberName, Object, PlacementPolicy, ReadSe
 use crate::service::access::caller::Caller;
 use crate::service::commit::commit_once;
 use crate::service::error::store_failed;
+use crate::service::failpoints::Failpoint;
 use crate::service::objects::records;
 use crate::service::peers::connections::Channel;
 use crate::service::replica::Replica;
@@ -114,6 +115,7 @@ pub async fn forget_and_renew_certificate(
 }
 
 async fn leave_raft_group(server: &Server, record: &Object) {
+    server.crash.at(Failpoint::RemovalCommitted);
     if let Err(error) = server.replica.store().remove(id_of(record)).await {
         tracing::warn!(member = %record.key.name, %error, "it is still in the Raft group; the leader's loop removes it");
     }

@@ -2,7 +2,7 @@
 
 use super::{FIRST, PATIENCE, form, furnish, get, run, says, take_token, token, wait_alone, wait_said, with_machines};
 use crate::book::Page;
-use crate::lab::{Lab, exists, wait_for};
+use crate::lab::{Lab, Node, exists, wait_for};
 use crate::lxc::ok;
 
 /// Waits until the others have a leader, and miss the third member.
@@ -122,4 +122,30 @@ fn a_removed_member_is_told_so_and_never_runs_an_old_root_after_it_has_joined_ag
         let backups = std::fs::read_dir(three.state_dir.join("backups.removed")).expect("its backups");
         assert_eq!(backups.count(), 2, "the archive and its record");
     });
+}
+
+#[test]
+fn a_removal_is_finished_although_the_leader_dies_right_after_its_commit() {
+    for force in ["", "?force=1"] {
+        with_machines(3, |lab| {
+            lab.nodes.iter_mut().for_each(|it| it.start_with(&["--host", "fake", "--crash-at", "removal-committed"]));
+            lab.nodes.iter().for_each(Node::wait_ready);
+            form(lab, 3);
+            // An election may refuse an attempt.
+            wait_for("the crash", PATIENCE, || {
+                lab.nodes[1].request("DELETE", &format!("/1.0/cluster/members/node3{force}"), None);
+                lab.nodes.iter_mut().any(|node| node.has_died())
+            });
+            for node in lab.nodes.iter_mut().filter(|node| !node.is_running()) {
+                node.start_with(&["--host", "fake"]);
+            }
+            wait_alone(&lab.nodes[2]);
+            lab.nodes[0].wait_members(2, "Online");
+            // The same machine could not join beside what is left of it, nor with a certificate whose key was lost.
+            wait_for("a new join", PATIENCE, || {
+                lab.nodes[2].run(&["cluster", "join", &token(lab, "node3")]).status.success()
+            });
+            lab.nodes[2].wait_members(3, "Online");
+        });
+    }
 }
