@@ -24,6 +24,8 @@ mod literals;
 mod pitfalls;
 #[path = "architecture/tour.rs"]
 mod tour;
+#[path = "architecture/type_names.rs"]
+mod type_names;
 
 /// A folder of `src` and what it may import of the others, bottom-up: the table of `src/lib.rs`.
 const LAYERS: &[(&str, &[&str])] = &[

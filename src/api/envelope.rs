@@ -10,7 +10,7 @@ use crate::model::Finding;
 pub struct Envelope<T> {
     /// The kind of the response.
     #[serde(rename = "type")]
-    pub kind: Kind,
+    pub kind: ResponseKind,
     /// `Success` or `Operation created`; empty for errors.
     #[serde(default)]
     pub status: String,
@@ -33,7 +33,7 @@ pub struct Envelope<T> {
 /// The kinds of responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Kind {
+pub enum ResponseKind {
     /// The request is done.
     Sync,
     /// The request continues as an operation.
@@ -46,7 +46,7 @@ impl<T> Envelope<T> {
     /// The response of a finished request.
     pub fn sync(metadata: T) -> Self {
         Self {
-            kind: Kind::Sync,
+            kind: ResponseKind::Sync,
             status: "Success".to_owned(),
             status_code: 200,
             operation: String::new(),
@@ -59,7 +59,7 @@ impl<T> Envelope<T> {
     /// The response with an operation.
     pub fn operation(path: String, metadata: T) -> Self {
         Self {
-            kind: Kind::Async,
+            kind: ResponseKind::Async,
             status: "Operation created".to_owned(),
             status_code: 100,
             operation: path,
@@ -143,7 +143,7 @@ impl ApiError {
     /// The body of the response.
     pub fn envelope(&self) -> Envelope<Value> {
         Envelope {
-            kind: Kind::Error,
+            kind: ResponseKind::Error,
             status: String::new(),
             status_code: 0,
             operation: String::new(),

@@ -37,7 +37,7 @@ pub use cluster::{
 pub use drift::{
     DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, DriftResolution, HostFinding, PendingItem, UnknownMember,
 };
-pub use envelope::{ApiError, Envelope, Kind};
+pub use envelope::{ApiError, Envelope, ResponseKind};
 pub use event::{Event, EventPosition, Lifecycle, MemberEvent, Requestor};
 pub use exec::{ControlMessage, InstanceConsolePost, InstanceExecPost, WindowSize};
 pub use image::{Image, ImageAlias, ImageAliasEntry, ImagePut, ImageUpdateSource, ImagesPost};

@@ -14,7 +14,7 @@ use super::command::{
 use super::exit::Exit;
 use super::remote::RemoteArgs;
 use super::sandbox;
-use super::screen::{Colour, Format, ListOptions, with_list_options};
+use super::screen::{ColourChoice, Format, ListOptions, with_list_options};
 use crate::kinds::storage_pool::StoragePool;
 use crate::kinds::{Kind, Resource as _};
 
@@ -47,7 +47,7 @@ pub struct Global {
     pub format: Format,
     /// When to use colours: auto, always or never
     #[arg(long, global = true, value_enum, default_value_t, hide_possible_values = true, value_name = "WHEN")]
-    pub color: Colour,
+    pub color: ColourChoice,
     /// Leave out everything but data and errors
     #[arg(short, long, global = true)]
     pub quiet: bool,

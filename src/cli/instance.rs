@@ -8,7 +8,7 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{Session, failure};
 use crate::api::{InstanceSource, Operation, OperationStatus, SourceType, paths};
-use crate::client::ApiResponse;
+use crate::client::BufferedResponse;
 use crate::host::RemoteImage;
 use crate::kinds::Resource as _;
 use crate::kinds::project::Project;
@@ -98,7 +98,7 @@ pub async fn operate(
 ///
 /// # Errors
 /// Why the operation has failed.
-pub async fn follow_operation(session: &Session, answer: &ApiResponse, doing: &str) -> Result<Operation, Failure> {
+pub async fn follow_operation(session: &Session, answer: &BufferedResponse, doing: &str) -> Result<Operation, Failure> {
     let Some(operation) = answer.operation() else {
         return Err(Failure::new(Exit::Failed, "the daemon has begun no operation").exiting(Exit::Bug));
     };

@@ -13,7 +13,7 @@ use super::remote::RemoteArgs;
 use super::screen::Screen;
 use super::status_view::{Moment, Skew, spoken};
 use crate::api::{ClusterTime, paths};
-use crate::client::{ApiResponse, Client, ClientError};
+use crate::client::{BufferedResponse, Client, ClientError};
 use crate::manifest::{self, Source};
 use crate::model::{Lack, Outdated};
 
@@ -128,7 +128,7 @@ impl Session {
     ///
     /// # Errors
     /// Why the operation failed.
-    pub async fn finish(&self, answer: &ApiResponse) -> Result<(), Failure> {
+    pub async fn finish(&self, answer: &BufferedResponse) -> Result<(), Failure> {
         match answer.operation() {
             Some(operation) => self.client.wait(&operation).await.map(|_| ()).map_err(failure),
             None => Ok(()),

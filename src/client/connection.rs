@@ -65,7 +65,7 @@ pub(super) enum Target {
     Https { address: String, name: ServerName<'static>, config: Arc<rustls::ClientConfig> },
 }
 
-pub(super) struct Connections {
+pub(super) struct ConnectionPool {
     target: Target,
     idle: Mutex<Vec<Idle>>,
 }
@@ -78,7 +78,7 @@ struct Idle {
 
 /// A complete response.
 #[derive(Debug)]
-pub struct ApiResponse {
+pub struct BufferedResponse {
     /// The HTTP status.
     pub status: StatusCode,
     /// The headers, such as `ETag` and `Location`.
@@ -88,7 +88,7 @@ pub struct ApiResponse {
     target: String,
 }
 
-impl ApiResponse {
+impl BufferedResponse {
     /// The metadata in the envelope.
     ///
     /// # Errors
@@ -132,7 +132,7 @@ impl ApiResponse {
     }
 }
 
-impl Connections {
+impl ConnectionPool {
     pub(super) fn new(target: Target) -> Self {
         Self { target, idle: Mutex::new(Vec::new()) }
     }
@@ -145,7 +145,7 @@ impl Connections {
     }
 
     /// Sends a request and reads the complete response.
-    pub(super) async fn exchange(&self, request: Request<Body>) -> Result<ApiResponse, ClientError> {
+    pub(super) async fn exchange(&self, request: Request<Body>) -> Result<BufferedResponse, ClientError> {
         let (sender, response) = self.send(request).boxed().await?;
         let answer = self.whole(response).await?;
         self.put_idle(sender);
@@ -153,10 +153,10 @@ impl Connections {
     }
 
     /// Reads a response to its end.
-    pub(super) async fn whole(&self, response: Response<Incoming>) -> Result<ApiResponse, ClientError> {
+    pub(super) async fn whole(&self, response: Response<Incoming>) -> Result<BufferedResponse, ClientError> {
         let (head, body) = response.into_parts();
         let body = body.collect().await.map_err(|error| self.broken(&error))?.to_bytes();
-        Ok(ApiResponse { status: head.status, headers: head.headers, body, target: self.to_string() })
+        Ok(BufferedResponse { status: head.status, headers: head.headers, body, target: self.to_string() })
     }
 
     /// Sends a request and returns the response before its body, which may also switch to another protocol.
@@ -255,7 +255,7 @@ impl Connections {
     }
 }
 
-impl fmt::Display for Connections {
+impl fmt::Display for ConnectionPool {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.target {
             Target::Unix(path) => write!(f, "the daemon at `{}`", path.display()),
@@ -335,7 +335,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("unix.socket");
         let server = tokio::spawn(serve_one_each(UnixListener::bind(&path).expect("a socket")));
-        let connections = Connections::new(Target::Unix(path));
+        let connections = ConnectionPool::new(Target::Unix(path));
         let ask = |method: Method| {
             let request = Request::builder().method(method).uri("/1.0").body(body(Bytes::new())).expect("a request");
             connections.exchange(request)

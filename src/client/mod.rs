@@ -21,7 +21,7 @@ use serde::de::DeserializeOwned;
 
 pub use body_reader::BodyReader;
 pub use calls::{Force, Waited};
-pub use connection::{ApiResponse, Body, body, detect_dead_peer, reader_body};
+pub use connection::{Body, BufferedResponse, body, detect_dead_peer, reader_body};
 pub use download::{DownloadError, Downloader};
 pub use error::ClientError;
 pub use external::{ExternalServer, ExternalServerError};
@@ -30,12 +30,12 @@ pub use tls::{Identity, der_of, fetch_certificate, fingerprint, pem_of};
 use crate::api::{Socket, client_socket, paths, websocket_accept, websocket_key};
 use crate::model::Outdated;
 
-use connection::{Connections, Target};
+use connection::{ConnectionPool, Target};
 
 /// The client of one daemon. It has a pool of connections, which clones share.
 #[derive(Clone)]
 pub struct Client {
-    connections: Arc<Connections>,
+    connections: Arc<ConnectionPool>,
     timeout: Option<Duration>,
     listener: Option<Listener>,
 }
@@ -46,7 +46,7 @@ type Listener = Arc<dyn Fn(Option<Outdated>) + Send + Sync>;
 impl Client {
     /// A client for the daemon on this socket.
     pub fn unix(path: impl Into<PathBuf>) -> Self {
-        Self { connections: Arc::new(Connections::new(Target::Unix(path.into()))), timeout: None, listener: None }
+        Self { connections: Arc::new(ConnectionPool::new(Target::Unix(path.into()))), timeout: None, listener: None }
     }
 
     /// A client for the daemon at `host:port`, which must present exactly this certificate (PEM).
@@ -56,7 +56,7 @@ impl Client {
     pub fn https(address: &str, pinned: &str, identity: Option<&Identity>) -> Result<Self, ClientError> {
         let config = tls::client_config(pinned, identity)?;
         let target = Target::Https { address: address.to_owned(), name: tls::server_name(address), config };
-        Ok(Self { connections: Arc::new(Connections::new(target)), timeout: None, listener: None })
+        Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None })
     }
 
     /// A client for the member at `host:port`, which must present exactly its own certificate (PEM), not the shared
@@ -67,7 +67,7 @@ impl Client {
     pub fn to_member(address: &str, own: &str, identity: &Identity) -> Result<Self, ClientError> {
         let config = tls::client_config(own, Some(identity))?;
         let target = Target::Https { address: address.to_owned(), name: tls::member_name(), config };
-        Ok(Self { connections: Arc::new(Connections::new(target)), timeout: None, listener: None })
+        Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None })
     }
 
     /// The same client with a time limit for every response.
@@ -121,7 +121,7 @@ impl Client {
 
     /// Sends a request and returns the complete response. Errors of the API are errors here.
     #[expect(clippy::missing_errors_doc, reason = "see `get`")]
-    pub async fn send(&self, method: Method, path: &str, body: Bytes) -> Result<ApiResponse, ClientError> {
+    pub async fn send(&self, method: Method, path: &str, body: Bytes) -> Result<BufferedResponse, ClientError> {
         self.send_matching(method, path, body, None).await
     }
 
@@ -133,7 +133,7 @@ impl Client {
         path: &str,
         body: Bytes,
         etag: Option<&str>,
-    ) -> Result<ApiResponse, ClientError> {
+    ) -> Result<BufferedResponse, ClientError> {
         let mut request = hyper::Request::builder().method(method).uri(path);
         request = request.header("content-type", "application/json");
         if let Some(etag) = etag {
@@ -148,7 +148,7 @@ impl Client {
 
     /// Sends a raw request and returns the complete response, whatever its status.
     #[expect(clippy::missing_errors_doc, reason = "see `get`")]
-    pub async fn exchange(&self, request: hyper::Request<Body>) -> Result<ApiResponse, ClientError> {
+    pub async fn exchange(&self, request: hyper::Request<Body>) -> Result<BufferedResponse, ClientError> {
         let answer = match self.timeout {
             None => self.connections.exchange(request).await,
             Some(limit) => match tokio::time::timeout(limit, self.connections.exchange(request)).await {
@@ -165,7 +165,7 @@ impl Client {
     /// Sends a raw request, whose body may be a stream, and returns the complete response. Errors of the API are errors
     /// here.
     #[expect(clippy::missing_errors_doc, reason = "see `get`")]
-    pub async fn upload(&self, request: hyper::Request<Body>) -> Result<ApiResponse, ClientError> {
+    pub async fn upload(&self, request: hyper::Request<Body>) -> Result<BufferedResponse, ClientError> {
         self.exchange(request).await?.checked()
     }
 

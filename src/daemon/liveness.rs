@@ -15,7 +15,7 @@ use crate::model::{
     Config, Key, Lack, LivenessReport, LogTrouble, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX,
     millis,
 };
-use crate::reconcile::Roster;
+use crate::reconcile::MemberSet;
 use crate::service::{Channel, HeardReport, LocalMember, Server};
 use crate::store::{Freshness, Leadership, PeerStatus, StoreError};
 
@@ -41,8 +41,8 @@ pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::R
         } else {
             told.clear();
             match follow(&server, &node, &now, &mut heard).await {
-                removal_check::Found::Removed => return,
-                removal_check::Found::Nothing => ASK_AGAIN,
+                removal_check::RemovalStatus::Removed => return,
+                removal_check::RemovalStatus::Nothing => ASK_AGAIN,
             }
         };
         tokio::select! {
@@ -61,7 +61,7 @@ async fn follow(
     node: &Arc<LocalMember>,
     leadership: &Leadership,
     heard: &mut Option<String>,
-) -> removal_check::Found {
+) -> removal_check::RemovalStatus {
     let leader = leadership.leader.as_ref().map(|leader| &leader.address);
     if let Some(leader) = leader.filter(|leader| heard.as_ref() != Some(*leader))
         && ask(server, leader).await
@@ -73,7 +73,7 @@ async fn follow(
             *heard = None;
             removal_check::look(server, node, age.unwrap_or(open_for)).await
         }
-        Freshness { .. } => removal_check::Found::Nothing,
+        Freshness { .. } => removal_check::RemovalStatus::Nothing,
     }
 }
 
@@ -138,7 +138,7 @@ fn roll(
 ) -> Result<Option<LivenessReport>, StoreError> {
     // This is read before the roster, in which a member that was never heard has been silent for at least this time.
     let leading_ms = millis(leadership.since.elapsed());
-    let Some(roster) = Roster::read(&node.store, leadership, &Config::default())? else { return Ok(None) };
+    let Some(roster) = MemberSet::read(&node.store, leadership, &Config::default())? else { return Ok(None) };
     let before = server.replica.liveness_report.borrow().clone();
     let age_ms = millis(before.at.elapsed());
     let mut members = roster.seen();

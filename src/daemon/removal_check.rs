@@ -15,7 +15,7 @@ const ASK_LIMIT: Duration = Duration::from_secs(1);
 
 /// The result of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum RemovalStatus {
     /// Nothing is known: the leader or this member may be cut off.
     Nothing,
     /// It was removed, and is about to become standalone.
@@ -23,12 +23,12 @@ pub enum Found {
 }
 
 /// Checks whether this member was removed, when it has heard no leader for some time.
-pub async fn look(server: &Arc<Server>, node: &Arc<LocalMember>, silent: Duration) -> Found {
+pub async fn look(server: &Arc<Server>, node: &Arc<LocalMember>, silent: Duration) -> RemovalStatus {
     if silent < PATIENCE {
-        return Found::Nothing;
+        return RemovalStatus::Nothing;
     }
     if !server.replica.is_clustered().unwrap_or(false) || !was_removed(server, node).await {
-        return Found::Nothing;
+        return RemovalStatus::Nothing;
     }
     tracing::error!(member = %node.name, "this member was removed from its cluster while it was away: it leaves");
     let server = Arc::clone(server);
@@ -38,7 +38,7 @@ pub async fn look(server: &Arc<Server>, node: &Arc<LocalMember>, silent: Duratio
             tracing::error!(error = %error.message, "cannot stand alone; restart the daemon");
         }
     });
-    Found::Removed
+    RemovalStatus::Removed
 }
 
 /// Whether a member that knows the leader says so. It answers with its own certificate, which no other server has.

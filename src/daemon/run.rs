@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::context::DaemonContext;
 use super::error::DaemonError;
 use super::form::join_journal::Prepared;
-use super::form::{self, Lifecycle};
+use super::form::{self, DaemonLifecycle};
 use super::images::{ClusterImages, OtherMembers};
 use super::options::{DaemonOptions, HostChoice};
 use super::peer_runtime::PeerRuntime;
@@ -171,7 +171,7 @@ impl Daemon {
             environment: machine::environment(),
             crash: options.crash,
             recovery: Arc::new(recovery::Control { daemon: Arc::clone(&daemon), server: server.clone() }),
-            lifecycle: Arc::new(Lifecycle::new(lifecycle, server.clone())),
+            lifecycle: Arc::new(DaemonLifecycle::new(lifecycle, server.clone())),
         });
         Self::serve(daemon, server, options.group.as_deref()).await
     }

@@ -10,7 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 
 use crate::api::internal;
-use crate::client::{ApiResponse, Body, ClientError, body, reader_body};
+use crate::client::{Body, BufferedResponse, ClientError, body, reader_body};
 use crate::http::{SNAPSHOT, TO};
 use crate::service::{Channel, Peers};
 use crate::store::{BoxFuture, Peer, Rpc, Transport, TransportError};
@@ -95,7 +95,7 @@ async fn open(path: &Path) -> Result<Body, TransportError> {
     file.map(reader_body).map_err(|cause| TransportError::Failed(format!("cannot read `{}`: {cause}", path.display())))
 }
 
-fn text_of(answer: &ApiResponse) -> String {
+fn text_of(answer: &BufferedResponse) -> String {
     let envelope: Option<serde_json::Value> = serde_json::from_slice(&answer.body).ok();
     let text = envelope.and_then(|envelope| Some(envelope.get("error")?.as_str()?.to_owned()));
     text.unwrap_or_else(|| format!("HTTP status {}", answer.status.as_u16()))

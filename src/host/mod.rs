@@ -38,9 +38,10 @@ pub use clock::Clock;
 pub use cluster_clock::ClusterClock;
 pub use containers::{
     Account, Bandwidth, ContainerAsk, ContainerEntry, ContainerLog, ContainerMedium, ContainerSeen, ContainerState,
-    ContainerStep, Containers, Cpus, Device, DeviceChanges, Disk, DiskSource, Ending, Endpoint, Engine, ExecAsk,
-    Execution, ExecutionControl, FileAttributes, FoundContent, FoundFile, IdRange, LimitError, Limits, Memory,
-    MemoryUse, NewContent, NewFile, Nic, NoProxyAddress, Power, Protocol, Proxy, ProxyAddress, ProxyMode, TerminalSize,
+    ContainerStep, Containers, Cpus, Device, DeviceChanges, Disk, DiskSource, Ending, Engine, ExecAsk, Execution,
+    ExecutionControl, FileAttributes, FoundContent, FoundFile, IdRange, LimitError, Limits, Memory, MemoryUse,
+    NewContent, NewFile, Nic, NoProxyAddress, Power, Protocol, Proxy, ProxyAddress, ProxyMode, ProxySocket,
+    TerminalSize,
 };
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;
@@ -54,8 +55,8 @@ pub use link::{Counters, Lease, Link, LinkAddress, Mac, MacError, Reach, Reserva
 pub use locks::{Held, Locks};
 pub use metadata::{MetadataFile, MetadataFiles, metadata_of};
 pub use network::{
-    BridgeAsk, BridgeFacts, BridgeMedium, BridgeSeen, BridgeStep, Dhcp4, Dns, FamilyRules, Filter, Mode6, Nat, Network,
-    Rules, Serve4, Serve6, Service, ServiceState,
+    BridgeAsk, BridgeFacts, BridgeMedium, BridgeSeen, BridgeStep, Dhcp4, Dns, FamilyRules, Filter, HostNetwork, Mode6,
+    Nat, Rules, Serve4, Serve6, Service, ServiceState,
 };
 #[cfg(test)]
 pub(crate) use skip::skip;
@@ -101,7 +102,7 @@ pub struct Host {
     /// Its containers.
     pub containers: Arc<dyn Containers>,
     /// Its networks.
-    pub network: Arc<dyn Network>,
+    pub network: Arc<dyn HostNetwork>,
     /// Its hardware.
     pub hardware: Arc<dyn Hardware>,
     /// Its time.

@@ -11,7 +11,7 @@ use super::{Disturbance, HostFuture, Unfit};
 use crate::model::Revision;
 
 /// The networks of one machine.
-pub trait Network: Send + Sync {
+pub trait HostNetwork: Send + Sync {
     /// The state of a bridge, compared with `bridge`; `None` when nothing of this name exists.
     fn look<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<BridgeSeen>>;
 

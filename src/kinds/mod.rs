@@ -36,10 +36,10 @@ pub use registry::effective_project::{effective_key, has_feature};
 pub use registry::resolve::{effective_key_of, inputs_of, is_local, local_of};
 pub use registry::seeded_rng::SeededRng;
 pub use registry::{
-    ActOutcome, Actuator, AnyActuator, Column, Completion, Export, Form, Handling, Input, InputContent, Inputs, Intent,
-    Kind, KindNames, Local, MemberAddress, Need, Notice, ObjectChange, OtherObjects, Parent, Problem, Prune, Rename,
-    Requirements, Resource, Rng, Routes, Scope, Spot, StartOrder, Strength, Texts, TypedSpec, UnknownFields,
-    ValueChange, Variants, Work, lenient, unless_held,
+    ActOutcome, Actuator, AnyActuator, CellFormat, Column, Completion, ContentInput, Export, Handling, InputContent,
+    Inputs, Intent, Kind, KindNames, Local, MemberAddress, Need, Notice, ObjectChange, OtherObjects, Parent, Problem,
+    Prune, Rename, Requirements, Resource, Rng, Routes, Scope, Spot, StartOrder, Strength, Texts, TypedSpec,
+    UnknownFields, ValueChange, Variants, Work, lenient, unless_held,
 };
 
 use crate::model::{Key, ProjectName, Spec};
@@ -48,7 +48,7 @@ use crate::model::{Key, ProjectName, Spec};
 static BUILT_IN: &[&dyn Kind] = &[
     &member::Members,
     &cluster_group::ClusterGroup,
-    &server::Server,
+    &server::ServerKind,
     &project::Project,
     &storage_pool::StoragePool,
     &storage_volume::StorageVolume,
@@ -57,7 +57,7 @@ static BUILT_IN: &[&dyn Kind] = &[
     &image::Image,
     &remote_image::DeclaredImage,
     &instance::Instance,
-    &source::Source,
+    &source::SourceKind,
     &certificate::Certificate,
     &token::Token,
     &hold::Hold,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use ignore::WalkBuilder;
 use parking_lot::Mutex;
 
-use super::loaded::Limits;
+use super::loaded::InputLimits;
 use super::regular::{open_regular, open_regular_below, stray};
 use super::source::Source;
 use super::yaml::encoding::decode;
@@ -168,7 +168,7 @@ impl Sources {
         self.bytes += source.text.len();
         self.sources.push(source);
         if self.is_too_large() {
-            let message = format!("these files contain more than {} MiB", Limits::default().set_bytes_max >> 20);
+            let message = format!("these files contain more than {} MiB", InputLimits::default().set_bytes_max >> 20);
             let finding = Finding::error("SB108", message);
             let help = "the rest was not read: split the set, or use --each when its files are sets of their own";
             self.findings.push(finding.helping(help));
@@ -176,7 +176,7 @@ impl Sources {
     }
 
     fn is_too_large(&self) -> bool {
-        self.bytes > Limits::default().set_bytes_max
+        self.bytes > InputLimits::default().set_bytes_max
     }
 }
 
@@ -211,7 +211,7 @@ pub fn read_bounded(from: impl Read) -> io::Result<Vec<u8>> {
 
 // With a known size, the text is read without reallocations.
 fn read_sized(from: impl Read, size: u64) -> io::Result<Vec<u8>> {
-    let bytes_max = Limits::default().source_bytes_max;
+    let bytes_max = InputLimits::default().source_bytes_max;
     let mut bytes = Vec::with_capacity(usize::try_from(size).unwrap_or(bytes_max).min(bytes_max) + 1);
     from.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;
     if bytes.len() > bytes_max {

@@ -2,7 +2,7 @@
 
 use super::dialect::Dialect;
 use super::lint::suppress::SuppressedFinding;
-use super::set::cluster::Cluster;
+use super::set::cluster::DeclaredCluster;
 use crate::model::{Desired, Finding, Timestamp};
 
 /// The result of loading a set of sources.
@@ -11,7 +11,7 @@ pub struct Loaded {
     /// The declared objects. Valid only if [`is_usable`](Self::is_usable).
     pub desired: Desired,
     /// The `cluster:` section; a set has at most one.
-    pub cluster: Option<Cluster>,
+    pub cluster: Option<DeclaredCluster>,
     /// All findings, ordered by source and line.
     pub findings: Vec<Finding>,
     /// The suppressed findings, which are not among `findings`.
@@ -39,7 +39,7 @@ pub struct Options {
     /// The dialect of the set.
     pub dialect: Dialect,
     /// Limits against exhaustion of memory.
-    pub limits: Limits,
+    pub limits: InputLimits,
     /// Whether only the findings are needed. Then the desired state stays empty and needs no memory.
     pub only_findings: bool,
     /// The current time, for the expiry of join tokens. `None` skips that check.
@@ -48,7 +48,7 @@ pub struct Options {
 
 /// Limits against inputs that exhaust memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits {
+pub struct InputLimits {
     /// The maximum size of one source, in bytes.
     pub source_bytes_max: usize,
     /// The maximum number of values in one source, including those that aliases repeat.
@@ -63,7 +63,7 @@ pub struct Limits {
     pub batch_bytes_max: usize,
 }
 
-impl Default for Limits {
+impl Default for InputLimits {
     fn default() -> Self {
         Self {
             source_bytes_max: 16 << 20,

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 
 use super::lint::placeholder::is_placeholder;
-use super::set::cluster::Section;
+use super::set::cluster::ClusterNode;
 use crate::kinds::token::admits;
 use crate::model::{Finding, Secret, Timestamp};
 
@@ -23,7 +23,7 @@ struct Token {
 }
 
 /// The problems of a section's token. Its secret is never shown.
-pub(super) fn check(section: &Section<'_>, now: Option<Timestamp>) -> Vec<Finding> {
+pub(super) fn check(section: &ClusterNode<'_>, now: Option<Timestamp>) -> Vec<Finding> {
     let text = section.cluster.cluster_token.as_ref().map(Secret::reveal).map(str::trim).unwrap_or_default();
     if text.is_empty() || is_placeholder(text) {
         return Vec::new();

@@ -17,7 +17,7 @@ use super::spec::Spec;
 pub struct Desired {
     /// The declared objects. The server configuration and the members are objects too.
     #[serde(with = "as_list")]
-    #[schemars(with = "Vec<as_list::Entry>")]
+    #[schemars(with = "Vec<as_list::DeclaredEntry>")]
     pub objects: BTreeMap<Key, Declared>,
 }
 
@@ -108,7 +108,8 @@ mod as_list {
     }
 
     #[derive(Deserialize, schemars::JsonSchema)]
-    pub struct Entry {
+    #[schemars(rename = "Entry")]
+    pub struct DeclaredEntry {
         key: Key,
         #[serde(flatten)]
         declared: Declared,
@@ -120,7 +121,7 @@ mod as_list {
     }
 
     pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeMap<Key, Declared>, D::Error> {
-        let list = Vec::<Entry>::deserialize(from)?;
+        let list = Vec::<DeclaredEntry>::deserialize(from)?;
         Ok(list.into_iter().map(|entry| (entry.key, entry.declared)).collect())
     }
 }

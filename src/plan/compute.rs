@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::change::{Action, Impact, PlannedChange};
 use super::context::{Context, PlanInput};
 use super::diff::implied::{expand, explicit};
-use super::diff::object::{Outcome, change};
+use super::diff::object::{DiffOutcome, change};
 use super::diff::projected::Projected;
 use super::impact::liveness::offline;
 use super::projects;
@@ -19,7 +19,7 @@ use super::rules::preconditions::Preconditions;
 use super::rules::prune::{Pruned, prune};
 use super::rules::references;
 use crate::kinds::hold::Hold;
-use crate::kinds::source::Source;
+use crate::kinds::source::SourceKind;
 use crate::kinds::{self, Resource as _, Rng, variant};
 use crate::model::{Change, ClusterState, Declared, Desired, Expect, Finding, Key, PlacementPolicy, Severity};
 
@@ -120,10 +120,10 @@ fn compare(input: &PlanInput<'_>, findings: &mut Vec<Finding>, rng: &mut dyn Rng
     for key in order(input.wanted) {
         let declared = &input.wanted[&key];
         match change(&key, declared, input, &mut projected, rng) {
-            Ok(Outcome::Changed(planned, change)) => changes.push((*planned, *change)),
-            Ok(Outcome::Unchanged) => unchanged += 1,
-            Ok(Outcome::Noted(finding)) => findings.push(finding),
-            Ok(Outcome::Refused(planned, problems)) => {
+            Ok(DiffOutcome::Changed(planned, change)) => changes.push((*planned, *change)),
+            Ok(DiffOutcome::Unchanged) => unchanged += 1,
+            Ok(DiffOutcome::Noted(finding)) => findings.push(finding),
+            Ok(DiffOutcome::Refused(planned, problems)) => {
                 refused.push((changes.len(), with_errors(*planned, &problems)));
                 findings.extend(problems);
             }
@@ -196,7 +196,7 @@ fn preconditions(input: &PlanInput<'_>, changes: &[(PlannedChange, Change)]) -> 
     }
     // Deleting the source at the same time would leave its objects with an owner that does not exist.
     if let Some(source) = input.context.source().filter(|_| !changes.is_empty()) {
-        preconditions.refer(&Source::key(source));
+        preconditions.refer(&SourceKind::key(source));
     }
     preconditions.expect()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::scheduler::{Cluster, Load, Request, candidates, choose};
+use super::scheduler::{Load, Request, SchedulerInput, candidates, choose};
 use crate::kinds::Requirements;
 use crate::model::{
     Assignment, ClusterState, Condition, Config, Generation, Key, Liveness, MemberName, Object, Placement,
@@ -41,7 +41,7 @@ pub fn further_copies(
 ) -> BTreeSet<MemberName> {
     let joined = state.members();
     let members = if joined.is_empty() { vec![here.clone()] } else { joined };
-    let cluster = Cluster { state, members: &members, liveness, here };
+    let cluster = SchedulerInput { state, members: &members, liveness, here };
     let placing =
         Request { policy, named: BTreeSet::new(), stored: Some(object), requirements: Requirements::default() };
     // It has one member in any case.

@@ -12,7 +12,7 @@ use crate::model::{
 
 /// A cluster, or a part of it, as a manifest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Export {
+pub struct ExportedManifest {
     /// The declarations.
     pub desired: Desired,
     /// Whether the cluster is formed. A standalone server declares its own keys without a member's name.
@@ -23,11 +23,11 @@ pub struct Export {
 
 /// Exports the declarable part of the state. Values that the system has chosen, secrets and objects that are being
 /// removed are left out.
-pub fn export(state: &ClusterState) -> Export {
+pub fn export(state: &ClusterState) -> ExportedManifest {
     let is_clustered = state
         .get(&Key::membership())
         .is_some_and(|record| record.spec.0.get("enabled").is_some_and(|flag| flag == true));
-    let mut export = Export { is_clustered, ..Export::default() };
+    let mut export = ExportedManifest { is_clustered, ..ExportedManifest::default() };
     for object in state.objects.values().filter(|object| object.phase != Phase::Deleting) {
         if !kinds::of(&object.key).is_some_and(|kind| is_declared(kind, is_clustered)) {
             continue;

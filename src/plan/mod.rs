@@ -61,7 +61,7 @@ pub use copies::{copies, further_copies};
 pub use diff::declared::{ComparedField, adopted, compared_fields};
 pub use digest::seed_of;
 pub use drift::{drift, last_desired_of};
-pub use export::{Export, export};
+pub use export::{ExportedManifest, export};
 pub use impact::lockout::CUT_OFF;
 pub use render::{RenderOptions, Style};
 pub use report::{OfflineMember, Plan, Summary};

@@ -18,7 +18,7 @@ use crate::kinds::hold::{self, Hold};
 use crate::kinds::instance::InstanceSpec;
 use crate::kinds::project::Project;
 use crate::kinds::records::maintenance::Evacuation;
-use crate::kinds::source::Source;
+use crate::kinds::source::SourceKind;
 use crate::kinds::{self, Kind, Resource as _, Scope, Strength, effective_key};
 use crate::model::{
     Claim, Config, Declared, Desired, Key, KindName, Object, PartialState, PlacementPolicy, ProjectName, ReadSet, Spec,
@@ -28,7 +28,7 @@ use crate::model::{
 pub fn of_plan(desired: &Desired, mode: Mode, claim: &Claim, known: &PartialState) -> ReadSet {
     let mut reads = of_comparison(desired);
     if let Some(source) = &claim.source {
-        reads.keys.insert(Source::key(source));
+        reads.keys.insert(SourceKind::key(source));
         if claim.prune.is_some() {
             of_pruning(&mut reads, source, known);
         }

@@ -14,7 +14,7 @@ use crate::model::{Assignment, ClusterState, Key, KindName, Liveness, MemberName
 
 /// The cluster that objects are placed in.
 #[derive(Clone, Copy)]
-pub struct Cluster<'a> {
+pub struct SchedulerInput<'a> {
     /// What is stored of its members, of their groups, and of the kind that is placed.
     pub state: &'a ClusterState,
     /// The members that have joined.
@@ -39,7 +39,7 @@ pub struct Request<'a> {
 
 /// A member as the scheduler sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Candidate {
+pub struct PlacementCandidate {
     /// Its name.
     pub name: MemberName,
     /// `x86_64` and the like.
@@ -73,14 +73,14 @@ impl Load {
 }
 
 /// The members of a cluster as candidates for an object of a kind; `load` is what the plan has placed so far.
-pub fn candidates(kind: &KindName, cluster: Cluster<'_>, load: &Load) -> Vec<Candidate> {
+pub fn candidates(kind: &KindName, cluster: SchedulerInput<'_>, load: &Load) -> Vec<PlacementCandidate> {
     let stored = stored_load(kind, cluster.state);
     let groups: Vec<&Object> = cluster.state.of_kind(ClusterGroup::KIND).collect();
     let moves = crate::kinds::find(kind.as_str()).is_some_and(|kind| kind.placement_policy() == PlacementPolicy::One);
     let candidate = |name: &MemberName| {
         let record = cluster.state.get(&Key::member(name)).and_then(|record| record.spec.read::<Member>().ok());
         let record = record.unwrap_or_default();
-        Candidate {
+        PlacementCandidate {
             name: name.clone(),
             scheduling: record.scheduling(),
             groups: record.groups_or_default().into_iter().chain(naming(groups.iter().copied(), name)).collect(),
@@ -116,7 +116,7 @@ fn stored_load<'a>(kind: &'a KindName, state: &'a ClusterState) -> BTreeMap<&'a 
 ///
 /// # Errors
 /// Why no member can take it, member by member.
-pub fn choose(request: &Request<'_>, candidates: &[Candidate]) -> Result<BTreeSet<MemberName>, String> {
+pub fn choose(request: &Request<'_>, candidates: &[PlacementCandidate]) -> Result<BTreeSet<MemberName>, String> {
     let copies_min = request.policy.copies_min();
     let named = &request.named;
     if let Some(unknown) = named.iter().find(|member| candidates.iter().all(|candidate| candidate.name != **member)) {
@@ -144,7 +144,7 @@ pub fn choose(request: &Request<'_>, candidates: &[Candidate]) -> Result<BTreeSe
         // Its data is gone. To create it again elsewhere would hide the loss, so a person has to name a member.
         return Ok(chosen);
     }
-    let mut eligible: Vec<&Candidate> = candidates
+    let mut eligible: Vec<&PlacementCandidate> = candidates
         .iter()
         .filter(|candidate| !chosen.contains(&candidate.name) && refusal(candidate, &request.requirements).is_none())
         .collect();
@@ -156,8 +156,8 @@ pub fn choose(request: &Request<'_>, candidates: &[Candidate]) -> Result<BTreeSe
 }
 
 /// Why a member does not accept an object that does not name it.
-fn refusal(candidate: &Candidate, requirements: &Requirements) -> Option<String> {
-    let Candidate { groups, scheduling, is_reachable, .. } = candidate;
+fn refusal(candidate: &PlacementCandidate, requirements: &Requirements) -> Option<String> {
+    let PlacementCandidate { groups, scheduling, is_reachable, .. } = candidate;
     if !is_reachable {
         return Some("does not answer".to_owned());
     }
@@ -179,7 +179,7 @@ fn refusal(candidate: &Candidate, requirements: &Requirements) -> Option<String>
 }
 
 /// Why a member cannot have the object at all, whoever names it. One that has not said what it is may.
-fn misfit(candidate: &Candidate, requirements: &Requirements) -> Option<String> {
+fn misfit(candidate: &PlacementCandidate, requirements: &Requirements) -> Option<String> {
     if requirements.with_volumes.as_ref().is_some_and(|members| !members.contains(&candidate.name)) {
         return Some("does not have its volumes".to_owned());
     }
@@ -188,8 +188,9 @@ fn misfit(candidate: &Candidate, requirements: &Requirements) -> Option<String> 
     Some(format!("has the architecture {architecture}, not {wanted}"))
 }
 
-fn told(candidates: &[Candidate], requirements: &Requirements) -> String {
-    let reason = |candidate: &Candidate| Some(format!("{} {}", candidate.name, refusal(candidate, requirements)?));
+fn told(candidates: &[PlacementCandidate], requirements: &Requirements) -> String {
+    let reason =
+        |candidate: &PlacementCandidate| Some(format!("{} {}", candidate.name, refusal(candidate, requirements)?));
     let reasons: Vec<String> = candidates.iter().filter_map(reason).collect();
     format!("no member can take it: {}", reasons.join("; "))
 }
@@ -203,8 +204,8 @@ mod tests {
     use super::*;
     use crate::model::{Condition, Config, Generation, Placement, PlacementPhase, Timestamp};
 
-    fn candidate(name: &str, load: usize) -> Candidate {
-        Candidate {
+    fn candidate(name: &str, load: usize) -> PlacementCandidate {
+        PlacementCandidate {
             name: name.into(),
             architecture: "x86_64".to_owned(),
             groups: BTreeSet::from(["default".to_owned()]),
@@ -233,7 +234,7 @@ mod tests {
         Object { placements, ..Object::blank(Key::new("instance", "web1")) }
     }
 
-    fn chosen(request: &Request<'_>, candidates: &[Candidate]) -> Vec<String> {
+    fn chosen(request: &Request<'_>, candidates: &[PlacementCandidate]) -> Vec<String> {
         let chosen = choose(request, candidates).expect("somebody takes it");
         chosen.into_iter().map(|member| member.0).collect()
     }
@@ -265,10 +266,10 @@ mod tests {
 
     #[test]
     fn members_that_cannot_or_do_not_want_it_are_left_out_and_each_says_why() {
-        let silent = Candidate { is_reachable: false, ..candidate("a", 0) };
-        let manual = Candidate { scheduling: Scheduling::Manual, ..candidate("b", 0) };
-        let group = Candidate { scheduling: Scheduling::Group, ..candidate("c", 0) };
-        let other = Candidate { architecture: "aarch64".to_owned(), ..candidate("d", 0) };
+        let silent = PlacementCandidate { is_reachable: false, ..candidate("a", 0) };
+        let manual = PlacementCandidate { scheduling: Scheduling::Manual, ..candidate("b", 0) };
+        let group = PlacementCandidate { scheduling: Scheduling::Group, ..candidate("c", 0) };
+        let other = PlacementCandidate { architecture: "aarch64".to_owned(), ..candidate("d", 0) };
         let architecture = Some("x86_64".to_owned());
         let requirements = Requirements { architecture, ..Requirements::default() };
         let members = [silent, manual, group, other];

@@ -6,14 +6,14 @@ use crate::kinds::{ActOutcome, Intent};
 use crate::model::Config;
 
 /// A finished attempt.
-pub(super) struct Ended {
+pub(super) struct FinishedAttempt {
     pub task: Task,
     pub outcome: ActOutcome,
     pub took_ms: u64,
 }
 
 /// Runs one attempt.
-pub(super) async fn attempt(host: Host, task: Task, context: StepContext) -> Ended {
+pub(super) async fn attempt(host: Host, task: Task, context: StepContext) -> FinishedAttempt {
     let begun = host.clock.now();
     let outcome = match task.actor {
         Actor::Node(node) if task.left.is_some() => match node.dry_run(&host, &task.work).await {
@@ -28,7 +28,7 @@ pub(super) async fn attempt(host: Host, task: Task, context: StepContext) -> End
         },
         Actor::Unknown => ActOutcome::Failed(unknown_kind(&task)),
     };
-    Ended { took_ms: host.clock.now().since_ms(begun), task, outcome }
+    FinishedAttempt { took_ms: host.clock.now().since_ms(begun), task, outcome }
 }
 
 fn unknown_kind(task: &Task) -> HostError {

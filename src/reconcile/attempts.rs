@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::status_update::StatusUpdate;
-use super::task::{Task, Version};
+use super::task::{Task, TaskVersion};
 use super::work_queue::{Gates, Trigger};
 use crate::model::{Key, MemberName, Object, PlacementReport, Timestamp};
 
@@ -19,7 +19,7 @@ pub(super) struct Attempts(BTreeMap<Key, Attempt>);
 
 #[derive(Debug)]
 struct Attempt {
-    version: Version,
+    version: TaskVersion,
     gates: Gates,
     status: StatusUpdate,
     next: Next,
@@ -41,7 +41,7 @@ impl Attempts {
         self.0.iter().filter_map(|(key, attempt)| Some((key, attempt.due()?)))
     }
 
-    pub fn is_due(&self, key: &Key, version: &Version, trigger: Trigger, now: Timestamp) -> bool {
+    pub fn is_due(&self, key: &Key, version: &TaskVersion, trigger: Trigger, now: Timestamp) -> bool {
         match self.of(key, version).map(|attempt| attempt.next) {
             None => true,
             Some(Next::At { due, .. }) => due <= now,
@@ -118,7 +118,7 @@ impl Attempts {
         });
     }
 
-    fn of(&self, key: &Key, version: &Version) -> Option<&Attempt> {
+    fn of(&self, key: &Key, version: &TaskVersion) -> Option<&Attempt> {
         self.0.get(key).filter(|attempt| attempt.version == *version)
     }
 }

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 
 use super::countdown::Countdown;
 use super::leader_duty::{log_failure, server_config};
-use super::member_status::Roster;
+use super::member_status::MemberSet;
 use crate::host::Clock;
 use crate::kinds::Rng;
 use crate::kinds::records::confirmation::{
@@ -88,7 +88,7 @@ async fn look(
     if !is_over && pending.given_up_by.is_empty() {
         return Ok(());
     }
-    let Some(roster) = Roster::read(store, leadership, &server_config(store)?)? else { return Ok(()) };
+    let Some(roster) = MemberSet::read(store, leadership, &server_config(store)?)? else { return Ok(()) };
     let Some(me) = roster.me() else { return Ok(()) };
     let (term, liveness) = (leadership.term.0, roster.liveness(clock.now()));
     let Some(write) = decide(store, me, &liveness, term, (&record, &pending), rng)? else { return Ok(()) };

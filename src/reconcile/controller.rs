@@ -13,13 +13,13 @@ use futures_util::stream::FuturesUnordered;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::attempt::{Ended, attempt};
+use super::attempt::{FinishedAttempt, attempt};
 use super::attempts::{Attempts, Next};
 use super::backoff::wait_ms;
 use super::input_watch::InputWatch;
 use super::lister::Lister;
 use super::status_update::StatusUpdate;
-use super::task::{Decider, Registry, Task, Version, put_in_start_order};
+use super::task::{Decider, Registry, Task, TaskVersion, put_in_start_order};
 use super::work_queue::{Trigger, WorkQueue};
 use crate::host::{Host, StepContext, StepsUnderWay};
 use crate::kinds::{self, ActOutcome, Rng};
@@ -49,11 +49,11 @@ pub struct Controller {
     under_way: watch::Sender<StepsUnderWay>,
 }
 
-type Running = Pin<Box<dyn Future<Output = Ended> + Send>>;
+type Running = Pin<Box<dyn Future<Output = FinishedAttempt> + Send>>;
 
 /// A running attempt.
 struct AtWork {
-    version: Version,
+    version: TaskVersion,
     since: Instant,
     cancel: watch::Sender<bool>,
 }
@@ -285,8 +285,8 @@ impl Controller {
         state.get(key).map_or(true, |object| object.is_some_and(is_here))
     }
 
-    fn end(&mut self, ended: Ended, rng: &mut dyn Rng) {
-        let Ended { task, outcome, took_ms } = ended;
+    fn end(&mut self, ended: FinishedAttempt, rng: &mut dyn Rng) {
+        let FinishedAttempt { task, outcome, took_ms } = ended;
         let (key, now) = (task.object.key.clone(), self.host.clock.now());
         self.queue.done(&key);
         self.at_work.remove(&key);

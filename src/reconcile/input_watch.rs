@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::lister::Lister;
-use crate::kinds::{Input, Inputs};
+use crate::kinds::{ContentInput, Inputs};
 use crate::model::{Key, KindName, MemberName};
 use crate::store::StoreError;
 
@@ -36,7 +36,7 @@ impl InputWatch {
     pub fn stale(&self, state: &dyn Lister, me: &MemberName) -> Result<BTreeSet<Key>, StoreError> {
         let mut now: BTreeMap<&Key, String> = BTreeMap::new();
         for key in self.0.values().flat_map(BTreeMap::keys).collect::<BTreeSet<_>>() {
-            now.insert(key, Input::of(key.clone(), state.get(key)?.as_ref(), me).digest());
+            now.insert(key, ContentInput::of(key.clone(), state.get(key)?.as_ref(), me).digest());
         }
         let has_changed = |seen: &BTreeMap<Key, String>| seen.iter().any(|(key, then)| now.get(key) != Some(then));
         Ok(self.0.iter().filter(|(_, seen)| has_changed(seen)).map(|(user, _)| user.clone()).collect())

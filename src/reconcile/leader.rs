@@ -12,12 +12,12 @@ use super::commit_confirm;
 use super::holds;
 use super::leader_duty::{log_failure, server_config};
 use super::levels::Levels;
-use super::member_status::Roster;
+use super::member_status::MemberSet;
 use super::pending_joins::{self, PendingJoins};
 use crate::host::Clock;
 use crate::kinds::Rng;
 use crate::model::{Command, Reply};
-use crate::plan::roles::{Limits, better_leader, voters};
+use crate::plan::roles::{RoleLimits, better_leader, voters};
 use crate::plan::{read_set, resume_pending};
 use crate::store::{Leadership, Store, StoreError};
 
@@ -97,8 +97,8 @@ impl Leader {
     async fn vote(&self, leadership: &Leadership) -> Result<(), StoreError> {
         self.store.finish_change().await?;
         let config = server_config(&self.store)?;
-        let Some(roster) = Roster::read(&self.store, leadership, &config)? else { return Ok(()) };
-        let (members, limits) = (roster.candidates(), Limits::of(&config));
+        let Some(roster) = MemberSet::read(&self.store, leadership, &config)? else { return Ok(()) };
+        let (members, limits) = (roster.candidates(), RoleLimits::of(&config));
         if let Some(next) = voters(&members, &roster.voters, roster.leader, limits) {
             tracing::info!(current = ?roster.voters, ?next, "changing the voters");
             self.store.set_voters(next).await?;
@@ -115,7 +115,9 @@ impl Leader {
 
     /// Creates the objects that a manifest defined while a member was away.
     async fn go_on(&self, leadership: &Leadership) -> Result<(), StoreError> {
-        let Some(roster) = Roster::read(&self.store, leadership, &server_config(&self.store)?)? else { return Ok(()) };
+        let Some(roster) = MemberSet::read(&self.store, leadership, &server_config(&self.store)?)? else {
+            return Ok(());
+        };
         let Some(me) = roster.me() else { return Ok(()) };
         let state = self.store.part(&|_| read_set::of_pending_creates())?;
         let now = self.clock.now();

@@ -16,7 +16,7 @@ use super::work_queue::Trigger;
 use crate::host::{Clock, Host, StepsUnderWay};
 use crate::kinds::{self, Resource as _, Rng, SeededRng};
 use crate::model::{AttemptMetrics, KindName, MemberName};
-use crate::store::{Changes, Store, StoreError};
+use crate::store::{Store, StoreError, TopicSubscription};
 
 /// How often everything on the host is checked without an event: not every change on a host causes one. Losses do.
 const RESYNC_EVERY: Duration = Duration::from_secs(60);
@@ -94,7 +94,7 @@ async fn catch_up(store: &Store) {
 struct WatchedChanges {
     me: MemberName,
     inputs: BTreeSet<KindName>,
-    changes: Changes,
+    changes: TopicSubscription,
 }
 
 impl WatchedChanges {

@@ -15,7 +15,7 @@ use crate::store::{Leadership, PeerStatus, Role, Store, StoreError};
 const OFFLINE_S: u64 = 20;
 
 /// All members, and which of them vote.
-pub struct Roster {
+pub struct MemberSet {
     pub(super) leader: MemberId,
     pub(super) voters: BTreeSet<MemberId>,
     members: Vec<Entry>,
@@ -27,7 +27,7 @@ struct Entry {
     candidate: Candidate,
 }
 
-impl Roster {
+impl MemberSet {
     /// Reads the current members; `None` when this member no longer leads.
     pub fn read(store: &Store, leadership: &Leadership, config: &Config) -> Result<Option<Self>, StoreError> {
         let Some(leader) = leadership.leader.as_ref().map(|leader| leader.id) else { return Ok(None) };

@@ -32,6 +32,6 @@ pub use controller::Controller;
 pub use leader::run_leader;
 pub use lister::Lister;
 pub use member::{Activity, run_member};
-pub use member_status::Roster;
+pub use member_status::MemberSet;
 pub use reporter::UnsentReports;
 pub use work_queue::Trigger;

@@ -20,7 +20,7 @@ pub(super) struct Task {
     pub object: Object,
     pub work: Work,
     pub actor: Actor,
-    pub version: Version,
+    pub version: TaskVersion,
     pub gates: Gates,
     /// The revision of the state that it was decided on.
     pub as_of: Revision,
@@ -33,7 +33,7 @@ pub(super) struct Task {
 
 /// Identifies a task of an object: while it stays the same, there is nothing new to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Version {
+pub(super) struct TaskVersion {
     pub uid: Revision,
     pub generation: Generation,
     /// The digest of its inputs from other objects.
@@ -125,7 +125,7 @@ impl Decider<'_> {
             gates: self.gates(kind, actor, &work)?,
             work,
             actor,
-            version: Version { uid, generation, inputs: digest, is_kept: false },
+            version: TaskVersion { uid, generation, inputs: digest, is_kept: false },
             as_of: self.as_of,
             trigger: if is_news { Trigger::Change } else { Trigger::Resync },
             was_made,
@@ -138,7 +138,7 @@ impl Decider<'_> {
     fn kept(&self, task: Task) -> Option<Task> {
         let KeptContent { spec, config } = task.object.management.waves.as_ref()?.kept.get(self.me)?;
         let local = Local { spec: spec.clone()?, config: config.clone(), ..task.work.local };
-        let (left, version) = (self.left_alone(&task.object), Version { is_kept: true, ..task.version });
+        let (left, version) = (self.left_alone(&task.object), TaskVersion { is_kept: true, ..task.version });
         Some(Task { work: Work { local, ..task.work }, left, version, trigger: Trigger::Resync, ..task })
     }
 
@@ -184,7 +184,7 @@ pub(super) fn put_in_start_order(tasks: &mut [Task]) {
     }
 }
 
-impl Version {
+impl TaskVersion {
     /// Whether this is a version of `object` as it is now.
     pub fn is_of(&self, object: &Object) -> bool {
         self.uid == object.uid && self.generation == object.generation

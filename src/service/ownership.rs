@@ -7,7 +7,7 @@ use super::objects::records;
 use super::replica::Replica;
 use super::server::Server;
 use crate::api::{ApiError, ManageRequest};
-use crate::kinds::source::Source;
+use crate::kinds::source::SourceKind;
 use crate::kinds::{self, Resource as _};
 use crate::model::{Change, Expect, Key, Management, Object, Phase};
 use crate::plan;
@@ -15,7 +15,7 @@ use crate::plan;
 /// The precondition that the new owner, a source, still exists.
 pub fn expected_source(replica: &Replica, request: &ManageRequest) -> Result<Vec<Expect>, ApiError> {
     let Some(name) = request.source.as_ref().filter(|name| !name.is_empty()) else { return Ok(Vec::new()) };
-    let source = replica.store().get(&Source::key(name)).map_err(store_failed)?;
+    let source = replica.store().get(&SourceKind::key(name)).map_err(store_failed)?;
     let source = source.ok_or_else(|| ApiError::not_found(format!("There is no source {name}")))?;
     Ok(vec![records::unchanged(&source).referring()])
 }

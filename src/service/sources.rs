@@ -15,13 +15,13 @@ use super::plans::requests;
 use super::replica::Replica;
 use super::server::Server;
 use super::wire::parse;
-use crate::api::{ApiError, ApplyReply, ApplyRequest, Envelope, Kind, paths};
-use crate::kinds::source::{Source, SourceSpec, SourceStatus};
+use crate::api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, paths};
+use crate::kinds::source::{SourceKind, SourceSpec, SourceStatus};
 use crate::model::{MemberName, Object, ProjectName, Timestamp};
 use crate::store::Store;
 
 pub fn find(store: &Store, name: &str) -> Result<Object, ApiError> {
-    ObjectPath::new(&Source, ProjectName::default(), name).object(store)
+    ObjectPath::new(&SourceKind, ProjectName::default(), name).object(store)
 }
 
 /// The stored status of a source; the default before the first read.
@@ -84,7 +84,7 @@ pub async fn hand_over(server: &Server, by: &str, request: &ApplyRequest) -> Res
     let envelope: Envelope<Value> = serde_json::from_slice(&answer)
         .map_err(|cause| ApiError::failed(format!("the leader's answer cannot be read: {cause}")))?;
     let metadata = envelope.metadata.unwrap_or_default();
-    if envelope.kind == Kind::Error {
+    if envelope.kind == ResponseKind::Error {
         // The findings are kept: they say what is wrong with the manifests.
         let findings = metadata.get("findings").cloned().unwrap_or_default();
         let findings = serde_json::from_value(findings).unwrap_or_default();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use sha2::{Digest as _, Sha256};
 
 use super::access::caller::Caller;
-use super::cluster::members::View;
+use super::cluster::members::MembersView;
 use super::commit::{Changes, commit_changes};
 use super::error::store_failed;
 use super::events::rfc3339;
@@ -79,7 +79,7 @@ impl Warnings {
     }
 
     fn add_offline_members(&mut self, replica: &Replica) -> Result<(), ApiError> {
-        let (view, liveness) = (View::new(replica)?, replica.liveness());
+        let (view, liveness) = (MembersView::new(replica)?, replica.liveness());
         for member in replica.members()? {
             let (name, shown) = (MemberName(member.key.name.clone()), view.show(&member)?);
             if let Some(seen) = liveness.members.get(&name).filter(|_| shown.status == "Offline") {

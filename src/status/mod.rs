@@ -16,7 +16,7 @@ use crate::model::{
 use crate::plan::RolloutProgress;
 
 pub use cell::{Cell, State};
-pub use notice::Notice;
+pub use notice::StatusNotice;
 pub use time::{Moment, Skew, rfc3339, spoken};
 
 /// The objects of one answer of a daemon.
@@ -39,7 +39,7 @@ pub struct StatusView {
     /// One row for each object.
     pub rows: Vec<Row>,
     /// Further notices; only in a view of all objects.
-    pub notices: Vec<Notice>,
+    pub notices: Vec<StatusNotice>,
     /// The long steps of the members at these objects: see [`Self::with_steps`].
     pub steps: Vec<RunningStep>,
 }
@@ -62,12 +62,12 @@ pub struct Row {
     /// Its status on each member that holds it.
     pub cells: BTreeMap<MemberName, Cell>,
     /// The progress of its rollout, if that is in waves.
-    pub waves: Option<Waves>,
+    pub waves: Option<WaveProgress>,
 }
 
 /// A rollout in waves of members.
 #[derive(Clone, Debug)]
-pub struct Waves {
+pub struct WaveProgress {
     /// The members of each wave.
     pub order: Vec<Vec<MemberName>>,
     /// The log entry that started it.
@@ -112,7 +112,7 @@ impl StatusView {
         members.extend(rows.iter().flat_map(|row| row.cells.keys().cloned()));
         members.sort();
         members.dedup();
-        let notices = if keys.is_empty() { Notice::of(&reply.objects, &reply.liveness) } else { Vec::new() };
+        let notices = if keys.is_empty() { StatusNotice::of(&reply.objects, &reply.liveness) } else { Vec::new() };
         let log_troubles = reply.log_troubles.clone();
         let conditions = if keys.is_empty() { reply.conditions.clone() } else { MemberConditions::new() };
         let (revision, offline, steps) = (reply.revision, reply.offline.clone(), Vec::new());
@@ -158,7 +158,7 @@ impl StatusView {
     }
 
     /// The notices that are still valid at a moment.
-    pub fn notices_at(&self, moment: &Moment) -> impl Iterator<Item = &Notice> {
+    pub fn notices_at(&self, moment: &Moment) -> impl Iterator<Item = &StatusNotice> {
         self.notices.iter().filter(|notice| !notice.is_over(moment))
     }
 
@@ -180,7 +180,7 @@ impl Row {
         silent: &BTreeMap<MemberName, Timestamp>,
         progress: &BTreeMap<Revision, RolloutProgress<'_>>,
     ) -> Self {
-        let waves = Waves::of(object, progress);
+        let waves = WaveProgress::of(object, progress);
         let is_stopped = waves.as_ref().is_some_and(|waves| waves.is_stopped);
         let cell = |member: &MemberName| Cell::of(object, member, silent.get(member).copied(), is_stopped);
         Self {
@@ -231,7 +231,7 @@ impl Row {
     }
 }
 
-impl Waves {
+impl WaveProgress {
     fn of(object: &Object, all: &BTreeMap<Revision, RolloutProgress<'_>>) -> Option<Self> {
         let waves = object.management.waves.as_ref()?;
         let progress = all.get(&waves.id)?;

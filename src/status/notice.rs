@@ -10,13 +10,13 @@ use super::time::rfc3339;
 use crate::kinds::Resource as _;
 use crate::kinds::hold::{self, HoldSpec};
 use crate::kinds::records::confirmation::{IncompleteRollback, PendingConfirmation, RemainingChange};
-use crate::kinds::source::{Source, SourceState, SourceStatus};
+use crate::kinds::source::{SourceKind, SourceState, SourceStatus};
 use crate::kinds::webhook::WebhookStatus;
 use crate::model::{Key, LastSeen, MemberName, Object, Phase, Timestamp};
 
 /// A notice.
 #[derive(Clone, Debug)]
-pub enum Notice {
+pub enum StatusNotice {
     /// A source is stalled or suspended: its manifests are not applied.
     Source {
         /// Its name.
@@ -46,13 +46,13 @@ pub enum Notice {
     Left(Vec<RemainingChange>),
 }
 
-impl Notice {
+impl StatusNotice {
     /// The notices for these objects. Some may be over: only a reader has a clock.
     pub fn of(objects: &[Object], heard: &BTreeMap<MemberName, LastSeen>) -> Vec<Self> {
         let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.key.kind.as_str() == kind);
         let members = of_kind(Key::MEMBER).filter(|member| member.phase == Phase::Created);
         let members: Vec<MemberName> = members.map(|member| MemberName(member.key.name.clone())).collect();
-        let stuck = of_kind(Source::KIND).filter_map(|object| {
+        let stuck = of_kind(SourceKind::KIND).filter_map(|object| {
             let record = objects.iter().find(|it| it.key == SourceStatus::key(&object.key.name));
             let status: SourceStatus = record.map(|record| record.spec.read()).transpose().ok()?.unwrap_or_default();
             let status = status.seen(&object.spec.read().ok()?, &members, heard);
@@ -142,11 +142,11 @@ impl Notice {
     }
 }
 
-fn failing_webhook(object: &Object) -> Option<Notice> {
+fn failing_webhook(object: &Object) -> Option<StatusNotice> {
     if object.key.kind.as_str() != WebhookStatus::KIND {
         return None;
     }
     let status: WebhookStatus = object.spec.read().ok()?;
     let since = status.failing_since?;
-    Some(Notice::Webhook { name: object.key.name.clone(), since, error: status.error })
+    Some(StatusNotice::Webhook { name: object.key.name.clone(), since, error: status.error })
 }

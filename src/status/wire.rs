@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::time::rfc3339;
-use super::{Cell, Moment, Notice, Row, StatusView, Waves};
+use super::{Cell, Moment, Row, StatusNotice, StatusView, WaveProgress};
 use crate::api::RunningStep;
 use crate::model::Outdated;
 
@@ -29,7 +29,7 @@ impl StatusView {
             "converged": self.is_converged(),
             "members": self.members.iter().map(member).collect::<Vec<_>>(),
             "objects": self.rows.iter().map(Row::json).collect::<Vec<_>>(),
-            "notices": self.notices_at(moment).flat_map(Notice::json).collect::<Vec<_>>(),
+            "notices": self.notices_at(moment).flat_map(StatusNotice::json).collect::<Vec<_>>(),
         });
         if let Some(Outdated { member, lack, age_ms, as_of, voters }) = &self.outdated {
             let as_of = as_of.map(rfc3339);
@@ -60,7 +60,7 @@ impl Row {
             "converged": self.is_converged,
             "members": members,
         });
-        if let Some(Waves { order, id: _, wave, max_failures, failed, is_stopped }) = &self.waves {
+        if let Some(WaveProgress { order, id: _, wave, max_failures, failed, is_stopped }) = &self.waves {
             value["waves"] = json!({
                 "order": order,
                 "wave": wave,

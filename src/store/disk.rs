@@ -11,7 +11,7 @@ use super::error::StoreError;
 use super::lock::DirLock;
 
 /// The identity, the schema and the settings of one file.
-pub(super) struct Format {
+pub(super) struct DatabaseFormat {
     /// Marks the file as ours: SQLite's `application_id`.
     pub(super) application: u32,
     /// Settings that must be made before the first table is created. They are permanent.
@@ -27,7 +27,7 @@ pub(super) struct Format {
 pub(super) const PRIVATE: u32 = 0o600;
 
 /// Opens a file for writing, creates it if it is missing, and migrates it to the newest format.
-pub(super) fn open_writer(path: &Path, format: &Format) -> Result<Connection, StoreError> {
+pub(super) fn open_writer(path: &Path, format: &DatabaseFormat) -> Result<Connection, StoreError> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let file = File::options().create(true).append(true).mode(PRIVATE).open(path).map_err(disk("create", path))?;
     let mut connection = Connection::open_with_flags(path, flags).map_err(|error| refused("open", path, error))?;
@@ -72,7 +72,7 @@ pub(super) fn open_reader(path: &Path) -> Result<Connection, StoreError> {
 }
 
 /// Refuses a file that is not ours, or newer than this program.
-pub(super) fn check(connection: &Connection, path: &Path, format: &Format) -> Result<(), StoreError> {
+pub(super) fn check(connection: &Connection, path: &Path, format: &DatabaseFormat) -> Result<(), StoreError> {
     let fail = |error| refused("read", path, error);
     let application: u32 = connection.query_row("PRAGMA application_id", [], |row| row.get(0)).map_err(fail)?;
     let tables: u32 = connection.query_row("SELECT count(*) FROM sqlite_master", [], |row| row.get(0)).map_err(fail)?;
@@ -88,7 +88,7 @@ pub(super) fn check(connection: &Connection, path: &Path, format: &Format) -> Re
 }
 
 /// Runs the scripts that are new to the file, each in one transaction with its version number.
-pub(super) fn migrate(connection: &mut Connection, path: &Path, format: &Format) -> Result<(), StoreError> {
+pub(super) fn migrate(connection: &mut Connection, path: &Path, format: &DatabaseFormat) -> Result<(), StoreError> {
     let fail = |error| refused("upgrade", path, error);
     let done = version(connection).map_err(fail)?;
     for (number, script) in (1u32..).zip(format.migrations).skip(done as usize) {
@@ -107,7 +107,7 @@ fn version(connection: &Connection) -> rusqlite::Result<u32> {
     connection.query_row("PRAGMA user_version", [], |row| row.get(0))
 }
 
-fn newest(format: &Format) -> u32 {
+fn newest(format: &DatabaseFormat) -> u32 {
     u32::try_from(format.migrations.len()).unwrap_or(u32::MAX)
 }
 

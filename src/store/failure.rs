@@ -14,9 +14,9 @@ use super::error::StoreError;
 /// After a failed sync the content of the disk is unknown, so nothing is retried: the store stops, and the next open
 /// reads back what is really there.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Failure(Arc<watch::Sender<Option<String>>>);
+pub(super) struct FatalFailure(Arc<watch::Sender<Option<String>>>);
 
-impl Failure {
+impl FatalFailure {
     /// Records a failure, and returns it as an error for openraft. Only the first one is kept: it names the cause.
     pub(super) fn stop(&self, doing: &str, path: &Path, cause: impl Display) -> io::Error {
         let reason = format!("cannot {doing} `{}`: {cause}", path.display());

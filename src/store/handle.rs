@@ -15,17 +15,17 @@ use tokio::time::{Instant, timeout};
 
 use super::blocking::BlockingIo;
 use super::error::StoreError;
-use super::failure::Failure;
+use super::failure::FatalFailure;
 use super::freshness::{self, Freshness};
 use super::inner::{Inner, Raft};
 use super::leader_contact::LeaderContact;
 use super::lock::DirLock;
 use super::log::LogStore;
-use super::machine::{AuditAsk, Changes, ChangesSince, Incoming, StateMachine};
+use super::machine::{AuditAsk, ChangesSince, Incoming, StateMachine, TopicSubscription};
 use super::options::{Peer, StoreOptions};
 use super::raft::leadership::{Leadership, PeerStatus};
 use super::raft::log_match::Replicas;
-use super::raft::network::{Addresses, Network};
+use super::raft::network::{Addresses, PeerClients};
 use super::raft::stopping::StoppingMembers;
 use super::raft::transport::{Rpc, Transport};
 use super::raft::types::node;
@@ -56,14 +56,14 @@ impl Store {
     /// newer than this program, or damaged.
     pub async fn open(options: StoreOptions, transport: Arc<dyn Transport>) -> Result<Store, StoreError> {
         let StoreOptions { dir, me, level, timing, io } = options;
-        let failure = Failure::default();
+        let failure = FatalFailure::default();
         let opened = {
             let (dir, failure, id, workers) = (dir.clone(), failure.clone(), me.id, io.clone());
             io.run(move || open_files(&dir, id, level, failure, workers)).await
         };
         let (lock, log, machine) = opened.map_err(|panic| failure.error(panic))??;
         let (addresses, replicas) = (Addresses::default(), Replicas::default());
-        let network = Network { me: me.id, transport, addresses, replicas, untold: Arc::default(), io: io.clone() };
+        let network = PeerClients { me: me.id, transport, addresses, replicas, untold: Arc::default(), io: io.clone() };
         let config = Arc::new(config::of(&timing)?);
         let raft = Raft::new(me.id.0, config, network.clone(), log.clone(), machine.clone()).await;
         let raft = raft.map_err(|fatal| failure.error(fatal))?;
@@ -194,12 +194,12 @@ impl Store {
     }
 
     /// A watch on the objects of these kinds. Changes of other kinds do not wake its reader.
-    pub fn changes(&self, kinds: &[&str]) -> Changes {
+    pub fn changes(&self, kinds: &[&str]) -> TopicSubscription {
         self.inner.machine.changes(kinds)
     }
 
     /// A watch on the placements on `member` that need action. Reports of other members do not wake its reader.
-    pub fn work_changes(&self, member: &MemberName) -> Changes {
+    pub fn work_changes(&self, member: &MemberName) -> TopicSubscription {
         self.inner.machine.work_changes(member)
     }
 
@@ -381,7 +381,7 @@ fn open_files(
     dir: &std::path::Path,
     id: MemberId,
     level: Level,
-    failure: Failure,
+    failure: FatalFailure,
     io: BlockingIo,
 ) -> Result<(DirLock, LogStore, StateMachine), StoreError> {
     disk::make_dir(dir)?;

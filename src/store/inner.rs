@@ -11,18 +11,18 @@ use tokio::time::{Instant, timeout_at};
 
 use super::blocking::BlockingIo;
 use super::error::StoreError;
-use super::failure::Failure;
+use super::failure::FatalFailure;
 use super::leader_contact::LeaderContact;
 use super::lock::DirLock;
 use super::log::LogStore;
-use super::machine::{Progress, StateMachine};
+use super::machine::{AppliedPosition, StateMachine};
 use super::options::{Peer, Timing};
 use super::raft::leadership::Leadership;
-use super::raft::network::Network;
+use super::raft::network::PeerClients;
 use super::raft::stopping::StoppingMembers;
 use super::raft::transport::TransportError;
 use super::raft::types::{Config, Proposal, common_level};
-use super::raft::wire::Outcome;
+use super::raft::wire::ProposalOutcome;
 use crate::model::{Level, millis};
 
 /// openraft with this state machine.
@@ -32,7 +32,7 @@ pub(super) type Raft = openraft::Raft<Config, StateMachine>;
 pub(super) struct PendingProposal {
     pub(super) leader: Peer,
     pub(super) proposal: Proposal,
-    pub(super) outcome: oneshot::Sender<Result<Outcome, TransportError>>,
+    pub(super) outcome: oneshot::Sender<Result<ProposalOutcome, TransportError>>,
 }
 
 /// The store behind its handle.
@@ -46,8 +46,8 @@ pub(super) struct Inner {
     pub(super) raft: Raft,
     pub(super) log: LogStore,
     pub(super) machine: StateMachine,
-    pub(super) network: Network,
-    pub(super) failure: Failure,
+    pub(super) network: PeerClients,
+    pub(super) failure: FatalFailure,
     pub(super) leadership: watch::Sender<Leadership>,
     pub(super) parcels: mpsc::UnboundedSender<PendingProposal>,
     pub(super) readers: mpsc::UnboundedSender<oneshot::Sender<Option<u64>>>,
@@ -116,7 +116,7 @@ impl Inner {
         index: u64,
         started: Instant,
         deadline: Instant,
-    ) -> Result<Progress, StoreError> {
+    ) -> Result<AppliedPosition, StoreError> {
         let mut progress = self.machine.progress();
         let reached = timeout_at(deadline, progress.wait_for(|now| now.index() >= index)).await;
         match reached {

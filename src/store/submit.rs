@@ -14,7 +14,7 @@ use super::options::Peer;
 use super::raft::codec;
 use super::raft::transport::{Rpc, TransportError};
 use super::raft::types::Proposal;
-use super::raft::wire::{self, Outcome};
+use super::raft::wire::{self, ProposalOutcome};
 use crate::model::{Command, Reply, millis};
 
 /// The most commands in one call to the leader.
@@ -55,13 +55,15 @@ async fn send(store: &Inner, proposal: Proposal, is_sent: &mut bool) -> Result<R
             () = deposed => continue,
         };
         match outcome {
-            Ok(Ok(Outcome::Done { index, reply })) => {
+            Ok(Ok(ProposalOutcome::Done { index, reply })) => {
                 store.wait_applied(index, started, deadline).await?;
                 return Ok(reply);
             }
-            Ok(Ok(Outcome::Unreadable(detail))) => return Err(StoreError::Message { detail }),
+            Ok(Ok(ProposalOutcome::Unreadable(detail))) => return Err(StoreError::Message { detail }),
             // A retry is safe even if the first attempt succeeded: a request id is applied once.
-            Ok(Ok(Outcome::NotLeader | Outcome::Stopped(_)) | Err(_)) | Err(_) => tokio::time::sleep(PAUSE).await,
+            Ok(Ok(ProposalOutcome::NotLeader | ProposalOutcome::Stopped(_)) | Err(_)) | Err(_) => {
+                tokio::time::sleep(PAUSE).await
+            }
         }
     }
     store.check()?;
@@ -71,7 +73,7 @@ async fn send(store: &Inner, proposal: Proposal, is_sent: &mut bool) -> Result<R
     })
 }
 
-async fn attempt(store: &Inner, leader: Peer, proposal: Proposal) -> Result<Outcome, TransportError> {
+async fn attempt(store: &Inner, leader: Peer, proposal: Proposal) -> Result<ProposalOutcome, TransportError> {
     let (outcome, answer) = oneshot::channel();
     let gone = || TransportError::Unreachable("this member is stopping".to_owned());
     store.parcels.send(PendingProposal { leader, proposal, outcome }).map_err(|_| gone())?;
@@ -79,24 +81,24 @@ async fn attempt(store: &Inner, leader: Peer, proposal: Proposal) -> Result<Outc
 }
 
 /// Proposes commands on this member, and returns an outcome for each.
-pub(super) async fn propose(store: &Inner, proposals: Vec<Result<Proposal, String>>) -> Vec<Outcome> {
+pub(super) async fn propose(store: &Inner, proposals: Vec<Result<Proposal, String>>) -> Vec<ProposalOutcome> {
     let readable: Vec<Proposal> = proposals.iter().filter_map(|proposal| proposal.as_ref().ok().cloned()).collect();
     let mut results = match store.raft.client_write_many(readable).await {
         // A stopping openraft returns one error and ends the stream. `fuse` makes it safe to read on after that.
         Ok(results) => results.fuse(),
         Err(fatal) => {
             let reason = store.failure.error(fatal).to_string();
-            return proposals.iter().map(|_| Outcome::Stopped(reason.clone())).collect();
+            return proposals.iter().map(|_| ProposalOutcome::Stopped(reason.clone())).collect();
         }
     };
     let mut outcomes = Vec::with_capacity(proposals.len());
     for proposal in proposals {
         outcomes.push(match proposal {
-            Err(detail) => Outcome::Unreadable(detail),
+            Err(detail) => ProposalOutcome::Unreadable(detail),
             Ok(_) => match results.next().await {
-                Some(Ok(Ok(done))) => Outcome::Done { index: done.log_id.index, reply: done.response },
-                Some(Ok(Err(_))) | None => Outcome::NotLeader,
-                Some(Err(fatal)) => Outcome::Stopped(store.failure.error(fatal).to_string()),
+                Some(Ok(Ok(done))) => ProposalOutcome::Done { index: done.log_id.index, reply: done.response },
+                Some(Ok(Err(_))) | None => ProposalOutcome::NotLeader,
+                Some(Err(fatal)) => ProposalOutcome::Stopped(store.failure.error(fatal).to_string()),
             },
         });
     }
@@ -136,7 +138,7 @@ async fn deliver(store: &Inner, mut batch: Vec<PendingProposal>) {
             biased;
             outcomes = call(store, &leader, &mine) => outcomes,
             // Calls to a leader that is cut off must not keep those to the next one waiting.
-            () = store.wait_for_other_leader(leader.clone()) => Ok(mine.iter().map(|_| Outcome::NotLeader).collect()),
+            () = store.wait_for_other_leader(leader.clone()) => Ok(mine.iter().map(|_| ProposalOutcome::NotLeader).collect()),
         };
         match outcomes {
             Ok(outcomes) => {
@@ -154,7 +156,11 @@ async fn deliver(store: &Inner, mut batch: Vec<PendingProposal>) {
     }
 }
 
-async fn call(store: &Inner, leader: &Peer, parcels: &[PendingProposal]) -> Result<Vec<Outcome>, TransportError> {
+async fn call(
+    store: &Inner,
+    leader: &Peer,
+    parcels: &[PendingProposal],
+) -> Result<Vec<ProposalOutcome>, TransportError> {
     if leader.id == store.me.id {
         let proposals = parcels.iter().map(|parcel| Ok(parcel.proposal.clone())).collect();
         return timeout(ATTEMPT, propose(store, proposals)).await.map_err(|_| TransportError::Timeout);

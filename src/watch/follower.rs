@@ -8,7 +8,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::hints::Hints;
-use super::tracker::{Action, Event, Observation, Tracker, TrackerCounters, Verdict, WatchTiming};
+use super::tracker::{Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
 use super::tree::{Digest, ReadOutcome, Tree, TreeRead, look};
 
 /// How often a tree is read in a row because new directories keep appearing. The next round covers the rest.
@@ -18,7 +18,7 @@ const LOOK_LIMIT: Duration = Duration::from_secs(60);
 
 /// A result of [`Follower::next`].
 #[derive(Debug)]
-pub enum Round {
+pub enum FollowerEvent {
     /// A set to load. The caller must report the outcome with [`Follower::took`].
     Load(Tree),
     /// Nothing can be loaded, with the reason. Reported once for each reason.
@@ -65,7 +65,7 @@ pub struct Follower {
     hints: Hints,
     tracker: Tracker,
     start: Instant,
-    due: Action,
+    due: TrackerAction,
     tree: Option<Tree>,
     reported: Option<String>,
     moving_since: Option<Instant>,
@@ -83,7 +83,7 @@ impl Follower {
             hints: Hints::new(),
             tracker: Tracker::new(pace, known),
             start: Instant::now(),
-            due: Action::Look,
+            due: TrackerAction::Look,
             tree: None,
             reported: None,
             moving_since: None,
@@ -93,7 +93,7 @@ impl Follower {
     }
 
     fn begun(mut self) -> Self {
-        self.step(Event::Clock);
+        self.step(TrackerEvent::Clock);
         self
     }
 
@@ -105,35 +105,35 @@ impl Follower {
     /// Requests a round now, even if nothing changed.
     pub fn ask(&mut self) {
         self.reported = None;
-        self.step(Event::Requested);
+        self.step(TrackerEvent::Requested);
     }
 
-    /// Reports the outcome of the last [`Round::Load`].
+    /// Reports the outcome of the last [`FollowerEvent::Load`].
     pub fn took(&mut self, verdict: Verdict) {
-        self.step(Event::Took(verdict));
+        self.step(TrackerEvent::Took(verdict));
     }
 
     /// Waits for the next result. Cancel-safe: the future may be dropped, and `next` called again.
-    pub async fn next(&mut self) -> Round {
+    pub async fn next(&mut self) -> FollowerEvent {
         loop {
             match self.due {
-                Action::Look => {
+                TrackerAction::Look => {
                     if let Some(round) = self.look().await {
                         return round;
                     }
                 }
-                Action::Load => match self.tree.take() {
+                TrackerAction::Load => match self.tree.take() {
                     Some(tree) => {
                         self.reported = None;
-                        return Round::Load(tree);
+                        return FollowerEvent::Load(tree);
                     }
                     // The caller did not report the outcome of the last load: it counts as a temporary failure.
-                    None => self.step(Event::Took(Verdict::Later)),
+                    None => self.step(TrackerEvent::Took(Verdict::Later)),
                 },
-                Action::Wait(until) => {
+                TrackerAction::Wait(until) => {
                     let event = tokio::select! {
-                        () = self.hints.next() => Event::Hint,
-                        () = sleep_until(self.start + until) => Event::Clock,
+                        () = self.hints.next() => TrackerEvent::Hint,
+                        () = sleep_until(self.start + until) => TrackerEvent::Clock,
                     };
                     self.step(event);
                 }
@@ -141,11 +141,11 @@ impl Follower {
         }
     }
 
-    fn step(&mut self, event: Event) {
+    fn step(&mut self, event: TrackerEvent) {
         self.due = self.tracker.step(self.start.elapsed(), event);
     }
 
-    async fn look(&mut self) -> Option<Round> {
+    async fn look(&mut self) -> Option<FollowerEvent> {
         let mut seen = self.read().await?;
         // Changes between a read and the start of its watches raise no notification, so the tree is read again.
         for _ in 0..LOOKS_MAX {
@@ -159,21 +159,21 @@ impl Follower {
                 self.moving_since = None;
                 let digest = tree.digest.clone();
                 self.tree = Some(tree);
-                self.step(Event::Seen(Observation::Whole(digest.clone())));
-                let is_at_rest = self.tracker.is_known(&digest) && self.due != Action::Load;
+                self.step(TrackerEvent::Seen(Observation::Whole(digest.clone())));
+                let is_at_rest = self.tracker.is_known(&digest) && self.due != TrackerAction::Load;
                 let was_reported = is_at_rest && self.reported.take().is_some();
-                was_reported.then_some(Round::Unchanged(digest))
+                was_reported.then_some(FollowerEvent::Unchanged(digest))
             }
             ReadOutcome::Moving(why) => {
-                self.step(Event::Seen(Observation::Moving));
+                self.step(TrackerEvent::Seen(Observation::Moving));
                 let since = *self.moving_since.get_or_insert_with(Instant::now);
                 let is_long = since.elapsed() >= self.pace.settle_max;
-                (is_long && self.is_news(&why)).then_some(Round::Moving(why))
+                (is_long && self.is_news(&why)).then_some(FollowerEvent::Moving(why))
             }
             ReadOutcome::Nothing(why) => {
                 self.moving_since = None;
-                self.step(Event::Seen(Observation::Nothing));
-                self.is_news(&why).then_some(Round::Nothing(why))
+                self.step(TrackerEvent::Seen(Observation::Nothing));
+                self.is_news(&why).then_some(FollowerEvent::Nothing(why))
             }
         }
     }

@@ -36,13 +36,13 @@ pub enum ReplyLine {
     /// whole set.
     Reading(Option<usize>),
     /// The loaded set, as the last line.
-    Read(Answer),
+    Read(LoadedSet),
 }
 
 /// A loaded set.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Answer {
+pub struct LoadedSet {
     /// The declared objects; empty when the set is unusable.
     pub desired: Desired,
     /// The first findings, errors before all others.
@@ -88,7 +88,7 @@ impl Header {
     }
 }
 
-impl From<Loaded> for Answer {
+impl From<Loaded> for LoadedSet {
     fn from(loaded: Loaded) -> Self {
         let is_usable = loaded.is_usable();
         let Loaded { desired, mut findings, .. } = loaded;
@@ -127,7 +127,7 @@ pub fn serve(input: &mut impl Read, output: impl Write + Send) -> io::Result<()>
     };
     // An error here means that the daemon is gone; the last line reports it.
     let report = |path: &str| drop(send(&ReplyLine::Reading(numbers.get(path).copied())));
-    let answer = Answer::from(load_with_progress(roots, &recipe, &report));
+    let answer = LoadedSet::from(load_with_progress(roots, &recipe, &report));
     send(&ReplyLine::Read(answer))
 }
 
@@ -148,7 +148,7 @@ mod tests {
         lines.map(|line| serde_json::from_slice(line).expect("a line")).collect()
     }
 
-    fn answer(roots: &[Vec<RawSource>], recipe: &Recipe) -> Answer {
+    fn answer(roots: &[Vec<RawSource>], recipe: &Recipe) -> LoadedSet {
         match reply(roots, recipe).pop() {
             Some(ReplyLine::Read(answer)) => answer,
             other => panic!("no answer but {other:?}"),

@@ -17,11 +17,11 @@ mod set;
 mod tracker;
 mod tree;
 
-pub use follower::{Follower, Roots, Round};
+pub use follower::{Follower, FollowerEvent, Roots};
 pub use program::RunAs;
 pub use secret::{Exec, Resolver, SecretFiles, SecretNames, resolve as resolve_secrets};
 pub use set::{Recipe, load, load_with_progress};
-pub use tracker::{Action, Elapsed, Event, Observation, Tracker, TrackerCounters, Verdict, WatchTiming};
+pub use tracker::{Elapsed, Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
 pub use tree::{Digest, RawSource, ReadOutcome, Tree, TreeRead};
 
 #[cfg(test)]

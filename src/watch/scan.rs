@@ -18,7 +18,7 @@ const DEPTH_MAX: usize = 64;
 
 /// Why no tree could be read.
 #[derive(Debug)]
-pub enum Unread {
+pub enum ScanFailure {
     /// It moves. Why, in words.
     Moving(String),
     /// Nothing that could be loaded. Why, in words.
@@ -26,7 +26,7 @@ pub enum Unread {
 }
 
 /// Why a scan failed, after the directories to watch until that changes.
-pub type Failed = (BTreeSet<PathBuf>, Unread);
+pub type Failed = (BTreeSet<PathBuf>, ScanFailure);
 
 /// The files of all roots.
 #[derive(Debug, PartialEq, Eq)]
@@ -114,7 +114,7 @@ impl Root {
         if leads_out {
             let why =
                 format!("`{}` cannot be read: it is a link that leads out of {}", path.display(), root.bound.display());
-            return Err((Scan { roots: vec![root] }.watch(), Unread::Nothing(why)));
+            return Err((Scan { roots: vec![root] }.watch(), ScanFailure::Nothing(why)));
         }
         let real = root.way.real.clone();
         let nothing = Ignored::default();
@@ -124,8 +124,8 @@ impl Root {
             Err(ScanError { at, cause }) => {
                 let why = match cause.kind() {
                     // It was there a moment ago.
-                    io::ErrorKind::NotFound => Unread::Moving(format!("`{}` has just gone", at.display())),
-                    _ => Unread::Nothing(format!("`{}` cannot be read: {cause}", at.display())),
+                    io::ErrorKind::NotFound => ScanFailure::Moving(format!("`{}` has just gone", at.display())),
+                    _ => ScanFailure::Nothing(format!("`{}` cannot be read: {cause}", at.display())),
                 };
                 Err((Scan { roots: vec![root] }.watch(), why))
             }
@@ -235,7 +235,7 @@ fn follow(path: &Path) -> Result<Resolved, Failed> {
             io::ErrorKind::NotFound => format!("`{}` is not there", path.display()),
             _ => format!("`{}` cannot be followed at {}: {}", path.display(), lost.at.display(), lost.cause),
         };
-        (lost.watch, Unread::Nothing(text))
+        (lost.watch, ScanFailure::Nothing(text))
     })
 }
 

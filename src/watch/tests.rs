@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::scan::is_temporary;
 use super::tree::look;
-use super::{Follower, ReadOutcome, Recipe, Roots, Round, Tree, Verdict, WatchTiming, load};
+use super::{Follower, FollowerEvent, ReadOutcome, Recipe, Roots, Tree, Verdict, WatchTiming, load};
 
 /// Time limit for a result that must come.
 const PATIENCE: Duration = Duration::from_secs(90);
@@ -61,14 +61,14 @@ fn shown(tree: &Tree) -> String {
     sources.map(|source| pair(&source.path, &String::from_utf8_lossy(&source.bytes))).collect::<Vec<_>>().join(" ")
 }
 
-async fn next(follower: &mut Follower) -> Round {
+async fn next(follower: &mut Follower) -> FollowerEvent {
     timeout(PATIENCE, follower.next()).await.expect("a result")
 }
 
 /// The next set, which is reported as good.
 async fn loaded(follower: &mut Follower) -> String {
     match next(follower).await {
-        Round::Load(tree) => {
+        FollowerEvent::Load(tree) => {
             follower.took(Verdict::Good);
             shown(&tree)
         }
@@ -220,13 +220,13 @@ async fn a_directory_that_vanishes_or_empties_is_reported_once_and_never_loaded(
     let mut follower = fixture.follow("site");
     loaded(&mut follower).await;
     fs::rename(fixture.path("site"), fixture.path("elsewhere")).expect("renamed");
-    let Round::Nothing(why) = next(&mut follower).await else { panic!("nothing is there to load") };
+    let FollowerEvent::Nothing(why) = next(&mut follower).await else { panic!("nothing is there to load") };
     assert_eq!(why, format!("`{}` is not there", fixture.path("site").display()));
     nothing_comes(&mut follower).await;
     fs::rename(fixture.path("elsewhere"), fixture.path("site")).expect("renamed");
-    assert!(matches!(next(&mut follower).await, Round::Unchanged(_)));
+    assert!(matches!(next(&mut follower).await, FollowerEvent::Unchanged(_)));
     fs::remove_file(fixture.path("site/a.yaml")).expect("removed");
-    let Round::Nothing(why) = next(&mut follower).await else { panic!("an empty set must not be loaded") };
+    let FollowerEvent::Nothing(why) = next(&mut follower).await else { panic!("an empty set must not be loaded") };
     assert!(why.contains("contains no manifest"), "{why}");
 }
 

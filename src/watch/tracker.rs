@@ -38,10 +38,10 @@ impl Default for WatchTiming {
 
 /// Inputs of a tracker.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Event {
+pub enum TrackerEvent {
     /// Something may have changed: a notification, an overflow, a watch that could not be armed.
     Hint,
-    /// The time of the last [`Action::Wait`] has come. An earlier call does no harm.
+    /// The time of the last [`TrackerAction::Wait`] has come. An earlier call does no harm.
     Clock,
     /// The user requests a round now, even if nothing changed.
     Requested,
@@ -75,12 +75,12 @@ pub enum Verdict {
 
 /// The next action of the caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Action {
-    /// Start the watches and read the tree; then pass [`Event::Seen`].
+pub enum TrackerAction {
+    /// Start the watches and read the tree; then pass [`TrackerEvent::Seen`].
     Look,
-    /// Load and apply the last read; then pass [`Event::Took`].
+    /// Load and apply the last read; then pass [`TrackerEvent::Took`].
     Load,
-    /// Wait for a hint, at most until this time; then pass [`Event::Clock`].
+    /// Wait for a hint, at most until this time; then pass [`TrackerEvent::Clock`].
     Wait(Elapsed),
 }
 
@@ -91,7 +91,7 @@ pub struct Tracker {
     state: State,
     /// The last set that was loaded with a final verdict. Another load would change nothing.
     known: Option<Digest>,
-    /// Set by [`Event::Requested`] until the round has ended.
+    /// Set by [`TrackerEvent::Requested`] until the round has ended.
     is_requested: bool,
     /// Temporary failures in a row.
     failures: u32,
@@ -148,20 +148,20 @@ impl Tracker {
     }
 
     /// Handles an event and returns the next action, which during a read or a load is to go on with it.
-    pub fn step(&mut self, now: Elapsed, event: Event) -> Action {
+    pub fn step(&mut self, now: Elapsed, event: TrackerEvent) -> TrackerAction {
         match event {
-            Event::Hint => self.hint(now),
-            Event::Clock => self.next(now),
-            Event::Requested => {
+            TrackerEvent::Hint => self.hint(now),
+            TrackerEvent::Clock => self.next(now),
+            TrackerEvent::Requested => {
                 self.is_requested = true;
                 self.ask(now)
             }
-            Event::Seen(seen) => self.seen(now, seen),
-            Event::Took(verdict) => self.took(now, verdict),
+            TrackerEvent::Seen(seen) => self.seen(now, seen),
+            TrackerEvent::Took(verdict) => self.took(now, verdict),
         }
     }
 
-    fn hint(&mut self, now: Elapsed) -> Action {
+    fn hint(&mut self, now: Elapsed) -> TrackerAction {
         match &mut self.state {
             State::Resting { .. } => self.state = State::Settling { since: now, news: now, rest: Rest::ByEvents },
             State::Settling { news, rest, .. } => (*news, *rest) = (now, Rest::ByEvents),
@@ -170,37 +170,37 @@ impl Tracker {
         self.next(now)
     }
 
-    fn ask(&mut self, now: Elapsed) -> Action {
+    fn ask(&mut self, now: Elapsed) -> TrackerAction {
         if let State::Resting { until } = &mut self.state {
             *until = now;
         }
         self.next(now)
     }
 
-    fn next(&mut self, now: Elapsed) -> Action {
+    fn next(&mut self, now: Elapsed) -> TrackerAction {
         match &self.state {
             State::Resting { until } if now >= *until => self.look(now, Rest::ByDigest(None)),
-            State::Resting { until } => Action::Wait(*until),
+            State::Resting { until } => TrackerAction::Wait(*until),
             State::Settling { since, news, rest } => {
                 let due = (*news + self.pace.quiet).min(*since + self.pace.settle_max);
                 if now < due {
-                    return Action::Wait(due);
+                    return TrackerAction::Wait(due);
                 }
                 let (since, rest) = (*since, rest.clone());
                 self.look(since, rest)
             }
-            State::Looking { .. } => Action::Look,
-            State::Loading { .. } => Action::Load,
+            State::Looking { .. } => TrackerAction::Look,
+            State::Loading { .. } => TrackerAction::Load,
         }
     }
 
-    fn look(&mut self, since: Elapsed, rest: Rest) -> Action {
+    fn look(&mut self, since: Elapsed, rest: Rest) -> TrackerAction {
         self.counters.reads += 1;
         self.state = State::Looking { since, rest, is_stale: false };
-        Action::Look
+        TrackerAction::Look
     }
 
-    fn seen(&mut self, now: Elapsed, seen: Observation) -> Action {
+    fn seen(&mut self, now: Elapsed, seen: Observation) -> TrackerAction {
         let State::Looking { since, rest, is_stale } = self.state.clone() else { return self.next(now) };
         match seen {
             Observation::Moving => self.settle_again(now, since, rest),
@@ -225,20 +225,20 @@ impl Tracker {
                 Rest::ByDigest(_) | Rest::ByEvents => {
                     self.counters.loads += 1;
                     self.state = State::Loading { digest, is_stale };
-                    Action::Load
+                    TrackerAction::Load
                 }
             },
         }
     }
 
     // After `settle_max` the wait starts again: a tree that changes during every read is never loaded in part.
-    fn settle_again(&mut self, now: Elapsed, since: Elapsed, rest: Rest) -> Action {
+    fn settle_again(&mut self, now: Elapsed, since: Elapsed, rest: Rest) -> TrackerAction {
         let since = if now >= since + self.pace.settle_max { now } else { since };
         self.state = State::Settling { since, news: now, rest };
         self.next(now)
     }
 
-    fn took(&mut self, now: Elapsed, verdict: Verdict) -> Action {
+    fn took(&mut self, now: Elapsed, verdict: Verdict) -> TrackerAction {
         let State::Loading { digest, is_stale } = self.state.clone() else { return self.next(now) };
         self.is_requested = false;
         match verdict {
@@ -262,7 +262,7 @@ impl Tracker {
         }
     }
 
-    fn rest(&mut self, now: Elapsed, is_stale: bool) -> Action {
+    fn rest(&mut self, now: Elapsed, is_stale: bool) -> TrackerAction {
         self.state = match is_stale {
             true => State::Settling { since: now, news: now, rest: Rest::ByEvents },
             false => State::Resting { until: now + self.pace.poll },
@@ -283,20 +283,20 @@ mod tests {
         Digest::of_bytes(text.as_bytes())
     }
 
-    fn whole(text: &str) -> Event {
-        Event::Seen(Observation::Whole(digest(text)))
+    fn whole(text: &str) -> TrackerEvent {
+        TrackerEvent::Seen(Observation::Whole(digest(text)))
     }
 
     /// A tracker with `content` applied, at rest since 0.
     fn resting(content: &str) -> Tracker {
         let mut tracker = Tracker::new(WatchTiming::default(), Some(digest(content)));
-        assert_eq!(tracker.step(ms(0), Event::Clock), Action::Look);
-        assert_eq!(tracker.step(ms(0), whole(content)), Action::Wait(ms(20_000)));
+        assert_eq!(tracker.step(ms(0), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(0), whole(content)), TrackerAction::Wait(ms(20_000)));
         tracker
     }
 
     /// Passes the events at their times, and returns the last action.
-    fn play(tracker: &mut Tracker, events: &[(u64, Event)]) -> Action {
+    fn play(tracker: &mut Tracker, events: &[(u64, TrackerEvent)]) -> TrackerAction {
         let answers = events.iter().map(|(at, event)| tracker.step(ms(*at), event.clone()));
         answers.last().expect("an event")
     }
@@ -304,108 +304,125 @@ mod tests {
     #[test]
     fn a_save_is_loaded_after_the_quiet_time() {
         let mut tracker = resting("old");
-        assert_eq!(play(&mut tracker, &[(1_000, Event::Hint), (1_100, Event::Hint)]), Action::Wait(ms(1_800)));
-        assert_eq!(tracker.step(ms(1_800), Event::Clock), Action::Look);
-        assert_eq!(tracker.step(ms(1_810), whole("new")), Action::Load);
-        assert_eq!(tracker.step(ms(1_900), Event::Took(Verdict::Good)), Action::Wait(ms(21_900)));
+        assert_eq!(
+            play(&mut tracker, &[(1_000, TrackerEvent::Hint), (1_100, TrackerEvent::Hint)]),
+            TrackerAction::Wait(ms(1_800))
+        );
+        assert_eq!(tracker.step(ms(1_800), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(1_810), whole("new")), TrackerAction::Load);
+        assert_eq!(tracker.step(ms(1_900), TrackerEvent::Took(Verdict::Good)), TrackerAction::Wait(ms(21_900)));
     }
 
     #[test]
     fn a_touch_is_counted_and_not_loaded() {
         let mut tracker = resting("same");
-        let end = play(&mut tracker, &[(1_000, Event::Hint), (1_700, Event::Clock), (1_700, whole("same"))]);
-        assert_eq!(end, Action::Wait(ms(21_700)));
+        let end =
+            play(&mut tracker, &[(1_000, TrackerEvent::Hint), (1_700, TrackerEvent::Clock), (1_700, whole("same"))]);
+        assert_eq!(end, TrackerAction::Wait(ms(21_700)));
         assert_eq!(tracker.counters(), TrackerCounters { reads: 2, unchanged: 2, loads: 0 });
     }
 
     #[test]
     fn a_tree_that_never_rests_is_read_after_eight_seconds() {
         let mut tracker = resting("old");
-        let mut last = Action::Look;
+        let mut last = TrackerAction::Look;
         for at in (1_000..9_000).step_by(100) {
-            last = tracker.step(ms(at), Event::Hint);
+            last = tracker.step(ms(at), TrackerEvent::Hint);
         }
-        assert_eq!(last, Action::Wait(ms(9_000)));
-        assert_eq!(tracker.step(ms(9_000), Event::Clock), Action::Look);
-        assert_eq!(play(&mut tracker, &[(9_000, Event::Hint), (9_001, whole("new"))]), Action::Load);
+        assert_eq!(last, TrackerAction::Wait(ms(9_000)));
+        assert_eq!(tracker.step(ms(9_000), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(play(&mut tracker, &[(9_000, TrackerEvent::Hint), (9_001, whole("new"))]), TrackerAction::Load);
     }
 
     #[test]
     fn half_of_a_tree_is_never_loaded_however_long_it_moves() {
         let mut tracker = resting("old");
-        tracker.step(ms(1_000), Event::Hint);
+        tracker.step(ms(1_000), TrackerEvent::Hint);
         for at in (2_000..60_000).step_by(1_000) {
-            assert_eq!(tracker.step(ms(at), Event::Clock), Action::Look, "at {at}");
-            assert_eq!(tracker.step(ms(at), Event::Seen(Observation::Moving)), Action::Wait(ms(at + 700)));
+            assert_eq!(tracker.step(ms(at), TrackerEvent::Clock), TrackerAction::Look, "at {at}");
+            assert_eq!(
+                tracker.step(ms(at), TrackerEvent::Seen(Observation::Moving)),
+                TrackerAction::Wait(ms(at + 700))
+            );
         }
     }
 
     #[test]
     fn a_change_without_notifications_must_read_the_same_twice() {
         let mut tracker = resting("old");
-        assert_eq!(tracker.step(ms(20_000), Event::Clock), Action::Look);
-        assert_eq!(tracker.step(ms(20_000), whole("half")), Action::Wait(ms(20_700)));
-        assert_eq!(tracker.step(ms(20_700), Event::Clock), Action::Look);
-        assert_eq!(tracker.step(ms(20_700), whole("whole")), Action::Wait(ms(21_400)));
-        assert_eq!(play(&mut tracker, &[(21_400, Event::Clock), (21_400, whole("whole"))]), Action::Load);
+        assert_eq!(tracker.step(ms(20_000), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(20_000), whole("half")), TrackerAction::Wait(ms(20_700)));
+        assert_eq!(tracker.step(ms(20_700), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(20_700), whole("whole")), TrackerAction::Wait(ms(21_400)));
+        assert_eq!(play(&mut tracker, &[(21_400, TrackerEvent::Clock), (21_400, whole("whole"))]), TrackerAction::Load);
     }
 
     #[test]
     fn the_first_look_must_read_the_same_twice_too() {
         let mut tracker = Tracker::new(WatchTiming::default(), None);
-        assert_eq!(tracker.step(ms(0), Event::Clock), Action::Look);
-        assert_eq!(tracker.step(ms(0), whole("new")), Action::Wait(ms(700)));
-        assert_eq!(play(&mut tracker, &[(700, Event::Clock), (700, whole("new"))]), Action::Load);
+        assert_eq!(tracker.step(ms(0), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(0), whole("new")), TrackerAction::Wait(ms(700)));
+        assert_eq!(play(&mut tracker, &[(700, TrackerEvent::Clock), (700, whole("new"))]), TrackerAction::Load);
     }
 
     #[test]
     fn a_hint_while_reading_or_loading_is_not_lost() {
         let mut tracker = resting("old");
-        play(&mut tracker, &[(1_000, Event::Hint), (1_700, Event::Clock)]);
-        assert_eq!(play(&mut tracker, &[(1_700, Event::Hint), (1_710, whole("new"))]), Action::Wait(ms(2_410)));
-        assert_eq!(play(&mut tracker, &[(2_410, Event::Clock), (2_420, whole("newer"))]), Action::Load);
-        let end = play(&mut tracker, &[(2_500, Event::Hint), (2_600, Event::Took(Verdict::Good))]);
-        assert_eq!(end, Action::Wait(ms(3_300)), "the hint came while the set was handed on");
+        play(&mut tracker, &[(1_000, TrackerEvent::Hint), (1_700, TrackerEvent::Clock)]);
+        assert_eq!(
+            play(&mut tracker, &[(1_700, TrackerEvent::Hint), (1_710, whole("new"))]),
+            TrackerAction::Wait(ms(2_410))
+        );
+        assert_eq!(play(&mut tracker, &[(2_410, TrackerEvent::Clock), (2_420, whole("newer"))]), TrackerAction::Load);
+        let end = play(&mut tracker, &[(2_500, TrackerEvent::Hint), (2_600, TrackerEvent::Took(Verdict::Good))]);
+        assert_eq!(end, TrackerAction::Wait(ms(3_300)), "the hint came while the set was handed on");
     }
 
     #[test]
     fn a_bad_set_is_not_loaded_again_until_it_changes() {
         let mut tracker = resting("old");
-        play(&mut tracker, &[(1_000, Event::Hint), (1_700, Event::Clock), (1_700, whole("bad"))]);
-        assert_eq!(tracker.step(ms(1_800), Event::Took(Verdict::Bad)), Action::Wait(ms(21_800)));
-        let again = play(&mut tracker, &[(3_000, Event::Hint), (3_700, Event::Clock), (3_700, whole("bad"))]);
-        assert_eq!(again, Action::Wait(ms(23_700)));
-        let back = play(&mut tracker, &[(24_000, Event::Hint), (24_700, Event::Clock), (24_700, whole("old"))]);
-        assert_eq!(back, Action::Load, "what was good once is judged again: the state may have moved");
+        play(&mut tracker, &[(1_000, TrackerEvent::Hint), (1_700, TrackerEvent::Clock), (1_700, whole("bad"))]);
+        assert_eq!(tracker.step(ms(1_800), TrackerEvent::Took(Verdict::Bad)), TrackerAction::Wait(ms(21_800)));
+        let again =
+            play(&mut tracker, &[(3_000, TrackerEvent::Hint), (3_700, TrackerEvent::Clock), (3_700, whole("bad"))]);
+        assert_eq!(again, TrackerAction::Wait(ms(23_700)));
+        let back =
+            play(&mut tracker, &[(24_000, TrackerEvent::Hint), (24_700, TrackerEvent::Clock), (24_700, whole("old"))]);
+        assert_eq!(back, TrackerAction::Load, "what was good once is judged again: the state may have moved");
     }
 
     #[test]
     fn temporary_failures_are_retried_with_growing_waits() {
         let mut tracker = resting("old");
-        play(&mut tracker, &[(1_000, Event::Hint), (1_700, Event::Clock), (1_700, whole("new"))]);
+        play(&mut tracker, &[(1_000, TrackerEvent::Hint), (1_700, TrackerEvent::Clock), (1_700, whole("new"))]);
         let mut now = 2_000;
         for wait in [1_000, 2_000, 4_000, 8_000, 16_000, 20_000, 20_000] {
-            assert_eq!(tracker.step(ms(now), Event::Took(Verdict::Later)), Action::Wait(ms(now + wait)));
+            assert_eq!(tracker.step(ms(now), TrackerEvent::Took(Verdict::Later)), TrackerAction::Wait(ms(now + wait)));
             now += wait;
-            assert_eq!(tracker.step(ms(now), Event::Clock), Action::Look);
-            assert_eq!(tracker.step(ms(now), whole("new")), Action::Load);
+            assert_eq!(tracker.step(ms(now), TrackerEvent::Clock), TrackerAction::Look);
+            assert_eq!(tracker.step(ms(now), whole("new")), TrackerAction::Load);
         }
     }
 
     #[test]
     fn a_vanished_tree_loads_nothing_and_is_looked_for_again() {
         let mut tracker = resting("old");
-        let gone = [(1_000, Event::Hint), (1_700, Event::Clock), (1_700, Event::Seen(Observation::Nothing))];
-        assert_eq!(play(&mut tracker, &gone), Action::Wait(ms(21_700)));
-        let back = play(&mut tracker, &[(2_000, Event::Hint), (2_700, Event::Clock), (2_700, whole("old"))]);
-        assert_eq!(back, Action::Wait(ms(22_700)), "the same content is back: nothing to do");
+        let gone = [
+            (1_000, TrackerEvent::Hint),
+            (1_700, TrackerEvent::Clock),
+            (1_700, TrackerEvent::Seen(Observation::Nothing)),
+        ];
+        assert_eq!(play(&mut tracker, &gone), TrackerAction::Wait(ms(21_700)));
+        let back =
+            play(&mut tracker, &[(2_000, TrackerEvent::Hint), (2_700, TrackerEvent::Clock), (2_700, whole("old"))]);
+        assert_eq!(back, TrackerAction::Wait(ms(22_700)), "the same content is back: nothing to do");
     }
 
     #[test]
     fn a_request_starts_a_round_at_once_even_without_a_change() {
         let mut tracker = resting("same");
-        assert_eq!(tracker.step(ms(1_000), Event::Requested), Action::Look);
-        assert_eq!(tracker.step(ms(1_000), whole("same")), Action::Load);
-        assert_eq!(tracker.step(ms(1_800), Event::Took(Verdict::Good)), Action::Wait(ms(21_800)));
+        assert_eq!(tracker.step(ms(1_000), TrackerEvent::Requested), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(1_000), whole("same")), TrackerAction::Load);
+        assert_eq!(tracker.step(ms(1_800), TrackerEvent::Took(Verdict::Good)), TrackerAction::Wait(ms(21_800)));
     }
 }

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use sha2::{Digest as _, Sha256};
 
-use super::scan::{Failed, FileStamp, Root, Scan, Unread};
+use super::scan::{Failed, FileStamp, Root, Scan, ScanFailure};
 use crate::manifest::{open_regular, open_regular_below, read_at_most};
 use crate::model::is_sha256_hex;
 
@@ -108,11 +108,11 @@ impl Tree {
     }
 }
 
-impl From<Unread> for ReadOutcome {
-    fn from(unread: Unread) -> Self {
+impl From<ScanFailure> for ReadOutcome {
+    fn from(unread: ScanFailure) -> Self {
         match unread {
-            Unread::Moving(why) => Self::Moving(why),
-            Unread::Nothing(why) => Self::Nothing(why),
+            ScanFailure::Moving(why) => Self::Moving(why),
+            ScanFailure::Nothing(why) => Self::Nothing(why),
         }
     }
 }
@@ -131,22 +131,22 @@ fn try_look(roots: &[PathBuf], top: Option<&Path>) -> Result<(BTreeSet<PathBuf>,
     let watch = before.watch();
     let fail = |unread| (watch.clone(), unread);
     if let Some(busy) = before.roots.iter().find_map(|root| git_at_work(&root.way.real)) {
-        return Err(fail(Unread::Moving(format!("git is at work: {} exists", busy.display()))));
+        return Err(fail(ScanFailure::Moving(format!("git is at work: {} exists", busy.display()))));
     }
     if let Some(empty) = before.roots.iter().position(|root| root.files.is_empty()) {
         let text =
             format!("`{}` contains no manifest: a file whose name ends in .yaml or .yml", roots[empty].display());
-        return Err(fail(Unread::Nothing(text)));
+        return Err(fail(ScanFailure::Nothing(text)));
     }
     let tree = read(roots, &before).map_err(fail)?;
     // The second list shows what changed during the read. Later changes raise a notification.
     match Scan::of(roots, top) {
         Ok(after) if after == before => Ok((watch, tree)),
-        Ok(_) | Err(_) => Err(fail(Unread::Moving("files changed while they were read".to_owned()))),
+        Ok(_) | Err(_) => Err(fail(ScanFailure::Moving("files changed while they were read".to_owned()))),
     }
 }
 
-fn read(roots: &[PathBuf], scan: &Scan) -> Result<Tree, Unread> {
+fn read(roots: &[PathBuf], scan: &Scan) -> Result<Tree, ScanFailure> {
     let bytes: u64 = scan.roots.iter().flat_map(|root| root.files.values()).map(|mark| mark.size).sum();
     let mut left = BYTES_MAX.checked_sub(bytes).map(|_| BYTES_MAX).ok_or_else(too_large)?;
     let mut hash = Sha256::new();
@@ -172,20 +172,20 @@ fn read(roots: &[PathBuf], scan: &Scan) -> Result<Tree, Unread> {
 }
 
 // The file may have grown since its size was read.
-fn content(root: &Root, mark: &FileStamp, shown: &Path, left: u64) -> Result<Vec<u8>, Unread> {
+fn content(root: &Root, mark: &FileStamp, shown: &Path, left: u64) -> Result<Vec<u8>, ScanFailure> {
     let read = open_regular_below(&root.bound, &mark.real).and_then(|file| read_at_most(file, left));
     match read {
         Ok(Some(content)) => Ok(content),
         Ok(None) => Err(too_large()),
         Err(cause) if cause.kind() == io::ErrorKind::NotFound => {
-            Err(Unread::Moving(format!("`{}` has just gone", shown.display())))
+            Err(ScanFailure::Moving(format!("`{}` has just gone", shown.display())))
         }
-        Err(cause) => Err(Unread::Nothing(format!("cannot read `{}`: {cause}", shown.display()))),
+        Err(cause) => Err(ScanFailure::Nothing(format!("cannot read `{}`: {cause}", shown.display()))),
     }
 }
 
-fn too_large() -> Unread {
-    Unread::Nothing(format!("the manifests are larger than {} MiB together", BYTES_MAX >> 20))
+fn too_large() -> ScanFailure {
+    ScanFailure::Nothing(format!("the manifests are larger than {} MiB together", BYTES_MAX >> 20))
 }
 
 /// The lock file of git in the repository around `real`, if git is changing files: a checkout is many writes.

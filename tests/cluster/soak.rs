@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::chaos::Dice;
+use crate::chaos::SplitMix;
 use crate::lab::{Lab, Node, wait_for, with_three};
 
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -69,7 +69,7 @@ impl Set {
 /// One run: the laboratory, what was done to it, and what must hold at the end.
 struct Soak<'a> {
     lab: &'a mut Lab,
-    dice: Dice,
+    rng: SplitMix,
     site: PathBuf,
     reader: usize,
     /// The last good set.
@@ -97,17 +97,17 @@ impl Soak<'_> {
     /// Any member that runs, other than the one whose cable may be out.
     fn via(&mut self) -> usize {
         let running: Vec<usize> = (0..3).filter(|number| self.lab.nodes[*number].is_running()).collect();
-        running[self.dice.below(running.len())]
+        running[self.rng.below(running.len())]
     }
 
     fn edit(&mut self) {
         let round = self.round;
-        let profile = PROFILES[self.dice.below(PROFILES.len())].to_owned();
-        let network = format!("sbk{}", self.dice.below(2));
-        if self.dice.below(4) == 0 {
+        let profile = PROFILES[self.rng.below(PROFILES.len())].to_owned();
+        let network = format!("sbk{}", self.rng.below(2));
+        if self.rng.below(4) == 0 {
             self.good.profiles.remove(&profile);
         } else {
-            self.good.profiles.insert(profile, 1 + self.dice.below(8));
+            self.good.profiles.insert(profile, 1 + self.rng.below(8));
         }
         self.good.networks.insert(network, format!("r{round}"));
         let text = self.good.text();
@@ -118,7 +118,7 @@ impl Soak<'_> {
     fn spoil(&mut self) {
         let mut bad = self.good.clone();
         bad.profiles.insert("never".to_owned(), 1);
-        let wrong = ["- {nam: x}\n", "- name: [\n", "- {name: x, type: brigde}\n"][self.dice.below(3)];
+        let wrong = ["- {nam: x}\n", "- name: [\n", "- {name: x, type: brigde}\n"][self.rng.below(3)];
         self.publish(&(bad.text() + wrong));
         println!("  {}: a bad set", self.round);
     }
@@ -169,7 +169,7 @@ impl Soak<'_> {
             self.lab.nodes[down].wait_ready();
             println!("  {}: node{} is back", self.round, down + 1);
         } else {
-            let number = self.dice.below(3);
+            let number = self.rng.below(3);
             self.lab.nodes[number].kill9();
             self.kills.push((number, now_ms()));
             println!("  {}: node{} killed", self.round, number + 1);
@@ -178,7 +178,7 @@ impl Soak<'_> {
 
     fn step(&mut self) {
         self.round += 1;
-        match self.dice.below(12) {
+        match self.rng.below(12) {
             0..=3 => self.edit(),
             4 => self.spoil(),
             5 | 6 => self.take_bridge(),
@@ -187,7 +187,7 @@ impl Soak<'_> {
             9 | 10 => self.kill_or_start(),
             _ => {}
         }
-        let pause_ms = [10, 100, 400, 1500][self.dice.below(4)];
+        let pause_ms = [10, 100, 400, 1500][self.rng.below(4)];
         std::thread::sleep(Duration::from_millis(pause_ms));
     }
 
@@ -336,11 +336,11 @@ fn whatever_happens_the_cluster_ends_in_the_last_good_set() {
         lab.form();
         let site = lab.dir.path().join("site");
         let reader = 1;
-        let dice = Dice(seed);
+        let rng = SplitMix(seed);
         let (good, strangers) = (Set::default(), BTreeMap::new());
         let mut soak = Soak {
             lab,
-            dice,
+            rng,
             site: site.clone(),
             reader,
             good,

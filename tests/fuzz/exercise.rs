@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use seedbed::kinds::Rng;
-use seedbed::manifest::report::{Format, Run, markdown, report};
-use seedbed::manifest::{Colour, Layers, Limits, Loaded, Options, Source, Variables, load, load_layers, render};
+use seedbed::manifest::report::{ReportFormat, Run, markdown, report};
+use seedbed::manifest::{Colour, InputLimits, Layers, Loaded, Options, Source, Variables, load, load_layers, render};
 use seedbed::model::{
     Assignment, Change, Claim, ClusterState, Command, Condition, Finding, Generation, Key, LastSeen, Liveness,
     MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy, Put, Revision, Spec, Timestamp,
@@ -29,7 +29,7 @@ pub fn parse(bytes: &[u8]) {
 }
 
 fn file_by_file(sources: &[Source], once: &Loaded) {
-    let limits = Limits { batch_bytes_max: 1, ..Limits::default() };
+    let limits = InputLimits { batch_bytes_max: 1, ..InputLimits::default() };
     let batched = load(sources, &Options { limits, ..Options::default() });
     // Of more findings than are shown, others may be left out.
     if [once, &batched].iter().any(|loaded| loaded.findings.iter().any(|finding| finding.code == "SB160")) {
@@ -67,7 +67,7 @@ pub fn validate(bytes: &[u8]) {
     }
     let Loaded { findings, allowed, counts, .. } = &once;
     let run = Run { sources: &sources, findings, allowed, counts, checkout: None, elapsed_ms: 0 };
-    for format in Format::ALL {
+    for format in ReportFormat::ALL {
         assert!(!report(format, &run).is_empty() || findings.is_empty());
     }
     markdown(&run);

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use jsonschema::Validator;
-use seedbed::manifest::report::{Format, Run, report};
+use seedbed::manifest::report::{ReportFormat, Run, report};
 use seedbed::manifest::{Loaded, Options, Source, load};
 use serde_json::Value;
 
@@ -37,7 +37,7 @@ fn sets() -> Vec<Vec<Source>> {
     each.chain([all.clone(), Vec::new()]).collect()
 }
 
-fn written(sources: &[Source], format: Format) -> String {
+fn written(sources: &[Source], format: ReportFormat) -> String {
     let Loaded { findings, allowed, counts, .. } = load(sources, &Options::default());
     report(
         format,
@@ -45,7 +45,7 @@ fn written(sources: &[Source], format: Format) -> String {
     )
 }
 
-fn check_json(format: Format, schema: &Validator) {
+fn check_json(format: ReportFormat, schema: &Validator) {
     let mut findings = 0;
     for sources in sets() {
         let value: Value = serde_json::from_str(&written(&sources, format)).expect("JSON");
@@ -117,12 +117,12 @@ fn what_is_there_and_cannot_be_read_is_a_finding_with_a_report() {
 
 #[test]
 fn sarif_fits_its_schema() {
-    check_json(Format::Sarif, &schema("sarif-2.1.0.schema.json"));
+    check_json(ReportFormat::Sarif, &schema("sarif-2.1.0.schema.json"));
 }
 
 #[test]
 fn gitlab_s_report_fits_its_schema() {
-    check_json(Format::Gitlab, &schema("gitlab-code-quality.schema.json"));
+    check_json(ReportFormat::Gitlab, &schema("gitlab-code-quality.schema.json"));
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn junit_fits_its_schema() {
             .stderr(Stdio::piped())
             .spawn()
             .expect("xmllint is needed, of the Debian package libxml2-utils: make packages");
-        let text = written(&sources, Format::Junit);
+        let text = written(&sources, ReportFormat::Junit);
         lint.stdin.take().expect("a pipe").write_all(text.as_bytes()).expect("it reads");
         let output = lint.wait_with_output().expect("it ends");
         assert!(output.status.success(), "{}\n{text}", String::from_utf8_lossy(&output.stderr));

@@ -14,8 +14,6 @@ mod cluster;
 #[path = "../simulation/bugs.rs"]
 #[expect(dead_code, reason = "the simulation itself plants bugs")]
 mod bugs;
-#[path = "../simulation/dice.rs"]
-mod dice;
 #[path = "../simulation/faults.rs"]
 mod faults;
 #[path = "../simulation/invariants/mod.rs"]
@@ -31,6 +29,8 @@ mod member;
 mod neighbours;
 #[path = "../simulation/people.rs"]
 mod people;
+#[path = "../simulation/rng.rs"]
+mod rng;
 #[path = "../simulation/slow.rs"]
 mod slow;
 #[path = "../simulation/tally.rs"]

@@ -6,10 +6,10 @@ use seedbed::host::{Lasting, Link, PoolAsk, PoolMedium, PoolSeen, PoolStep};
 use seedbed::kinds::Rng;
 use seedbed::model::{Config, Key, MemberName, Revision, Timestamp};
 
-use crate::dice::Seeded;
 use crate::log::Log;
 use crate::machine::Machine;
 use crate::member::Member;
+use crate::rng::Seeded;
 
 /// Somebody else's pool and interface, under names that people also want for theirs.
 const FOREIGN_POOL: &str = "fast";

@@ -7,7 +7,6 @@
 //! `raft` is a second tier below this one: there the log is the real one.
 
 mod bugs;
-mod dice;
 mod faults;
 mod invariants;
 mod log;
@@ -16,6 +15,7 @@ mod member;
 mod neighbours;
 mod people;
 mod raft;
+mod rng;
 mod slow;
 mod tally;
 mod waves;

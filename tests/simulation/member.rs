@@ -7,9 +7,9 @@ use seedbed::store::StoreError;
 use tokio::sync::watch;
 
 use crate::bugs::Bug;
-use crate::dice::Seeded;
 use crate::log::Log;
 use crate::machine::{Machine, poll_once};
+use crate::rng::Seeded;
 
 /// One member of the simulated cluster.
 pub struct Member {

@@ -12,7 +12,7 @@ use seedbed::plan::lxd::{self, ApiRequest, Refusal, Stamp};
 use seedbed::plan::{self, Context, Mode, Plan, read_set};
 use serde_json::{Value, json};
 
-use crate::dice::Seeded;
+use crate::rng::Seeded;
 
 /// Those who ask. They have one manifest, which changes over time, and some objects beside it.
 pub struct People {

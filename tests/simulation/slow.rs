@@ -6,7 +6,7 @@ use seedbed::host::transfer::{VolumeExport, VolumeImport};
 use seedbed::host::{
     BridgeAsk, BridgeMedium, BridgeSeen, BridgeStep, ByteStream, ContainerAsk, ContainerEntry, ContainerLog,
     ContainerSeen, ContainerState, ContainerStep, Containers, DriverState, Engine, ExecAsk, Execution, FoundFile, Host,
-    HostFuture, Lease, Link, Network, NewFile, PoolAsk, PoolMedium, PoolSeen, PoolStep, PoolUsage, Reservation,
+    HostFuture, HostNetwork, Lease, Link, NewFile, PoolAsk, PoolMedium, PoolSeen, PoolStep, PoolUsage, Reservation,
     ServiceState, StepContext, Storage, TerminalSize, Unfit, VolumeAbilities, VolumeAsk, VolumeId, VolumeSeen,
     VolumeStep, Volumes,
 };
@@ -72,12 +72,12 @@ impl Storage for SlowStorage {
 }
 
 struct SlowNetwork {
-    inner: Arc<dyn Network>,
+    inner: Arc<dyn HostNetwork>,
     weather: Weather,
     covets: bool,
 }
 
-impl Network for SlowNetwork {
+impl HostNetwork for SlowNetwork {
     fn look<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<BridgeSeen>> {
         Box::pin(async move {
             breathe().await;

@@ -11,7 +11,7 @@ use seedbed::model::{
 use seedbed::plan::{RolloutProgress, may_act};
 use seedbed::store::{MemoryState, needs_action};
 
-use crate::dice::Seeded;
+use crate::rng::Seeded;
 
 const SEEDS: u64 = 2_000;
 const EVENTS: u32 = 200;

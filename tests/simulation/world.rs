@@ -7,12 +7,12 @@ use seedbed::model::{Command, Key, LastSeen, Liveness, MemberName, PlacementRepo
 use seedbed::reconcile::Trigger;
 
 use crate::bugs::Bug;
-use crate::dice::Seeded;
 use crate::faults;
 use crate::invariants::{self, Moment, Violation};
 use crate::log::Log;
 use crate::member::Member;
 use crate::people::{Known, People};
+use crate::rng::Seeded;
 use crate::tally::Tally;
 
 /// So many things happen before the faults stop.

@@ -54,7 +54,7 @@ impl How {
 
 /// The selected part of the declared objects.
 #[derive(Args, Clone, Debug, Default)]
-pub struct Part {
+pub struct ApplySelection {
     /// Only this object and what it needs, as in storage-pool/data or 'network/*'; may be given several times
     #[arg(long, value_name = "KEY")]
     pub target: Vec<String>,
@@ -105,7 +105,7 @@ impl Invocation {
 
     /// Applies only the selected objects.
     #[must_use]
-    pub fn of(self, part: &Part) -> Self {
+    pub fn of(self, part: &ApplySelection) -> Self {
         let selection = Selection { targets: part.target.clone(), excludes: part.exclude.clone() };
         Self { selection, ..self }
     }

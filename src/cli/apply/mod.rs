@@ -10,6 +10,6 @@ pub mod saved;
 mod secrets;
 
 pub use commit::{Done, carry_out, commit, report};
-pub use invocation::{How, Invocation, Part};
+pub use invocation::{ApplySelection, How, Invocation};
 pub use plan::{barred, plan, text, whole};
 pub use secrets::{resolve, resolved};

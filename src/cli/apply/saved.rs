@@ -20,7 +20,7 @@ use crate::cli::failure::Failure;
 use crate::cli::follow::{Goal, follow};
 use crate::cli::screen::Table;
 use crate::cli::session::{Session, failure};
-use crate::client::{ApiResponse, ClientError};
+use crate::client::{BufferedResponse, ClientError};
 use crate::model::{Key, millis};
 use crate::plan::Plan;
 
@@ -127,7 +127,7 @@ impl File {
         Ok(Done { plan, revision, confirm_until, followed })
     }
 
-    async fn post(&self, action: &str, session: &Session) -> Result<ApiResponse, Failure> {
+    async fn post(&self, action: &str, session: &Session) -> Result<BufferedResponse, Failure> {
         let path = format!("{}/{action}", path(&self.name));
         session.client.send(Method::POST, &path, Bytes::from(self.value.to_string())).await.map_err(refused)
     }

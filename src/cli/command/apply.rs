@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 
 use super::confirm;
-use crate::cli::apply::{self, How, Invocation, Part, saved};
+use crate::cli::apply::{self, ApplySelection, How, Invocation, saved};
 use crate::cli::duration;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
@@ -30,7 +30,7 @@ pub struct ApplyArgs {
     #[command(flatten)]
     how: How,
     #[command(flatten)]
-    part: Part,
+    part: ApplySelection,
     #[command(flatten)]
     layers: LayerArgs,
     /// Roll back after this time unless you confirm: at this terminal, or with seedbed confirm

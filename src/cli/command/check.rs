@@ -7,10 +7,10 @@ use serde_json::json;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::{Screen, Table};
-use crate::host::linux::{Command, Runner, Tools, host};
+use crate::host::linux::{Runner, ToolCommand, Tools, host};
 
 /// A requirement of the daemon.
-pub struct Need {
+pub struct Prerequisite {
     /// What it is needed for.
     pub what: String,
     /// Whether nothing works without it.
@@ -32,12 +32,12 @@ pub async fn run(state_dir: &Path, screen: Screen) -> Result<Exit, Failure> {
 }
 
 /// What this user needs to start a daemon.
-pub fn rights(state_dir: &Path) -> Vec<Need> {
+pub fn rights(state_dir: &Path) -> Vec<Prerequisite> {
     vec![root(), directory(state_dir)]
 }
 
 /// What a daemon needs of this machine.
-pub async fn tools(state_dir: &Path) -> Vec<Need> {
+pub async fn tools(state_dir: &Path) -> Vec<Prerequisite> {
     let mut needs = pools(state_dir).await;
     needs.push(program("networks: links", true, "ip", "-V").await);
     needs.push(program("networks: DHCP and DNS", false, "dnsmasq", "--version").await);
@@ -48,16 +48,16 @@ pub async fn tools(state_dir: &Path) -> Vec<Need> {
     needs
 }
 
-async fn containers(state_dir: &Path) -> Need {
+async fn containers(state_dir: &Path) -> Prerequisite {
     let host = host(state_dir);
     let engine = host.containers.engine().await.map_err(|error| error.to_string());
     let found = engine.and_then(|engine| engine.missing.map_or(Ok(engine.version), Err));
-    Need { what: "containers: liblxc".to_owned(), is_vital: false, found }
+    Prerequisite { what: "containers: liblxc".to_owned(), is_vital: false, found }
 }
 
-fn show(needs: &[Need], screen: Screen) -> Result<(), Failure> {
+fn show(needs: &[Prerequisite], screen: Screen) -> Result<(), Failure> {
     let mut table = Table::new(["WHAT", "STATE", "DETAIL"]);
-    for Need { what, is_vital, found } in needs {
+    for Prerequisite { what, is_vital, found } in needs {
         let (state, detail) = match found {
             Ok(detail) => (screen.data.good("ok"), detail),
             Err(detail) if *is_vital => (screen.data.error("missing"), detail),
@@ -65,7 +65,7 @@ fn show(needs: &[Need], screen: Screen) -> Result<(), Failure> {
         };
         table.push([what, &state, detail]);
     }
-    let value = |need: &Need| {
+    let value = |need: &Prerequisite| {
         let (Ok(detail) | Err(detail)) = &need.found;
         json!({ "what": need.what, "vital": need.is_vital, "ok": need.found.is_ok(), "detail": detail })
     };
@@ -75,31 +75,31 @@ fn show(needs: &[Need], screen: Screen) -> Result<(), Failure> {
     screen.write_table(&table, &json!(needs.iter().map(value).collect::<Vec<_>>()))
 }
 
-fn root() -> Need {
+fn root() -> Prerequisite {
     let is_root = rustix::process::geteuid().is_root();
     let found = if is_root {
         Ok(String::new())
     } else {
         Err("this user is not root; use sudo, or: seedbed daemon --host fake".to_owned())
     };
-    Need { what: "root".to_owned(), is_vital: true, found }
+    Prerequisite { what: "root".to_owned(), is_vital: true, found }
 }
 
 // The nearest existing directory is checked, because the daemon creates those below.
-fn directory(state_dir: &Path) -> Need {
+fn directory(state_dir: &Path) -> Prerequisite {
     let existing = state_dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("/"));
     let access = rustix::fs::access(existing, rustix::fs::Access::WRITE_OK);
     let found = match access {
         Ok(()) => Ok(state_dir.display().to_string()),
         Err(cause) => Err(format!("cannot write to {}: {cause}; use sudo, or another --state-dir", existing.display())),
     };
-    Need { what: "state directory".to_owned(), is_vital: true, found }
+    Prerequisite { what: "state directory".to_owned(), is_vital: true, found }
 }
 
-async fn pools(state_dir: &Path) -> Vec<Need> {
+async fn pools(state_dir: &Path) -> Vec<Prerequisite> {
     let host = host(state_dir);
     let drivers = host.storage.drivers().await.unwrap_or_default();
-    let need = |driver: crate::host::DriverState| Need {
+    let need = |driver: crate::host::DriverState| Prerequisite {
         what: format!("storage: {}", driver.name),
         is_vital: driver.name == "dir",
         found: driver.missing.map_or(Ok(driver.version), Err),
@@ -107,8 +107,8 @@ async fn pools(state_dir: &Path) -> Vec<Need> {
     drivers.into_iter().map(need).collect()
 }
 
-async fn program(what: &str, is_vital: bool, program: &'static str, version: &str) -> Need {
-    let found = match Tools.run(Command::new(program, [version])).await {
+async fn program(what: &str, is_vital: bool, program: &'static str, version: &str) -> Prerequisite {
+    let found = match Tools.run(ToolCommand::new(program, [version])).await {
         Ok(output) => {
             let text = if output.stdout.is_empty() { output.stderr } else { output.stdout };
             Ok(text.lines().next().unwrap_or_default().trim().to_owned())
@@ -118,5 +118,5 @@ async fn program(what: &str, is_vital: bool, program: &'static str, version: &st
             None => error.cause,
         }),
     };
-    Need { what: what.to_owned(), is_vital, found }
+    Prerequisite { what: what.to_owned(), is_vital, found }
 }

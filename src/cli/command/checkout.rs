@@ -3,16 +3,16 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use crate::manifest::report::Checkout;
+use crate::manifest::report::RunDirectories;
 
 /// The variables in which CI servers name the checkout: GitHub and Forgejo, GitLab.
 const ROOT_VARIABLES: [&str; 2] = ["GITHUB_WORKSPACE", "CI_PROJECT_DIR"];
 
 /// The checkout of the working directory; `None` when there is no working directory.
-pub fn find() -> Option<Checkout> {
+pub fn find() -> Option<RunDirectories> {
     let working_dir = std::env::current_dir().and_then(|dir| dir.canonicalize()).ok()?;
     let named = ROOT_VARIABLES.iter().find_map(|name| std::env::var_os(name).filter(|value| !value.is_empty()));
-    Some(Checkout::new(working_dir.clone(), root(&working_dir, named)))
+    Some(RunDirectories::new(working_dir.clone(), root(&working_dir, named)))
 }
 
 // Outside of a checkout, the working directory serves as the root.

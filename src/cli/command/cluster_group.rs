@@ -4,7 +4,7 @@ use clap::Subcommand;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use super::noun::{self, Place};
+use super::noun::{self, ScopeArgs};
 use crate::api::paths;
 use crate::cli::failure::Failure;
 use crate::cli::session::Session;
@@ -73,7 +73,7 @@ pub async fn run(verb: &GroupVerb, session: &Session) -> Result<(), Failure> {
 /// # Errors
 /// An error of the daemon.
 pub async fn list(session: &Session) -> Result<(), Failure> {
-    noun::list(&ClusterGroup, &Place { target: None, project: None }, session).await
+    noun::list(&ClusterGroup, &ScopeArgs { target: None, project: None }, session).await
 }
 
 /// Prints one group in the form of LXD's API.

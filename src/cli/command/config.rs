@@ -33,7 +33,7 @@ enum ConfigVerb {
         #[arg(short, long, requires = "name")]
         expanded: bool,
         #[command(flatten)]
-        target: Target,
+        target: TargetArgs,
         #[command(flatten)]
         place: InProject,
     },
@@ -43,7 +43,7 @@ enum ConfigVerb {
         #[arg(required = true, num_args = 1..=2, value_name = "[INSTANCE] KEY")]
         words: Vec<String>,
         #[command(flatten)]
-        target: Target,
+        target: TargetArgs,
         #[command(flatten)]
         place: InProject,
     },
@@ -54,7 +54,7 @@ enum ConfigVerb {
         #[arg(required = true, value_name = "[INSTANCE] KEY=VALUE")]
         pairs: Vec<String>,
         #[command(flatten)]
-        target: Target,
+        target: TargetArgs,
         #[command(flatten)]
         place: InProject,
     },
@@ -64,7 +64,7 @@ enum ConfigVerb {
         #[arg(required = true, value_name = "[INSTANCE] KEY")]
         keys: Vec<String>,
         #[command(flatten)]
-        target: Target,
+        target: TargetArgs,
         #[command(flatten)]
         place: InProject,
     },
@@ -82,13 +82,13 @@ enum ConfigVerb {
 
 /// The member to configure.
 #[derive(Args, Debug, Default)]
-pub struct Target {
+pub struct TargetArgs {
     /// The member whose own keys to show or change
     #[arg(long, value_name = "MEMBER")]
     pub target: Option<String>,
 }
 
-impl Target {
+impl TargetArgs {
     fn path(&self) -> String {
         match &self.target {
             Some(member) => format!("{}?target={}", paths::SERVER, paths::escape(member)),
@@ -147,7 +147,7 @@ pub async fn run(args: &ConfigArgs, session: &Session) -> Result<Exit, Failure> 
 /// The instance that the first word names, if it does, and the other words. Every key has a dot, and no instance has one.
 async fn named_instance<'a>(
     words: &'a [String],
-    target: &Target,
+    target: &TargetArgs,
     place: &InProject,
     session: &Session,
 ) -> Result<(Option<InstanceConfig>, &'a [String]), Failure> {
@@ -190,12 +190,12 @@ fn from_input(mut pairs: Vec<(String, String)>) -> Result<Vec<(String, String)>,
 ///
 /// # Errors
 /// An error of the daemon.
-pub async fn show(session: &Session, target: &Target) -> Result<(), Failure> {
+pub async fn show(session: &Session, target: &TargetArgs) -> Result<(), Failure> {
     let (config, _) = fetch(session, target).await?;
     session.screen.write_value(&json!({ "config": config }))
 }
 
-async fn fetch(session: &Session, target: &Target) -> Result<(Map<String, Value>, Option<String>), Failure> {
+async fn fetch(session: &Session, target: &TargetArgs) -> Result<(Map<String, Value>, Option<String>), Failure> {
     let (mut server, etag) = session.fetch(&target.path()).await?;
     match server.get_mut("config").map(Value::take) {
         Some(Value::Object(config)) => Ok((config, etag)),
@@ -203,7 +203,11 @@ async fn fetch(session: &Session, target: &Target) -> Result<(Map<String, Value>
     }
 }
 
-async fn change(session: &Session, target: &Target, edit: impl FnOnce(&mut Map<String, Value>)) -> Result<(), Failure> {
+async fn change(
+    session: &Session,
+    target: &TargetArgs,
+    edit: impl FnOnce(&mut Map<String, Value>),
+) -> Result<(), Failure> {
     let (mut config, etag) = fetch(session, target).await?;
     edit(&mut config);
     session.change(Method::PUT, &target.path(), &json!({ "config": config }), etag.as_deref()).await

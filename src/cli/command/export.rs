@@ -15,7 +15,7 @@ use crate::kinds::tables::key_table;
 use crate::kinds::{self, Kind};
 use crate::manifest::{self, EmitOptions, Options, Source, emit};
 use crate::model::{ClusterState, Key, Object, Phase, PlacementPolicy, printable};
-use crate::plan::{Export, export};
+use crate::plan::{ExportedManifest, export};
 
 /// The arguments of `seedbed export`.
 #[derive(Args, Debug, Default)]
@@ -78,7 +78,7 @@ fn owners(reply: &ObjectsReply) -> BTreeMap<Key, String> {
 }
 
 /// Leaves out the objects of sources, because an apply by hand would be refused. Returns messages on them.
-fn leave_out(export: &mut Export, owners: &BTreeMap<Key, String>) -> Vec<String> {
+fn leave_out(export: &mut ExportedManifest, owners: &BTreeMap<Key, String>) -> Vec<String> {
     let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
     export.desired.objects.retain(|key, _| match owners.get(key) {
         Some(source) => {
@@ -112,7 +112,7 @@ fn partly_defined(reply: &ObjectsReply) -> Vec<(Key, String)> {
     reply.objects.iter().filter(is_partly).map(remark).collect()
 }
 
-fn exported(reply: ObjectsReply) -> Export {
+fn exported(reply: ObjectsReply) -> ExportedManifest {
     let ObjectsReply { revision, objects, hidden, .. } = reply;
     let objects = objects.into_iter().map(|object| (object.key.clone(), object)).collect();
     let mut export = export(&ClusterState { revision, objects });
@@ -121,7 +121,7 @@ fn exported(reply: ObjectsReply) -> Export {
     export
 }
 
-fn frame(export: &Export, is_whole: bool) -> EmitOptions {
+fn frame(export: &ExportedManifest, is_whole: bool) -> EmitOptions {
     let mut frame =
         EmitOptions { enabled: (is_whole && export.is_clustered).then_some(true), ..EmitOptions::default() };
     for (key, secrets) in &export.secrets {

@@ -2,8 +2,8 @@
 
 use clap::Args;
 
-use super::config::{self, Target};
-use super::noun::{self, Named, Place};
+use super::config::{self, TargetArgs};
+use super::noun::{self, Named, ScopeArgs};
 use super::{cluster, cluster_group, hold, image, trust, webhook};
 use crate::cli::apply::saved;
 use crate::cli::exit::Exit;
@@ -15,7 +15,7 @@ use crate::kinds::cluster_group::ClusterGroup;
 use crate::kinds::hold::Hold;
 use crate::kinds::image::Image;
 use crate::kinds::member::Members;
-use crate::kinds::server::Server;
+use crate::kinds::server::ServerKind;
 use crate::kinds::tables::key_table;
 use crate::kinds::token::Token;
 use crate::kinds::webhook::Webhook;
@@ -29,7 +29,7 @@ pub struct GetArgs {
     /// One object; without it, all of them
     name: Option<String>,
     #[command(flatten)]
-    place: Place,
+    place: ScopeArgs,
 }
 
 /// Kinds that have a command of their own instead of a noun, with their names.
@@ -38,7 +38,7 @@ const OTHERS: [(Other, &[&str]); 9] = [
     (Other::Group, &[ClusterGroup::KIND, ClusterGroup::WORDS.section, "groups"]),
     (Other::Token, &[Token::KIND, "tokens"]),
     (Other::Certificate, &[Certificate::KIND, "certificates", "trust"]),
-    (Other::Server, &[Server::KIND, "server"]),
+    (Other::Server, &[ServerKind::KIND, "server"]),
     (Other::Plan, &["plan", "plans", "saved-plan"]),
     (Other::Hold, &[Hold::KIND, "holds"]),
     (Other::Webhook, &[Webhook::KIND, "webhooks"]),
@@ -81,7 +81,7 @@ async fn show(other: Other, name: Option<String>, place: &InProject, session: &S
         (Other::Group, Some(name)) => cluster_group::show(&name, session).await,
         (Other::Certificate, None) => trust::list(session).await,
         (Other::Certificate, Some(name)) => trust::show(&name, session).await,
-        (Other::Server, target) => config::show(session, &Target { target }).await,
+        (Other::Server, target) => config::show(session, &TargetArgs { target }).await,
         (Other::Plan, None) => saved::list(session).await,
         (Other::Plan, Some(name)) => saved::show(&name, session).await,
         (Other::Hold, only) => hold::list(only.as_deref(), session).await,

@@ -23,7 +23,7 @@ use crate::cli::failure::Failure;
 use crate::cli::input::Input;
 use crate::cli::layers::LayerArgs;
 use crate::cli::session::{Session, failure_in};
-use crate::manifest::{self, Cluster, Source};
+use crate::manifest::{self, DeclaredCluster, Source};
 use crate::model::millis;
 
 /// The arguments of `seedbed init`.
@@ -131,8 +131,8 @@ pub fn outcome_line(reply: &InitReply) -> String {
 ///
 /// # Errors
 /// When the certificate's file cannot be read.
-pub fn section(cluster: Cluster) -> Result<ClusterSection, Failure> {
-    let Cluster {
+pub fn section(cluster: DeclaredCluster) -> Result<ClusterSection, Failure> {
+    let DeclaredCluster {
         enabled,
         server_name,
         server_address,

@@ -24,7 +24,7 @@ pub struct PlanArgs {
     #[command(flatten)]
     how: apply::How,
     #[command(flatten)]
-    part: apply::Part,
+    part: apply::ApplySelection,
     #[command(flatten)]
     keep: Keep,
     #[command(flatten)]

@@ -29,21 +29,21 @@ pub enum TemplateVerb {
         place: InProject,
     },
     /// Print one
-    Show(Named),
+    Show(NamedTemplate),
     /// Make or replace one
     Set {
         #[command(flatten)]
-        named: Named,
+        named: NamedTemplate,
         /// The file with its text
         file: PathBuf,
     },
     /// Delete one
-    Delete(Named),
+    Delete(NamedTemplate),
 }
 
 /// One template.
 #[derive(Args, Debug)]
-pub struct Named {
+pub struct NamedTemplate {
     /// The instance
     instance: String,
     /// The name of the template
@@ -52,7 +52,7 @@ pub struct Named {
     place: InProject,
 }
 
-impl Named {
+impl NamedTemplate {
     fn path(&self) -> String {
         self.place.one(&self.instance, BELOW, &[format!("path={}", paths::escape(&self.template))])
     }
@@ -92,7 +92,7 @@ async fn list(instance: &str, place: &InProject, session: &Session) -> Result<()
     session.screen.write_table(&table, &json!({ "templates": names, "metadata": metadata }))
 }
 
-async fn show(named: &Named, session: &Session) -> Result<(), Failure> {
+async fn show(named: &NamedTemplate, session: &Session) -> Result<(), Failure> {
     let request = Request::get(named.path()).body(client::body(bytes::Bytes::new()));
     let request = request.map_err(|cause| Failure::because("ask for the template", &cause))?;
     let (response, mut text) = (session.client.download(request).await.map_err(failure)?, String::new());

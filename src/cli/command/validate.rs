@@ -19,7 +19,7 @@ use crate::cli::parallel;
 use crate::cli::screen::{Palette, Screen};
 use crate::cli::session::Session;
 use crate::kinds::tables::dialect::Product;
-use crate::manifest::report::{Format, Run, markdown, report};
+use crate::manifest::report::{ReportFormat, Run, markdown, report};
 use crate::manifest::{Colour, Dialect, Options, render};
 use crate::model::{Severity, millis, printable_json};
 
@@ -100,7 +100,7 @@ enum FailOn {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Report {
     /// `None` for the text that people read.
-    format: Option<Format>,
+    format: Option<ReportFormat>,
     /// `None` for standard output.
     file: Option<PathBuf>,
 }
@@ -117,7 +117,7 @@ impl FromStr for Report {
         let format = match name {
             "text" => None,
             name => {
-                let known = Format::ALL.into_iter().find(|format| format.name() == name);
+                let known = ReportFormat::ALL.into_iter().find(|format| format.name() == name);
                 Some(known.ok_or("the formats are text, json, sarif, github, gitlab and junit")?)
             }
         };
@@ -250,7 +250,7 @@ impl<'a> Output<'a> {
             match (format, file) {
                 (None, _) => {}
                 // The log of a CI job is shown like a terminal: control characters are escaped.
-                (Some(Format::Github), None) => self.screen.write(&report(Format::Github, run))?,
+                (Some(ReportFormat::Github), None) => self.screen.write(&report(ReportFormat::Github, run))?,
                 (Some(format), None) => self.screen.write_exactly(&printable_json(&report(*format, run)))?,
                 (Some(format), Some(file)) => {
                     std::fs::write(file, report(*format, run)).map_err(|cause| unwritable(file, &cause))?;
@@ -261,7 +261,7 @@ impl<'a> Output<'a> {
         if !self.screen.format.is_for_programs() || self.reports.iter().any(takes_stdout) {
             return Ok(());
         }
-        let value = serde_json::from_str(&report(Format::Json, run)).expect("our own report is JSON");
+        let value = serde_json::from_str(&report(ReportFormat::Json, run)).expect("our own report is JSON");
         self.screen.write_value(&value)
     }
 }
@@ -369,9 +369,9 @@ mod tests {
 
     #[test]
     fn a_report_is_a_format_and_perhaps_a_file() {
-        let sarif = Report { format: Some(Format::Sarif), file: Some("out.sarif".into()) };
+        let sarif = Report { format: Some(ReportFormat::Sarif), file: Some("out.sarif".into()) };
         assert_eq!("sarif=out.sarif".parse(), Ok(sarif));
-        assert_eq!("github=-".parse(), Ok(Report { format: Some(Format::Github), file: None }));
+        assert_eq!("github=-".parse(), Ok(Report { format: Some(ReportFormat::Github), file: None }));
         assert!("sarfi".parse::<Report>().is_err());
     }
 }

@@ -28,14 +28,14 @@ pub enum VolumeVerb {
         /// The storage pool
         pool: String,
         #[command(flatten)]
-        place: Place,
+        place: VolumeScope,
     },
     /// Show one with all its keys
-    Show(Named),
+    Show(NamedVolume),
     /// Create one, on the member that is asked unless --target names another
     Create {
         #[command(flatten)]
-        volume: Named,
+        volume: NamedVolume,
         /// Keys and values
         #[arg(value_name = "KEY=VALUE")]
         pairs: Vec<String>,
@@ -45,11 +45,11 @@ pub enum VolumeVerb {
     },
     /// Delete one with everything in it
     #[command(visible_alias = "rm")]
-    Delete(Named),
+    Delete(NamedVolume),
     /// Set keys
     Set {
         #[command(flatten)]
-        volume: Named,
+        volume: NamedVolume,
         /// KEY=VALUE, or one KEY and its VALUE
         #[arg(required = true, value_name = "KEY=VALUE")]
         pairs: Vec<String>,
@@ -57,14 +57,14 @@ pub enum VolumeVerb {
     /// Print the value of one key
     Get {
         #[command(flatten)]
-        volume: Named,
+        volume: NamedVolume,
         /// The key
         key: String,
     },
     /// Remove keys
     Unset {
         #[command(flatten)]
-        volume: Named,
+        volume: NamedVolume,
         /// The keys
         #[arg(required = true, value_name = "KEY")]
         keys: Vec<String>,
@@ -72,17 +72,17 @@ pub enum VolumeVerb {
     /// Show one to an instance of the same member
     Attach {
         #[command(flatten)]
-        device: Device,
+        device: AttachmentArgs,
         /// The name of the device, unless it is that of the volume, and the path in the instance
         #[arg(required = true, num_args = 1..=2, value_names = ["DEVICE", "PATH"])]
         words: Vec<String>,
     },
     /// Take one away from an instance; what is in it stays
-    Detach(Device),
+    Detach(AttachmentArgs),
     /// Write one with its snapshots to a file
     Export {
         #[command(flatten)]
-        volume: Named,
+        volume: NamedVolume,
         #[command(flatten)]
         to: ToFile,
     },
@@ -93,7 +93,7 @@ pub enum VolumeVerb {
         #[command(flatten)]
         from: FromFile,
         #[command(flatten)]
-        place: Place,
+        place: VolumeScope,
     },
     #[command(flatten)]
     Copies(copies::CopyVerb),
@@ -101,7 +101,7 @@ pub enum VolumeVerb {
 
 /// The member and the project of a volume.
 #[derive(Args, Debug)]
-pub struct Place {
+pub struct VolumeScope {
     /// The member that has it; needed only where several have one of this name
     #[arg(long, value_name = "MEMBER")]
     target: Option<String>,
@@ -111,18 +111,18 @@ pub struct Place {
 
 /// One volume.
 #[derive(Args, Debug)]
-pub struct Named {
+pub struct NamedVolume {
     /// The storage pool
     pool: String,
     /// The volume, or VOLUME/SNAPSHOT
     name: String,
     #[command(flatten)]
-    place: Place,
+    place: VolumeScope,
 }
 
 /// A volume in an instance.
 #[derive(Args, Debug)]
-pub struct Device {
+pub struct AttachmentArgs {
     /// The storage pool
     pool: String,
     /// The volume
@@ -133,7 +133,7 @@ pub struct Device {
     project: InProject,
 }
 
-impl Place {
+impl VolumeScope {
     fn with_query(&self, path: String, more: &[&str]) -> String {
         let target = self.target.as_ref().map(|target| format!("target={}", paths::escape(target)));
         let query: Vec<String> = target.into_iter().chain(more.iter().map(|part| (*part).to_owned())).collect();
@@ -141,7 +141,7 @@ impl Place {
     }
 }
 
-impl Named {
+impl NamedVolume {
     fn path(&self) -> String {
         match self.name.split_once('/') {
             Some((volume, snapshot)) => {
@@ -189,7 +189,7 @@ pub async fn run(verb: &VolumeVerb, session: &Session) -> Result<Exit, Failure> 
         }
         VolumeVerb::Attach { device, words } => attach(device, words, session).await?,
         VolumeVerb::Copies(verb) => copies::run(verb, session).await?,
-        VolumeVerb::Export { volume: Named { pool, name, place }, to } => {
+        VolumeVerb::Export { volume: NamedVolume { pool, name, place }, to } => {
             to.export(|below| place.with_query(paths::volume(pool, name) + below, &[]), session).await?;
         }
         VolumeVerb::Import { pool, from, place } => {
@@ -200,7 +200,7 @@ pub async fn run(verb: &VolumeVerb, session: &Session) -> Result<Exit, Failure> 
     Ok(Exit::Done)
 }
 
-async fn list(pool: &str, place: &Place, session: &Session) -> Result<(), Failure> {
+async fn list(pool: &str, place: &VolumeScope, session: &Session) -> Result<(), Failure> {
     let (all, _) = session.fetch(&place.with_query(paths::volumes(pool), &["recursion=1"])).await?;
     let volumes: Vec<StorageVolume> =
         serde_json::from_value(all.clone()).map_err(|cause| Failure::because("read the list of volumes", &cause))?;
@@ -215,7 +215,7 @@ fn table(volumes: Vec<StorageVolume>) -> Table {
     table
 }
 
-async fn create(volume: &Named, words: &[String], description: &str, session: &Session) -> Result<(), Failure> {
+async fn create(volume: &NamedVolume, words: &[String], description: &str, session: &Session) -> Result<(), Failure> {
     let config: Map<String, Value> = match words {
         [] => Map::new(),
         words => pairs(words)?.into_iter().map(|(key, value)| (key, Value::String(value))).collect(),
@@ -227,7 +227,7 @@ async fn create(volume: &Named, words: &[String], description: &str, session: &S
     Ok(())
 }
 
-async fn delete(volume: &Named, session: &Session) -> Result<(), Failure> {
+async fn delete(volume: &NamedVolume, session: &Session) -> Result<(), Failure> {
     let answer = session.client.send(Method::DELETE, &volume.path(), Bytes::new()).await;
     let answer = answer.map_err(|error| {
         // It may be in use or protected.
@@ -240,8 +240,8 @@ async fn delete(volume: &Named, session: &Session) -> Result<(), Failure> {
     Ok(())
 }
 
-fn unset(volume: &Named, keys: &[String], config: &mut Map<String, Value>) -> Result<(), Failure> {
-    let Named { pool, name, .. } = volume;
+fn unset(volume: &NamedVolume, keys: &[String], config: &mut Map<String, Value>) -> Result<(), Failure> {
+    let NamedVolume { pool, name, .. } = volume;
     if let Some(key) = keys.iter().find(|key| !config.contains_key(*key)) {
         return Err(Failure::new(Exit::Failed, format!("`{key}` is not set on the volume `{name}`"))
             .untouched("Nothing was changed.")
@@ -251,8 +251,8 @@ fn unset(volume: &Named, keys: &[String], config: &mut Map<String, Value>) -> Re
     Ok(())
 }
 
-async fn attach(device: &Device, words: &[String], session: &Session) -> Result<(), Failure> {
-    let Device { pool, name: volume, instance, .. } = device;
+async fn attach(device: &AttachmentArgs, words: &[String], session: &Session) -> Result<(), Failure> {
+    let AttachmentArgs { pool, name: volume, instance, .. } = device;
     let (name, path) = match words {
         [name, path] => (name, path),
         [path] => (volume, path),
@@ -272,8 +272,8 @@ async fn attach(device: &Device, words: &[String], session: &Session) -> Result<
     Ok(())
 }
 
-async fn detach(device: &Device, session: &Session) -> Result<(), Failure> {
-    let Device { pool, name: volume, instance, .. } = device;
+async fn detach(device: &AttachmentArgs, session: &Session) -> Result<(), Failure> {
+    let AttachmentArgs { pool, name: volume, instance, .. } = device;
     let is_it = |device: &Value| device["pool"] == pool.as_str() && device["source"] == volume.as_str();
     let remove = |devices: &mut Map<String, Value>| {
         if !devices.values().any(is_it) {
@@ -291,7 +291,7 @@ async fn detach(device: &Device, session: &Session) -> Result<(), Failure> {
 
 /// Changes the own devices of an instance, unless somebody else changes it in between.
 async fn change_devices(
-    device: &Device,
+    device: &AttachmentArgs,
     session: &Session,
     edit: impl FnOnce(&mut Map<String, Value>) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
@@ -329,8 +329,8 @@ mod tests {
     #[test]
     fn pools_names_members_and_projects_are_escaped() {
         let project = InProject { project: Some("shop".to_owned()) };
-        let place = Place { target: Some("node 1".to_owned()), project };
-        let volume = Named { pool: "data".to_owned(), name: "a b".to_owned(), place };
+        let place = VolumeScope { target: Some("node 1".to_owned()), project };
+        let volume = NamedVolume { pool: "data".to_owned(), name: "a b".to_owned(), place };
         let path = "/1.0/storage-pools/data/volumes/custom/a%20b?project=shop&target=node%201";
         assert_eq!(volume.path(), path);
     }

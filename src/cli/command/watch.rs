@@ -20,7 +20,7 @@ use crate::client::ClientError;
 use crate::manifest::{self, Loaded, Source};
 use crate::model::Severity;
 use crate::plan::Plan;
-use crate::watch::{Follower, Recipe, Roots, Round, Tree, Verdict, WatchTiming, load};
+use crate::watch::{Follower, FollowerEvent, Recipe, Roots, Tree, Verdict, WatchTiming, load};
 
 /// The arguments of `seedbed watch`.
 #[derive(Args, Debug)]
@@ -95,18 +95,18 @@ struct Watch<'a> {
 }
 
 impl Watch<'_> {
-    async fn round(&mut self, round: Round) -> Result<RoundOutcome, Failure> {
+    async fn round(&mut self, round: FollowerEvent) -> Result<RoundOutcome, Failure> {
         match round {
-            Round::Load(tree) => self.load(&tree).await,
-            Round::Nothing(why) => {
+            FollowerEvent::Load(tree) => self.load(&tree).await,
+            FollowerEvent::Nothing(why) => {
                 self.line(&format!("nothing to load: {why}; the last applied set stays in force"));
                 Ok(RoundOutcome::NoSet(Exit::NoInput))
             }
-            Round::Moving(why) => {
+            FollowerEvent::Moving(why) => {
                 self.line(&format!("not read yet: {why}"));
                 Ok(RoundOutcome::Waits)
             }
-            Round::Unchanged(digest) => {
+            FollowerEvent::Unchanged(digest) => {
                 self.line(&format!("{} is back, unchanged", digest.short()));
                 Ok(RoundOutcome::Waits)
             }

@@ -9,7 +9,7 @@ use crate::cli::duration;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::Screen;
-use crate::host::linux::{Command, Runner as _, Tools};
+use crate::host::linux::{Runner as _, ToolCommand, Tools};
 use crate::kinds::Resource as _;
 use crate::kinds::image::Image;
 
@@ -46,7 +46,7 @@ pub async fn end_all(member: &SandboxMember) {
         let (all, name) = (all.to_string_lossy(), container.file_name());
         let words =
             ["netns", "exec", namespace, "lxc-stop", "--kill", "--lxcpath", &all, "--name", &name.to_string_lossy()];
-        let _may_have_stopped = Tools.run(Command::new("ip", words)).await;
+        let _may_have_stopped = Tools.run(ToolCommand::new("ip", words)).await;
     }
 }
 
@@ -54,7 +54,7 @@ async fn lack(member: &SandboxMember) -> Option<&'static str> {
     if member.namespace.is_none() {
         return Some("that needs root, and real hosts");
     }
-    let engine = Tools.run(Command::new("lxc-start", ["--version"])).await;
+    let engine = Tools.run(ToolCommand::new("lxc-start", ["--version"])).await;
     engine.is_err().then_some("that needs the package lxc")
 }
 

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use super::member::SandboxMember;
 use crate::cli::failure::Failure;
-use crate::host::linux::{Command, Runner, Tools};
+use crate::host::linux::{Runner, ToolCommand, Tools};
 
 /// Makes all namespaces and links. The machine's own network does not change.
 ///
@@ -25,12 +25,12 @@ pub async fn make(bridge_namespace: &str, members: &[SandboxMember]) -> Result<(
 /// Kills what still runs in the namespaces (a dnsmasq, say), and removes them. Missing ones are no error.
 pub async fn remove(names: &[String]) {
     for name in names {
-        if let Ok(output) = Tools.run(Command::new("ip", ["netns", "pids", name])).await {
+        if let Ok(output) = Tools.run(ToolCommand::new("ip", ["netns", "pids", name])).await {
             let pids = output.stdout.split_whitespace().filter_map(|pid| pid.parse().ok());
             pids.for_each(super::process::kill);
         }
         // The namespace lives on until its last process has gone, but its name is free at once.
-        let _ = Tools.run(Command::new("ip", ["netns", "del", name])).await;
+        let _ = Tools.run(ToolCommand::new("ip", ["netns", "del", name])).await;
     }
 }
 
@@ -69,7 +69,7 @@ fn prefix(addresses: &[SocketAddr]) -> u8 {
 }
 
 async fn ip(arguments: &[&str], script: &str) -> Result<(), Failure> {
-    let command = Command::new("ip", arguments.iter().copied()).reading(script);
+    let command = ToolCommand::new("ip", arguments.iter().copied()).reading(script);
     let made = Tools.run(command).await.and_then(|output| output.checked("make the sandbox's network"));
     made.map(|_| ()).map_err(|cause| {
         Failure::because("make the sandbox's network", &cause)

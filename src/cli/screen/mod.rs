@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub use fit::wrapped;
 pub use format::Format;
 pub use list::{ListOptions, with_list_options};
-pub use palette::{Colour, Palette, clipped};
+pub use palette::{ColourChoice, Palette, clipped};
 pub use table::Table;
 
 use super::exit::Exit;
@@ -44,7 +44,7 @@ pub struct Screen {
 
 impl Screen {
     /// The screen with the options of the user.
-    pub fn new(format: Format, colour: Colour, is_quiet: bool) -> Self {
+    pub fn new(format: Format, colour: ColourChoice, is_quiet: bool) -> Self {
         Self {
             format,
             data: Palette::choose(colour, &io::stdout()),

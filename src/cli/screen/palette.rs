@@ -70,7 +70,7 @@ fn runs(text: &str) -> impl Iterator<Item = (&str, &str)> {
 
 /// When to use colours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
-pub enum Colour {
+pub enum ColourChoice {
     /// On a terminal, unless `NO_COLOR` is set.
     #[default]
     Auto,
@@ -99,12 +99,12 @@ impl Palette {
     }
 
     /// The choice of the user, for this stream.
-    pub fn choose(colour: Colour, stream: &impl IsTerminal) -> Self {
+    pub fn choose(colour: ColourChoice, stream: &impl IsTerminal) -> Self {
         let set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
         let coloured = match colour {
-            Colour::Always => true,
-            Colour::Never => false,
-            Colour::Auto => {
+            ColourChoice::Always => true,
+            ColourChoice::Never => false,
+            ColourChoice::Auto => {
                 stream.is_terminal() && !set("NO_COLOR") && std::env::var_os("TERM").is_none_or(|term| term != "dumb")
             }
         };

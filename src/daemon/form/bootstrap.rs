@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::super::state_dir::DatabaseOwner;
 use super::apply::limit;
 use super::failed;
-use super::part::Part;
+use super::part::MemberFormation;
 use crate::api::{ApiError, InitOutcome, InitReply};
 use crate::daemon::context::DaemonContext;
 use crate::daemon::initial_records::{self, Clustering};
@@ -23,7 +23,7 @@ use crate::store::{MemoryState, Peer};
 pub async fn bootstrap(
     daemon: &DaemonContext,
     server: &Arc<Server>,
-    part: &Part,
+    part: &MemberFormation,
     mut desired: Desired,
     by: &str,
     timeout_ms: Option<u64>,
@@ -59,7 +59,7 @@ pub async fn bootstrap(
 }
 
 /// The addresses of this member in the file; by default the one at which the others will reach it.
-fn listen_keys(desired: &Desired, part: &Part) -> Config {
+fn listen_keys(desired: &Desired, part: &MemberFormation) -> Config {
     let own = desired.objects.get(&Key::server()).map(|server| server.of(&part.name)).unwrap_or_default();
     Config::from([(service::HTTPS_ADDRESS, part.address.as_str())]).overlaid(&service::listen_keys(&own))
 }
@@ -67,7 +67,7 @@ fn listen_keys(desired: &Desired, part: &Part) -> Config {
 /// The write that turns the standalone member into a cluster of one, under its new name.
 fn naming(
     server: &Server,
-    part: &Part,
+    part: &MemberFormation,
     node: &LocalMember,
     (state, shared): (&ClusterState, &Pair),
     by: &str,
@@ -106,7 +106,7 @@ fn naming(
 /// Plans the manifest as if the member were named already, so that errors show before anything is changed.
 fn dry_run(
     server: &Server,
-    part: &Part,
+    part: &MemberFormation,
     desired: &Desired,
     state: ClusterState,
     naming: &Write,
@@ -125,7 +125,7 @@ fn dry_run(
 async fn commit(
     daemon: &DaemonContext,
     server: &Arc<Server>,
-    part: &Part,
+    part: &MemberFormation,
     node: &Arc<LocalMember>,
     naming: Write,
     plan: &Plan,

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::part::{Ask, Credential, Endpoints, List};
+use super::part::{Credential, Endpoints, FormationRequest, List};
 use crate::api::{ApiError, JoinChallenge, internal};
 use crate::client::{Client, Identity, fetch_certificate};
 use crate::model::MemberName;
@@ -30,7 +30,7 @@ enum OtherMember {
 ///
 /// # Errors
 /// When the state of a member is unknown, or when the cluster exists and this member has no credential for it.
-pub async fn decide(list: List, is_new: bool, identity: &Identity) -> Result<Ask, ApiError> {
+pub async fn decide(list: List, is_new: bool, identity: &Identity) -> Result<FormationRequest, ApiError> {
     let List { others, known, password } = list;
     let found = join_all(others.iter().map(|(_, address)| ask(address, identity))).await;
     let found: Vec<(&(MemberName, String), OtherMember)> = others.iter().zip(found).collect();
@@ -39,7 +39,7 @@ pub async fn decide(list: List, is_new: bool, identity: &Identity) -> Result<Ask
     if !clustered.is_empty() {
         refuse_beside(&clustered, is_new, password.is_empty())?;
         let addresses = clustered.into_iter().map(|(_, address)| address.clone()).collect();
-        return Ok(Ask::Join(Endpoints {
+        return Ok(FormationRequest::Join(Endpoints {
             addresses,
             known,
             credential: Credential::Password(password),
@@ -52,7 +52,7 @@ pub async fn decide(list: List, is_new: bool, identity: &Identity) -> Result<Ask
     });
     let unknown: Vec<String> = unknown.collect();
     if is_new || unknown.is_empty() {
-        return Ok(Ask::Bootstrap);
+        return Ok(FormationRequest::Bootstrap);
     }
     Err(ApiError::unavailable(format!(
         "this member is the first of the list and forms its cluster, unless that exists already: {}; nothing was \

@@ -13,7 +13,7 @@ use super::apply::limit;
 use super::failed;
 use super::join_client::{self, JoinClient};
 use super::join_journal::{Contacts, Prepared};
-use super::part::{Endpoints, Part};
+use super::part::{Endpoints, MemberFormation};
 use super::{in_doubt, leftovers, preflight};
 use crate::api::joining::{JoinPlacement, JoinPreflight, JoinPreview};
 use crate::api::{ApiError, InitOutcome, InitReply, JoinCommit, JoinEnd, JoinOffer, JoinRequest, JoinUndo, internal};
@@ -36,7 +36,7 @@ const DECIDE_LIMIT: Duration = Duration::from_secs(20);
 pub async fn join(
     daemon: &DaemonContext,
     server: &Arc<Server>,
-    part: &Part,
+    part: &MemberFormation,
     endpoints: &Endpoints,
     desired: Desired,
     timeout_ms: Option<u64>,
@@ -63,7 +63,7 @@ pub async fn join(
 /// The preflight check alone.
 pub async fn dry_run(
     server: &Server,
-    part: &Part,
+    part: &MemberFormation,
     endpoints: &Endpoints,
     desired: Desired,
 ) -> Result<JoinPreflight, ApiError> {
@@ -75,7 +75,7 @@ pub async fn dry_run(
 /// Finds all that prevents the join, there and here. The port is tried by opening it, and stays open.
 async fn examine(
     server: &Server,
-    part: &Part,
+    part: &MemberFormation,
     endpoints: &Endpoints,
     desired: Desired,
 ) -> Result<(JoinClient, JoinRequest, JoinPreview), ApiError> {
@@ -98,7 +98,7 @@ async fn listen_as_before(server: &Server) -> Result<(), ApiError> {
     server.lifecycle.listen(&service::configuration(&server.replica, &server.replica.node().name)?).await
 }
 
-fn request(server: &Server, part: &Part, mut desired: Desired, contact: &JoinClient) -> JoinRequest {
+fn request(server: &Server, part: &MemberFormation, mut desired: Desired, contact: &JoinClient) -> JoinRequest {
     // The password is proven and never sent, and the cluster does not compare it.
     if let Some(declared) = desired.objects.get_mut(&Key::server()) {
         let mut config = declared.spec.config();

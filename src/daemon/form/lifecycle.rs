@@ -10,13 +10,13 @@ use crate::model::Config;
 use crate::service::{ClusterLifecycle, LeaveReason, LifecycleFuture, Pair, Server};
 
 /// The lifecycle of one daemon.
-pub struct Lifecycle {
+pub struct DaemonLifecycle {
     daemon: Arc<DaemonContext>,
     /// The server owns this: a strong reference would keep both for ever.
     server: Weak<Server>,
 }
 
-impl Lifecycle {
+impl DaemonLifecycle {
     /// The lifecycle that `server` is given when it is put together.
     pub fn new(daemon: Arc<DaemonContext>, server: Weak<Server>) -> Self {
         Self { daemon, server }
@@ -27,7 +27,7 @@ impl Lifecycle {
     }
 }
 
-impl ClusterLifecycle for Lifecycle {
+impl ClusterLifecycle for DaemonLifecycle {
     fn init<'a>(&'a self, request: InitRequest, by: &'a str) -> LifecycleFuture<'a, InitReply> {
         Box::pin(async move { super::init(&self.daemon, &self.server()?, request, by).await })
     }

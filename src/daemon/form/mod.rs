@@ -26,9 +26,9 @@ use crate::service::{self, Server};
 
 pub use in_doubt::{resume, stand_by, waits_for};
 pub use leave::leave;
-pub use lifecycle::Lifecycle;
+pub use lifecycle::DaemonLifecycle;
 
-use part::{Ask, ClusterIdentity, Part};
+use part::{ClusterIdentity, FormationRequest, MemberFormation};
 
 /// Carries out a preseed, completely or not at all.
 pub async fn init(
@@ -50,22 +50,24 @@ pub async fn init(
         return again(server, &part, desired, by, timeout_ms).await;
     }
     let ask = match part.ask.clone() {
-        Ask::Found(list) => {
+        FormationRequest::Found(list) => {
             let password = list.password.clone();
             let ask = found::decide(list, new_cluster, &server.credentials.identity()?).await?;
-            if matches!(ask, Ask::Bootstrap) {
+            if matches!(ask, FormationRequest::Bootstrap) {
                 part::set_password(&mut desired, &password);
             }
             ask
         }
-        ask @ (Ask::Bootstrap | Ask::Join(_)) => ask,
+        ask @ (FormationRequest::Bootstrap | FormationRequest::Join(_)) => ask,
     };
-    if !new_cluster && !matches!(ask, Ask::Join(_)) {
+    if !new_cluster && !matches!(ask, FormationRequest::Join(_)) {
         second_cluster::refuse(&daemon.dir, server, &part).await?;
     }
     match ask {
-        Ask::Bootstrap | Ask::Found(_) => bootstrap::bootstrap(daemon, server, &part, desired, by, timeout_ms).await,
-        Ask::Join(endpoints) => join::join(daemon, server, &part, &endpoints, desired, timeout_ms).await,
+        FormationRequest::Bootstrap | FormationRequest::Found(_) => {
+            bootstrap::bootstrap(daemon, server, &part, desired, by, timeout_ms).await
+        }
+        FormationRequest::Join(endpoints) => join::join(daemon, server, &part, &endpoints, desired, timeout_ms).await,
     }
 }
 
@@ -82,15 +84,15 @@ async fn check_join(
     let InitRequest { mut desired, cluster, .. } = request;
     let no_join = || ApiError::bad_request("the request names no cluster to join");
     let part = part::read(&cluster.ok_or_else(no_join)?, &desired)?;
-    let Ask::Join(endpoints) = &part.ask else { return Err(no_join()) };
+    let FormationRequest::Join(endpoints) = &part.ask else { return Err(no_join()) };
     part.write_into(&mut desired);
     join::dry_run(server, &part, endpoints, desired).await
 }
 
 /// Whether a token has neither the certificate of this member's cluster nor the address of a member. Either may have
 /// changed since this member joined with it.
-fn is_for_another_cluster(server: &Server, ask: &Ask) -> Result<bool, ApiError> {
-    let Ask::Join(endpoints) = ask else { return Ok(false) };
+fn is_for_another_cluster(server: &Server, ask: &FormationRequest) -> Result<bool, ApiError> {
+    let FormationRequest::Join(endpoints) = ask else { return Ok(false) };
     let ClusterIdentity::Fingerprint(fingerprint) = &endpoints.known else { return Ok(false) };
     let members = server.replica.members()?;
     let is_known = members.iter().any(|member| endpoints.addresses.iter().any(|it| it == member.spec.text("address")));
@@ -136,7 +138,7 @@ fn is_meant(section: &ClusterSection) -> bool {
 /// its objects.
 async fn again(
     server: &Arc<Server>,
-    part: &Part,
+    part: &MemberFormation,
     desired: Desired,
     by: &str,
     timeout_ms: Option<u64>,
@@ -158,7 +160,7 @@ async fn again(
         let text = differences.join("; ");
         return Err(ApiError::conflict(format!("This server is already clustered, and its file differs: {text}")));
     }
-    if matches!(part.ask, Ask::Join(_)) && !part.is_whole_cluster {
+    if matches!(part.ask, FormationRequest::Join(_)) && !part.is_whole_cluster {
         service::check_agreement(
             &server.replica,
             &desired,

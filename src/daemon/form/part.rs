@@ -9,7 +9,7 @@ use crate::service::{CLUSTER_ADDRESS, HTTPS_ADDRESS};
 
 /// One member's part of a section.
 #[derive(Clone, Debug)]
-pub struct Part {
+pub struct MemberFormation {
     /// Its name.
     pub name: MemberName,
     /// Its address.
@@ -17,7 +17,7 @@ pub struct Part {
     /// Its other settings in the file.
     pub declared: DeclaredMember,
     /// Whether it forms or joins a cluster.
-    pub ask: Ask,
+    pub ask: FormationRequest,
     /// Member-specific keys of this member, as LXD's preseed writes them. Empty values are left to the system.
     pub member_config: Vec<MemberConfigKey>,
     /// Whether the file describes all members. Its objects are then applied, and not only compared.
@@ -26,7 +26,7 @@ pub struct Part {
 
 /// How a member gets into a cluster.
 #[derive(Clone, Debug)]
-pub enum Ask {
+pub enum FormationRequest {
     /// Form a cluster.
     Bootstrap,
     /// Form the cluster of a list, or join it when it exists already.
@@ -79,7 +79,7 @@ pub enum Credential {
     Token(Secret),
 }
 
-impl Part {
+impl MemberFormation {
     /// Writes the member's own addresses and keys into the desired state.
     pub fn write_into(&self, desired: &mut Desired) {
         let server = desired.objects.entry(Key::server()).or_default();
@@ -110,7 +110,7 @@ pub fn set_password(desired: &mut Desired, password: &Secret) {
 ///
 /// # Errors
 /// What is missing or ambiguous, and how to correct it.
-pub fn read(section: &ClusterSection, desired: &Desired) -> Result<Part, ApiError> {
+pub fn read(section: &ClusterSection, desired: &Desired) -> Result<MemberFormation, ApiError> {
     if !section.enabled && section.cluster_token.is_empty() {
         return Err(ApiError::bad_request(
             "the cluster section names a cluster to join, but `enabled: true` is missing: nothing was done",
@@ -141,7 +141,7 @@ pub fn read(section: &ClusterSection, desired: &Desired) -> Result<Part, ApiErro
     let address = address(section, &declared, configured.as_deref())?;
     let ask = ask(section, token, &name, &address)?;
     let member_config = section.member_config.iter().filter(|entry| !entry.value.is_empty()).cloned().collect();
-    Ok(Part { name, address, declared, ask, member_config, is_whole_cluster: !section.members.is_empty() })
+    Ok(MemberFormation { name, address, declared, ask, member_config, is_whole_cluster: !section.members.is_empty() })
 }
 
 /// The address of this member in the file.
@@ -219,9 +219,14 @@ fn address(section: &ClusterSection, declared: &DeclaredMember, configured: Opti
     Ok(address)
 }
 
-fn ask(section: &ClusterSection, token: Option<JoinToken>, name: &MemberName, own: &str) -> Result<Ask, ApiError> {
+fn ask(
+    section: &ClusterSection,
+    token: Option<JoinToken>,
+    name: &MemberName,
+    own: &str,
+) -> Result<FormationRequest, ApiError> {
     if let Some(token) = token {
-        return Ok(Ask::Join(Endpoints {
+        return Ok(FormationRequest::Join(Endpoints {
             addresses: token.addresses.iter().map(|address| with_port(address)).collect(),
             known: ClusterIdentity::Fingerprint(token.fingerprint),
             credential: Credential::Token(token.secret),
@@ -236,9 +241,13 @@ fn ask(section: &ClusterSection, token: Option<JoinToken>, name: &MemberName, ow
     if is_named(&section.cluster_address) && (is_first || !section.cluster_address.is_empty()) {
         let others: Vec<(MemberName, String)> = others.collect();
         if others.is_empty() {
-            return Ok(Ask::Bootstrap);
+            return Ok(FormationRequest::Bootstrap);
         }
-        return Ok(Ask::Found(List { others, known: known(section)?, password: section.cluster_password.clone() }));
+        return Ok(FormationRequest::Found(List {
+            others,
+            known: known(section)?,
+            password: section.cluster_password.clone(),
+        }));
     }
     let addresses = match section.cluster_address.as_str() {
         "" => others.map(|(_, address)| address).collect(),
@@ -251,7 +260,7 @@ fn ask(section: &ClusterSection, token: Option<JoinToken>, name: &MemberName, ow
     }
     let credential = Credential::Password(section.cluster_password.clone());
     let founder = section.members.first().map(|first| first.name.clone()).filter(|_| !is_first);
-    Ok(Ask::Join(Endpoints { addresses, known: known(section)?, credential, founder }))
+    Ok(FormationRequest::Join(Endpoints { addresses, known: known(section)?, credential, founder }))
 }
 
 fn known(section: &ClusterSection) -> Result<ClusterIdentity, ApiError> {

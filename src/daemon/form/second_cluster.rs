@@ -8,7 +8,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 
-use super::part::{Ask, Part};
+use super::part::{FormationRequest, MemberFormation};
 use super::removal_notice;
 use crate::api::{ApiError, MEMBER_NAME};
 use crate::daemon::state_dir::StateDir;
@@ -22,17 +22,17 @@ const OVERRIDE: &str = "To form a cluster all the same: seedbed init --preseed -
 
 /// Refuses to form a cluster on a machine that was removed by force, or at an address at which another cluster misses
 /// a member.
-pub async fn refuse(dir: &StateDir, server: &Server, part: &Part) -> Result<(), ApiError> {
+pub async fn refuse(dir: &StateDir, server: &Server, part: &MemberFormation) -> Result<(), ApiError> {
     if let Some(notice) = removal_notice::read(dir)? {
         return Err(ApiError::conflict(format!("no second cluster is formed: {notice}\n{OVERRIDE}")));
     }
     let caller = match server.strangers.misdirected.recent_caller() {
         // The first member of a list has asked the others, and need not listen.
-        None if matches!(part.ask, Ask::Bootstrap) => listen(&part.address).await,
+        None if matches!(part.ask, FormationRequest::Bootstrap) => listen(&part.address).await,
         known => known,
     };
     let Some(caller) = caller else { return Ok(()) };
-    let Part { name, address, .. } = part;
+    let MemberFormation { name, address, .. } = part;
     Err(ApiError::conflict(format!(
         "a cluster has a member at {address} already, for {caller} keeps calling it: no second one is formed. If this \
          machine has lost its state: `seedbed cluster replace {name}` on {caller}, then `seedbed cluster join TOKEN` \

@@ -14,7 +14,7 @@ use crate::kinds::image::{Image, ImageSpec};
 use crate::kinds::remote_image::DeclaredImage;
 use crate::model::{Key, Phase, Timestamp};
 use crate::service::images::pull::Pull;
-use crate::service::images::settings::Settings;
+use crate::service::images::settings::ImageSettings;
 use crate::service::images::{expiry, replicas};
 use crate::service::{LocalMember, Server, store_failed};
 
@@ -76,7 +76,10 @@ async fn update_due(server: &Server, asked_at: &mut BTreeMap<Key, Timestamp>) ->
             continue;
         }
         let since_ms = now.0 - asked_at.get(key).unwrap_or(&image.created_at).0;
-        if Settings::of(&server.replica, &key.project)?.update_interval_ms().is_some_and(|due_ms| since_ms >= due_ms) {
+        if ImageSettings::of(&server.replica, &key.project)?
+            .update_interval_ms()
+            .is_some_and(|due_ms| since_ms >= due_ms)
+        {
             asked_at.insert(key.clone(), now);
             let pull = Pull::new(server, BY, &key.project, &|_, _| {})?;
             let late = |_| Err(ApiError::new(504, "its server is too slow"));

@@ -13,7 +13,7 @@ use crate::daemon::durable;
 use crate::daemon::error::DaemonError;
 use crate::host::ByteStream;
 use crate::model::MemberName;
-use crate::service::recovery::control::{RecoveryControl, Run};
+use crate::service::recovery::control::{RecoveryControl, RunMode};
 use crate::service::{LifecycleFuture, Server, store_failed};
 use crate::store::apart;
 
@@ -84,7 +84,7 @@ impl RecoveryControl for Control {
         &self,
         backup: ByteStream,
         options: RestoreOptions,
-        run: Run,
+        run: RunMode,
         by: String,
     ) -> LifecycleFuture<'_, RecoveryReport> {
         Box::pin(async move {
@@ -95,7 +95,7 @@ impl RecoveryControl for Control {
             let preparer =
                 Preparer { dir: &daemon.dir, own: server.credentials.server(), by: &by, now: server.replica.now() };
             let PreparedRecovery { report, staged } = preparer.restore(&file, &options).await?;
-            if run == Run::Real {
+            if run == RunMode::Real {
                 tracing::warn!(%by, revision = %report.revision, "the database is restored from a backup");
                 switch::pause(daemon, &server).await;
                 let replaced = switch::replace(daemon, &server, staged).await;
@@ -112,7 +112,7 @@ impl RecoveryControl for Control {
         })
     }
 
-    fn redirect(&self, member: MemberName, address: String, run: Run) -> LifecycleFuture<'_, ()> {
+    fn redirect(&self, member: MemberName, address: String, run: RunMode) -> LifecycleFuture<'_, ()> {
         Box::pin(async move {
             let server = self.server()?;
             renumber::redirect(&self.daemon.dir, &server, &member, &address, run).await

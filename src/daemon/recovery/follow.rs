@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
+use super::epoch_query::{EpochReply, query_epochs};
 use super::fetch::fetch;
-use super::survey::{Answer, survey};
 use super::switch;
 use crate::api::ApiError;
 use crate::client::Client;
@@ -65,10 +65,12 @@ pub async fn look(
     asked: Vec<(MemberName, Client)>,
 ) -> Result<(), ApiError> {
     let Ok(cluster) = server.replica.cluster_id() else { return Ok(()) };
-    let answers = survey(asked, &cluster, ASK_LIMIT).await;
+    let answers = query_epochs(asked, &cluster, ASK_LIMIT).await;
     let is_later = |epoch: u64| Epoch(epoch) > server.replica.store().epoch();
     let latest = answers.into_iter().max_by_key(|answer| answer.status.epoch);
-    let Some(Answer { member, client, status }) = latest.filter(|it| is_later(it.status.epoch)) else { return Ok(()) };
+    let Some(EpochReply { member, client, status }) = latest.filter(|it| is_later(it.status.epoch)) else {
+        return Ok(());
+    };
     if !status.is_member {
         tracing::error!(told_by = %member, "the cluster was recovered, and this is no member of it any more: it leaves");
         return server.lifecycle.leave(LeaveReason::RemovedWhileOffline, "daemon").await;

@@ -7,6 +7,7 @@
 mod addresses;
 mod archive;
 mod control;
+mod epoch_query;
 mod fetch;
 mod follow;
 mod install;
@@ -16,7 +17,6 @@ mod resync;
 mod schedule;
 mod scratch;
 mod stopped;
-mod survey;
 mod switch;
 
 pub(super) use addresses::listen_keys_now;

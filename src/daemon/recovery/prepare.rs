@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
+use super::epoch_query::{EpochReply, query_epochs};
 use super::install::Staged;
 use super::scratch::Scratch;
-use super::survey::{Answer, survey};
 use super::{addresses, archive};
 use crate::api::{ApiError, RecoveryReport, RestoreOptions};
 use crate::client::{Client, Identity};
@@ -72,7 +72,7 @@ impl Preparer<'_> {
         }
         let answers = self.ask_others(&mut draft).await?;
         draft.losses.push(format!("Changes after entry {last}, if the others have any, also acknowledged ones."));
-        for Answer { member, status, .. } in &answers {
+        for EpochReply { member, status, .. } in &answers {
             if status.has_leader {
                 return Err(ApiError::conflict(format!(
                     "the quorum is not lost: {member} has a leader. Start this daemon"
@@ -154,9 +154,9 @@ impl Preparer<'_> {
     }
 
     /// Refuses when a member runs that would not follow this machine.
-    async fn ask_others(&self, draft: &mut Draft) -> Result<Vec<Answer>, ApiError> {
-        let answers = self.survey(&draft.state).await?;
-        if let Some(Answer { member, .. }) = answers.iter().find(|answer| !answer.status.is_member) {
+    async fn ask_others(&self, draft: &mut Draft) -> Result<Vec<EpochReply>, ApiError> {
+        let answers = self.query_epochs(&draft.state).await?;
+        if let Some(EpochReply { member, .. }) = answers.iter().find(|answer| !answer.status.is_member) {
             return Err(ApiError::conflict(format!(
                 "{member} still runs, and does not know this machine: there would be two clusters. Do this on {member}, \
                  or switch it off for good"
@@ -167,9 +167,9 @@ impl Preparer<'_> {
     }
 
     /// The answers of the other members of `state`.
-    pub(super) async fn survey(&self, state: &ClusterState) -> Result<Vec<Answer>, ApiError> {
+    pub(super) async fn query_epochs(&self, state: &ClusterState) -> Result<Vec<EpochReply>, ApiError> {
         let others = self.clients(state)?;
-        Ok(survey(others, of_cluster(state, CLUSTER_ID), ASK_LIMIT).await)
+        Ok(query_epochs(others, of_cluster(state, CLUSTER_ID), ASK_LIMIT).await)
     }
 
     fn clients(&self, state: &ClusterState) -> Result<Vec<(MemberName, Client)>, ApiError> {
@@ -185,7 +185,7 @@ impl Preparer<'_> {
     }
 
     /// What the other members will do.
-    fn outlook(&self, state: &ClusterState, answers: &[Answer]) -> Vec<String> {
+    fn outlook(&self, state: &ClusterState, answers: &[EpochReply]) -> Vec<String> {
         let told = |name: MemberName| match answers.iter().any(|answer| answer.member == name) {
             true => format!("{name} answers, and follows by itself."),
             false => format!(

@@ -18,7 +18,7 @@ use crate::model::{Config, Key, MemberName, Object, address_covers};
 use crate::service::commit::commit_changes;
 use crate::service::objects::records;
 use crate::service::peers::address_change::AddressChange;
-use crate::service::recovery::control::Run;
+use crate::service::recovery::control::RunMode;
 use crate::service::{CLUSTER_ADDRESS, Failpoint, HTTPS_ADDRESS, Server, configuration, store_failed, unreachable};
 use crate::store::{Peer, Role};
 
@@ -49,7 +49,7 @@ pub async fn renumber(dir: &StateDir, server: &Server, address: &str, by: &str) 
         return Err(error);
     }
     server.crash.at(Failpoint::RenumberNoted);
-    tell(online(server), &to, Run::Real).await;
+    tell(online(server), &to, RunMode::Real).await;
     server.crash.at(Failpoint::RenumberTold);
     let unfinished = |why: &str| {
         ApiError::unavailable(format!("{name} listens on {to}, and stores that by itself when it can: {why}"))
@@ -68,7 +68,7 @@ async fn begin(dir: &StateDir, server: &Server, me: &Object, own: &Config, to: &
         let spare = if covers(from) { CLUSTER_ADDRESS } else { HTTPS_ADDRESS };
         server.lifecycle.listen(&own.overlaid(&Config::from([(spare, to)]))).await?;
     }
-    let mut refusals = tell(follow::others(server), to, Run::Dry).await;
+    let mut refusals = tell(follow::others(server), to, RunMode::Dry).await;
     if has_quorum_without(server, &refusals)? {
         // Those that give no answer at all learn the address when they are back.
         refusals.retain(|_, error| error.status().is_some());
@@ -104,7 +104,7 @@ pub async fn redirect(
     server: &Server,
     name: &MemberName,
     address: &str,
-    run: Run,
+    run: RunMode,
 ) -> Result<(), ApiError> {
     let (member, to) = checked(server, name, address)?;
     let client = Client::to_member(&to, member.spec.text("certificate"), &server.credentials.identity()?);
@@ -112,8 +112,8 @@ pub async fn redirect(
     let path = format!("{}{}", internal::EPOCH, server.replica.cluster_id()?);
     client.get::<EpochStatus>(&path).await.map_err(unreachable)?;
     match run {
-        Run::Dry => Ok(()),
-        Run::Real => edit(dir, server, |changes| addresses::set(changes, &member, &to)),
+        RunMode::Dry => Ok(()),
+        RunMode::Real => edit(dir, server, |changes| addresses::set(changes, &member, &to)),
     }
 }
 
@@ -145,7 +145,7 @@ async fn finish(dir: &StateDir, server: &Server) -> Result<(), ApiError> {
     }
     forget_stored(dir, server).await?;
     if let Some(change) = addresses::own_change(server) {
-        tell(follow::others(server), &change.to, Run::Real).await;
+        tell(follow::others(server), &change.to, RunMode::Real).await;
         commit(server, &change.to, "daemon").await?;
     }
     let store = server.replica.store();
@@ -209,13 +209,13 @@ fn online(server: &Server) -> Vec<(MemberName, Client)> {
 }
 
 /// Tells members the new address, and returns why some do not take it.
-async fn tell(members: Vec<(MemberName, Client)>, address: &str, run: Run) -> BTreeMap<MemberName, ClientError> {
+async fn tell(members: Vec<(MemberName, Client)>, address: &str, run: RunMode) -> BTreeMap<MemberName, ClientError> {
     let calls: Vec<_> = members.into_iter().map(|(name, client)| tell_one(name, client, address, run)).collect();
     join_all(calls).await.into_iter().flatten().collect()
 }
 
-async fn tell_one(name: MemberName, client: Client, address: &str, run: Run) -> Option<(MemberName, ClientError)> {
-    let path = format!("{}?confirm={}", internal::ADDRESS, run == Run::Real);
+async fn tell_one(name: MemberName, client: Client, address: &str, run: RunMode) -> Option<(MemberName, ClientError)> {
+    let path = format!("{}?confirm={}", internal::ADDRESS, run == RunMode::Real);
     let put = MemberAddressPut { address: address.to_owned() };
     let error = client.with_timeout(TELL_LIMIT).put::<Value>(&path, &put).await.err()?;
     Some((name, error))

@@ -1,10 +1,10 @@
 //! Heals a member whose log contradicts that of the cluster: it takes a copy of the cluster's database. No epoch begins,
 //! and the others go on meanwhile.
 
+use super::epoch_query::EpochReply;
 use super::fetch::fetch;
 use super::prepare::{PreparedRecovery, Preparer};
 use super::scratch::Scratch;
-use super::survey::Answer;
 use crate::api::{ApiError, RecoveryReport};
 use crate::service::recovery::report::divergence;
 use crate::service::store_failed;
@@ -14,7 +14,7 @@ impl Preparer<'_> {
     pub async fn resync(&self) -> Result<PreparedRecovery, ApiError> {
         let (scratch, database) = (Scratch::beside(self.dir)?, self.dir.database());
         let own = scratch.copy_whole_log(&database)?;
-        let Answer { member, client, .. } = source(self.survey(own.state()).await?)?;
+        let EpochReply { member, client, .. } = source(self.query_epochs(own.state()).await?)?;
         let (staged, copy) = fetch(self.dir, self.own, &member, &client).await?;
         if !copy.supersedes(&database).map_err(store_failed)? {
             return Err(ApiError::conflict(format!(
@@ -31,7 +31,7 @@ impl Preparer<'_> {
 }
 
 /// The member to copy from.
-fn source(answers: Vec<Answer>) -> Result<Answer, ApiError> {
+fn source(answers: Vec<EpochReply>) -> Result<EpochReply, ApiError> {
     match answers.into_iter().filter(|it| it.status.has_leader).max_by_key(|it| it.status.epoch) {
         Some(answer) if answer.status.is_member => Ok(answer),
         Some(_) => Err(ApiError::conflict("this member was removed: start its daemon, which says how to join again")),

@@ -29,7 +29,7 @@ use super::super::options::SourceReading;
 use super::unread::{Unread, Why};
 use crate::host::linux::{Bounds, User};
 use crate::watch::git::{is_open_to_all, needs_no_files};
-use crate::watch::handed::{Answer, Header, ReplyLine};
+use crate::watch::handed::{Header, LoadedSet, ReplyLine};
 use crate::watch::{RawSource, Recipe, RunAs, Tree, load};
 
 /// The running program, even if its file was replaced, and readable for every user.
@@ -97,10 +97,10 @@ impl Loader {
     ///
     /// # Errors
     /// When the process that parsed it has ended before it was done.
-    pub async fn load(&self, tree: Tree, recipe: Recipe) -> Result<Answer, Unread> {
+    pub async fn load(&self, tree: Tree, recipe: Recipe) -> Result<LoadedSet, Unread> {
         match self {
             Self::Here => {
-                let work = tokio::task::spawn_blocking(move || Answer::from(load(tree, &recipe)));
+                let work = tokio::task::spawn_blocking(move || LoadedSet::from(load(tree, &recipe)));
                 work.await.map_err(|cause| Unread::at_all(Why::Crashed(cause.to_string())))
             }
             Self::Apart { apart, .. } => apart.load(tree.roots, &recipe).await,
@@ -149,7 +149,7 @@ impl Apart {
         Self { program, user, bounds, limit, places: Semaphore::new(PLACES) }
     }
 
-    async fn load(&self, roots: Vec<Vec<RawSource>>, recipe: &Recipe) -> Result<Answer, Unread> {
+    async fn load(&self, roots: Vec<Vec<RawSource>>, recipe: &Recipe) -> Result<LoadedSet, Unread> {
         // The semaphore is never closed. Without a permit, only the limit would be exceeded.
         let _permit = self.places.acquire().await;
         let header = Header::of(&roots, recipe);
@@ -194,7 +194,7 @@ async fn converse(
     header: Vec<u8>,
     roots: Vec<Vec<RawSource>>,
     bounds: Bounds,
-) -> Result<Answer, Failed> {
+) -> Result<LoadedSet, Failed> {
     let mut child = command.spawn().map_err(|cause| (Why::Start(cause), None))?;
     let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
     let (_, heard, complaint, status) =
@@ -222,7 +222,7 @@ async fn hand_over(to: Option<ChildStdin>, header: Vec<u8>, roots: Vec<Vec<RawSo
 }
 
 /// Reads the answer. Returns it when there is one, and the number of the last file that was parsed.
-async fn listen(from: Option<impl AsyncRead + Unpin>) -> (Option<usize>, Result<Option<Answer>, Why>) {
+async fn listen(from: Option<impl AsyncRead + Unpin>) -> (Option<usize>, Result<Option<LoadedSet>, Why>) {
     let mut at = None;
     let Some(from) = from else { return (at, Ok(None)) };
     let mut from = BufReader::new(from.take(ANSWER_BYTES_MAX));
@@ -276,7 +276,7 @@ mod tests {
         (dir, Apart::new(program, None, BOUNDS, limit))
     }
 
-    async fn read(script: &str, limit: Duration) -> Result<Answer, Unread> {
+    async fn read(script: &str, limit: Duration) -> Result<LoadedSet, Unread> {
         let (_dir, apart) = apart(script, limit);
         let file = |path: &str| RawSource { path: path.to_owned(), bytes: vec![b'#'; 300_000] };
         apart.load(vec![vec![file("a.yaml")], vec![file("b.yaml")]], &Recipe::default()).await

@@ -19,7 +19,7 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use crate::kinds::Resource as _;
-use crate::kinds::source::{Source, SourceSpec, SourceStatus};
+use crate::kinds::source::{SourceKind, SourceSpec, SourceStatus};
 use crate::model::{Change, Expect, Generation, Key, Object, Revision};
 use crate::service::{LocalMember, Server, commit_once, typed};
 use crate::store::StoreError;
@@ -52,7 +52,7 @@ struct Running {
 
 /// Keeps the readers of this member running until `stop`.
 pub async fn run(readers: Readers, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut changes = node.store.changes(&[Source::KIND, SourceStatus::KIND, Key::MEMBER]);
+    let mut changes = node.store.changes(&[SourceKind::KIND, SourceStatus::KIND, Key::MEMBER]);
     let mut leadership = node.store.leadership();
     let mut running = BTreeMap::new();
     let mut is_swept = false;
@@ -85,7 +85,7 @@ async fn look(
     running: &mut BTreeMap<String, Running>,
 ) -> Result<Vec<String>, StoreError> {
     let Readers { server, loader, homes } = readers;
-    let sources = node.store.list(Source::KIND)?;
+    let sources = node.store.list(SourceKind::KIND)?;
     let statuses = node.store.list(SourceStatus::KIND)?;
     let names: Vec<String> = sources.iter().map(|source| source.key.name.clone()).collect();
     let is_alone = node.store.list(Key::MEMBER)?.len() == 1;
@@ -147,7 +147,7 @@ async fn forget_orphans(server: &Server, statuses: &[Object], names: &[String]) 
         return;
     }
     let changes = gone.iter().map(|status| Change::Forget { key: status.key.clone() }).collect();
-    let no_source = gone.iter().map(|status| Expect::absent(Source::key(&status.key.name)));
+    let no_source = gone.iter().map(|status| Expect::absent(SourceKind::key(&status.key.name)));
     let same_status = gone.iter().map(|status| Expect::unchanged(status));
     if let Err(error) = commit_once(server, "sources", (no_source.chain(same_status).collect(), changes)).await {
         tracing::debug!(error = %error.message, "the status of a removed source is dropped at the next look");

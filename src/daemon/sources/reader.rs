@@ -13,8 +13,8 @@ use super::round::{Round, is_open};
 use crate::kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use crate::model::{Generation, Heal, Object};
 use crate::service::{Server, set_source_status, source_status};
-use crate::watch::git::{self, Checkout, GitError, Remote};
-use crate::watch::{Digest, Follower, ReadOutcome, Roots, Round as Told, Tree, Verdict, WatchTiming};
+use crate::watch::git::{self, Checkout, GitError, GitRemote};
+use crate::watch::{Digest, Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
 
 /// The pause before a status is written again.
 const RETRY: Duration = Duration::from_secs(1);
@@ -122,7 +122,7 @@ impl Reader {
             };
             let status = self.status.clone();
             match told {
-                Told::Load(tree) => match emptied(&tree).filter(|_| self.spec.prune) {
+                FollowerEvent::Load(tree) => match emptied(&tree).filter(|_| self.spec.prune) {
                     Some(why) => {
                         self.stand(status, SourceState::Stalled, Reason::Unsettled, &why).await;
                         follower.took(Verdict::Bad);
@@ -132,9 +132,13 @@ impl Reader {
                         follower.took(verdict);
                     }
                 },
-                Told::Nothing(why) => self.stand(status, SourceState::Stalled, Reason::SourceMissing, &why).await,
-                Told::Moving(why) => self.stand(status, SourceState::Reconciling, Reason::Unsettled, &why).await,
-                Told::Unchanged(_) => self.restore().await,
+                FollowerEvent::Nothing(why) => {
+                    self.stand(status, SourceState::Stalled, Reason::SourceMissing, &why).await
+                }
+                FollowerEvent::Moving(why) => {
+                    self.stand(status, SourceState::Reconciling, Reason::Unsettled, &why).await
+                }
+                FollowerEvent::Unchanged(_) => self.restore().await,
             }
         }
     }
@@ -186,7 +190,7 @@ impl Reader {
     async fn fetch(&self) -> Result<Checkout, GitError> {
         let SourceSpec { git, reference, verify, .. } = &self.spec;
         let user = self.loader.git_user(git);
-        let remote = Remote { url: git.clone(), reference: reference.clone(), signers: verify.clone(), user };
+        let remote = GitRemote { url: git.clone(), reference: reference.clone(), signers: verify.clone(), user };
         git::fetch(&remote, &self.home).await
     }
 

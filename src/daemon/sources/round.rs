@@ -11,7 +11,7 @@ use crate::model::{Claim, Desired, Finding, Generation, MemberName, Origin, Time
 use crate::plan::{HELD, NOT_PRUNED};
 use crate::service::peers::request_origin;
 use crate::service::{Server, hand_over, rfc3339};
-use crate::watch::handed::Answer;
+use crate::watch::handed::LoadedSet;
 use crate::watch::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, Tree, Verdict, resolve_secrets};
 
 /// The most findings in a status, which people read.
@@ -40,7 +40,7 @@ impl Round<'_> {
         let read = self.load(tree).await;
         let now = self.server.replica.now();
         let status = SourceStatus { observed: self.generation, ..status };
-        let Answer { mut desired, findings: found, errors } = match read {
+        let LoadedSet { mut desired, findings: found, errors } = match read {
             Ok(answer) => answer,
             Err(unread) => return not_read(&unread, &shown(&digest, commit), status, now),
         };
@@ -93,7 +93,7 @@ impl Round<'_> {
     }
 
     /// The declared objects of the tree, with the secrets to which they refer.
-    async fn load(&self, tree: Tree) -> Result<Answer, Unread> {
+    async fn load(&self, tree: Tree) -> Result<LoadedSet, Unread> {
         let overlays = self.spec.layers.len().saturating_sub(1);
         let recipe = Recipe { overlays, variables: self.spec.variables.clone() };
         let mut answer = self.loader.load(tree, recipe).await?;

@@ -4,14 +4,14 @@ use std::time::{Duration, Instant};
 
 use super::{Away, Machine, three};
 use crate::api::paths;
-use crate::client::ApiResponse;
+use crate::client::BufferedResponse;
 use crate::model::{Lack, MemberName, Outdated};
 
-async fn ask(machine: &Machine, path: &str) -> ApiResponse {
+async fn ask(machine: &Machine, path: &str) -> BufferedResponse {
     machine.client.send(hyper::Method::GET, path, bytes::Bytes::new()).await.expect("an answer")
 }
 
-fn outdated(answer: &ApiResponse) -> Option<Outdated> {
+fn outdated(answer: &BufferedResponse) -> Option<Outdated> {
     answer.header(paths::OUTDATED).map(|text| serde_json::from_str(text).expect("an `Outdated`"))
 }
 

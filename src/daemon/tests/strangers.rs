@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 
 use super::Machine;
 use crate::api::{JoinHello, JoinProof, JoinRequest, internal};
-use crate::client::{ApiResponse, Body, Client, Force, Identity, body, fingerprint};
+use crate::client::{Body, BufferedResponse, Client, Force, Identity, body, fingerprint};
 use crate::daemon::certificate;
 use crate::http::router;
 use crate::model::{Desired, Key, MemberName, Revision, Secret};
@@ -174,7 +174,7 @@ fn withheld(method: Method, path: &str, length: usize) -> Request<Body> {
     request.body(nothing.boxed_unsync()).expect("a request")
 }
 
-async fn within(limit: Duration, client: &Client, request: Request<Body>) -> ApiResponse {
+async fn within(limit: Duration, client: &Client, request: Request<Body>) -> BufferedResponse {
     client.with_timeout(limit).exchange(request).await.expect("an answer in time")
 }
 

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::outbox::WatchedStatus;
 use crate::api::ApiError;
 use crate::kinds::Resource as _;
-use crate::kinds::source::{self, Source, SourceStatus};
+use crate::kinds::source::{self, SourceKind, SourceStatus};
 use crate::kinds::webhook::EventKind;
 use crate::model::{LastSeen, MemberName, Object, Timestamp};
 use crate::service::{LocalMember, Server, offline_after_ms, rfc3339, store_failed, typed};
@@ -26,7 +26,7 @@ pub fn standings(server: &Server, node: &LocalMember) -> Result<Vec<WatchedStatu
     let members: Vec<MemberName> = members.into_iter().map(|member| MemberName(member.key.name)).collect();
     let statuses = node.store.list(SourceStatus::KIND).map_err(store_failed)?;
     let statuses: BTreeMap<&String, &Object> = statuses.iter().map(|status| (&status.key.name, status)).collect();
-    for source in node.store.list(Source::KIND).map_err(store_failed)? {
+    for source in node.store.list(SourceKind::KIND).map_err(store_failed)? {
         let status = statuses.get(&source.key.name).map(|status| typed::<SourceStatus>(status)).transpose()?;
         let status = status.unwrap_or_default().seen(&typed(&source)?, &members, &liveness.members);
         standings.push(source_standing(&source, &status));

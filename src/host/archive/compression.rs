@@ -12,7 +12,7 @@ use super::{ArchiveError, Entries};
 
 /// What a file of an image is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Form {
+pub enum FileFormat {
     /// A tar archive, packed in this way.
     Tar(Compression),
     /// A squashfs file system.
@@ -44,19 +44,19 @@ const HEAD: usize = 512;
 ///
 /// # Errors
 /// When it cannot be read.
-pub fn form(file: &mut impl Read) -> std::io::Result<Option<Form>> {
+pub fn form(file: &mut impl Read) -> std::io::Result<Option<FileFormat>> {
     let mut head = Vec::with_capacity(HEAD);
     file.take(HEAD as u64).read_to_end(&mut head)?;
-    let begins: [(&[u8], Form); 5] = [
-        (&[0x1f, 0x8b], Form::Tar(Compression::Gzip)),
-        (b"BZh", Form::Tar(Compression::Bzip2)),
-        (&[0xfd, b'7', b'z', b'X', b'Z', 0], Form::Tar(Compression::Xz)),
-        (&[0x28, 0xb5, 0x2f, 0xfd], Form::Tar(Compression::Zstd)),
-        (b"hsqs", Form::Squashfs),
+    let begins: [(&[u8], FileFormat); 5] = [
+        (&[0x1f, 0x8b], FileFormat::Tar(Compression::Gzip)),
+        (b"BZh", FileFormat::Tar(Compression::Bzip2)),
+        (&[0xfd, b'7', b'z', b'X', b'Z', 0], FileFormat::Tar(Compression::Xz)),
+        (&[0x28, 0xb5, 0x2f, 0xfd], FileFormat::Tar(Compression::Zstd)),
+        (b"hsqs", FileFormat::Squashfs),
     ];
     let is_tar = head.get(257..262) == Some(b"ustar");
     let known = begins.into_iter().find(|(begin, _)| head.starts_with(begin)).map(|(_, form)| form);
-    Ok(known.or(is_tar.then_some(Form::Tar(Compression::None))))
+    Ok(known.or(is_tar.then_some(FileFormat::Tar(Compression::None))))
 }
 
 /// The entries of an archive that is read as it comes, however it is packed.
@@ -130,7 +130,7 @@ impl<R: BufRead> Read for ZstdReader<R> {
     }
 }
 
-impl Form {
+impl FileFormat {
     /// How the names of such files end.
     pub fn extension(self) -> &'static str {
         match self {

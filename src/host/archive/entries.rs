@@ -29,7 +29,7 @@ pub struct Entries<R> {
 
 /// An entry of an archive.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Entry {
+pub struct ArchiveEntry {
     /// Its path: relative, and without steps upwards. Empty for the root itself.
     pub path: PathBuf,
     /// What it is.
@@ -83,7 +83,7 @@ impl<R: Read> Entries<R> {
     ///
     /// # Errors
     /// When the archive cannot be read, and when it has what no image has to have: paths that lead out, endless headers.
-    pub fn next_entry(&mut self) -> Result<Option<Entry>, ArchiveError> {
+    pub fn next_entry(&mut self) -> Result<Option<ArchiveEntry>, ArchiveError> {
         let mut about = About::default();
         for turn in 0..HEADERS_MAX {
             self.skip()?;
@@ -166,7 +166,7 @@ impl<R: Read> Entries<R> {
         (self.left, self.fill) = (size, (BLOCK - size % BLOCK) % BLOCK);
     }
 
-    fn entry(&mut self, header: &Header, about: About) -> Result<Entry, ArchiveError> {
+    fn entry(&mut self, header: &Header, about: About) -> Result<ArchiveEntry, ArchiveError> {
         let path = about.path.unwrap_or_else(|| header.path_bytes().into_owned());
         let size = match about.size {
             Some(size) => size,
@@ -196,7 +196,7 @@ impl<R: Read> Entries<R> {
         self.begin(if matches!(kind, EntryKind::Hardlink(_)) { 0 } else { size });
         let number =
             |id: u64| u32::try_from(id).map_err(|_| ArchiveError::refused(format!("a user has the number {id}")));
-        Ok(Entry {
+        Ok(ArchiveEntry {
             path: inner(&path)?,
             kind,
             uid: number(about.uid.map_or_else(|| header.uid(), Ok)?)?,

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::{ArchiveError, Entry, EntryKind, shown};
+use super::{ArchiveEntry, ArchiveError, EntryKind, shown};
 
 /// One directory of an archive, with the files of a volume or of one of its snapshots.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,7 +44,7 @@ impl Layout {
     ///
     /// # Errors
     /// For a hard link to a file outside of its section: writing to a volume would change its snapshot.
-    pub fn locate(&mut self, mut entry: Entry) -> Result<Option<(usize, Entry)>, ArchiveError> {
+    pub fn locate(&mut self, mut entry: ArchiveEntry) -> Result<Option<(usize, ArchiveEntry)>, ArchiveError> {
         let found = self.sections.iter().position(|section| entry.path.starts_with(&section.prefix));
         let Some(index) = found else { return Ok(None) };
         let prefix = &self.sections[index].prefix;

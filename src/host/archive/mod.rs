@@ -8,8 +8,8 @@ mod pax;
 mod sparse;
 mod writer;
 
-pub use compression::{Form, form, open};
-pub use entries::{Entries, Entry, EntryKind};
+pub use compression::{FileFormat, form, open};
+pub use entries::{ArchiveEntry, Entries, EntryKind};
 pub use image::{parse as parse_metadata, read_metadata};
 pub use layout::{Layout, Section};
 pub use pax::is_taken_along;

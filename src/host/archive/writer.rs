@@ -8,7 +8,7 @@ use flate2::write::GzEncoder;
 use tar::{EntryType, GnuExtSparseHeader, GnuSparseHeader, Header};
 
 use super::sparse::DataExtent;
-use super::{Entry, EntryKind};
+use super::{ArchiveEntry, EntryKind};
 
 const BLOCK: usize = 512;
 
@@ -60,7 +60,7 @@ impl<W: Write> Writer<W> {
     ///
     /// # Errors
     /// When it cannot be written, as for all methods.
-    pub fn begin(&mut self, entry: &Entry) -> io::Result<()> {
+    pub fn begin(&mut self, entry: &ArchiveEntry) -> io::Result<()> {
         let mut header = header_of(entry)?;
         let mut records = Vec::new();
         set_name(&mut header.as_old_mut().name, "path", &entry.path, &mut records);
@@ -91,7 +91,7 @@ impl<W: Write> Writer<W> {
     #[expect(clippy::missing_errors_doc, reason = "see `begin`")]
     pub fn text(&mut self, path: &Path, text: &str) -> io::Result<()> {
         let size = text.len() as u64;
-        self.begin(&Entry::of_root(path, EntryKind::File { size, parts: vec![(0, size)] }, 0o644))?;
+        self.begin(&ArchiveEntry::of_root(path, EntryKind::File { size, parts: vec![(0, size)] }, 0o644))?;
         self.content(text.as_bytes(), size)
     }
 
@@ -129,14 +129,14 @@ impl<W: Write> Writer<W> {
     }
 }
 
-impl Entry {
+impl ArchiveEntry {
     /// An entry that belongs to root and has no time.
     pub fn of_root(path: &Path, kind: EntryKind, mode: u32) -> Self {
         Self { path: path.to_owned(), kind, uid: 0, gid: 0, mode, modified: 0, attributes: Vec::new() }
     }
 }
 
-fn header_of(entry: &Entry) -> io::Result<Header> {
+fn header_of(entry: &ArchiveEntry) -> io::Result<Header> {
     let kind = match &entry.kind {
         EntryKind::File { size, parts } if parts[..] == [(0, *size)] => EntryType::Regular,
         EntryKind::File { .. } => EntryType::GNUSparse,

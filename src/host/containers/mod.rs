@@ -19,7 +19,7 @@ pub use files::{FileAttributes, FoundContent, FoundFile, NewContent, NewFile};
 pub use id_range::IdRange;
 pub use limits::{Cpus, LimitError, Limits, Memory};
 pub use proxy::{Account, Proxy, ProxyMode};
-pub use proxy_address::{Endpoint, NoProxyAddress, Protocol, ProxyAddress};
+pub use proxy_address::{NoProxyAddress, Protocol, ProxyAddress, ProxySocket};
 pub use seen::{
     ContainerEntry, ContainerLog, ContainerMedium, ContainerSeen, ContainerState, Ending, Engine, MemoryUse, Power,
 };

@@ -33,7 +33,7 @@ pub struct ProxyAddress {
 
 /// One socket of a [`ProxyAddress`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Endpoint {
+pub enum ProxySocket {
     /// An address with a port.
     Ip(SocketAddr),
     /// The path of a Unix socket, or `@` and the name of an abstract one.
@@ -62,12 +62,12 @@ impl ProxyAddress {
     }
 
     /// The same, or the Unix socket.
-    pub fn endpoints(&self) -> impl Iterator<Item = Endpoint> + Clone {
-        self.sockets().map(Endpoint::Ip).chain(self.path.clone().map(Endpoint::Unix))
+    pub fn endpoints(&self) -> impl Iterator<Item = ProxySocket> + Clone {
+        self.sockets().map(ProxySocket::Ip).chain(self.path.clone().map(ProxySocket::Unix))
     }
 }
 
-impl fmt::Display for Endpoint {
+impl fmt::Display for ProxySocket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Ip(address) => address.fmt(f),

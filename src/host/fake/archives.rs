@@ -5,7 +5,7 @@ use std::path::Path;
 
 use tokio::io::AsyncReadExt as _;
 
-use crate::host::archive::{self, ArchiveError, Entry, EntryKind, Layout, Writer};
+use crate::host::archive::{self, ArchiveEntry, ArchiveError, EntryKind, Layout, Writer};
 use crate::host::transfer::{VolumeExport, VolumeImport};
 use crate::host::{ByteStream, VolumeKind};
 
@@ -20,7 +20,7 @@ pub fn write(export: &VolumeExport, kind: VolumeKind) -> io::Result<ByteStream> 
     }
     let files = if kind == VolumeKind::Custom { "" } else { "rootfs" };
     for section in &export.sections {
-        archive.begin(&Entry::of_root(&section.prefix.join(files), EntryKind::Directory, 0o755))?;
+        archive.begin(&ArchiveEntry::of_root(&section.prefix.join(files), EntryKind::Directory, 0o755))?;
     }
     Ok(Box::pin(Cursor::new(archive.finish()?)))
 }

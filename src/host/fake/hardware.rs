@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::host::hardware::{
-    Card, Cards, Core, CpuSocket, Disk, Disks, Hardware, MemoryResources, NetworkCard, NetworkPort, PciDevice,
+    Card, Cards, Core, CpuSocket, Disks, Hardware, MemoryResources, NetworkCard, NetworkPort, PciDevice, PhysicalDisk,
     Processors, Resources, SystemLoad, SystemResources, SystemType, Thread,
 };
 use crate::host::{HostFuture, Mac};
@@ -76,17 +76,17 @@ fn network_card() -> Card<NetworkCard> {
     Card { device: PciDevice::default(), details, sriov: None }
 }
 
-fn disk() -> Disk {
-    Disk {
+fn disk() -> PhysicalDisk {
+    PhysicalDisk {
         id: "vda".to_owned(),
         device: "254:0".to_owned(),
         kind: "virtio".to_owned(),
         size: DISK_BYTES,
         block_size: 512,
-        ..Disk::default()
+        ..PhysicalDisk::default()
     }
 }
 
-fn small_disk() -> Disk {
-    Disk { id: "vdb".to_owned(), device: "254:16".to_owned(), size: DISK_BYTES / 5, ..disk() }
+fn small_disk() -> PhysicalDisk {
+    PhysicalDisk { id: "vdb".to_owned(), device: "254:16".to_owned(), size: DISK_BYTES / 5, ..disk() }
 }

@@ -10,7 +10,7 @@ use tokio::sync::Notify;
 use super::Faults;
 use crate::host::{
     BridgeAsk, BridgeFacts, BridgeMedium, BridgeSeen, BridgeStep, Counters, Disturbance, Family, HostError, HostFuture,
-    Lease, Link, LinkAddress, Mac, Network, Reach, Reservation, Rules, Service, ServiceState, Unfit,
+    HostNetwork, Lease, Link, LinkAddress, Mac, Reach, Reservation, Rules, Service, ServiceState, Unfit,
 };
 use crate::model::Revision;
 
@@ -294,7 +294,7 @@ fn operation(step: &BridgeStep) -> &'static str {
     }
 }
 
-impl Network for FakeNetwork {
+impl HostNetwork for FakeNetwork {
     fn look<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<BridgeSeen>> {
         Box::pin(async move { self.look_now(bridge) })
     }

@@ -7,14 +7,15 @@ use serde::Serialize;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Disks {
     /// The disks, in the order of their names.
-    pub disks: Vec<Disk>,
+    pub disks: Vec<PhysicalDisk>,
     /// The number of disks and partitions.
     pub total: u64,
 }
 
 /// A disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct Disk {
+#[schemars(rename = "Disk")]
+pub struct PhysicalDisk {
     /// Its name: `sda`.
     pub id: String,
     /// Its device, as `MAJOR:MINOR`.

@@ -16,7 +16,7 @@ use super::HostFuture;
 use crate::model::DiskSpace;
 
 pub use cards::{Card, Cards, DrmDevice, Gpu, NetworkCard, NetworkPort, NvidiaDevice, PciDevice, VirtualFunctions};
-pub use disks::{Disk, Disks, Partition};
+pub use disks::{Disks, Partition, PhysicalDisk};
 pub use memory::{MemoryNode, MemoryResources};
 pub use processors::{Core, CpuCache, CpuSocket, Processors, Thread};
 pub use system::{Chassis, Firmware, Motherboard, SystemResources, SystemType};

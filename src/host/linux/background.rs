@@ -11,12 +11,12 @@ const TELL_EVERY: Duration = Duration::from_millis(200);
 
 /// What the work is told, and what it tells.
 #[derive(Debug, Default)]
-pub struct Task {
+pub struct TaskContext {
     is_dropped: AtomicBool,
     done: AtomicU64,
 }
 
-impl Task {
+impl TaskContext {
     /// Says that so many more bytes or files are done.
     ///
     /// # Errors
@@ -31,7 +31,7 @@ impl Task {
 }
 
 /// Tells the work that whoever waited for it has been dropped.
-struct Waiting(Arc<Task>);
+struct Waiting(Arc<TaskContext>);
 
 impl Drop for Waiting {
     fn drop(&mut self) {
@@ -46,7 +46,7 @@ impl Drop for Waiting {
 pub async fn in_background<T: Send + 'static>(
     context: &StepContext,
     text: &str,
-    work: impl FnOnce(&Task) -> Result<T, HostError> + Send + 'static,
+    work: impl FnOnce(&TaskContext) -> Result<T, HostError> + Send + 'static,
 ) -> Result<T, HostError> {
     let waiting = Waiting(Arc::default());
     let task = Arc::clone(&waiting.0);

@@ -10,7 +10,7 @@ use tar::{Builder, EntryType, Header};
 use tokio::io::AsyncReadExt;
 use tokio::sync::OnceCell;
 
-use super::{Command, RunFuture, Runner, Tools, host_with};
+use super::{RunFuture, Runner, ToolCommand, Tools, host_with};
 use crate::host::{
     ContainerAsk, ContainerStep, ExecAsk, ExpectedImage, Fingerprint, Host, HostError, IdRange, ImagePart, Limits,
     PoolAsk, PoolStep, StepContext, VolumeAsk, VolumeId, VolumeKind, VolumeSource, VolumeStep, skip,
@@ -272,7 +272,7 @@ struct Crashing {
 }
 
 impl Runner for Crashing {
-    fn run(&self, command: Command) -> RunFuture<'_> {
+    fn run(&self, command: ToolCommand) -> RunFuture<'_> {
         let can = self.left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)).is_ok();
         if can {
             return Tools.run(command);

@@ -32,7 +32,7 @@ pub use confine::{Bounds, confine};
 pub use failure::{Doing, disk_full, io_failure};
 #[cfg(test)]
 pub use run::recorded::Recorded;
-pub use run::{Command, Output, RunFuture, Runner, SEARCH_PATH, Tools, debian_package};
+pub use run::{Output, RunFuture, Runner, SEARCH_PATH, ToolCommand, Tools, debian_package};
 pub use user::User;
 
 /// This machine, with everything kept below `state_dir`.

@@ -15,7 +15,7 @@ use crate::host::HostError;
 
 /// A program to run.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Command {
+pub struct ToolCommand {
     /// Its name, looked up in `PATH` and the system directories.
     pub program: &'static str,
     /// Its arguments.
@@ -45,10 +45,10 @@ pub type RunFuture<'a> = Pin<Box<dyn Future<Output = Result<Output, HostError>> 
 /// Runs programs.
 pub trait Runner: Send + Sync {
     /// Runs it to its end. A program that fails is not an error here: see [`Output::checked`].
-    fn run(&self, command: Command) -> RunFuture<'_>;
+    fn run(&self, command: ToolCommand) -> RunFuture<'_>;
 }
 
-impl Command {
+impl ToolCommand {
     /// A program with arguments, an empty standard input, and a time limit of one minute.
     pub fn new<S: Into<String>>(program: &'static str, args: impl IntoIterator<Item = S>) -> Self {
         Self {
@@ -82,14 +82,14 @@ impl Command {
     }
 }
 
-impl fmt::Display for Command {
+impl fmt::Display for ToolCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.program)?;
         self.args.iter().try_for_each(|arg| if arg.contains(' ') { write!(f, " '{arg}'") } else { write!(f, " {arg}") })
     }
 }
 
-impl fmt::Debug for Command {
+impl fmt::Debug for ToolCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "`{self}`")
     }
@@ -129,7 +129,7 @@ pub struct Tools;
 pub const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/snap/bin";
 
 impl Runner for Tools {
-    fn run(&self, command: Command) -> RunFuture<'_> {
+    fn run(&self, command: ToolCommand) -> RunFuture<'_> {
         Box::pin(async move {
             tracing::debug!(%command, "running");
             match tokio::time::timeout(command.limit, spawn(&command)).await {
@@ -155,7 +155,7 @@ pub fn program(name: &str) -> tokio::process::Command {
     program
 }
 
-async fn spawn(command: &Command) -> std::io::Result<Output> {
+async fn spawn(command: &ToolCommand) -> std::io::Result<Output> {
     let mut child = program(command.program)
         .args(&command.args)
         .env("PATH", command.path)
@@ -180,7 +180,7 @@ async fn spawn(command: &Command) -> std::io::Result<Output> {
     })
 }
 
-fn not_started(command: &Command, cause: &std::io::Error) -> HostError {
+fn not_started(command: &ToolCommand, cause: &std::io::Error) -> HostError {
     start_failure(format!("run `{command}`"), command.program, cause)
 }
 
@@ -224,13 +224,13 @@ pub mod recorded {
     use std::collections::VecDeque;
     use std::sync::Mutex;
 
-    use super::{Command, HostError, Output, RunFuture, Runner, not_started};
+    use super::{HostError, Output, RunFuture, Runner, ToolCommand, not_started};
 
     /// Returns the recorded results in order, and keeps the commands.
     #[derive(Default)]
     pub struct Recorded {
         answers: Mutex<VecDeque<Option<Output>>>,
-        commands: Mutex<Vec<Command>>,
+        commands: Mutex<Vec<ToolCommand>>,
     }
 
     impl Recorded {
@@ -262,7 +262,7 @@ pub mod recorded {
     }
 
     impl Runner for Recorded {
-        fn run(&self, command: Command) -> RunFuture<'_> {
+        fn run(&self, command: ToolCommand) -> RunFuture<'_> {
             let answer = self.answers.lock().expect("no test panics while holding it").pop_front();
             self.commands.lock().expect("no test panics while holding it").push(command.clone());
             let result: Result<Output, HostError> = match answer {
@@ -282,7 +282,7 @@ mod tests {
     #[tokio::test]
     async fn a_program_has_input_output_and_an_exit_code() {
         let output =
-            Tools.run(Command::new("sh", ["-c", "cat; echo $LC_ALL; echo bad >&2; exit 3"]).reading("in ")).await;
+            Tools.run(ToolCommand::new("sh", ["-c", "cat; echo $LC_ALL; echo bad >&2; exit 3"]).reading("in ")).await;
         let output = output.expect("it ran");
         assert_eq!((output.code, output.stdout.as_str()), (Some(3), "in C\n"));
         let error = output.checked("try it").expect_err("it failed");
@@ -291,22 +291,22 @@ mod tests {
 
     #[tokio::test]
     async fn a_program_that_hangs_is_stopped() {
-        let command = Command::new("sleep", ["60"]).within(Duration::from_millis(1));
+        let command = ToolCommand::new("sleep", ["60"]).within(Duration::from_millis(1));
         assert_eq!(Tools.run(command).await.expect_err("stopped").reason, "ToolTimeout");
     }
 
     #[tokio::test]
     async fn a_missing_program_is_named_with_its_package() {
-        let missing = not_started(&Command::new("zpool", ["list"]), &ErrorKind::NotFound.into());
+        let missing = not_started(&ToolCommand::new("zpool", ["list"]), &ErrorKind::NotFound.into());
         let text = "run `zpool list`: the program `zpool` is not installed; install it: apt install zfsutils-linux";
         assert_eq!((missing.reason, missing.to_string().as_str()), ("MissingTool", text));
-        let error = Tools.run(Command::new("seedbed-no-such-tool", ["x"])).await.expect_err("missing");
+        let error = Tools.run(ToolCommand::new("seedbed-no-such-tool", ["x"])).await.expect_err("missing");
         assert_eq!(error.reason, "MissingTool");
     }
 
     #[test]
     fn the_input_of_a_program_is_never_shown() {
-        let command = Command::new("nft", ["-f", "-"]).reading("secret");
+        let command = ToolCommand::new("nft", ["-f", "-"]).reading("secret");
         assert_eq!(format!("{command:?}"), "`nft -f -`");
     }
 }

@@ -10,7 +10,7 @@ use axum::{Extension, Router};
 use crate::api::internal;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::service::access::caller::Caller;
-use crate::service::commit::host_check::{Candidate, check_here};
+use crate::service::commit::host_check::{ProposedObject, check_here};
 use crate::service::server::Server;
 use crate::service::wire::parse;
 
@@ -22,6 +22,6 @@ pub fn routes() -> Router<Arc<Server>> {
 /// `POST /internal/judge`: the changes that this member's host would reject.
 async fn check(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
     caller.member()?;
-    let candidates: Vec<Candidate> = parse(&body)?;
+    let candidates: Vec<ProposedObject> = parse(&body)?;
     ApiResponse::of(&check_here(&server, &candidates).await)
 }

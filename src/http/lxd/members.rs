@@ -19,7 +19,7 @@ use crate::service::cluster::groups::Groups;
 use crate::service::cluster::joining;
 use crate::service::cluster::lifecycle::LeaveReason;
 use crate::service::cluster::member_changes;
-use crate::service::cluster::members::{COLLECTION, View, editable};
+use crate::service::cluster::members::{COLLECTION, MembersView, editable};
 use crate::service::cluster::removal;
 use crate::service::objects::records;
 use crate::service::peers::forward;
@@ -31,7 +31,7 @@ use crate::service::wire::{check_match, parse, patched};
 pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
     let members = server.replica.members()?;
-    let view = View::new(&server.replica)?;
+    let view = MembersView::new(&server.replica)?;
     let shown = members.iter().map(|member| view.show(member)).collect::<Result<Vec<_>, _>>()?;
     ApiResponse::list(&query, members.iter().map(|member| url(COLLECTION, &member.key.name)).zip(shown))
 }
@@ -45,7 +45,7 @@ pub async fn show(
     caller.trusted()?;
     let member = server.replica.member(&name)?;
     let tagged = editable(&member, &Groups::read(&server.replica)?)?;
-    Ok(ApiResponse::of(&View::new(&server.replica)?.show(&member)?)?.tagged(&tagged))
+    Ok(ApiResponse::of(&MembersView::new(&server.replica)?.show(&member)?)?.tagged(&tagged))
 }
 
 /// `PUT` and `PATCH /1.0/cluster/members/X`: changes the fields that users may choose.

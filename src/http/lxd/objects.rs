@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use crate::api::ApiError;
-use crate::http::server::filter::Filter;
+use crate::http::server::filter::ObjectFilter;
 use crate::http::server::query::RequestQuery;
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, url};
@@ -62,7 +62,7 @@ async fn list(
     let project = ObjectPath::new(kind, query.project(), "").key(&server.replica.store())?.project;
     let is_default = project.is_default();
     let project = Some(project).filter(|_| !query.is_set("all-projects"));
-    let (filter, scope) = (Filter::read(query.value("filter"))?, caller.scope());
+    let (filter, scope) = (ObjectFilter::read(query.value("filter"))?, caller.scope());
     let is_visible = |key: &Key| kinds::project_of(key).is_none_or(|project| scope.includes(project.as_str()));
     let mut keys = server.replica.store().keys(words.kind, project.as_ref()).map_err(store_failed)?;
     keys.retain(is_visible);

@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 
 use super::backups;
 use crate::api::{ApiError, StorageVolume, StorageVolumePost, StorageVolumesPost, paths};
-use crate::http::server::filter::Filter;
+use crate::http::server::filter::ObjectFilter;
 use crate::http::server::forwarding;
 use crate::http::server::query::RequestQuery;
 use crate::http::server::response::{ApiResponse, ApiResult};
@@ -78,7 +78,7 @@ async fn list_of_type(
 
 fn listed(server: &Server, caller: &Caller, (pool, kind): (&str, Option<&str>), query: &RequestQuery) -> ApiResult {
     caller.trusted()?;
-    let (filter, target) = (Filter::read(query.value("filter"))?, query.target());
+    let (filter, target) = (ObjectFilter::read(query.value("filter"))?, query.target());
     let project = (!query.is_set("all-projects")).then(|| query.project());
     let mut shown = Vec::new();
     for volume in volumes::list(&server.replica, pool, project.as_ref(), caller.scope())? {

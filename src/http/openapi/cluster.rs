@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde_json::Value;
 
-use super::endpoint::{ALL_PROJECTS, Endpoint, FILTER, Fields, RECURSION, TARGET, at};
+use super::endpoint::{ALL_PROJECTS, Endpoint, FILTER, InlineObject, RECURSION, TARGET, at};
 use crate::api;
 use crate::host::hardware::Resources;
 use crate::kinds::network::Network;
@@ -31,7 +31,7 @@ pub fn endpoints() -> Vec<Endpoint> {
         Profile::KIND => objects::<api::Profile, <Profile as Resource>::Spec>(*kind),
         Project::KIND => objects::<api::Project, <Project as Resource>::Spec>(*kind),
         StoragePool::KIND => objects::<api::StoragePool, <StoragePool as Resource>::Spec>(*kind),
-        _ => objects::<Fields, Fields>(*kind),
+        _ => objects::<InlineObject, InlineObject>(*kind),
     });
     [server(), members(), activity(), objects.collect()].concat()
 }
@@ -60,9 +60,12 @@ fn server() -> Vec<Endpoint> {
         at("/metrics").get("Show the metrics of this member").media("application/openmetrics-text"),
         at("/resources").get("Show the hardware of a member").query(&[TARGET]).returns::<Resources>(),
         at("/projects/{project}/state").get("Show the limits of a project").returns::<api::ProjectState>(),
-        at("/storage-pools/{pool}/resources").get("Show the usage of a pool").query(&[TARGET]).returns::<Fields>(),
-        at("/networks/{network}/state").get("Show an interface").query(&[TARGET]).returns::<Fields>(),
-        at("/networks/{network}/leases").get("List the DHCP leases").query(&[TARGET]).returns::<Vec<Fields>>(),
+        at("/storage-pools/{pool}/resources")
+            .get("Show the usage of a pool")
+            .query(&[TARGET])
+            .returns::<InlineObject>(),
+        at("/networks/{network}/state").get("Show an interface").query(&[TARGET]).returns::<InlineObject>(),
+        at("/networks/{network}/leases").get("List the DHCP leases").query(&[TARGET]).returns::<Vec<InlineObject>>(),
         certificates.get("List the trusted certificates").lists::<api::Certificate>().query(&[FILTER]),
         certificates.post("Trust a client, or make a token").takes::<api::CertificateAdd>().created().operation(),
         certificate.delete("Stop trusting a certificate").done(),
@@ -89,7 +92,7 @@ fn members() -> Vec<Endpoint> {
             .post("Evacuate or restore a member")
             .takes::<api::maintenance::ClusterMemberStatePost>()
             .operation(),
-        member.join("state").get("Show the load of a member").returns::<Fields>(),
+        member.join("state").get("Show the load of a member").returns::<InlineObject>(),
         groups.get("List the groups").lists::<api::ClusterGroup>().query(&[FILTER]),
         groups.post("Create a group").takes::<api::ClusterGroup>().created(),
         group.post("Rename a group").takes::<NewName>().created(),

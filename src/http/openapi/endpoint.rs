@@ -10,7 +10,7 @@ use crate::kinds::project::Project;
 use crate::service::access::permission::Permission;
 
 /// An object that has no type of its own in this program.
-pub type Fields = Map<String, Value>;
+pub type InlineObject = Map<String, Value>;
 
 /// A parameter of the query: its name, its type in JSON Schema and its meaning.
 pub type Parameter = (&'static str, &'static str, &'static str);
@@ -140,7 +140,7 @@ impl Endpoint {
 
     /// It may respond that it is done.
     pub fn done(self) -> Self {
-        self.returns::<Fields>()
+        self.returns::<InlineObject>()
     }
 
     /// It may respond with the path of a new object.

@@ -1,6 +1,6 @@
 //! The endpoints that LXD does not have.
 
-use super::endpoint::{Endpoint, Fields, at};
+use super::endpoint::{Endpoint, InlineObject, at};
 use crate::api;
 use crate::api::maintenance::{UpgradePost, UpgradeStatus};
 use crate::model::Key;
@@ -21,7 +21,7 @@ fn changes() -> Vec<Endpoint> {
             .takes::<api::InitRequest>()
             .returns::<api::joining::JoinPreflight>(),
         at("/seedbed/init/choices").get("Show addresses and storage drivers").returns::<api::joining::InitChoices>(),
-        at("/seedbed/plan").post("Plan a desired state").takes::<api::PlanRequest>().returns::<Fields>(),
+        at("/seedbed/plan").post("Plan a desired state").takes::<api::PlanRequest>().returns::<InlineObject>(),
         at("/seedbed/apply")
             .post("Apply a desired state")
             .query(&wait)
@@ -47,9 +47,9 @@ fn changes() -> Vec<Endpoint> {
         at("/seedbed/drift/revert").post("Apply the last declaration again").takes::<api::DriftResolution>().done(),
         at("/seedbed/ui-links").post("Make a link to this member's web page").returns::<api::UiLink>(),
         at("/seedbed/ui-links").delete("End this member's links and sessions").done(),
-        plans.get("List the saved plans").returns::<Vec<Fields>>(),
-        plans.post("Make and save a plan").takes::<api::SavePlanRequest>().returns::<Fields>(),
-        plan.get("Show a saved plan").returns::<Fields>(),
+        plans.get("List the saved plans").returns::<Vec<InlineObject>>(),
+        plans.post("Make and save a plan").takes::<api::SavePlanRequest>().returns::<InlineObject>(),
+        plan.get("Show a saved plan").returns::<InlineObject>(),
         plan.delete("Forget a saved plan").done(),
         plan.join("apply").post("Apply a saved plan").query(&within).returns::<api::ApplyReply>(),
         plan.join("check").post("Check that a saved plan can be applied").done(),
@@ -57,8 +57,8 @@ fn changes() -> Vec<Endpoint> {
         confirm.post("Confirm the apply").returns::<api::PendingApply>(),
         confirm.join("revert").post("Revert the apply now").returns::<api::PendingApply>(),
         confirm.delete("Dismiss the report on what could not be reverted").done(),
-        at("/sources/{source}/sync").post("Read a source now").returns::<Fields>(),
-        at("/sources/{source}/suspend").post("Suspend a source `until` a time").takes::<Fields>().done(),
+        at("/sources/{source}/sync").post("Read a source now").returns::<InlineObject>(),
+        at("/sources/{source}/suspend").post("Suspend a source `until` a time").takes::<InlineObject>().done(),
         at("/sources/{source}/resume").post("Resume a source").done(),
         at("/webhooks/{webhook}/test").post("Send a test message").done(),
     ]
@@ -104,9 +104,9 @@ fn observations() -> Vec<Endpoint> {
         at("/seedbed/clock").get("Show the clock of the cluster").returns::<api::ClusterTime>(),
         at("/seedbed/audit").get("List entries of the audit log").query(&entries).returns::<Vec<api::AuditRecord>>(),
         at("/seedbed/audit/verify").get("Verify the audit log").returns::<api::AuditVerdict>(),
-        at("/seedbed/history").get("List the applies").returns::<Vec<Fields>>(),
-        at("/seedbed/history/{revision}").get("Show an apply").returns::<Fields>(),
-        at("/sources/{source}/status").get("Show the status of a source").returns::<Fields>(),
-        at("/webhooks/{webhook}/status").get("Show the status of a webhook").returns::<Fields>(),
+        at("/seedbed/history").get("List the applies").returns::<Vec<InlineObject>>(),
+        at("/seedbed/history/{revision}").get("Show an apply").returns::<InlineObject>(),
+        at("/sources/{source}/status").get("Show the status of a source").returns::<InlineObject>(),
+        at("/webhooks/{webhook}/status").get("Show the status of a webhook").returns::<InlineObject>(),
     ]
 }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 
 use super::cluster::NewName;
-use super::endpoint::{ALL_PROJECTS, At, BYTES, Endpoint, FILTER, Fields, RECURSION, TARGET, at};
+use super::endpoint::{ALL_PROJECTS, At, BYTES, Endpoint, FILTER, InlineObject, RECURSION, TARGET, at};
 use crate::api;
 
 /// An image of another server, or one of an instance.
@@ -67,7 +67,7 @@ fn inside(one: &At) -> Vec<Endpoint> {
         templates.post("Write a template").query(&path).takes_bytes().done(),
         templates.delete("Delete a template").query(&path).done(),
     ];
-    endpoints.extend(one.join("metadata").editable::<Fields, Fields>("the metadata of an instance"));
+    endpoints.extend(one.join("metadata").editable::<InlineObject, InlineObject>("the metadata of an instance"));
     endpoints
 }
 
@@ -108,7 +108,7 @@ fn volumes() -> Vec<Endpoint> {
     let mut endpoints = vec![
         one.post("Rename or move a volume").takes::<api::StorageVolumePost>().done().operation(),
         one.delete("Delete a volume").done(),
-        one.join("state").get("Show how much is in a volume").returns::<Fields>(),
+        one.join("state").get("Show how much is in a volume").returns::<InlineObject>(),
         one.join("snapshots").get("List the snapshots").lists::<api::StorageVolumeSnapshot>(),
         one.join("snapshots").post("Make a snapshot").takes::<api::InstanceSnapshotsPost>().operation(),
         snapshot.post("Rename a snapshot").takes::<api::InstanceSnapshotPost>().operation(),

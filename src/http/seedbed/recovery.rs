@@ -16,7 +16,7 @@ use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::http::server::streaming::{StreamedBody, body_of, stream_of};
 use crate::model::MemberName;
 use crate::service::access::caller::Caller;
-use crate::service::recovery::control::Run;
+use crate::service::recovery::control::RunMode;
 use crate::service::server::Server;
 use crate::service::wire::parse;
 
@@ -101,6 +101,6 @@ async fn epoch(
 }
 
 /// Nothing changes unless the caller says so: a misspelt parameter must not restore a database.
-fn run(query: &RequestQuery) -> Run {
-    if query.is_set("confirm") { Run::Real } else { Run::Dry }
+fn run(query: &RequestQuery) -> RunMode {
+    if query.is_set("confirm") { RunMode::Real } else { RunMode::Dry }
 }

@@ -10,7 +10,7 @@ use crate::api::ApiError;
 
 /// A filter of objects in the form of LXD's API.
 #[derive(Default)]
-pub struct Filter(Vec<Clause>);
+pub struct ObjectFilter(Vec<Clause>);
 
 struct Clause {
     /// Whether it is joined to those before it by `or`.
@@ -20,7 +20,7 @@ struct Clause {
     value: Regex,
 }
 
-impl Filter {
+impl ObjectFilter {
     /// Reads a filter. Without text it lets everything pass.
     ///
     /// # Errors
@@ -144,14 +144,14 @@ mod tests {
             ("description eq \"all of it\"", true),
             ("name eq web1[", false),
         ] {
-            assert_eq!(Filter::read(Some(filter)).expect("a filter").passes(&web), passes, "{filter}");
+            assert_eq!(ObjectFilter::read(Some(filter)).expect("a filter").passes(&web), passes, "{filter}");
         }
     }
 
     #[test]
     fn what_is_missing_is_named() {
         for filter in ["name", "name eq", "name is web1", "name eq a b", "name eq a and", "not"] {
-            let error = Filter::read(Some(filter)).err().expect("refused");
+            let error = ObjectFilter::read(Some(filter)).err().expect("refused");
             assert!(error.status == 400 && error.message.starts_with("Invalid filter: "), "{filter}");
         }
     }

@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::filter::Filter;
+use super::filter::ObjectFilter;
 use super::query::RequestQuery;
 use crate::api::{ApiError, Envelope, Operation, paths};
 use crate::service::peers::connections::PeerResponse;
@@ -33,7 +33,7 @@ impl ApiResponse {
 
     /// 200 with the entries that pass the filter of the query: their paths, or with recursion the objects.
     pub fn list<T: Serialize>(query: &RequestQuery, entries: impl IntoIterator<Item = (Value, T)>) -> ApiResult {
-        let filter = Filter::read(query.value("filter"))?;
+        let filter = ObjectFilter::read(query.value("filter"))?;
         let passing = entries.into_iter().filter(|(_, object)| filter.is_empty() || filter.passes(&json!(object)));
         let (paths, objects): (Vec<Value>, Vec<T>) = passing.unzip();
         if query.wants_objects() { Self::of(&objects) } else { Self::of(&paths) }

@@ -26,7 +26,7 @@ use crate::api::{MEMBER_NAME, internal};
 use crate::model::Origin;
 use crate::service::access::caller::{Caller, PeerCertificate};
 use crate::service::access::connection_limits::Slot;
-use crate::service::access::summary::Summary;
+use crate::service::access::summary::EventSummary;
 use crate::service::peers::connections::ON_BEHALF;
 use crate::service::peers::request_origin;
 use crate::service::server::Server;
@@ -72,7 +72,7 @@ pub async fn serve_tls(
     config: Arc<ServerConfig>,
     mut stop: watch::Receiver<bool>,
 ) {
-    let refused = Summary::new("connections were closed: strangers have too many open");
+    let refused = EventSummary::new("connections were closed: strangers have too many open");
     loop {
         let accepted = tokio::select! {
             accepted = listener.accept() => accepted,

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::declared_object::DeclaredObject;
 use super::registry::{
-    Column, Form, Handling, KindNames, Problem, Resource, Routes, Spot, Texts, UnknownFields, lenient,
+    CellFormat, Column, Handling, KindNames, Problem, Resource, Routes, Spot, Texts, UnknownFields, lenient,
 };
 use super::tables::value;
 use crate::model::{Config, Finding, Key, MemberName, Object, PlacementPolicy};
@@ -69,7 +69,7 @@ impl Resource for ClusterGroup {
         ..Texts::USUAL
     };
     const COLUMNS: &'static [Column] =
-        &[Column::NAME, Column::DESCRIPTION, Column::new("MEMBERS", "/members", Form::Count)];
+        &[Column::NAME, Column::DESCRIPTION, Column::new("MEMBERS", "/members", CellFormat::Count)];
 
     fn entities(&self, _: &ClusterGroupSpec) -> Vec<&'static str> {
         vec!["cluster-group"]

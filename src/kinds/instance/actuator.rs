@@ -7,9 +7,9 @@ use super::ask::{ask, bare, bare_other, reservations, root};
 use super::autostart::Autostart;
 use super::expand::expand;
 use super::names::machine_name;
-use super::origin::Origin;
+use super::origin::RootOrigin;
 use super::power::LAST_POWER;
-use super::steps::{Observed, Step, absent, present, wish};
+use super::steps::{ObservedInstance, Step, absent, present, wish};
 use super::{host_paths, templates, volumes, without_effect};
 use crate::host::transfer::receive_volume;
 use crate::host::{
@@ -29,7 +29,7 @@ pub struct InstanceActuator;
 
 impl Actuator for InstanceActuator {
     type Spec = InstanceSpec;
-    type Observed = Observed;
+    type Observed = ObservedInstance;
     type Step = Step;
 
     // The pools and networks of its profiles are no inputs: what changes in them changes no container.
@@ -38,7 +38,7 @@ impl Actuator for InstanceActuator {
         profiles.chain(volumes::named(key, spec, found)).chain(host_paths::input(key, spec, found)).collect()
     }
 
-    async fn observe(&self, host: &Host, local: &Local<InstanceSpec>) -> Result<Option<Observed>, HostError> {
+    async fn observe(&self, host: &Host, local: &Local<InstanceSpec>) -> Result<Option<ObservedInstance>, HostError> {
         let container = host.containers.look(&findable(local)).await?;
         // The configuration is written down first and removed last: without it there is no root either, unless the member has
         // had one.
@@ -66,14 +66,14 @@ impl Actuator for InstanceActuator {
         let reserved = reserved(host, local).await?;
         let abilities = host.volumes.abilities(&volume.id.pool).await.unwrap_or_default();
         let is_copy_on_write = abilities.is_copy_on_write;
-        Ok(Some(Observed { container, volume, root, is_copy_on_write, other, reserved }))
+        Ok(Some(ObservedInstance { container, volume, root, is_copy_on_write, other, reserved }))
     }
 
     fn steps(
         &self,
         local: &Local<InstanceSpec>,
         intent: Intent,
-        have: Option<&Observed>,
+        have: Option<&ObservedInstance>,
     ) -> Result<Vec<Step>, HostError> {
         match intent {
             Intent::Present => present(local, have),
@@ -153,11 +153,11 @@ impl Actuator for InstanceActuator {
         Some(Autostart::of(local).order())
     }
 
-    fn learned(&self, local: &Local<InstanceSpec>, have: &Observed) -> Config {
+    fn learned(&self, local: &Local<InstanceSpec>, have: &ObservedInstance) -> Config {
         Config::from([(LAST_POWER, wish(local).followed(have.power()))])
     }
 
-    fn notice(&self, local: &Local<InstanceSpec>, have: &Observed) -> Option<Notice> {
+    fn notice(&self, local: &Local<InstanceSpec>, have: &ObservedInstance) -> Option<Notice> {
         let lost = have.root.as_ref().map(|root| local.spec.lost_snapshots(root)).unwrap_or_default();
         if let Some(notice) = lost_notice(&lost) {
             return Some(notice);
@@ -196,7 +196,7 @@ pub async fn written_root(host: &Host, instance: &Object, member: &MemberName) -
 /// The container of the instance that the root comes from. That of a copy does not matter once the copy is made.
 async fn other(host: &Host, local: &Local<InstanceSpec>) -> Result<Option<ContainerSeen>, HostError> {
     let Some(origin) = &local.spec.origin else { return Ok(None) };
-    if local.known && matches!(origin, Origin::Copy { .. }) {
+    if local.known && matches!(origin, RootOrigin::Copy { .. }) {
         return Ok(None);
     }
     let found = host.containers.look(&bare_other(local, origin.other())).await?;

@@ -53,7 +53,7 @@ use serde_json::json;
 use super::declared_object::DeclaredObject;
 use super::device;
 use super::registry::{
-    AnyActuator, Column, Completion, Form, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
+    AnyActuator, CellFormat, Column, Completion, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
     Resource, Routes, Scope, Texts, UnknownFields, lenient,
 };
 use super::snapshots::RestoreRequest;
@@ -65,7 +65,7 @@ pub use actuator::written_root;
 pub use evacuation::EvacuationPolicy;
 pub use expand::{Expanded, expand, expand_with};
 pub use names::machine_name;
-pub use origin::{Origin, OtherInstance};
+pub use origin::{OtherInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
 pub use snapshots::Snapshot;
 
@@ -121,7 +121,7 @@ pub struct InstanceSpec {
     /// The instance that its root comes from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
-    pub origin: Option<Origin>,
+    pub origin: Option<RootOrigin>,
     /// Where its root comes from when that is not on its member. It goes before the origin and the image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
@@ -187,8 +187,8 @@ impl Resource for Instance {
     const COLUMNS: &'static [Column] = &[
         Column::NAME,
         Column::STATE,
-        Column::new("TYPE", "/type", Form::Capitals),
-        Column::new("LOCATION", "/location", Form::Text),
+        Column::new("TYPE", "/type", CellFormat::Capitals),
+        Column::new("LOCATION", "/location", CellFormat::Text),
         Column::DESCRIPTION,
     ];
 

@@ -9,7 +9,7 @@ use crate::model::Revision;
 /// Where the root of an instance comes from, when it is neither an image nor empty. It matters until the root is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Origin {
+pub enum RootOrigin {
     /// It is a copy.
     Copy {
         /// Of this one.
@@ -39,7 +39,7 @@ pub struct OtherInstance {
     pub uid: Revision,
 }
 
-impl Origin {
+impl RootOrigin {
     /// The instance that it begins with.
     pub fn other(&self) -> &OtherInstance {
         match self {
@@ -93,16 +93,16 @@ impl InstanceSpec {
     /// The name that its container had before it was renamed; `name` is the present one.
     pub fn first_name<'a>(&'a self, name: &'a str) -> &'a str {
         match &self.origin {
-            Some(Origin::Renamed { first_name, .. }) => first_name,
-            Some(Origin::Copy { .. }) | None => name,
+            Some(RootOrigin::Renamed { first_name, .. }) => first_name,
+            Some(RootOrigin::Copy { .. }) | None => name,
         }
     }
 
     /// The uid that an instance had before it was renamed; `uid` is its present one.
     pub fn first_uid(&self, uid: Revision) -> Revision {
         match self.origin {
-            Some(Origin::Renamed { first, .. }) => first,
-            Some(Origin::Copy { .. }) | None => uid,
+            Some(RootOrigin::Renamed { first, .. }) => first,
+            Some(RootOrigin::Copy { .. }) | None => uid,
         }
     }
 }

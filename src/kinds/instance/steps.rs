@@ -11,7 +11,7 @@ use super::ask::{ask, doing, reservations, root};
 use super::autostart::Autostart;
 use super::check::is_on;
 use super::expand::expand;
-use super::origin::Origin;
+use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
 use super::snapshots;
 use crate::host::transfer::Transfer;
@@ -23,7 +23,7 @@ use crate::kinds::registry::Local;
 
 /// What stands of an instance.
 #[derive(Clone, Debug)]
-pub struct Observed {
+pub struct ObservedInstance {
     /// Its container; `None` when nothing is written down.
     pub container: Option<ContainerSeen>,
     /// The volume that its root is in, or is to be in.
@@ -84,7 +84,7 @@ impl Step {
     }
 }
 
-impl Observed {
+impl ObservedInstance {
     /// Whether the container runs.
     pub fn power(&self) -> Power {
         self.container.as_ref().map(|container| container.power).unwrap_or_default()
@@ -96,7 +96,7 @@ impl Observed {
 
     /// The container that the instance had under its earlier name.
     fn earlier(&self, spec: &InstanceSpec) -> Option<&ContainerSeen> {
-        self.other.as_ref().filter(|_| matches!(spec.origin, Some(Origin::Renamed { .. })))
+        self.other.as_ref().filter(|_| matches!(spec.origin, Some(RootOrigin::Renamed { .. })))
     }
 }
 
@@ -115,9 +115,10 @@ pub fn wish(local: &Local<InstanceSpec>) -> DesiredPower<'_> {
 }
 
 /// The steps for an instance that is to exist.
-pub fn present(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<Vec<Step>, HostError> {
+pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> Result<Vec<Step>, HostError> {
     // It stops whatever is wrong with its settings. Otherwise that is told before anything is done.
-    let is_ours = |have: &&Observed| have.container.as_ref().is_some_and(|it| it.medium == ContainerMedium::Ours);
+    let is_ours =
+        |have: &&ObservedInstance| have.container.as_ref().is_some_and(|it| it.medium == ContainerMedium::Ours);
     if let Some(have) = have.filter(is_ours).filter(|have| have.power() != Power::Stopped)
         && local.spec.state == Some(PowerState::Stopped)
         && ask(local).is_err()
@@ -131,7 +132,7 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<V
     if let Some(container) = container {
         container.medium.refuse(doing(local))?;
     }
-    let has_root = |have: &&Observed| have.root.is_some() || local.known;
+    let has_root = |have: &&ObservedInstance| have.root.is_some() || local.known;
     if let Some(have) = have.filter(has_root).filter(|have| have.volume.id != wanted.id) {
         let (from, to) = (&have.volume.id.pool, &wanted.id.pool);
         let cause = format!("its root is in the storage pool `{from}`, and cannot move to `{to}` yet");
@@ -181,7 +182,7 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<V
 fn snapshot_steps(
     local: &Local<InstanceSpec>,
     wanted: &VolumeAsk,
-    have: &Observed,
+    have: &ObservedInstance,
     steps: &mut Vec<Step>,
 ) -> Result<(Power, Option<Ending>), HostError> {
     let (mut power, mut ended) = (have.power(), have.ended());
@@ -209,7 +210,11 @@ fn snapshot_steps(
     Ok((power, ended))
 }
 
-fn root_steps(local: &Local<InstanceSpec>, wanted: VolumeAsk, have: Option<&Observed>) -> Result<Vec<Step>, HostError> {
+fn root_steps(
+    local: &Local<InstanceSpec>,
+    wanted: VolumeAsk,
+    have: Option<&ObservedInstance>,
+) -> Result<Vec<Step>, HostError> {
     if let Some(have) = have.and_then(|have| have.root.as_ref()).filter(|root| root.is_made) {
         have.medium.refuse(doing(local))?;
         let is_resized = have.size != wanted.size;
@@ -237,7 +242,7 @@ fn root_steps(local: &Local<InstanceSpec>, wanted: VolumeAsk, have: Option<&Obse
 }
 
 /// The steps for an instance that is to be gone. What an earlier instance of the name has left is not its own.
-pub fn absent(local: &Local<InstanceSpec>, have: Option<&Observed>) -> Result<Vec<Step>, HostError> {
+pub fn absent(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> Result<Vec<Step>, HostError> {
     let Some(have) = have else { return Ok(Vec::new()) };
     let container = have.container.as_ref().filter(|container| container.medium == ContainerMedium::Ours);
     let root = have.root.as_ref().filter(|root| root.medium == VolumeMedium::Ours);

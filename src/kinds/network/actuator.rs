@@ -14,7 +14,7 @@ use crate::kinds::registry::{Actuator, Intent, Local};
 pub struct NetworkActuator;
 
 /// The observed state of a network on a member.
-pub enum Observed {
+pub enum ObservedNetwork {
     /// A bridge or parts of one.
     Bridge(BridgeSeen),
     /// The parent interface of a network of another type.
@@ -23,15 +23,15 @@ pub enum Observed {
 
 impl Actuator for NetworkActuator {
     type Spec = NetworkSpec;
-    type Observed = Observed;
+    type Observed = ObservedNetwork;
     type Step = BridgeStep;
 
-    async fn observe(&self, host: &Host, local: &Local<NetworkSpec>) -> Result<Option<Observed>, HostError> {
+    async fn observe(&self, host: &Host, local: &Local<NetworkSpec>) -> Result<Option<ObservedNetwork>, HostError> {
         if local.spec.kind == NetworkType::Bridge {
-            return Ok(host.network.look(&findable(local)).await?.map(Observed::Bridge));
+            return Ok(host.network.look(&findable(local)).await?.map(ObservedNetwork::Bridge));
         }
         match parent(local) {
-            Some(name) => Ok(host.network.link(&name).await?.map(|_| Observed::Parent)),
+            Some(name) => Ok(host.network.link(&name).await?.map(|_| ObservedNetwork::Parent)),
             None => Ok(None),
         }
     }
@@ -40,10 +40,10 @@ impl Actuator for NetworkActuator {
         &self,
         local: &Local<NetworkSpec>,
         intent: Intent,
-        have: Option<&Observed>,
+        have: Option<&ObservedNetwork>,
     ) -> Result<Vec<BridgeStep>, HostError> {
         match (local.spec.kind, intent, have) {
-            (NetworkType::Bridge, _, Some(Observed::Bridge(seen))) => {
+            (NetworkType::Bridge, _, Some(ObservedNetwork::Bridge(seen))) => {
                 steps(&wanted(local, intent)?, intent, Some(seen))
             }
             (NetworkType::Bridge, _, _) => steps(&wanted(local, intent)?, intent, None),

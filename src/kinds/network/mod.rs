@@ -23,8 +23,8 @@ use serde_json::{Value, json};
 
 use super::declared_object::DeclaredObject;
 use super::registry::{
-    AnyActuator, Column, Completion, Form, Handling, KindNames, MemberAddress, ObjectChange, Problem, Rename, Resource,
-    Scope, Texts, UnknownFields, Variants, lenient,
+    AnyActuator, CellFormat, Column, Completion, Handling, KindNames, MemberAddress, ObjectChange, Problem, Rename,
+    Resource, Scope, Texts, UnknownFields, Variants, lenient,
 };
 pub use crate::host::{Cidr, Family};
 use crate::model::{Config, Finding, Key, MemberName, PlacementPolicy};
@@ -119,10 +119,10 @@ impl Resource for Network {
     };
     const COLUMNS: &'static [Column] = &[
         Column::NAME,
-        Column::new("TYPE", "/type", Form::Text),
-        Column::new("MANAGED", "/managed", Form::YesNo),
-        Column::new("IPV4", "/config/ipv4.address", Form::Text),
-        Column::new("IPV6", "/config/ipv6.address", Form::Text),
+        Column::new("TYPE", "/type", CellFormat::Text),
+        Column::new("MANAGED", "/managed", CellFormat::YesNo),
+        Column::new("IPV4", "/config/ipv4.address", CellFormat::Text),
+        Column::new("IPV6", "/config/ipv6.address", CellFormat::Text),
         Column::DESCRIPTION,
         Column::USED_BY,
         Column::STATE,

@@ -22,7 +22,7 @@ pub struct Wrong {
 }
 
 /// First and last address of a range.
-pub type Range = (IpAddr, IpAddr);
+pub type AddressRange = (IpAddr, IpAddr);
 
 impl<'a> Settings<'a> {
     /// A boolean; the key table has checked its spelling already.
@@ -69,10 +69,10 @@ impl<'a> Settings<'a> {
     }
 
     /// The DHCP ranges; empty when none are declared.
-    pub fn ranges(self, family: Family) -> Result<Vec<Range>, Wrong> {
+    pub fn ranges(self, family: Family) -> Result<Vec<AddressRange>, Wrong> {
         let key = of(family, "dhcp.ranges");
         let read = |text: &str| read_range(text, family);
-        let ranges: Result<Vec<Range>, String> = self.list(&key).map(read).collect();
+        let ranges: Result<Vec<AddressRange>, String> = self.list(&key).map(read).collect();
         let wrong = |message: String| Wrong { code: "SB043", key: key.clone(), message };
         let ranges = ranges.map_err(wrong)?;
         let Some(subnet) = self.address(family).ok().flatten() else { return Ok(ranges) };
@@ -253,7 +253,7 @@ fn read_cidr(text: &str, family: Family) -> Result<Cidr, String> {
     parsed.ok_or_else(|| format!("`{text}` is no {family} address with a prefix, such as {example}"))
 }
 
-fn read_range(text: &str, family: Family) -> Result<Range, String> {
+fn read_range(text: &str, family: Family) -> Result<AddressRange, String> {
     let parse = |text: &str| text.trim().parse().ok().filter(|address| Family::of(*address) == family);
     let range = text.split_once('-').and_then(|(first, last)| Some((parse(first)?, parse(last)?)));
     match range {

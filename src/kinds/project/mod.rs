@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::registry::effective_project::has_feature;
 use super::registry::{
-    Column, Completion, Form, Handling, KindNames, Need, Problem, Rename, Resource, Texts, UnknownFields, lenient,
+    CellFormat, Column, Completion, Handling, KindNames, Need, Problem, Rename, Resource, Texts, UnknownFields, lenient,
 };
 use super::tables::value;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
@@ -99,10 +99,10 @@ impl Resource for Project {
     };
     const COLUMNS: &'static [Column] = &[
         Column::NAME,
-        Column::new("IMAGES", "/config/features.images", Form::YesNo),
-        Column::new("PROFILES", "/config/features.profiles", Form::YesNo),
-        Column::new("STORAGE VOLUMES", "/config/features.storage.volumes", Form::YesNo),
-        Column::new("NETWORKS", "/config/features.networks", Form::YesNo),
+        Column::new("IMAGES", "/config/features.images", CellFormat::YesNo),
+        Column::new("PROFILES", "/config/features.profiles", CellFormat::YesNo),
+        Column::new("STORAGE VOLUMES", "/config/features.storage.volumes", CellFormat::YesNo),
+        Column::new("NETWORKS", "/config/features.networks", CellFormat::YesNo),
         Column::DESCRIPTION,
         Column::USED_BY,
     ];

@@ -12,13 +12,13 @@ use crate::model::{Config, Key, MemberName, Object, Placement, Spec};
 /// The inputs of an object, by the key under which it refers to them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Inputs {
-    named: BTreeMap<Key, Input>,
+    named: BTreeMap<Key, ContentInput>,
     is_moving: bool,
 }
 
 /// One object whose content another one depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Input {
+pub struct ContentInput {
     /// Its effective key, which may be in the default project.
     pub key: Key,
     /// Its content; `None` when the object does not exist.
@@ -34,7 +34,7 @@ pub struct InputContent {
     pub config: Config,
 }
 
-impl Input {
+impl ContentInput {
     /// The input `key` on `member`; `object` is the stored object.
     pub fn of(key: Key, object: Option<&Object>, member: &MemberName) -> Self {
         let own = |object: &Object| object.placements.get(member).map(|it| it.config.clone()).unwrap_or_default();
@@ -50,7 +50,7 @@ impl Input {
 
 impl Inputs {
     /// Adds the input that the object refers to as `named`.
-    pub fn insert(&mut self, named: Key, input: Input) {
+    pub fn insert(&mut self, named: Key, input: ContentInput) {
         self.named.insert(named, input);
     }
 
@@ -76,7 +76,7 @@ impl Inputs {
     }
 
     /// All inputs, including missing ones.
-    pub fn iter(&self) -> impl Iterator<Item = &Input> {
+    pub fn iter(&self) -> impl Iterator<Item = &ContentInput> {
         self.named.values()
     }
 
@@ -109,7 +109,7 @@ mod tests {
         let (member, mut object) = (MemberName::from("node1"), Object::blank(key.clone()));
         let digest = |object: Option<&Object>| {
             let mut inputs = Inputs::default();
-            inputs.insert(key.clone(), Input::of(key.clone(), object, &member));
+            inputs.insert(key.clone(), ContentInput::of(key.clone(), object, &member));
             inputs.digest()
         };
         assert_eq!(Inputs::default().digest(), "");

@@ -24,11 +24,11 @@ pub mod start_order;
 mod unknown_fields;
 
 pub use actuator::{ActOutcome, Actuator, AnyActuator, Intent, Local, Notice, Work};
-pub use column::{Column, Form};
+pub use column::{CellFormat, Column};
 pub use completion::{Completion, OtherObjects, Rng};
 pub use empty_values::lenient;
 pub use handling::{Export, Handling, Parent, Prune, Rename, Routes};
-pub use inputs::{Input, InputContent, Inputs};
+pub use inputs::{ContentInput, InputContent, Inputs};
 pub use kind::{Kind, TypedSpec};
 pub use lockout::{MemberAddress, ObjectChange, ValueChange};
 pub use names::{KindNames, Scope, Texts, Variants};

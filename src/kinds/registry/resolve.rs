@@ -3,7 +3,7 @@
 
 use super::actuator::{AnyActuator, Local};
 use super::effective_project::effective_key;
-use super::inputs::{Input, Inputs};
+use super::inputs::{ContentInput, Inputs};
 use crate::model::{Key, MemberName, Object, PlacementPolicy, Spec};
 
 /// The object for the actuator on `member`; `None` without a placement.
@@ -44,7 +44,7 @@ pub fn inputs_of<E>(
         for named in new {
             let key = effective_key_of(&named, &get)?;
             let key = if is_local(&key) { key.located(member) } else { key };
-            let input = Input::of(key.clone(), get(&key)?.as_ref(), member);
+            let input = ContentInput::of(key.clone(), get(&key)?.as_ref(), member);
             found.insert(named, input);
         }
     }

@@ -10,14 +10,14 @@ use crate::kinds::registry::{Actuator, Intent, Local};
 pub struct DeclaredImageActuator;
 
 /// One step.
-pub enum Step {
+pub enum ImageStep {
     /// Lets the alias stand for this image.
     Pull(ImageDeclaration),
     /// Takes the alias back.
     Release,
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for ImageStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Pull(wanted) => write!(f, "pull {}", wanted.remote),
@@ -29,7 +29,7 @@ impl fmt::Display for Step {
 impl Actuator for DeclaredImageActuator {
     type Spec = DeclaredImageSpec;
     type Observed = ImageDeclaration;
-    type Step = Step;
+    type Step = ImageStep;
 
     async fn observe(&self, host: &Host, local: &Local<Self::Spec>) -> Result<Option<ImageDeclaration>, HostError> {
         host.image_catalog.declared(&local.key).await
@@ -40,29 +40,29 @@ impl Actuator for DeclaredImageActuator {
         local: &Local<Self::Spec>,
         intent: Intent,
         have: Option<&ImageDeclaration>,
-    ) -> Result<Vec<Step>, HostError> {
+    ) -> Result<Vec<ImageStep>, HostError> {
         if intent == Intent::Absent {
-            return Ok(have.map(|_| Step::Release).into_iter().collect());
+            return Ok(have.map(|_| ImageStep::Release).into_iter().collect());
         }
         let invalid = |cause| HostError::lasting(format!("pull {}", local.key), "InvalidConfig", cause);
         let wanted = local.spec.declaration().map_err(invalid)?;
-        Ok(if have == Some(&wanted) { Vec::new() } else { vec![Step::Pull(wanted)] })
+        Ok(if have == Some(&wanted) { Vec::new() } else { vec![ImageStep::Pull(wanted)] })
     }
 
     async fn act(
         &self,
         host: &Host,
         local: &Local<Self::Spec>,
-        step: &Step,
+        step: &ImageStep,
         context: &StepContext,
     ) -> Result<(), HostError> {
         match step {
-            Step::Pull(wanted) => host.image_catalog.pull(&local.key, wanted, context).await,
-            Step::Release => host.image_catalog.release(&local.key).await,
+            ImageStep::Pull(wanted) => host.image_catalog.pull(&local.key, wanted, context).await,
+            ImageStep::Release => host.image_catalog.release(&local.key).await,
         }
     }
 
-    fn is_cancellable(&self, step: &Step) -> bool {
-        matches!(step, Step::Pull(_))
+    fn is_cancellable(&self, step: &ImageStep) -> bool {
+        matches!(step, ImageStep::Pull(_))
     }
 }

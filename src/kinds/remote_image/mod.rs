@@ -8,7 +8,7 @@ mod actuator;
 use std::collections::BTreeMap;
 
 use super::image_spec::{DeclaredImageSpec, alias_fault};
-use super::registry::{AnyActuator, Column, Form, Handling, KindNames, Problem, Resource, Scope};
+use super::registry::{AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Resource, Scope};
 use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
 /// The kind.
@@ -29,7 +29,7 @@ impl Resource for DeclaredImage {
     // A member that gave it up would take the alias back.
     const HANDLING: Handling = Handling { moves: false, in_lxd: false, ..Handling::USUAL };
     const COLUMNS: &'static [Column] =
-        &[Column::NAME, Column::new("SOURCE", "/source", Form::Text), Column::DESCRIPTION, Column::STATE];
+        &[Column::NAME, Column::new("SOURCE", "/source", CellFormat::Text), Column::DESCRIPTION, Column::STATE];
 
     fn example(&self) -> Spec {
         Spec([("source".to_owned(), "images:debian/12".into())].into_iter().collect())

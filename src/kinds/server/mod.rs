@@ -15,7 +15,7 @@ use super::tables::value;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, is_wildcard, split_address};
 
 /// The kind.
-pub struct Server;
+pub struct ServerKind;
 
 /// The key of the trust password. Only its argon2id hash is stored, planned and compared. The caller hashes a new
 /// password first, and keeps the stored hash when the password matches it.
@@ -37,7 +37,7 @@ pub struct ServerSpec {
     pub unknown: UnknownFields,
 }
 
-impl Resource for Server {
+impl Resource for ServerKind {
     type Spec = ServerSpec;
 
     const WORDS: KindNames =

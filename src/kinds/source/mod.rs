@@ -15,10 +15,10 @@ use super::tables::{key_table, value};
 use crate::model::{Canary, Config, Heal, Key, MemberName, PlacementPolicy, Spec, Timestamp, millis, read_duration};
 use window::Window;
 
-pub use status::{Condition, Reason, SourceState, SourceStatus};
+pub use status::{Reason, SourceCondition, SourceState, SourceStatus};
 
 /// The kind.
-pub struct Source;
+pub struct SourceKind;
 
 /// The default polling interval in milliseconds. Polling is needed because there is no notification of a commit.
 const INTERVAL_MS: u64 = 30_000;
@@ -153,7 +153,7 @@ impl SourceSpec {
     }
 }
 
-impl Resource for Source {
+impl Resource for SourceKind {
     type Spec = SourceSpec;
 
     const WORDS: KindNames =
@@ -287,7 +287,7 @@ mod tests {
     use super::*;
 
     fn messages(spec: SourceSpec) -> Vec<String> {
-        let found = Resource::check(&Source, &Key::new("source", "site"), &spec, &BTreeMap::new());
+        let found = Resource::check(&SourceKind, &Key::new("source", "site"), &spec, &BTreeMap::new());
         found.into_iter().map(|problem| problem.message).collect()
     }
 

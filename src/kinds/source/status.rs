@@ -91,7 +91,7 @@ pub enum Reason {
 
 /// One condition in the form that monitoring tools expect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Condition {
+pub struct SourceCondition {
     /// `Ready`, `Reconciling` or `Stalled`.
     #[serde(rename = "type")]
     pub name: String,
@@ -117,8 +117,8 @@ impl SourceStatus {
     }
 
     /// The three conditions.
-    pub fn conditions(&self) -> Vec<Condition> {
-        let condition = |standing: SourceState| Condition {
+    pub fn conditions(&self) -> Vec<SourceCondition> {
+        let condition = |standing: SourceState| SourceCondition {
             name: format!("{standing:?}"),
             status: self.standing == standing,
             reason: self.reason,

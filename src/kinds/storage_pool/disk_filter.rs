@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::str::FromStr;
 
-use crate::host::hardware::Disk;
+use crate::host::hardware::PhysicalDisk;
 use crate::kinds::tables::value::read_size;
 use crate::model::{Config, read_bool};
 
@@ -47,15 +47,16 @@ pub fn filter_in(config: &Config) -> Option<&str> {
 
 impl DiskFilter {
     /// The paths of the writable disks without partitions that match, the smallest first.
-    pub fn select(&self, disks: &[Disk]) -> Vec<String> {
-        let is_usable =
-            |disk: &&Disk| !disk.read_only && disk.size > 0 && disk.partitions.is_empty() && disk.kind != "cdrom";
-        let mut found: Vec<&Disk> = disks.iter().filter(is_usable).filter(|disk| self.matches(disk)).collect();
+    pub fn select(&self, disks: &[PhysicalDisk]) -> Vec<String> {
+        let is_usable = |disk: &&PhysicalDisk| {
+            !disk.read_only && disk.size > 0 && disk.partitions.is_empty() && disk.kind != "cdrom"
+        };
+        let mut found: Vec<&PhysicalDisk> = disks.iter().filter(is_usable).filter(|disk| self.matches(disk)).collect();
         found.sort_by_key(|disk| disk.size);
         found.into_iter().map(stable_path).collect()
     }
 
-    fn matches(&self, disk: &Disk) -> bool {
+    fn matches(&self, disk: &PhysicalDisk) -> bool {
         self.0.iter().any(|all| all.iter().all(|comparison| comparison.holds(disk)))
     }
 }
@@ -78,7 +79,7 @@ impl Comparison {
         if value.is_empty() || value.contains(['=', '<', '>', '&', '|', '(', ')']) {
             return Err(format!("`{}` does not compare with one value", text.trim()));
         }
-        let operand = match value_of(&Disk::default(), field) {
+        let operand = match value_of(&PhysicalDisk::default(), field) {
             None => return Err(format!("disks have no `{field}`, only {FIELDS}")),
             Some(Operand::Size(_)) => Operand::Size(read_size(value).ok_or_else(|| format!("`{value}` is no size"))?),
             Some(_) if !matches!(sign, "==" | "!=") => return Err(format!("`{field}` takes only == and !=")),
@@ -90,12 +91,12 @@ impl Comparison {
         Ok(Self { field: field.to_owned(), accepted, operand })
     }
 
-    fn holds(&self, disk: &Disk) -> bool {
+    fn holds(&self, disk: &PhysicalDisk) -> bool {
         value_of(disk, &self.field).is_some_and(|value| self.accepted.contains(&value.cmp(&self.operand)))
     }
 }
 
-fn value_of(disk: &Disk, field: &str) -> Option<Operand> {
+fn value_of(disk: &PhysicalDisk, field: &str) -> Option<Operand> {
     let text = match field {
         "size" => return Some(Operand::Size(disk.size)),
         "rotational" => return Some(Operand::Flag(disk.rpm > 0)),
@@ -112,7 +113,7 @@ fn value_of(disk: &Disk, field: &str) -> Option<Operand> {
     Some(Operand::Text(text.clone()))
 }
 
-fn stable_path(disk: &Disk) -> String {
+fn stable_path(disk: &PhysicalDisk) -> String {
     if disk.device_id.is_empty() { format!("/dev/{}", disk.id) } else { format!("/dev/disk/by-id/{}", disk.device_id) }
 }
 
@@ -120,18 +121,18 @@ fn stable_path(disk: &Disk) -> String {
 mod tests {
     use super::*;
 
-    fn disk(id: &str, kind: &str, size_gib: u64) -> Disk {
-        Disk { id: id.to_owned(), kind: kind.to_owned(), size: size_gib << 30, ..Disk::default() }
+    fn disk(id: &str, kind: &str, size_gib: u64) -> PhysicalDisk {
+        PhysicalDisk { id: id.to_owned(), kind: kind.to_owned(), size: size_gib << 30, ..PhysicalDisk::default() }
     }
 
     #[test]
     fn a_filter_selects_whole_writable_disks_from_the_smallest() {
         let disks = [
-            Disk { partitions: vec![Default::default()], ..disk("sda", "sata", 50) },
-            Disk { rpm: 7200, ..disk("sdb", "sata", 900) },
-            Disk { read_only: true, ..disk("sdc", "sata", 50) },
+            PhysicalDisk { partitions: vec![Default::default()], ..disk("sda", "sata", 50) },
+            PhysicalDisk { rpm: 7200, ..disk("sdb", "sata", 900) },
+            PhysicalDisk { read_only: true, ..disk("sdc", "sata", 50) },
             disk("sdd", "usb", 10),
-            Disk { device_id: "x".to_owned(), ..disk("nvme0n1", "nvme", 200) },
+            PhysicalDisk { device_id: "x".to_owned(), ..disk("nvme0n1", "nvme", 200) },
         ];
         for (filter, expected) in [
             ("size > 10GiB", "/dev/disk/by-id/x /dev/sdb"),

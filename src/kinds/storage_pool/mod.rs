@@ -12,7 +12,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{
-    AnyActuator, Column, Form, Handling, KindNames, Problem, Prune, Resource, Texts, UnknownFields, Variants, lenient,
+    AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Prune, Resource, Texts, UnknownFields, Variants,
+    lenient,
 };
 use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
@@ -85,7 +86,7 @@ impl Resource for StoragePool {
     };
     const COLUMNS: &'static [Column] = &[
         Column::NAME,
-        Column::new("DRIVER", "/driver", Form::Text),
+        Column::new("DRIVER", "/driver", CellFormat::Text),
         Column::DESCRIPTION,
         Column::USED_BY,
         Column::STATE,

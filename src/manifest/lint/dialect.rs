@@ -6,7 +6,7 @@ use crate::kinds::Kind;
 use crate::kinds::tables::dialect::{Gap, Product, gap_of_field, gap_of_key, gap_of_section, gap_of_value};
 use crate::manifest::dialect::Dialect;
 use crate::manifest::schema::section;
-use crate::manifest::set::object_set::{ObjectSet, Origin};
+use crate::manifest::set::object_set::{DeclaringNode, ObjectSet};
 use crate::manifest::yaml::dom::{Document, Entry, YamlNode};
 use crate::model::{Finding, Place, Severity, pointer};
 
@@ -145,7 +145,7 @@ pub fn adapt(mut findings: Vec<Finding>, dialect: Dialect) -> Vec<Finding> {
 pub fn mark(refused: &[Finding], set: &mut ObjectSet<'_>) {
     let places = refused.iter().filter(|finding| finding.is_error()).filter_map(|finding| finding.place.as_ref());
     let places: BTreeSet<(&str, &str)> = places.map(|place| (place.file.as_str(), place.pointer.as_str())).collect();
-    let is_refused = |origin: &Origin<'_>| {
+    let is_refused = |origin: &DeclaringNode<'_>| {
         let top = pointer(&origin.path) + "/";
         let mut from = places.range((origin.document.file, top.as_str())..);
         from.next().is_some_and(|(file, at)| *file == origin.document.file && at.starts_with(&top))

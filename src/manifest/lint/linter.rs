@@ -6,7 +6,7 @@ use super::{dialect, placeholder, references, semantic};
 use crate::manifest::lint::suppress::Suppressions;
 use crate::manifest::loaded::Options;
 use crate::manifest::report::findings::Findings;
-use crate::manifest::set::cluster::Cluster;
+use crate::manifest::set::cluster::DeclaredCluster;
 use crate::manifest::set::formation::Formation;
 use crate::manifest::set::index::SetIndex;
 use crate::manifest::set::memory_estimate;
@@ -52,7 +52,7 @@ pub struct LintResult {
     /// The findings of the schema validation.
     pub schema_findings: Findings,
     /// The `cluster:` section.
-    pub cluster: Option<Cluster>,
+    pub cluster: Option<DeclaredCluster>,
     /// The findings of the rules.
     pub findings: Findings,
     /// The desired state; empty when it is not needed or too large.

@@ -5,7 +5,7 @@ use crate::kinds::project::Project;
 use crate::kinds::tables::key_table;
 use crate::kinds::{self, Need, Resource as _, Spot, Strength};
 use crate::manifest::report::findings::Findings;
-use crate::manifest::set::cluster::Cluster;
+use crate::manifest::set::cluster::DeclaredCluster;
 use crate::manifest::set::index::SetIndex;
 use crate::manifest::set::object_set::ObjectSet;
 use crate::model::{Finding, Key, ProjectName};
@@ -13,7 +13,7 @@ use crate::model::{Finding, Key, ProjectName};
 /// Warns about references to undeclared objects. This is no error, because they may exist in the cluster.
 ///
 /// A joining member takes its objects from the cluster, so its file may omit them.
-pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&Cluster>) {
+pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&DeclaredCluster>) {
     let joins = cluster.is_some_and(|cluster| cluster.cluster_address.is_some() || cluster.cluster_token.is_some());
     if joins {
         return;

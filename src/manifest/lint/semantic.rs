@@ -5,13 +5,13 @@ use crate::kinds::network::{Cidr, Family};
 use crate::kinds::tables::dialect::Product;
 use crate::kinds::{DeclaredObject, Spot};
 use crate::manifest::dialect::Dialect;
-use crate::manifest::set::cluster::Cluster;
+use crate::manifest::set::cluster::DeclaredCluster;
 use crate::manifest::set::index::SetIndex;
 use crate::manifest::set::object_set::{ObjectSet, SetObject};
 use crate::model::{Key, Place, Spec};
 
 /// All findings of these rules.
-pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&Cluster>, dialect: Dialect) {
+pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&DeclaredCluster>, dialect: Dialect) {
     let is_joining =
         cluster.is_some_and(|cluster| cluster.cluster_address.is_some() || cluster.cluster_token.is_some());
     let mut findings = Vec::new();

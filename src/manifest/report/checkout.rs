@@ -4,14 +4,14 @@ use std::path::{Component, Path, PathBuf};
 
 /// The directories of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Checkout {
+pub struct RunDirectories {
     /// The working directory, which the paths of the user are relative to.
     working_dir: PathBuf,
     /// The root of the checkout, which the paths in reports are relative to.
     root: PathBuf,
 }
 
-impl Checkout {
+impl RunDirectories {
     /// A run in `working_dir`, within a checkout at `root`. Both paths are absolute and without links.
     pub fn new(working_dir: impl Into<PathBuf>, root: impl Into<PathBuf>) -> Self {
         Self { working_dir: working_dir.into(), root: root.into() }
@@ -58,7 +58,7 @@ mod tests {
             ("/src2", "f.yaml", "/src2/f.yaml"),
         ];
         for (working_dir, named, wanted) in table {
-            assert_eq!(Checkout::new(working_dir, "/src").path(named), wanted, "{named} in {working_dir}");
+            assert_eq!(RunDirectories::new(working_dir, "/src").path(named), wanted, "{named} in {working_dir}");
         }
     }
 }

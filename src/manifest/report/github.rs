@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::Run;
-use super::subject::{Paths, Subject, subjects, whole_message};
+use super::subject::{Paths, ReportedFinding, subjects, whole_message};
 use crate::model::Severity;
 
 pub(super) fn report(run: &Run<'_>) -> String {
@@ -14,7 +14,7 @@ pub(super) fn report(run: &Run<'_>) -> String {
     text
 }
 
-fn command(text: &mut String, subject: &Subject<'_>) {
+fn command(text: &mut String, subject: &ReportedFinding<'_>) {
     let finding = subject.finding;
     let level = match finding.severity {
         Severity::Error => "error",

@@ -3,14 +3,14 @@
 use serde_json::{Value, json};
 
 use super::Run;
-use super::subject::{Paths, Subject, from_root, subjects, whole_message};
+use super::subject::{Paths, ReportedFinding, from_root, subjects, whole_message};
 use crate::model::Severity;
 
 pub(super) fn report(run: &Run<'_>) -> Value {
     subjects(run, Paths::Rooted).iter().map(entry).collect()
 }
 
-fn entry(subject: &Subject<'_>) -> Value {
+fn entry(subject: &ReportedFinding<'_>) -> Value {
     let span = &subject.span;
     json!({
         "description": whole_message(subject.finding),

@@ -5,13 +5,14 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::Run;
-use super::subject::{Paths, Span, Subject, allowed, span, subjects};
+use super::subject::{LineSpan, Paths, ReportedFinding, allowed, span, subjects};
 use crate::manifest::lint::suppress::SuppressedFinding;
 use crate::model::Severity;
 
 /// The output of `seedbed validate --report json`.
 #[derive(Serialize, JsonSchema)]
-pub(super) struct Document {
+#[schemars(rename = "Document")]
+pub(super) struct JsonReport {
     /// The version of this format: 1.
     format_version: u32,
     /// The statistics of the run.
@@ -99,9 +100,9 @@ struct Related {
     note: String,
 }
 
-pub(super) fn report(run: &Run<'_>) -> Document {
+pub(super) fn report(run: &Run<'_>) -> JsonReport {
     let count = |severity| run.findings.iter().filter(|finding| finding.severity == severity).count();
-    Document {
+    JsonReport {
         format_version: 1,
         summary: Summary {
             files: run.counts.files,
@@ -119,16 +120,17 @@ pub(super) fn report(run: &Run<'_>) -> Document {
 }
 
 fn suppressed(run: &Run<'_>) -> Vec<SuppressedEntry> {
-    let one =
-        |(subject, SuppressedFinding { reason, at: place, .. }): (Subject<'_>, &SuppressedFinding)| SuppressedEntry {
+    let one = |(subject, SuppressedFinding { reason, at: place, .. }): (ReportedFinding<'_>, &SuppressedFinding)| {
+        SuppressedEntry {
             finding: entry(&subject, run),
             reason: reason.clone(),
             comment: at(&span(place, run, Paths::Named), ""),
-        };
+        }
+    };
     allowed(run, Paths::Named).map(one).collect()
 }
 
-fn entry(subject: &Subject<'_>, run: &Run<'_>) -> Entry {
+fn entry(subject: &ReportedFinding<'_>, run: &Run<'_>) -> Entry {
     let finding = subject.finding;
     let related = finding.also.iter().map(|label| Related {
         place: at(&span(&label.place, run, Paths::Named), &label.place.pointer),
@@ -146,7 +148,7 @@ fn entry(subject: &Subject<'_>, run: &Run<'_>) -> Entry {
     }
 }
 
-fn at(span: &Span, pointer: &str) -> JsonPlace {
+fn at(span: &LineSpan, pointer: &str) -> JsonPlace {
     JsonPlace {
         file: span.path.clone(),
         line: span.line,

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::fmt::{self, Write};
 
 use super::Run;
-use super::subject::{Paths, Subject, shown_path, subjects, whole_message};
+use super::subject::{Paths, ReportedFinding, shown_path, subjects, whole_message};
 use crate::model::Severity;
 
 pub(super) fn report(run: &Run<'_>) -> String {
@@ -34,8 +34,8 @@ struct Case {
 }
 
 impl Case {
-    fn of<'a, 'b>(&self, subjects: &'b [Subject<'a>], failing: bool) -> Vec<&'b Subject<'a>> {
-        let here = |subject: &&Subject<'_>| {
+    fn of<'a, 'b>(&self, subjects: &'b [ReportedFinding<'a>], failing: bool) -> Vec<&'b ReportedFinding<'a>> {
+        let here = |subject: &&ReportedFinding<'_>| {
             subject.finding.place.as_ref().map(|_| &subject.span.path) == self.path.as_ref()
                 && (subject.finding.severity == Severity::Error) == failing
         };
@@ -44,7 +44,7 @@ impl Case {
 }
 
 // Unreadable files are test cases, too.
-fn cases(run: &Run<'_>, subjects: &[Subject<'_>]) -> Vec<Case> {
+fn cases(run: &Run<'_>, subjects: &[ReportedFinding<'_>]) -> Vec<Case> {
     let mut paths: Vec<Option<String>> =
         run.sources.iter().map(|source| Some(shown_path(&source.path, run, Paths::Named))).collect();
     let known: HashSet<Option<String>> = paths.iter().cloned().collect();
@@ -56,7 +56,7 @@ fn cases(run: &Run<'_>, subjects: &[Subject<'_>]) -> Vec<Case> {
     paths.into_iter().map(|path| Case { path }).collect()
 }
 
-fn write_case(text: &mut String, case: &Case, subjects: &[Subject<'_>]) -> fmt::Result {
+fn write_case(text: &mut String, case: &Case, subjects: &[ReportedFinding<'_>]) -> fmt::Result {
     let name = escape(case.path.as_deref().unwrap_or("the set of files"));
     write!(text, "    <testcase name=\"{name}\" classname=\"seedbed.validate\"")?;
     let (errors, others) = (case.of(subjects, true), case.of(subjects, false));
@@ -74,8 +74,8 @@ fn write_case(text: &mut String, case: &Case, subjects: &[Subject<'_>]) -> fmt::
     writeln!(text, "    </testcase>")
 }
 
-fn lines(subjects: &[&Subject<'_>]) -> String {
-    let line = |subject: &&Subject<'_>| {
+fn lines(subjects: &[&ReportedFinding<'_>]) -> String {
+    let line = |subject: &&ReportedFinding<'_>| {
         let finding = subject.finding;
         let place = finding.place.as_ref().map(|place| format!("{place}: ")).unwrap_or_default();
         escape(&format!("{place}{}[{}]: {}\n", finding.severity, finding.code, whole_message(finding)))

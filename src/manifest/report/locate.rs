@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use crate::manifest::loaded::Limits;
+use crate::manifest::loaded::InputLimits;
 use crate::manifest::source::Source;
 use crate::manifest::yaml::dom::{Document, Entry, Span, YamlNode};
 use crate::manifest::yaml::parse::{Parsed, parse};
@@ -21,7 +21,7 @@ pub fn locate(findings: &mut [Finding], sources: &[Source]) {
     // Each source is parsed once, even with many findings.
     for source in sources {
         let Some(places) = places.remove(&source.path) else { continue };
-        let parsed = parse(source, &Limits::default());
+        let parsed = parse(source, &InputLimits::default());
         for place in places {
             if let Some(exact) = exact(&parsed, place) {
                 *place = exact;

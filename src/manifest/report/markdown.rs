@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use super::Run;
-use super::subject::{Paths, Subject, subjects};
+use super::subject::{Paths, ReportedFinding, subjects};
 use crate::model::Severity;
 
 /// The maximum number of table rows. Job summaries are limited to a megabyte.
@@ -47,7 +47,7 @@ fn counted(count: usize, one: &str) -> String {
     if count == 1 { format!("1 {one}") } else { format!("{count} {one}s") }
 }
 
-fn write_row(text: &mut String, subject: &Subject<'_>) -> fmt::Result {
+fn write_row(text: &mut String, subject: &ReportedFinding<'_>) -> fmt::Result {
     let finding = subject.finding;
     let span = &subject.span;
     let place = finding.place.as_ref().map(|_| format!("{}:{}:{}", span.path, span.line, span.column));

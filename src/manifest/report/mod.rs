@@ -16,12 +16,12 @@ use super::loaded::Counts;
 use super::source::Source;
 use crate::model::Finding;
 
-pub use checkout::Checkout;
+pub use checkout::RunDirectories;
 pub use markdown::markdown;
 
 /// The formats with their names on the command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
+pub enum ReportFormat {
     /// Seedbed's own format; see `schemas/report.schema.json`.
     Json,
     /// SARIF 2.1.0, for code scanning.
@@ -46,12 +46,12 @@ pub struct Run<'a> {
     /// The amount of loaded data.
     pub counts: &'a Counts,
     /// The checkout that paths are relative to; without it paths are as the user named them.
-    pub checkout: Option<&'a Checkout>,
+    pub checkout: Option<&'a RunDirectories>,
     /// The duration in milliseconds.
     pub elapsed_ms: u64,
 }
 
-impl Format {
+impl ReportFormat {
     /// All formats.
     pub const ALL: [Self; 5] = [Self::Json, Self::Sarif, Self::Github, Self::Gitlab, Self::Junit];
 
@@ -68,19 +68,19 @@ impl Format {
 }
 
 /// The report as text, with a final line feed.
-pub fn report(format: Format, run: &Run<'_>) -> String {
+pub fn report(format: ReportFormat, run: &Run<'_>) -> String {
     match format {
-        Format::Json => pretty(&json::report(run)),
-        Format::Sarif => pretty(&sarif::report(run)),
-        Format::Github => github::report(run),
-        Format::Gitlab => pretty(&gitlab::report(run)),
-        Format::Junit => junit::report(run),
+        ReportFormat::Json => pretty(&json::report(run)),
+        ReportFormat::Sarif => pretty(&sarif::report(run)),
+        ReportFormat::Github => github::report(run),
+        ReportFormat::Gitlab => pretty(&gitlab::report(run)),
+        ReportFormat::Junit => junit::report(run),
     }
 }
 
-/// The JSON Schema of [`Format::Json`], as committed in `schemas/report.schema.json`.
+/// The JSON Schema of [`ReportFormat::Json`], as committed in `schemas/report.schema.json`.
 pub fn report_schema() -> serde_json::Value {
-    schemars::schema_for!(json::Document).to_value()
+    schemars::schema_for!(json::JsonReport).to_value()
 }
 
 fn pretty(value: &impl serde::Serialize) -> String {

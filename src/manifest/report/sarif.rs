@@ -6,7 +6,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
 use super::Run;
-use super::subject::{Paths, Span, Subject, allowed, from_root, shown_path, span, subjects, whole_message};
+use super::subject::{LineSpan, Paths, ReportedFinding, allowed, from_root, shown_path, span, subjects, whole_message};
 use crate::manifest::codes;
 use crate::manifest::lint::suppress::SuppressedFinding;
 use crate::model::Severity;
@@ -54,7 +54,7 @@ fn rule(code: &str) -> Value {
     rule
 }
 
-fn result(subject: &Subject<'_>, codes: &[&str], run: &Run<'_>) -> Value {
+fn result(subject: &ReportedFinding<'_>, codes: &[&str], run: &Run<'_>) -> Value {
     let finding = subject.finding;
     let mut result = json!({
         "ruleId": finding.code,
@@ -86,7 +86,7 @@ fn suppression(allowed: &SuppressedFinding, run: &Run<'_>) -> Value {
     json!({"kind": "inSource", "justification": allowed.reason, "location": place})
 }
 
-fn location(span: &Span) -> Value {
+fn location(span: &LineSpan) -> Value {
     json!({"physicalLocation": {
         "artifactLocation": {"uri": uri(&span.path)},
         "region": {

@@ -9,11 +9,11 @@ use crate::manifest::source::Source;
 use crate::model::{Finding, Place};
 
 /// A finding with its derived properties.
-pub(super) struct Subject<'a> {
+pub(super) struct ReportedFinding<'a> {
     pub finding: &'a Finding,
     /// The location. A finding about the whole set is located in its first file, because viewers refuse findings
     /// without a location.
-    pub span: Span,
+    pub span: LineSpan,
     /// Identifies the finding even when its line has moved: the rule, the file, the place in the document, and a number
     /// among equal findings.
     pub fingerprint: String,
@@ -21,7 +21,7 @@ pub(super) struct Subject<'a> {
 
 /// Lines and columns from 1, in characters. The end is the column after the last character.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Span {
+pub(super) struct LineSpan {
     pub path: String,
     pub line: u32,
     pub column: u32,
@@ -39,14 +39,17 @@ pub(super) enum Paths {
 }
 
 /// All findings, the most severe first, because viewers truncate long lists.
-pub(super) fn subjects<'a>(run: &Run<'a>, paths: Paths) -> Vec<Subject<'a>> {
-    let mut all: Vec<Subject<'a>> = identified(run.findings.iter(), *run, paths).collect();
+pub(super) fn subjects<'a>(run: &Run<'a>, paths: Paths) -> Vec<ReportedFinding<'a>> {
+    let mut all: Vec<ReportedFinding<'a>> = identified(run.findings.iter(), *run, paths).collect();
     all.sort_by_key(|subject| std::cmp::Reverse(subject.finding.severity));
     all
 }
 
 /// The suppressed findings, each with its comment.
-pub(super) fn allowed<'a>(run: &Run<'a>, paths: Paths) -> impl Iterator<Item = (Subject<'a>, &'a SuppressedFinding)> {
+pub(super) fn allowed<'a>(
+    run: &Run<'a>,
+    paths: Paths,
+) -> impl Iterator<Item = (ReportedFinding<'a>, &'a SuppressedFinding)> {
     identified(run.allowed.iter().map(|allowed| &allowed.finding), *run, paths).zip(run.allowed)
 }
 
@@ -54,13 +57,13 @@ fn identified<'a>(
     findings: impl Iterator<Item = &'a Finding>,
     run: Run<'a>,
     paths: Paths,
-) -> impl Iterator<Item = Subject<'a>> {
+) -> impl Iterator<Item = ReportedFinding<'a>> {
     let mut seen = std::collections::HashMap::<String, u32>::new();
     findings.map(move |finding| {
         let identity = identity(finding, &run);
         let number = seen.entry(identity.clone()).and_modify(|count| *count += 1).or_insert(1);
         let digest = Sha256::digest(format!("{identity}\n{number}"));
-        Subject {
+        ReportedFinding {
             finding,
             span: match &finding.place {
                 Some(place) => span(place, &run, paths),
@@ -98,7 +101,7 @@ pub(super) fn from_root(path: &str) -> String {
     if path.starts_with('/') { format!("file://{path}") } else { path.to_owned() }
 }
 
-pub(super) fn span(place: &Place, run: &Run<'_>, paths: Paths) -> Span {
+pub(super) fn span(place: &Place, run: &Run<'_>, paths: Paths) -> LineSpan {
     let line = place.line.max(1);
     let column = place.column.max(1);
     let marked = (run.sources.iter())
@@ -108,7 +111,7 @@ pub(super) fn span(place: &Place, run: &Run<'_>, paths: Paths) -> Span {
     let lines = u32::try_from(marked.matches('\n').count()).unwrap_or(0);
     let last = marked.rsplit('\n').next().unwrap_or_default();
     let width = u32::try_from(last.chars().count()).unwrap_or(0);
-    Span {
+    LineSpan {
         path: shown_path(&place.file, run, paths),
         line,
         column,

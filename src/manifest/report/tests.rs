@@ -32,7 +32,7 @@ fn fixture() -> (Vec<Source>, Vec<Finding>, Counts) {
     (sources, findings, counts)
 }
 
-fn written(format: Format) -> String {
+fn written(format: ReportFormat) -> String {
     let (sources, findings, counts) = fixture();
     report(
         format,
@@ -47,13 +47,13 @@ fn written(format: Format) -> String {
     )
 }
 
-fn parsed(format: Format) -> Value {
+fn parsed(format: ReportFormat) -> Value {
     serde_json::from_str(&written(format)).expect("JSON")
 }
 
 #[test]
 fn our_report_counts_and_places_every_finding() {
-    let value = parsed(Format::Json);
+    let value = parsed(ReportFormat::Json);
     assert_eq!(value["summary"]["errors"], 2);
     assert_eq!(value["findings"].as_array().map(Vec::len), Some(3));
     assert_eq!(value["findings"][0]["place"]["end_column"], 8);
@@ -63,7 +63,7 @@ fn our_report_counts_and_places_every_finding() {
 
 #[test]
 fn sarif_puts_errors_first_and_escapes_paths() {
-    let value = parsed(Format::Sarif);
+    let value = parsed(ReportFormat::Sarif);
     let run = &value["runs"][0];
     let results = run["results"].as_array().expect("results");
     assert_eq!(results[0]["level"], "error");
@@ -84,7 +84,7 @@ fn fingerprints_survive_moved_lines_and_tell_equals_apart() {
     findings.push(twin);
     let prints = |findings: &[Finding]| {
         let run = Run { sources: &sources, findings, allowed: &[], counts: &counts, checkout: None, elapsed_ms: 0 };
-        let value: Value = serde_json::from_str(&report(Format::Gitlab, &run)).expect("JSON");
+        let value: Value = serde_json::from_str(&report(ReportFormat::Gitlab, &run)).expect("JSON");
         let list = value.as_array().expect("a list").iter().map(|entry| entry["fingerprint"].clone());
         list.collect::<Vec<_>>()
     };
@@ -101,7 +101,7 @@ fn fingerprints_survive_moved_lines_and_tell_equals_apart() {
 
 #[test]
 fn github_commands_stay_on_one_line_each() {
-    let text = written(Format::Github);
+    let text = written(ReportFormat::Github);
     assert_eq!(text.lines().count(), 3);
     let warning = text.lines().last().expect("a line");
     assert_eq!(
@@ -112,7 +112,7 @@ fn github_commands_stay_on_one_line_each() {
 
 #[test]
 fn junit_has_a_case_for_each_file_and_one_for_the_set() {
-    let text = written(Format::Junit);
+    let text = written(ReportFormat::Junit);
     assert!(text.contains(r#"tests="3" failures="2" errors="0" time="1.250""#), "{text}");
     assert!(text.contains(r#"<testcase name="site/b.yaml" classname="seedbed.validate"/>"#), "{text}");
     assert!(text.contains("&lt;here&gt; &amp;   there"), "{text}");
@@ -143,18 +143,18 @@ fn what_comments_allow_is_told_apart_from_what_was_found() {
         elapsed_ms: 0,
     };
     let parse = |format| serde_json::from_str::<Value>(&report(format, &run)).expect("JSON");
-    let ours = parse(Format::Json);
+    let ours = parse(ReportFormat::Json);
     assert_eq!((&ours["summary"]["warnings"], &ours["summary"]["allowed"]), (&0.into(), &1.into()));
     assert_eq!(ours["allowed"][0]["reason"], "the template sets it");
     assert!(jsonschema::validator_for(&report_schema()).expect("a schema").is_valid(&ours), "{ours:#}");
-    let sarif = parse(Format::Sarif);
+    let sarif = parse(ReportFormat::Sarif);
     let results = sarif["runs"][0]["results"].as_array().expect("results");
     let suppressed: Vec<&Value> = results.iter().filter(|result| !result["suppressions"].is_null()).collect();
     assert_eq!(suppressed.len(), 1);
     assert_eq!(suppressed[0]["ruleId"], "SB020");
     assert_eq!(suppressed[0]["suppressions"][0]["kind"], "inSource");
     assert_eq!(suppressed[0]["suppressions"][0]["justification"], "the template sets it");
-    for format in [Format::Github, Format::Gitlab, Format::Junit] {
+    for format in [ReportFormat::Github, ReportFormat::Gitlab, ReportFormat::Junit] {
         assert!(!report(format, &run).contains("SB020"), "{}", format.name());
     }
     assert!(markdown(&run).contains("1 allowed by comments"));

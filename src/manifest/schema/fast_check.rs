@@ -205,7 +205,7 @@ mod tests {
     use super::*;
     use crate::manifest::schema::json_schema::SCHEMA;
     use crate::manifest::yaml::parse;
-    use crate::manifest::{Limits, Source};
+    use crate::manifest::{InputLimits, Source};
 
     struct Both {
         full: jsonschema::Validator,
@@ -220,7 +220,7 @@ mod tests {
         // The results of the full validation and of the fast check for a text.
         fn verdicts(&self, text: &str) -> Vec<(bool, bool)> {
             let source = Source::new("a.yaml", text);
-            let parsed = parse::parse(&source, &Limits::default());
+            let parsed = parse::parse(&source, &InputLimits::default());
             let verdict = |root: &YamlNode<'_>| (self.full.is_valid(&root.typed_json()), self.short.accepts(root));
             parsed.documents.iter().map(|document| verdict(&document.root)).collect()
         }
@@ -286,7 +286,7 @@ mod tests {
         #[test]
         fn the_full_validation_finds_as_much_in_the_misfits_as_in_the_whole(value in values()) {
             let source = Source::new("a.yaml", value.as_str());
-            for document in parse::parse(&source, &Limits::default()).documents {
+            for document in parse::parse(&source, &InputLimits::default()).documents {
                 let told = |json: &Json| -> Vec<String> {
                     BOTH.full.iter_errors(json).map(|error| format!("{:?} {}", error.kind(), error.instance_path())).collect()
                 };

@@ -7,7 +7,7 @@ use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
 use super::grammar::{CertificateGrammar, ClusterGrammar};
-use super::section::{self, LEGACY_FIELDS, Section};
+use super::section::{self, KindSection, LEGACY_FIELDS};
 use crate::kinds::storage_pool::StoragePool;
 use crate::kinds::{Prune, Resource as _};
 use crate::model::{ApplyMode, PlacementPolicy, Policy};
@@ -74,7 +74,7 @@ fn closed(mut object: Value) -> Value {
 }
 
 // An entry of a list: the spec of the kind, plus the fields about its management.
-fn entry(section: &Section, generator: &mut SchemaGenerator) -> Value {
+fn entry(section: &KindSection, generator: &mut SchemaGenerator) -> Value {
     let kind = section.kind;
     let mut schema = closed(kind.schema(generator).to_value());
     let properties = &mut schema["properties"];
@@ -140,7 +140,7 @@ fn texts() -> Value {
 fn cluster(generator: &mut SchemaGenerator) -> Value {
     let mut schema = plain::<ClusterGrammar>(generator);
     if let Some(entry) = schema.pointer_mut("/properties/member_config/items") {
-        let is_everywhere = |section: &Section| section.kind.placement_policy() == PlacementPolicy::Everywhere;
+        let is_everywhere = |section: &KindSection| section.kind.placement_policy() == PlacementPolicy::Everywhere;
         let placed = section::applied().filter(|section| section.kind.actuator().is_some()).filter(is_everywhere);
         entry["properties"]["entity"]["enum"] = placed.map(|section| json!(section.kind.words().kind)).collect();
         entry["required"] = json!(["entity", "name", "key"]);

@@ -7,7 +7,7 @@ use crate::model::{Key, Spec};
 
 /// A section with objects of one kind.
 #[derive(Clone, Copy)]
-pub struct Section {
+pub struct KindSection {
     /// Its name in a manifest: `storage_pools`.
     pub name: &'static str,
     /// The kind of its objects.
@@ -32,12 +32,12 @@ pub const LEGACY_FIELDS: [(&str, &str); 10] = [
 ];
 
 /// The sections that this version applies, in the order of creation.
-pub fn applied() -> impl Iterator<Item = Section> {
+pub fn applied() -> impl Iterator<Item = KindSection> {
     // Members are declared inside `cluster:`, and the names of trusted certificates do not identify them.
     let is_plain = |name: &str| !name.is_empty() && !name.contains('.') && !UNAPPLIED.contains(&name);
     kinds::all()
         .iter()
-        .map(|kind| Section { name: kind.words().section, kind: *kind })
+        .map(|kind| KindSection { name: kind.words().section, kind: *kind })
         .filter(move |section| is_plain(section.name))
 }
 
@@ -51,7 +51,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     applied().map(|section| section.name).chain(unapplied()).chain(["cluster"])
 }
 
-impl Section {
+impl KindSection {
     /// Whether the section is a single configuration map instead of a list of objects.
     pub fn is_map(&self) -> bool {
         self.kind.words().kind == Key::server().kind.as_str()

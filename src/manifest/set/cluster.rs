@@ -12,7 +12,7 @@ use crate::model::{Config, Finding, MemberName, Place, Secret, pointer};
 
 /// The `cluster:` section of a manifest. Empty strings count as absent, because `lxd init` prints them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Cluster {
+pub struct DeclaredCluster {
     /// Whether this daemon should be clustered; `None` when it is not declared.
     pub enabled: Option<bool>,
     /// The name of the member that reads the file.
@@ -37,7 +37,7 @@ pub struct Cluster {
     pub at: Place,
 }
 
-impl Cluster {
+impl DeclaredCluster {
     /// The member with this name.
     pub fn member(&self, name: &MemberName) -> Option<&MemberSection> {
         self.members.iter().find(|member| member.name == *name)
@@ -85,21 +85,25 @@ pub struct MemberSection {
 }
 
 /// The `cluster:` section of one document, with access to its syntax tree.
-pub struct Section<'d> {
+pub struct ClusterNode<'d> {
     /// The document.
     pub document: &'d Document<'d>,
     /// The parsed section.
-    pub cluster: Cluster,
+    pub cluster: DeclaredCluster,
     /// Members with invalid entries.
     pub faulty_members: BTreeSet<MemberName>,
 }
 
 /// Parses the section; `None` when it is missing or empty.
-pub fn read<'d>(document: &'d Document<'d>, validation: &SchemaResult, findings: &mut Findings) -> Option<Section<'d>> {
+pub fn read<'d>(
+    document: &'d Document<'d>,
+    validation: &SchemaResult,
+    findings: &mut Findings,
+) -> Option<ClusterNode<'d>> {
     let entry = document.root.entry("cluster").filter(|entry| !entry.value.entries().is_empty())?;
     let path = ["cluster".to_owned()];
     let grammar: ClusterGrammar = serde_json::from_value(validation.usable(&entry.value, || path.to_vec())).ok()?;
-    let mut section = Section { document, cluster: Cluster::default(), faulty_members: BTreeSet::new() };
+    let mut section = ClusterNode { document, cluster: DeclaredCluster::default(), faulty_members: BTreeSet::new() };
     section.cluster = section.cluster(grammar, findings);
     section.cluster.at = document.place(entry.key_span, pointer(&path));
     // Invalid entries are left out, but the others keep their positions.
@@ -116,7 +120,7 @@ pub fn read<'d>(document: &'d Document<'d>, validation: &SchemaResult, findings:
     Some(section)
 }
 
-impl Section<'_> {
+impl ClusterNode<'_> {
     /// The place of the value at a path of the section, or of the section itself.
     pub fn place(&self, path: &[&str]) -> Place {
         let steps: Vec<&str> = ["cluster"].iter().chain(path).copied().collect();
@@ -127,7 +131,7 @@ impl Section<'_> {
         }
     }
 
-    fn cluster(&self, grammar: ClusterGrammar, findings: &mut Findings) -> Cluster {
+    fn cluster(&self, grammar: ClusterGrammar, findings: &mut Findings) -> DeclaredCluster {
         let ClusterGrammar {
             enabled,
             server_name,
@@ -140,7 +144,7 @@ impl Section<'_> {
             member_config,
             members,
         } = grammar;
-        Cluster {
+        DeclaredCluster {
             enabled: enabled.map(|flag| flag.0),
             server_name: filled(server_name).map(MemberName),
             server_address: filled(server_address),

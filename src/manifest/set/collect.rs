@@ -5,12 +5,12 @@ use std::sync::LazyLock;
 
 use serde_json::{Map, Value as Json};
 
-use super::object_set::{ObjectSet, Origin, SetObject};
+use super::object_set::{DeclaringNode, ObjectSet, SetObject};
 use crate::kinds::storage_pool::FIND;
 use crate::kinds::tables::value;
 use crate::kinds::{self, Parent};
 use crate::manifest::schema::json_schema::SCHEMA;
-use crate::manifest::schema::section::{self, LEGACY_FIELDS, Section};
+use crate::manifest::schema::section::{self, KindSection, LEGACY_FIELDS};
 use crate::manifest::schema::validate::SchemaResult;
 use crate::manifest::yaml::dom::{Document, Entry, YamlNode};
 use crate::model::{
@@ -19,7 +19,7 @@ use crate::model::{
 
 /// Adds the server configuration of one document to the set.
 pub fn server<'d>(document: &'d Document<'d>, validation: &SchemaResult, set: &mut ObjectSet<'d>) {
-    for section in section::applied().filter(Section::is_map) {
+    for section in section::applied().filter(KindSection::is_map) {
         let Some(entry) = document.root.entry(section.name) else { continue };
         Reader { document, validation, section, fields: None }.server(entry, set);
     }
@@ -56,7 +56,7 @@ static FIELDS: LazyLock<BTreeMap<&'static str, &'static Fields>> = LazyLock::new
 struct Reader<'a, 'd> {
     document: &'d Document<'d>,
     validation: &'a SchemaResult,
-    section: Section,
+    section: KindSection,
     /// The schemas of the object's fields.
     fields: Option<&'static Fields>,
 }
@@ -136,7 +136,7 @@ impl<'d> Reader<'_, 'd> {
             kind,
             declared: Declared { spec, members, here, policy: Policy::default(), at },
             has_error: self.validation.is_broken_below(&path),
-            origins: vec![Origin { document: self.document, path, is_config: self.section.is_map() }],
+            origins: vec![DeclaringNode { document: self.document, path, is_config: self.section.is_map() }],
             elsewhere: BTreeMap::new(),
             needs: Vec::new(),
         }

@@ -4,18 +4,18 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde_json::{Value as Json, json};
 
-use super::cluster::{Cluster, MemberConfig, MemberSection, Section};
+use super::cluster::{ClusterNode, DeclaredCluster, MemberConfig, MemberSection};
 use super::index::SetIndex;
 use super::join;
 use super::member_config;
-use super::object_set::{ObjectSet, Origin, OtherPlace, SetObject};
+use super::object_set::{DeclaringNode, ObjectSet, OtherPlace, SetObject};
 use crate::kinds;
 use crate::manifest::token;
 use crate::model::{Declared, Finding, Key, Spec, Timestamp};
 
 /// The `cluster:` section of a set, with the keys that it adds to objects.
 pub struct Formation<'d> {
-    section: Section<'d>,
+    section: ClusterNode<'d>,
     patches: BTreeMap<Key, Vec<Patch>>,
 }
 
@@ -29,7 +29,7 @@ struct Patch {
 /// Processes the single `cluster:` section of a set: adds the members to `head`, and collects the keys of
 /// `member_config`.
 pub fn form<'d>(
-    sections: Vec<Section<'d>>,
+    sections: Vec<ClusterNode<'d>>,
     head: &mut ObjectSet<'d>,
     index: &SetIndex<'_>,
     now: Option<Timestamp>,
@@ -63,12 +63,12 @@ pub fn form<'d>(
 
 impl Formation<'_> {
     /// The section.
-    pub fn cluster(&self) -> &Cluster {
+    pub fn cluster(&self) -> &DeclaredCluster {
         &self.section.cluster
     }
 
     /// The section, consuming `self`.
-    pub fn into_cluster(self) -> Cluster {
+    pub fn into_cluster(self) -> DeclaredCluster {
         self.section.cluster
     }
 
@@ -87,7 +87,7 @@ impl Formation<'_> {
 }
 
 fn member_config(
-    section: &Section<'_>,
+    section: &ClusterNode<'_>,
     entry: &MemberConfig,
     named: Option<&Key>,
     head: &mut ObjectSet<'_>,
@@ -109,14 +109,14 @@ fn member_config(
     Some((named.clone(), Patch { key: entry.key.clone(), value: entry.value.clone(), place }))
 }
 
-fn declare<'d>(section: &Section<'d>, member: &MemberSection, set: &mut ObjectSet<'d>) {
+fn declare<'d>(section: &ClusterNode<'d>, member: &MemberSection, set: &mut ObjectSet<'d>) {
     let name = &member.name;
     let Some(kind) = kinds::find(Key::MEMBER) else { return };
     let path = vec!["cluster".to_owned(), "members".to_owned(), name.to_string()];
     let found = SetObject {
         kind,
         declared: Declared { spec: spec(member), at: member.at.clone(), ..Declared::default() },
-        origins: vec![Origin { document: section.document, path, is_config: false }],
+        origins: vec![DeclaringNode { document: section.document, path, is_config: false }],
         elsewhere: BTreeMap::new(),
         needs: Vec::new(),
         has_error: section.faulty_members.contains(name),
@@ -142,7 +142,7 @@ fn spec(member: &MemberSection) -> Spec {
     spec
 }
 
-fn own_server_keys<'d>(section: &Section<'d>, member: &MemberSection, set: &mut ObjectSet<'d>) {
+fn own_server_keys<'d>(section: &ClusterNode<'d>, member: &MemberSection, set: &mut ObjectSet<'d>) {
     let name = &member.name;
     let Some(kind) = kinds::find(Key::server().kind.as_str()) else { return };
     let found = set.objects.entry(Key::server()).or_insert_with(|| SetObject {

@@ -1,6 +1,6 @@
 //! Validates the `cluster:` section: missing parameters of a bootstrap or a join, and contradictions.
 
-use super::cluster::{Cluster, Section};
+use super::cluster::{ClusterNode, DeclaredCluster};
 use super::object_set::{ObjectSet, SetObject};
 use crate::kinds::server::TRUST_PASSWORD;
 use crate::kinds::tables::{key_table, value};
@@ -10,7 +10,7 @@ use crate::manifest::lint::placeholder::{self, is_placeholder};
 use crate::model::{Finding, Key, MemberName, Place, Severity, split_address};
 
 /// All findings about the section.
-pub fn check(section: &Section<'_>, set: &ObjectSet<'_>) -> Vec<Finding> {
+pub fn check(section: &ClusterNode<'_>, set: &ObjectSet<'_>) -> Vec<Finding> {
     let rules = ClusterRules { section, cluster: &section.cluster, set };
     let mut findings = rules.missing_enabled();
     findings.extend(rules.name());
@@ -24,8 +24,8 @@ pub fn check(section: &Section<'_>, set: &ObjectSet<'_>) -> Vec<Finding> {
 }
 
 /// Findings about the keys of one object for the listed members.
-pub fn of_object(section: &Section<'_>, key: &Key, found: &SetObject<'_>) -> Vec<Finding> {
-    let Cluster { server_name, members, .. } = &section.cluster;
+pub fn of_object(section: &ClusterNode<'_>, key: &Key, found: &SetObject<'_>) -> Vec<Finding> {
+    let DeclaredCluster { server_name, members, .. } = &section.cluster;
     // A file for several members that belongs to none of them: a plan could not assign such a key to a member.
     let is_ambiguous = members.len() > 1 && server_name.is_none() && *key != Key::server() && !joins(&section.cluster);
     let mut findings = unknown_members(section, found);
@@ -33,12 +33,12 @@ pub fn of_object(section: &Section<'_>, key: &Key, found: &SetObject<'_>) -> Vec
     findings
 }
 
-fn joins(cluster: &Cluster) -> bool {
+fn joins(cluster: &DeclaredCluster) -> bool {
     cluster.cluster_address.is_some() || cluster.cluster_token.is_some()
 }
 
 // The manifest lists all members, so keys for another one have no effect.
-fn unknown_members(section: &Section<'_>, found: &SetObject<'_>) -> Vec<Finding> {
+fn unknown_members(section: &ClusterNode<'_>, found: &SetObject<'_>) -> Vec<Finding> {
     let names = || section.cluster.members.iter().map(|member| member.name.as_str());
     let unknown = |name: &MemberName| {
         let place = found.place(&["members".to_owned(), name.to_string()], Spot::Key);
@@ -53,7 +53,7 @@ fn unknown_members(section: &Section<'_>, found: &SetObject<'_>) -> Vec<Finding>
     found.declared.members.keys().filter(is_unknown).map(unknown).collect()
 }
 
-fn without_member(section: &Section<'_>, key: &Key, found: &SetObject<'_>) -> Option<Finding> {
+fn without_member(section: &ClusterNode<'_>, key: &Key, found: &SetObject<'_>) -> Option<Finding> {
     let members = &section.cluster.members;
     let (name, value) = found.declared.here.iter().find(|(_, value)| !value.is_empty())?;
     let value = if kinds::is_secret(key.kind.as_str(), name) { "…" } else { value };
@@ -67,8 +67,8 @@ fn without_member(section: &Section<'_>, key: &Key, found: &SetObject<'_>) -> Op
 }
 
 struct ClusterRules<'a, 'd> {
-    section: &'a Section<'d>,
-    cluster: &'a Cluster,
+    section: &'a ClusterNode<'d>,
+    cluster: &'a DeclaredCluster,
     set: &'a ObjectSet<'d>,
 }
 
@@ -84,7 +84,7 @@ impl ClusterRules<'_, '_> {
     // LXD takes a section with addresses but without `enabled` for a request to leave the cluster, and wipes its
     // database.
     fn missing_enabled(&self) -> Vec<Finding> {
-        let Cluster { server_name, cluster_address, cluster_token, enabled, .. } = self.cluster;
+        let DeclaredCluster { server_name, cluster_address, cluster_token, enabled, .. } = self.cluster;
         let means_it = server_name.is_some() || cluster_address.is_some() || cluster_token.is_some();
         if !means_it || enabled.is_some() {
             return Vec::new();
@@ -245,7 +245,8 @@ impl ClusterRules<'_, '_> {
     }
 
     fn credentials(&self) -> Vec<Finding> {
-        let Cluster { cluster_address, cluster_certificate_path, cluster_token, cluster_password, .. } = self.cluster;
+        let DeclaredCluster { cluster_address, cluster_certificate_path, cluster_token, cluster_password, .. } =
+            self.cluster;
         let mut findings = Vec::new();
         let has_certificate = !self.is_empty("cluster_certificate") || cluster_certificate_path.is_some();
         if !self.is_empty("cluster_certificate") && cluster_certificate_path.is_some() {

@@ -6,7 +6,7 @@
 use serde_json::{Map, Value as Json};
 
 use super::collect::split;
-use super::object_set::{ObjectSet, Origin, SetObject};
+use super::object_set::{DeclaringNode, ObjectSet, SetObject};
 use crate::manifest::yaml::dom::{Value, YamlNode};
 use crate::model::{Declared, MemberName};
 
@@ -60,7 +60,7 @@ fn merge(into: &mut Map<String, Json>, upper: Map<String, Json>) {
 }
 
 /// The paths within an object that a layer sets to null.
-fn nulls(origin: &Origin<'_>) -> Vec<Vec<String>> {
+fn nulls(origin: &DeclaringNode<'_>) -> Vec<Vec<String>> {
     let mut found = Vec::new();
     let start = if origin.is_config { vec!["config".to_owned()] } else { Vec::new() };
     if let Some(node) = origin.document.root.at(&origin.path) {

@@ -2,14 +2,14 @@
 //!
 //! A joining member takes its objects from the cluster, so no file declares their driver or type.
 
-use super::cluster::{MemberConfig, Section};
+use super::cluster::{ClusterNode, MemberConfig};
 use crate::kinds;
 use crate::kinds::tables::key_table::{self, KeyInfo, KeyScope};
 use crate::manifest::schema::section;
 use crate::model::Finding;
 
 /// The problems of an entry, whose object may have any driver or type.
-pub fn check(section: &Section<'_>, entry: &MemberConfig) -> Vec<Finding> {
+pub fn check(section: &ClusterNode<'_>, entry: &MemberConfig) -> Vec<Finding> {
     let kind = kinds::find(&entry.entity).filter(|kind| kind.actuator().is_some() && !entry.key.is_empty());
     let Some(kind) = kind else { return Vec::new() };
     let entities: Vec<&'static str> = section::entities_of(kind).into_iter().collect();
@@ -35,7 +35,7 @@ pub fn check(section: &Section<'_>, entry: &MemberConfig) -> Vec<Finding> {
 }
 
 /// An entry without a value, as in an unfilled template.
-pub fn blank(section: &Section<'_>, entry: &MemberConfig) -> Option<Finding> {
+pub fn blank(section: &ClusterNode<'_>, entry: &MemberConfig) -> Option<Finding> {
     let step = entry.index.to_string();
     let node = section.document.root.at(&["cluster", "member_config", &step])?;
     // `lxd init` prints empty strings for values that the driver chooses.

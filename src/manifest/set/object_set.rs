@@ -31,7 +31,7 @@ pub struct SetObject<'d> {
     /// The declaration.
     pub declared: Declared,
     /// The nodes that declare it: one, or several for the server configuration.
-    pub origins: Vec<Origin<'d>>,
+    pub origins: Vec<DeclaringNode<'d>>,
     /// Member-specific keys outside of the object's node: in `cluster.member_config` or `cluster.members`.
     pub elsewhere: BTreeMap<Vec<String>, OtherPlace>,
     /// The references of the object; set by [`ObjectSet::check`].
@@ -51,7 +51,7 @@ pub struct OtherPlace {
 
 /// A node that declares an object.
 #[derive(Clone)]
-pub struct Origin<'d> {
+pub struct DeclaringNode<'d> {
     /// The document.
     pub document: &'d Document<'d>,
     /// The path to the node.
@@ -172,7 +172,7 @@ impl<'d> SetObject<'d> {
     }
 }
 
-impl Origin<'_> {
+impl DeclaringNode<'_> {
     fn is_misspelt(&self, field: &str) -> bool {
         let Some(node) = self.document.root.at(&self.path).filter(|node| node.entry(field).is_none()) else {
             return false;

@@ -1,6 +1,6 @@
 //! Decodes text. YAML is Unicode: UTF-8, or with a byte-order mark UTF-16 or UTF-32 (YAML 1.2.2, section 5.2).
 
-use crate::manifest::loaded::Limits;
+use crate::manifest::loaded::InputLimits;
 use crate::model::{Finding, Place};
 
 /// The encoding of a file.
@@ -17,7 +17,7 @@ enum Encoding {
 /// A finding at the first invalid byte, with the most likely encoding of the file.
 pub fn decode(path: &str, bytes: Vec<u8>) -> Result<String, Box<Finding>> {
     // A file of this size is refused anyway, so only its length matters.
-    if bytes.len() > Limits::default().source_bytes_max {
+    if bytes.len() > InputLimits::default().source_bytes_max {
         return Ok(String::from_utf8_lossy(&bytes).into_owned());
     }
     // YAML allows no null characters, so a file with many of them is UTF-16 or UTF-32 without a mark.

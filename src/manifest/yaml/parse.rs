@@ -6,7 +6,7 @@ use super::compose::Composer;
 use super::diagnosis;
 use super::dom::{Document, Span};
 use crate::manifest::lint::suppress::{self, Suppressions};
-use crate::manifest::loaded::Limits;
+use crate::manifest::loaded::InputLimits;
 use crate::manifest::source::Source;
 use crate::model::{Finding, Place};
 
@@ -43,7 +43,7 @@ impl Parsed<'_> {
 }
 
 /// Parses one source. A broken document affects neither the earlier ones nor those after the next `---`.
-pub fn parse<'a>(source: &'a Source, limits: &Limits) -> Parsed<'a> {
+pub fn parse<'a>(source: &'a Source, limits: &InputLimits) -> Parsed<'a> {
     let mut parsed = Parsed {
         documents: Vec::new(),
         suppressions: Suppressions::default(),

@@ -20,7 +20,7 @@ use crate::plan::rules::ownership::{self, Ownership};
 use crate::plan::rules::restricted::restrict;
 
 /// The result of comparing one declared object.
-pub enum Outcome {
+pub enum DiffOutcome {
     /// The object is as declared.
     Unchanged,
     /// The object changes.
@@ -41,22 +41,22 @@ pub fn change(
     input: &PlanInput<'_>,
     draft: &mut Projected,
     rng: &mut dyn Rng,
-) -> Result<Outcome, Vec<Finding>> {
-    let Some(kind) = kinds::of(key) else { return Ok(Outcome::Unchanged) };
+) -> Result<DiffOutcome, Vec<Finding>> {
+    let Some(kind) = kinds::of(key) else { return Ok(DiffOutcome::Unchanged) };
     let stored = input.state.get(key);
     let Ownership { management, is_left_alone } =
         ownership::decide(key, declared, stored, input).map_err(|finding| vec![*finding])?;
     if is_left_alone {
-        return Ok(stored.map_or(Outcome::Unchanged, |stored| management_change(stored, management, declared)));
+        return Ok(stored.map_or(DiffOutcome::Unchanged, |stored| management_change(stored, management, declared)));
     }
     if let Some(outcome) = excluded(key, declared, stored)? {
         return Ok(outcome);
     }
     if let Some(note) = stored.and_then(|stored| held::note(stored, declared, input.state)) {
-        return Ok(Outcome::Noted(note));
+        return Ok(DiffOutcome::Noted(note));
     }
     if let Some(note) = awaited_member(kind, key, declared, input) {
-        return Ok(Outcome::Noted(note));
+        return Ok(DiffOutcome::Noted(note));
     }
     let mode = ownership::mode(declared, input.context.mode);
     let diff = ObjectDiff { kind, key, declared, stored, input, mode, management };
@@ -73,7 +73,7 @@ pub fn change(
     let Some(action) = diff.action(&spec, &placed, &applied) else {
         return Ok(stored
             .filter(|stored| stored.is_lost())
-            .map_or(Outcome::Unchanged, |lost| lost_note(lost, declared, "name a member: members: {NAME: {}}")));
+            .map_or(DiffOutcome::Unchanged, |lost| lost_note(lost, declared, "name a member: members: {NAME: {}}")));
     };
     let mut problems = diff.problems(&spec, &placed, action);
     problems.extend(must_stay);
@@ -85,7 +85,7 @@ pub fn change(
         let action = if diff.is_creatable(&spec, &placed) { Action::Recreate } else { Action::Refused };
         let findings = diff.findings(problems);
         let planned = diff.planned(action, &spec, &computed, &placed);
-        return Ok(Outcome::Refused(Box::new(planned), findings));
+        return Ok(DiffOutcome::Refused(Box::new(planned), findings));
     }
     draft.set(key, &spec);
     let is_new = |member: &&MemberName| stored.is_none_or(|object| !object.placements.contains_key(*member));
@@ -94,29 +94,29 @@ pub fn change(
 }
 
 /// Reports an object that has left the cluster with its members. Creating it again elsewhere would hide the loss.
-fn lost_note(object: &Object, declared: &Declared, how: &str) -> Outcome {
+fn lost_note(object: &Object, declared: &Declared, how: &str) -> DiffOutcome {
     let members: Vec<&str> = object.placements.keys().map(MemberName::as_str).collect();
     let text = format!("{} is lost: {} has left the cluster with it", object.key, members.join(", "));
     let mut note = Finding::warning("SB075", text).at(declared.at.clone());
     note.severity = Severity::Note;
-    Outcome::Noted(note.helping(format!("to create it again without its data, {how}")))
+    DiffOutcome::Noted(note.helping(format!("to create it again without its data, {how}")))
 }
 
 /// The content of the object stays; only its management may change.
-fn management_change(stored: &Object, management: Management, declared: &Declared) -> Outcome {
+fn management_change(stored: &Object, management: Management, declared: &Declared) -> DiffOutcome {
     if stored.management == management || stored.phase == Phase::Deleting {
-        return Outcome::Unchanged;
+        return DiffOutcome::Unchanged;
     }
     let planned = PlannedChange {
         fields: fields::of_management(Some(&stored.management), &management),
         at: Some(declared.at.clone()),
         ..PlannedChange::of(stored, Action::Adopt)
     };
-    Outcome::Changed(Box::new(planned), Box::new(Change::Put(ownership::with_management(stored, management))))
+    DiffOutcome::Changed(Box::new(planned), Box::new(Change::Put(ownership::with_management(stored, management))))
 }
 
 // Members are created and removed only by joining and leaving, and an object that is being removed cannot change.
-fn excluded(key: &Key, declared: &Declared, stored: Option<&Object>) -> Result<Option<Outcome>, Vec<Finding>> {
+fn excluded(key: &Key, declared: &Declared, stored: Option<&Object>) -> Result<Option<DiffOutcome>, Vec<Finding>> {
     let phase = stored.map(|object| object.phase);
     if phase == Some(Phase::Deleting) {
         let text = format!("{key} is being removed: apply again after that");
@@ -133,7 +133,7 @@ fn excluded(key: &Key, declared: &Declared, stored: Option<&Object>) -> Result<O
     let mut note = Finding::warning("SB067", format!("the member {} has not joined yet", key.name));
     note.severity = Severity::Note;
     let note = note.at(declared.at.clone()).helping(format!("run on {}: seedbed init --preseed FILE", key.name));
-    Ok(Some(Outcome::Noted(note)))
+    Ok(Some(DiffOutcome::Noted(note)))
 }
 
 struct ObjectDiff<'a> {
@@ -342,7 +342,7 @@ impl ObjectDiff<'_> {
         computed: &[String],
         placed: Placed,
         applied: Option<Spec>,
-    ) -> Outcome {
+    ) -> DiffOutcome {
         let mut planned = self.planned(action, &spec, computed, &placed);
         planned.restarts = planned.stops();
         planned.impact = if planned.restarts.is_empty() { Impact::Live } else { Impact::Restart };
@@ -360,7 +360,7 @@ impl ObjectDiff<'_> {
             management: self.new_management(),
             placements: placed.placements,
         };
-        Outcome::Changed(Box::new(planned), Box::new(Change::Put(put)))
+        DiffOutcome::Changed(Box::new(planned), Box::new(Change::Put(put)))
     }
 
     fn fields(&self, spec: &Spec, computed: &[String]) -> Vec<FieldChange> {

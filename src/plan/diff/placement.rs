@@ -13,7 +13,7 @@ use crate::model::{
 };
 use crate::plan::context::{Mode, PlanInput};
 use crate::plan::rules::ownership;
-use crate::plan::scheduler::{self, Cluster};
+use crate::plan::scheduler::{self, SchedulerInput};
 
 /// Keys without which a member would become unreachable. A manifest that leaves them out does not unset them.
 const KEPT: [&str; 2] = ["cluster.https_address", "core.https_address"];
@@ -154,7 +154,7 @@ fn targets(
     let PlanInput { state, members, context, .. } = input;
     let requirements = kind.requirements(key, spec, draft.state(input));
     let wanted = scheduler::Request { policy, named, stored, requirements };
-    let cluster = Cluster { state, members, liveness: context.liveness, here: context.here };
+    let cluster = SchedulerInput { state, members, liveness: context.liveness, here: context.here };
     scheduler::choose(&wanted, &scheduler::candidates(&key.kind, cluster, &draft.load)).map_err(|reason| {
         let finding = Finding::error("SB074", format!("{key} cannot be placed: {reason}")).at(declared.at.clone());
         vec![finding.helping("name a member: members: {NAME: {}}")]

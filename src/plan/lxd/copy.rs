@@ -4,7 +4,7 @@ use super::create::create_on;
 use super::snapshots::{must_be_allowed, stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
 use crate::kinds::Rng;
-use crate::kinds::instance::{InstanceSpec, Origin, OtherInstance, machine_name};
+use crate::kinds::instance::{InstanceSpec, OtherInstance, RootOrigin, machine_name};
 use crate::kinds::{RemoteVolume, Transfer, VolumePart};
 use crate::model::{Change, Command, MemberName, Object, Spec};
 
@@ -35,7 +35,7 @@ pub fn copy(
         if let Change::Put(put) = change {
             let mut new: InstanceSpec = put.spec.read().map_err(|cause| Refusal::new(500, cause.to_string()))?;
             if target == member {
-                new.origin = Some(Origin::Copy { of: of.clone(), snapshot });
+                new.origin = Some(RootOrigin::Copy { of: of.clone(), snapshot });
             } else {
                 new.transfer = Some(Transfer::Copy(RemoteVolume { of: source.key.clone(), uid: source.uid, part }));
             }

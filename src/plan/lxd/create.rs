@@ -8,7 +8,7 @@ use super::{ApiRequest, Refusal, companions, guard, holding};
 use crate::kinds::{Completion, Kind, Problem, Rng, variant};
 use crate::model::{Command, Config, MemberName, Object, Phase, Severity, Spec, Stage};
 use crate::plan::rules::restricted::restrict;
-use crate::plan::scheduler::{self, Cluster, Load};
+use crate::plan::scheduler::{self, Load, SchedulerInput};
 
 /// Creates an object: `POST` without a target.
 ///
@@ -112,7 +112,8 @@ fn chosen_members(
     target: Option<&MemberName>,
 ) -> Result<Vec<MemberName>, Refusal> {
     let members = request.members();
-    let cluster = Cluster { state: request.state, members: &members, liveness: request.liveness, here: request.here };
+    let cluster =
+        SchedulerInput { state: request.state, members: &members, liveness: request.liveness, here: request.here };
     let placing = scheduler::Request {
         policy: kind.placement_policy(),
         named: target.or(request.key.location.as_ref()).into_iter().cloned().collect(),

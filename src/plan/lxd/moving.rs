@@ -4,7 +4,7 @@ use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
 use crate::kinds::Requirements;
 use crate::model::{Command, Config, MemberName, Phase, Stage};
-use crate::plan::scheduler::{self, Cluster, Load};
+use crate::plan::scheduler::{self, Load, SchedulerInput};
 
 /// Moves an instance to `target`, or to the member of `@GROUP` that the scheduler chooses. A move that is under way can be
 /// redirected also while one of its members is offline.
@@ -32,7 +32,8 @@ pub fn move_instance(request: &ApiRequest<'_>, target: &MemberName) -> Result<Co
     };
     let mut members = request.members();
     members.retain(|member| stored.assigned().all(|(present, _)| present != member));
-    let cluster = Cluster { state: request.state, members: &members, liveness: request.liveness, here: request.here };
+    let cluster =
+        SchedulerInput { state: request.state, members: &members, liveness: request.liveness, here: request.here };
     let candidates = scheduler::candidates(&request.key.kind, cluster, &Load::default());
     let chosen = Vec::from_iter(scheduler::choose(&placing, &candidates).map_err(|reason| cannot(&reason))?);
     guard::require_reachable(request, &chosen)?;

@@ -3,7 +3,7 @@
 use super::messages::Messages;
 use super::snapshots::{stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::instance::{Origin, OtherInstance, machine_name};
+use crate::kinds::instance::{OtherInstance, RootOrigin, machine_name};
 use crate::kinds::records::maintenance::Evacuation;
 use crate::kinds::{self, Rename};
 use crate::model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
@@ -78,7 +78,7 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     let mut spec = typed(stored)?;
     let from = OtherInstance { name: machine_name(request.key), uid: stored.uid };
     let first_name = spec.first_name(&from.name).to_owned();
-    spec.origin = Some(Origin::Renamed { from, first: spec.first_uid(stored.uid), first_name });
+    spec.origin = Some(RootOrigin::Renamed { from, first: spec.first_uid(stored.uid), first_name });
     spec.transfer = None;
     let spec = stored_form(&spec)?;
     guard::validate_as(request, kind, &to, &spec, &stored.member_configs())?;

@@ -5,7 +5,7 @@ use crate::kinds::Kind;
 use crate::kinds::instance::{EvacuationPolicy, Instance};
 use crate::kinds::records::maintenance::Evacuation;
 use crate::model::{MemberName, Object, PlacementPolicy};
-use crate::plan::scheduler::{self, Cluster, Load, Request};
+use crate::plan::scheduler::{self, Load, Request, SchedulerInput};
 
 /// What becomes of an instance.
 pub enum Destination {
@@ -74,7 +74,7 @@ fn choose(
         stored: None,
         requirements: Kind::requirements(&Instance, &instance.key, &instance.spec, &now.state),
     };
-    let cluster = Cluster { state: &now.state, members, liveness: &now.liveness, here: &now.here };
+    let cluster = SchedulerInput { state: &now.state, members, liveness: &now.liveness, here: &now.here };
     let chosen = scheduler::choose(&request, &scheduler::candidates(&instance.key.kind, cluster, &Load::default()))?;
     Ok(chosen.into_iter().next().map_or(Destination::Undecided, Destination::Member))
 }

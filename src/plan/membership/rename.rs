@@ -8,7 +8,7 @@ use crate::kinds::cluster_group::ClusterGroup;
 use crate::kinds::hold::{self, Hold};
 use crate::kinds::records::confirmation::PendingConfirmation;
 use crate::kinds::records::vacancy::Vacancy;
-use crate::kinds::source::Source;
+use crate::kinds::source::SourceKind;
 use crate::model::{Change, ClusterState, Expect, Key, MemberName, Object, Phase, Put};
 use crate::plan::diff::placement::DeclaredConfigs;
 
@@ -90,7 +90,7 @@ fn with_new_name(object: &Object, from: &MemberName, to: &MemberName) -> Option<
     let mut put = as_stored(object);
     match object.key.kind.as_str() {
         ClusterGroup::KIND => put.spec.0.get_mut("members")?.as_array_mut()?.iter_mut().for_each(rename),
-        Source::KIND => rename(put.spec.0.get_mut("member")?),
+        SourceKind::KIND => rename(put.spec.0.get_mut("member")?),
         _ => {
             let held = hold::target(&object.key, &object.spec).filter(|held| held.location.as_ref() == Some(from))?;
             let held = held.located(to);

@@ -60,14 +60,14 @@ impl Candidate {
 
 /// How many members vote, and how many stand by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits {
+pub struct RoleLimits {
     /// `cluster.max_voters`.
     pub voters_max: usize,
     /// `cluster.max_standby`.
     pub standbys_max: usize,
 }
 
-impl Limits {
+impl RoleLimits {
     /// The limits in the server configuration.
     pub fn of(config: &Config) -> Self {
         let number = |key: &str| config.value(key).and_then(|text| text.parse::<usize>().ok());

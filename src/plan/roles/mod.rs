@@ -4,6 +4,6 @@ mod candidate;
 mod standbys;
 mod voters;
 
-pub use candidate::{Candidate, Limits};
+pub use candidate::{Candidate, RoleLimits};
 pub use standbys::standbys;
 pub use voters::{better_leader, resigned, voters};

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use super::candidate::{Candidate, Limits};
+use super::candidate::{Candidate, RoleLimits};
 use crate::model::MemberId;
 
 /// The standbys beside these voters: not offline, and spread so that many failure domains have a replacement.
-pub fn standbys(members: &[Candidate], voters: &BTreeSet<MemberId>, limits: Limits) -> BTreeSet<MemberId> {
+pub fn standbys(members: &[Candidate], voters: &BTreeSet<MemberId>, limits: RoleLimits) -> BTreeSet<MemberId> {
     let n_in_domain_of = |member: &Candidate, among: &BTreeSet<MemberId>| {
         members.iter().filter(|it| among.contains(&it.id) && it.failure_domain == member.failure_domain).count()
     };

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::candidate::{Candidate, Limits};
+use super::candidate::{Candidate, RoleLimits};
 use super::standbys::standbys;
 use crate::model::MemberId;
 
@@ -20,7 +20,7 @@ pub fn voters(
     members: &[Candidate],
     current: &BTreeSet<MemberId>,
     leader: MemberId,
-    limits: Limits,
+    limits: RoleLimits,
 ) -> Option<BTreeSet<MemberId>> {
     let candidates = Candidates::new(members, current, leader, limits);
     candidates.staying_leader()?;
@@ -38,7 +38,7 @@ pub fn resigned(
     members: &[Candidate],
     current: &BTreeSet<MemberId>,
     leader: MemberId,
-    limits: Limits,
+    limits: RoleLimits,
     stopping: MemberId,
 ) -> Option<BTreeSet<MemberId>> {
     let candidates = Candidates::new(members, current, leader, limits);
@@ -54,7 +54,7 @@ pub fn better_leader(
     members: &[Candidate],
     current: &BTreeSet<MemberId>,
     leader: MemberId,
-    limits: Limits,
+    limits: RoleLimits,
 ) -> Option<MemberId> {
     let candidates = Candidates::new(members, current, leader, limits);
     let own = candidates.staying_leader()?;
@@ -73,7 +73,7 @@ struct Candidates<'a> {
 }
 
 impl<'a> Candidates<'a> {
-    fn new(members: &'a [Candidate], current: &BTreeSet<MemberId>, leader: MemberId, limits: Limits) -> Self {
+    fn new(members: &'a [Candidate], current: &BTreeSet<MemberId>, leader: MemberId, limits: RoleLimits) -> Self {
         let standbys = standbys(members, current, limits);
         let needs_clients = members.iter().filter(|member| member.may_vote()).count() < TOLERANT_VOTERS;
         Self { members: members.iter().map(|member| (member.id, member)).collect(), standbys, needs_clients, leader }
@@ -107,7 +107,7 @@ impl<'a> Candidates<'a> {
         Some(next)
     }
 
-    fn of_right_size(&self, current: &BTreeSet<MemberId>, limits: Limits) -> Option<BTreeSet<MemberId>> {
+    fn of_right_size(&self, current: &BTreeSet<MemberId>, limits: RoleLimits) -> Option<BTreeSet<MemberId>> {
         let voters_max = limits.voters_max.clamp(1, if self.needs_clients { TOLERANT_VOTERS } else { usize::MAX });
         let eligible = || self.members.values().filter(|member| self.may_vote(member) || member.id == self.leader);
         let able = eligible().filter(|member| current.contains(&member.id) || member.is_available()).count();
@@ -201,7 +201,7 @@ mod tests {
     use super::*;
     use crate::kinds::member::VotePreference;
 
-    const LIMITS: Limits = Limits { voters_max: 3, standbys_max: 2 };
+    const LIMITS: RoleLimits = RoleLimits { voters_max: 3, standbys_max: 2 };
 
     fn ids(numbers: &[u64]) -> BTreeSet<MemberId> {
         numbers.iter().copied().map(MemberId).collect()
@@ -232,7 +232,7 @@ mod tests {
 
     fn next(text: &str, current: &[u64], voters_max: usize) -> Option<Vec<u64>> {
         let current = current.iter().copied().map(MemberId).collect();
-        let next = voters(&members(text), &current, MemberId(1), Limits { voters_max, ..LIMITS })?;
+        let next = voters(&members(text), &current, MemberId(1), RoleLimits { voters_max, ..LIMITS })?;
         Some(next.into_iter().map(|id| id.0).collect())
     }
 
@@ -275,7 +275,7 @@ mod tests {
     #[test]
     fn standbys_are_limited_online_and_spread() {
         let members = members("1a 2b 3c 4a! -5b 6a 7a 8b");
-        let of = |standbys_max| standbys(&members, &ids(&[1, 2, 3]), Limits { standbys_max, ..LIMITS });
+        let of = |standbys_max| standbys(&members, &ids(&[1, 2, 3]), RoleLimits { standbys_max, ..LIMITS });
         assert_eq!([of(0), of(2), of(5)], [ids(&[]), ids(&[6, 8]), ids(&[6, 7, 8])]);
     }
 

@@ -1,6 +1,6 @@
 //! The permissions of a source: what an administrator has granted to it, and what only users may change.
 
-use crate::kinds::source::{Source, SourceSpec};
+use crate::kinds::source::{SourceKind, SourceSpec};
 use crate::kinds::tables::grant;
 use crate::kinds::{self, Kind, Problem, Resource as _};
 use crate::model::{Declared, Key, Object, Spec};
@@ -39,7 +39,7 @@ pub fn ungranted_effects(key: &Key, declared: &Declared, planned: &Spec, input: 
 
 fn unless_granted(input: &PlanInput<'_>, required: impl FnOnce() -> Vec<Problem>) -> Vec<Problem> {
     let Some(source) = input.context.source() else { return Vec::new() };
-    let object = input.state.get(&Source::key(source));
+    let object = input.state.get(&SourceKind::key(source));
     let grants = object.and_then(|object| serde_json::from_value::<SourceSpec>(object.spec.0.clone().into()).ok());
     if grants.is_some_and(|spec| spec.may_be_raw()) {
         return Vec::new();

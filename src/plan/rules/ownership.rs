@@ -1,7 +1,7 @@
 //! Ownership: which source an object belongs to, and what its policy lets a plan change.
 
 use crate::kinds::hold::HoldSpec;
-use crate::kinds::source::Source;
+use crate::kinds::source::SourceKind;
 use crate::kinds::{self, Resource as _};
 use crate::model::{
     ApplyMode, Claim, ClusterState, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, Severity,
@@ -91,7 +91,7 @@ pub fn hold_notes(input: &PlanInput<'_>) -> Vec<Finding> {
 
 /// Whether the source exists.
 pub fn source_exists(source: &str, state: &ClusterState) -> bool {
-    state.get(&Source::key(source)).is_some()
+    state.get(&SourceKind::key(source)).is_some()
 }
 
 /// The object with unchanged content and another management.

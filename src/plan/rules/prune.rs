@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::order::order;
 use super::ownership;
 use super::references;
-use crate::kinds::source::Source;
+use crate::kinds::source::SourceKind;
 use crate::kinds::{self, Prune, Resource as _};
 use crate::model::{
     ApplyMode, Change, Claim, ClusterState, Declared, Desired, Finding, Key, Management, Object, Phase,
@@ -100,7 +100,7 @@ fn undeclared<'a>(source: &str, input: &PlanInput<'a>) -> BTreeMap<Key, &'a Obje
         let key = &object.key;
         !input.wanted.contains_key(key)
             && kinds::of(key).is_some_and(|kind| kind.handling().prune != Prune::Never && !kind.is_permanent(key))
-            && *key != Source::key(source)
+            && *key != SourceKind::key(source)
             && object.management.apply != ApplyMode::Ignore
     };
     let all = input.state.objects.values().filter(is_owned).filter(may_go);

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::rate_limit::{Rate, RateLimit};
-use super::summary::Summary;
+use super::summary::EventSummary;
 use crate::api::{ApiError, internal, paths};
 use crate::service::health::misdirected_calls::MisdirectedCalls;
 use crate::service::peers::request_origin;
@@ -35,7 +35,7 @@ pub struct Strangers {
     pub misdirected: MisdirectedCalls,
     requests: RateLimit,
     guesses: RateLimit,
-    wrong: Summary,
+    wrong: EventSummary,
     proven: Mutex<HashMap<String, Instant>>,
 }
 
@@ -45,7 +45,7 @@ impl Default for Strangers {
             misdirected: MisdirectedCalls::default(),
             requests: RateLimit::new(REQUESTS_OF_ADDRESS, REQUESTS_OF_ALL),
             guesses: RateLimit::new(GUESSES_OF_ADDRESS, GUESSES_OF_ALL),
-            wrong: Summary::new("strangers gave a wrong trust password or token"),
+            wrong: EventSummary::new("strangers gave a wrong trust password or token"),
             proven: Mutex::default(),
         }
     }

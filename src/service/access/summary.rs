@@ -12,7 +12,7 @@ const PERIOD: Duration = Duration::from_secs(1);
 const NAMED_MAX: usize = 4;
 
 /// The summary of one kind of event.
-pub struct Summary {
+pub struct EventSummary {
     what: &'static str,
     unreported: Arc<Mutex<Unreported>>,
 }
@@ -25,7 +25,7 @@ struct Unreported {
     is_due: bool,
 }
 
-impl Summary {
+impl EventSummary {
     /// A summary without events. `what` is the text of the line.
     pub fn new(what: &'static str) -> Self {
         Self { what, unreported: Arc::default() }

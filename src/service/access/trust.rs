@@ -17,10 +17,10 @@ use crate::client::{ClientError, der_of, fingerprint};
 use crate::kinds::Resource as _;
 use crate::kinds::certificate::Certificate;
 use crate::kinds::member::id_of;
-use crate::kinds::source::Source;
+use crate::kinds::source::SourceKind;
 use crate::model::{Key, MemberId, MemberName, Object, Phase, Revision, Timestamp, is_sha256_hex};
 use crate::service::replica::Replica;
-use crate::store::{Changes, Peer, Store, StoreError};
+use crate::store::{Peer, Store, StoreError, TopicSubscription};
 
 /// The field of the member list's record that holds the cluster's certificate, as PEM.
 pub const CLUSTER_CERTIFICATE: &str = "certificate";
@@ -100,7 +100,7 @@ impl Trust {
         let is_vouched_for = match by.split_once(':') {
             Some(("unix", uid)) => uid.parse::<u32>().is_ok(),
             Some(("member", name)) => via.as_str() == name,
-            Some(("source", name)) => matches!(store.get(&Source::key(name)), Ok(Some(_))),
+            Some(("source", name)) => matches!(store.get(&SourceKind::key(name)), Ok(Some(_))),
             Some(_) => false,
             None => {
                 self.refresh_if_old(store);
@@ -229,7 +229,7 @@ impl TrustedCertificates {
 }
 
 /// The changes of all objects that decide who is trusted.
-pub fn changes(store: &Store) -> Changes {
+pub fn changes(store: &Store) -> TopicSubscription {
     store.changes(&[Certificate::KIND, Key::MEMBER, Key::membership().kind.as_str()])
 }
 

@@ -13,13 +13,13 @@ use crate::service::objects::records;
 use crate::service::server::Server;
 
 /// A change of a member's whole configuration, as a function of the present one.
-pub type Edit<'a> = &'a (dyn Fn(&Config) -> Result<Config, ApiError> + Send + Sync);
+pub type ConfigEdit<'a> = &'a (dyn Fn(&Config) -> Result<Config, ApiError> + Send + Sync);
 
 /// Replaces the configuration as `member` sees it by what `edit` makes of it.
 ///
 /// # Errors
 /// What is wrong with the new one, in LXD's words; 404 when there is no such member.
-pub async fn set(server: &Server, caller: &Caller, member: &MemberName, edit: Edit<'_>) -> Result<(), ApiError> {
+pub async fn set(server: &Server, caller: &Caller, member: &MemberName, edit: ConfigEdit<'_>) -> Result<(), ApiError> {
     let mut change = ConfigChange { server, caller, member, edit, ports: None };
     let outcome = commit(server, Consistency::Linearizable, &mut change).await.map(drop);
     MovedPorts::finish(change.ports, outcome).await
@@ -29,7 +29,7 @@ struct ConfigChange<'a> {
     server: &'a Server,
     caller: &'a Caller,
     member: &'a MemberName,
-    edit: Edit<'a>,
+    edit: ConfigEdit<'a>,
     /// The ports that were opened for the new addresses of this member.
     ports: Option<MovedPorts<'a>>,
 }
@@ -78,7 +78,7 @@ async fn edited(
     server: &Server,
     member: &MemberName,
     object: &Object,
-    edit: Edit<'_>,
+    edit: ConfigEdit<'_>,
 ) -> Result<Option<(Config, Config)>, ApiError> {
     server.replica.member(member)?;
     let own = own_config(object, member);

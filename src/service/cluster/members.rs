@@ -46,7 +46,7 @@ pub fn editable(object: &Object, groups: &Groups) -> Result<ClusterMemberPut, Ap
 /// Refuses changes of the roles that the cluster assigns. A client that `has_read` the member sends them back; others
 /// may leave them out.
 pub fn check_roles(replica: &Replica, object: &Object, new: &ClusterMemberPut, has_read: bool) -> Result<(), ApiError> {
-    let given = View::new(replica)?.database_roles(object);
+    let given = MembersView::new(replica)?.database_roles(object);
     let refused = |role: &str, change: &str, instead: &str| {
         let text = format!("The {role:?} role cannot be {change} at this time: give the member the role {instead:?}");
         Err(ApiError::bad_request(text))
@@ -61,7 +61,7 @@ pub fn check_roles(replica: &Replica, object: &Object, new: &ClusterMemberPut, h
 }
 
 /// The data for showing members.
-pub struct View {
+pub struct MembersView {
     voters: Vec<MemberId>,
     standbys: BTreeSet<MemberId>,
     leader: Option<MemberId>,
@@ -76,7 +76,7 @@ pub struct View {
     offline_after_ms: u64,
 }
 
-impl View {
+impl MembersView {
     /// Reads the current data.
     pub fn new(replica: &Replica) -> Result<Self, ApiError> {
         let node = replica.node();

@@ -19,7 +19,7 @@ const LIMIT: Duration = Duration::from_secs(10);
 
 /// An object as it is to be stored.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Candidate {
+pub struct ProposedObject {
     key: Key,
     uid: Revision,
     spec: Spec,
@@ -38,7 +38,7 @@ pub struct Rejection {
 /// # Errors
 /// The changes that a host rejects, with its member.
 pub async fn check(server: &Server, changes: &[Change]) -> Result<(), ApiError> {
-    let candidates: Vec<Candidate> = changes.iter().filter_map(|change| candidate(server, change)).collect();
+    let candidates: Vec<ProposedObject> = changes.iter().filter_map(|change| candidate(server, change)).collect();
     if candidates.is_empty() {
         return Ok(());
     }
@@ -56,7 +56,7 @@ pub async fn check(server: &Server, changes: &[Change]) -> Result<(), ApiError> 
     if texts.is_empty() { Ok(()) } else { Err(ApiError::bad_request(texts.join("; "))) }
 }
 
-fn candidate(server: &Server, change: &Change) -> Option<Candidate> {
+fn candidate(server: &Server, change: &Change) -> Option<ProposedObject> {
     let Change::Put(Put { key, placement_policy, stage, spec, placements, .. }) = change else { return None };
     let kind = kinds::of(key).filter(|_| *stage == Stage::Live && *placement_policy != PlacementPolicy::Record)?;
     let stored = server.replica.store().get(key).ok().flatten();
@@ -66,7 +66,7 @@ fn candidate(server: &Server, change: &Change) -> Option<Candidate> {
     }
     // An object that is new has no identity yet: nothing on any host is its own.
     let uid = stored.map(|stored| stored.uid).unwrap_or_default();
-    Some(Candidate { key: key.clone(), uid, spec: spec.clone(), placements: placements.clone() })
+    Some(ProposedObject { key: key.clone(), uid, spec: spec.clone(), placements: placements.clone() })
 }
 
 /// `raw.dnsmasq was not taken: dnsmasq on node1: bad option …. Nothing was changed; br1 serves as before on all
@@ -87,11 +87,11 @@ fn text_of(server: &Server, key: &Key, unfit: &Unfit, members: &[MemberName]) ->
 }
 
 /// Tries the changes out on this member's host, without changing anything, and returns those that it rejects.
-pub async fn check_here(server: &Server, candidates: &[Candidate]) -> Vec<Rejection> {
+pub async fn check_here(server: &Server, candidates: &[ProposedObject]) -> Vec<Rejection> {
     let node = server.replica.node();
     let (me, store) = (&node.name, &node.store);
     let mut rejections = Vec::new();
-    for Candidate { key, uid, spec, placements } in candidates {
+    for ProposedObject { key, uid, spec, placements } in candidates {
         let Some(actuator) = kinds::of(key).and_then(kinds::Kind::actuator) else { continue };
         let Some(config) = placements.get(me).cloned() else { continue };
         let (key, spec) = (key.clone(), spec.clone());

@@ -1,6 +1,6 @@
 //! Deletes cached images that were replaced, or that nobody has used for `images.remote_cache_expiry` days.
 
-use super::settings::Settings;
+use super::settings::ImageSettings;
 use crate::api::ApiError;
 use crate::kinds::Resource as _;
 use crate::kinds::image::{Image, ImageSpec};
@@ -23,7 +23,7 @@ fn deletions(replica: &Replica) -> Result<Changes, ApiError> {
     let (store, now) = (replica.store(), replica.now());
     let mut expired = Vec::new();
     for image in store.list(Image::KIND).map_err(store_failed)? {
-        let expiry_ms = Settings::of(replica, &image.key.project)?.cache_expiry_ms();
+        let expiry_ms = ImageSettings::of(replica, &image.key.project)?.cache_expiry_ms();
         let before = Timestamp(expiry_ms.map_or(0, |expiry_ms| now.0.saturating_sub(expiry_ms)));
         // Instances are many: they are read only for an image that would go without them.
         if is_expired(&image, &[], before)

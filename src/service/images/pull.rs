@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::catalog::{self, Catalog};
 use super::remote::{OnProgress, Remote};
-use super::settings::{HOUR_MS, Settings};
+use super::settings::{HOUR_MS, ImageSettings};
 use super::simplestreams::ListedImage;
 use super::{add, project_of, update};
 use crate::api::{ApiError, ImagesPost, InstanceSource};
@@ -30,7 +30,7 @@ pub struct Pull<'a> {
     by: &'a str,
     /// The project that has the images, which may be another one than that of the settings.
     project: ProjectName,
-    settings: Settings,
+    settings: ImageSettings,
     progress: OnProgress<'a>,
 }
 
@@ -65,7 +65,7 @@ impl<'a> Pull<'a> {
         progress: OnProgress<'a>,
     ) -> Result<Self, ApiError> {
         let project = project_of(&server.replica.store(), named.clone())?;
-        Ok(Self { server, by, project, settings: Settings::of(&server.replica, named)?, progress })
+        Ok(Self { server, by, project, settings: ImageSettings::of(&server.replica, named)?, progress })
     }
 
     /// The image for a new instance. The server is not asked for one that follows it anyway, and need not answer for one

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{Instant, timeout};
 
-use super::settings::Settings;
+use super::settings::ImageSettings;
 use super::simplestreams::{INDEX, ListedImage, Stream, StreamIndex};
 use crate::api::ApiError;
 use crate::client::{DownloadError, Downloader};
@@ -44,7 +44,7 @@ pub struct Remote {
 
 impl Remote {
     /// The server of this image, as a project with these settings reaches it.
-    pub fn new(image: &RemoteImage, settings: &Settings) -> Self {
+    pub fn new(image: &RemoteImage, settings: &ImageSettings) -> Self {
         let bytes_max = settings.disk_bytes_max().unwrap_or(u64::MAX).min(IMAGE_BYTES_MAX);
         Self { image: settings.completed(image), downloader: settings.downloader(image), bytes_max }
     }

@@ -15,9 +15,9 @@ use crate::service::replica::Replica;
 pub const HOUR_MS: i64 = 3_600_000;
 
 /// The keys that hold for one project.
-pub struct Settings(Config);
+pub struct ImageSettings(Config);
 
-impl Settings {
+impl ImageSettings {
     /// Those of a project, as they are now.
     ///
     /// # Errors

@@ -103,7 +103,7 @@ pub fn console(
 }
 
 /// What a program has written when nobody was connected to its streams.
-pub struct Recorded {
+pub struct RecordedOutput {
     /// Its exit code.
     pub code: i32,
     /// What it has written.
@@ -116,7 +116,7 @@ pub struct Recorded {
 ///
 /// # Errors
 /// When it cannot be run.
-pub async fn record(server: &Server, name: &str, ask: &ExecAsk, bytes_max: u64) -> Result<Recorded, ApiError> {
+pub async fn record(server: &Server, name: &str, ask: &ExecAsk, bytes_max: u64) -> Result<RecordedOutput, ApiError> {
     let Execution { input, output, errors, control } = server.host.containers.exec(name, ask).await.map_err(failed)?;
     drop(input);
     let complaints = async {
@@ -126,7 +126,7 @@ pub async fn record(server: &Server, name: &str, ask: &ExecAsk, bytes_max: u64) 
         }
     };
     let (output, errors) = tokio::join!(beginning_of(output, bytes_max), complaints);
-    Ok(Recorded { code: control.ended().await.map_err(failed)?, output, errors })
+    Ok(RecordedOutput { code: control.ended().await.map_err(failed)?, output, errors })
 }
 
 /// The exit code as the result of an operation. LXD has an error of its own for programs that cannot be run.

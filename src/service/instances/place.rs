@@ -15,7 +15,7 @@ use crate::service::server::Server;
 const CATCH_UP_MAX: Duration = Duration::from_millis(500);
 
 /// Where an instance is.
-pub enum Place {
+pub enum InstanceLocation {
     /// On this member.
     Here(Box<Object>),
     /// On another member, which is to get the request.
@@ -36,7 +36,7 @@ pub fn member_of(object: &Object) -> Option<&MemberName> {
 ///
 /// # Errors
 /// 404 when there is none, and 409 when its member has left the cluster with it.
-pub async fn find(server: &Server, caller: &Caller, path: &ObjectPath) -> Result<Place, ApiError> {
+pub async fn find(server: &Server, caller: &Caller, path: &ObjectPath) -> Result<InstanceLocation, ApiError> {
     let node = server.replica.node();
     let is_forwarded = matches!(caller, Caller::Forwarded { .. });
     let mut found = path.object(&node.store);
@@ -53,11 +53,11 @@ pub async fn find(server: &Server, caller: &Caller, path: &ObjectPath) -> Result
         return Err(ApiError::conflict(text));
     }
     match member_of(&object).cloned() {
-        Some(member) if member == node.name => Ok(Place::Here(Box::new(object))),
+        Some(member) if member == node.name => Ok(InstanceLocation::Here(Box::new(object))),
         Some(member) if is_forwarded => {
             Err(ApiError::unavailable(format!("{} has just moved to {member}: try again", object.key)))
         }
-        Some(member) => Ok(Place::There(member)),
+        Some(member) => Ok(InstanceLocation::There(member)),
         None => Err(ApiError::conflict(format!(
             "{} was lost with its member: delete it, or place it anew with a manifest",
             object.key

@@ -18,7 +18,7 @@ use crate::service::server::Server;
 
 /// What a client wants to happen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Action {
+pub enum PowerAction {
     /// It is to run.
     Start,
     /// It is to end.
@@ -31,7 +31,7 @@ pub enum Action {
     Unfreeze,
 }
 
-impl Action {
+impl PowerAction {
     /// The action that a request names.
     ///
     /// # Errors
@@ -98,7 +98,7 @@ pub async fn change(
     server: &Server,
     caller: &Caller,
     instance: &Object,
-    action: Action,
+    action: PowerAction,
     handle: &OperationHandle,
 ) -> Result<(), ApiError> {
     // A request that its member has not fulfilled yet can be taken back.
@@ -108,13 +108,13 @@ pub async fn change(
     let path = place::path(instance.key.project.clone(), &instance.key.name);
     let switch = Switch { server, caller, path: &path, handle };
     match action {
-        Action::Start | Action::Unfreeze => switch.to(PowerState::Running, None).await,
-        Action::Freeze => switch.to(PowerState::Frozen, None).await,
-        Action::Restart(stop) => {
+        PowerAction::Start | PowerAction::Unfreeze => switch.to(PowerState::Running, None).await,
+        PowerAction::Freeze => switch.to(PowerState::Frozen, None).await,
+        PowerAction::Restart(stop) => {
             switch.to(PowerState::Stopped, Some(StopRequest { restart: true, ..stop })).await?;
             switch.to(PowerState::Running, None).await
         }
-        Action::Stop(stop) => {
+        PowerAction::Stop(stop) => {
             switch.to(PowerState::Stopped, Some(stop)).await?;
             if is_ephemeral(instance) {
                 // Its member deletes it, also when the daemon dies in between.
@@ -172,21 +172,24 @@ mod tests {
             (put("stop", -1, true), true, None),
         ] {
             assert_eq!(
-                Action::read(&request),
-                Ok(Action::Stop(StopRequest { force, timeout_s, restart: false })),
+                PowerAction::read(&request),
+                Ok(PowerAction::Stop(StopRequest { force, timeout_s, restart: false })),
                 "{request:?}"
             );
         }
-        assert_eq!(Action::read(&put("explode", -1, false)).expect_err("refused").message, "Unknown action: 'explode'");
+        assert_eq!(
+            PowerAction::read(&put("explode", -1, false)).expect_err("refused").message,
+            "Unknown action: 'explode'"
+        );
     }
 
     #[test]
     fn what_is_so_already_is_refused_in_the_words_of_lxd() {
-        let refusal = |action: Action, now| action.check(now).err().map(|error| error.message);
-        let stop = || Action::Stop(StopRequest::default());
+        let refusal = |action: PowerAction, now| action.check(now).err().map(|error| error.message);
+        let stop = || PowerAction::Stop(StopRequest::default());
         assert_eq!(refusal(stop(), Power::Stopped).as_deref(), Some("The instance is already stopped"));
-        assert_eq!(refusal(Action::Start, Power::Running).as_deref(), Some("The instance is already running"));
-        assert_eq!(refusal(Action::Freeze, Power::Stopped).as_deref(), Some("The container isn't running"));
-        assert_eq!((refusal(stop(), Power::Frozen), refusal(Action::Start, Power::Stopped)), (None, None));
+        assert_eq!(refusal(PowerAction::Start, Power::Running).as_deref(), Some("The instance is already running"));
+        assert_eq!(refusal(PowerAction::Freeze, Power::Stopped).as_deref(), Some("The container isn't running"));
+        assert_eq!((refusal(stop(), Power::Frozen), refusal(PowerAction::Start, Power::Stopped)), (None, None));
     }
 }

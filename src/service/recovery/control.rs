@@ -7,7 +7,7 @@ use crate::service::cluster::lifecycle::LifecycleFuture;
 
 /// Whether a request is carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Run {
+pub enum RunMode {
     /// It is checked, and nothing changes.
     Dry,
     /// It is.
@@ -24,7 +24,7 @@ pub trait RecoveryControl: Send + Sync + 'static {
         &self,
         backup: ByteStream,
         options: RestoreOptions,
-        run: Run,
+        run: RunMode,
         by: String,
     ) -> LifecycleFuture<'_, RecoveryReport>;
 
@@ -32,5 +32,5 @@ pub trait RecoveryControl: Send + Sync + 'static {
     fn renumber(&self, address: String, by: String) -> LifecycleFuture<'_, ()>;
 
     /// Checks that another member answers at `address`, and calls it there from now on.
-    fn redirect(&self, member: MemberName, address: String, run: Run) -> LifecycleFuture<'_, ()>;
+    fn redirect(&self, member: MemberName, address: String, run: RunMode) -> LifecycleFuture<'_, ()>;
 }

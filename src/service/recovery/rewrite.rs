@@ -8,7 +8,7 @@ use crate::kinds::Resource as _;
 use crate::kinds::instance::Instance;
 use crate::kinds::records::confirmation::{AppliedObjects, PendingConfirmation};
 use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
-use crate::kinds::source::Source;
+use crate::kinds::source::SourceKind;
 use crate::kinds::storage_pool::StoragePool;
 use crate::kinds::token::Token;
 use crate::model::{Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp, Write};
@@ -50,7 +50,7 @@ pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<Str
         told.push("All tokens are revoked.".to_owned());
     }
     for object in state.objects.values_mut() {
-        if object.key.kind.as_str() == Source::KIND {
+        if object.key.kind.as_str() == SourceKind::KIND {
             object.spec.0.insert("suspended_until".to_owned(), json!(now.after(SUSPENDED)));
             told.push(format!("{} is suspended until: seedbed source resume {}", object.key, object.key.name));
         } else if object.key.kind.as_str() == StoragePool::KIND {

@@ -8,7 +8,7 @@ use crate::kinds::Resource as _;
 use crate::kinds::instance::Instance;
 use crate::kinds::records::confirmation::PendingConfirmation;
 use crate::kinds::records::maintenance::{Evacuation, RollingRestart};
-use crate::kinds::source::Source;
+use crate::kinds::source::SourceKind;
 use crate::kinds::token::Token;
 use crate::model::{
     Change, ClusterState, Config, Key, MemberId, MemberName, Phase, PlacementPolicy, Put, Spec, Stage, Timestamp,
@@ -40,9 +40,9 @@ fn members_that_were_renamed_renumbered_removed_or_added_stay_so() {
     let old = cluster(&[("a", "a:1"), ("b", "b:1"), ("c", "c:1")], &[1, 2, 3]);
     let mut present = cluster(&[("b", "a:2"), ("a", "b:1"), ("d", "d:1")], &[1, 2, 4]);
     present.objects.retain(|key, _| key.kind.as_str() != Instance::KIND);
-    let old = changed(old, vec![record(Source::key("site"), json!({"member": "a"}))], NOW);
+    let old = changed(old, vec![record(SourceKind::key("site"), json!({"member": "a"}))], NOW);
     let state = with_present(old, &present, NOW);
-    assert_eq!(state.objects[&Source::key("site")].spec.text("member"), "b");
+    assert_eq!(state.objects[&SourceKind::key("site")].spec.text("member"), "b");
     assert_eq!(members(&state), members(&present));
     assert_eq!(state.objects[&Key::server()].member_configs(), present.objects[&Key::server()].member_configs());
     assert!(state.objects[&Key::new(Instance::KIND, "a")].placements.contains_key("b"));
@@ -51,7 +51,7 @@ fn members_that_were_renamed_renumbered_removed_or_added_stay_so() {
 
 #[test]
 fn nothing_is_left_that_would_delete_data_or_let_somebody_in() {
-    let (instance, source) = (Key::new(Instance::KIND, "a"), Key::new(Source::KIND, "site"));
+    let (instance, source) = (Key::new(Instance::KIND, "a"), Key::new(SourceKind::KIND, "site"));
     let gone = [PendingConfirmation::key(), Key::new(Token::KIND, "x")];
     let mut changes = vec![Change::Delete { key: instance.clone() }];
     changes.extend(gone.iter().chain([&source]).map(|key| put(key.clone(), PlacementPolicy::Record, json!({}), &[])));

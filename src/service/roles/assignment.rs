@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::api::ApiError;
 use crate::kinds::records::maintenance::Evacuation;
 use crate::model::{Key, MemberId, MemberName, Object};
-use crate::plan::roles::{Candidate, Limits, resigned, standbys};
+use crate::plan::roles::{Candidate, RoleLimits, resigned, standbys};
 use crate::service::error::store_failed;
 use crate::service::replica::Replica;
 use crate::store::{Role, Store};
@@ -14,7 +14,7 @@ use crate::store::{Role, Store};
 pub struct RoleAssignment {
     members: Vec<Candidate>,
     voters: BTreeSet<MemberId>,
-    limits: Limits,
+    limits: RoleLimits,
 }
 
 impl RoleAssignment {
@@ -37,7 +37,7 @@ impl RoleAssignment {
         };
         let members = replica.members()?.iter().map(candidate).collect();
         let config = store.get(&Key::server()).map_err(store_failed)?.map(|it| it.spec.config()).unwrap_or_default();
-        Ok(Self { members, voters: voters(&store), limits: Limits::of(&config) })
+        Ok(Self { members, voters: voters(&store), limits: RoleLimits::of(&config) })
     }
 
     /// The members that are next to get a vote.

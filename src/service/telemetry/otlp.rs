@@ -10,17 +10,17 @@ const KIND_INTERNAL: u8 = 1;
 const STATUS_ERROR: u8 = 2;
 
 /// A piece of work with its parts.
-pub struct Span {
+pub struct TraceSpan {
     pub name: String,
     pub start: Instant,
     pub end: Instant,
     pub attributes: Vec<(&'static str, String)>,
     /// Why it has failed.
     pub error: Option<String>,
-    pub children: Vec<Span>,
+    pub children: Vec<TraceSpan>,
 }
 
-impl Span {
+impl TraceSpan {
     /// Work that has succeeded.
     pub fn new(name: &str, start: Instant, end: Instant) -> Self {
         Self { name: name.to_owned(), start, end, attributes: Vec::new(), error: None, children: Vec::new() }
@@ -45,7 +45,7 @@ pub struct Trace {
 
 impl Trace {
     /// The body of an export request.
-    pub fn encode(&self, root: &Span) -> Value {
+    pub fn encode(&self, root: &TraceSpan) -> Value {
         let mut spans = Vec::new();
         self.flatten(root, "", &mut spans);
         let resource = attributes(&[
@@ -57,7 +57,7 @@ impl Trace {
         json!({"resourceSpans": [{"resource": {"attributes": resource}, "scopeSpans": [scope]}]})
     }
 
-    fn flatten(&self, span: &Span, parent: &str, spans: &mut Vec<Value>) {
+    fn flatten(&self, span: &TraceSpan, parent: &str, spans: &mut Vec<Value>) {
         let id = format!("{:016x}", Uuid::new_v4().as_u64_pair().1);
         let status = span.error.as_ref().map_or_else(|| json!({}), |why| json!({"code": STATUS_ERROR, "message": why}));
         spans.push(json!({

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 
-use super::otlp::Span;
+use super::otlp::TraceSpan;
 use crate::model::{Assignment, Key, MemberName, Object, Phase};
 use crate::service::commit::{Progress, news, progress_on};
 use crate::store::Store;
@@ -19,7 +19,7 @@ const LIMIT: Duration = Duration::from_secs(300);
 type Reports = BTreeMap<MemberName, Option<(Instant, Option<String>)>>;
 
 /// Watches objects that were committed at `start`. Returns a span for each, with one for each of its members.
-pub async fn spans(store: Store, keys: Vec<Key>, start: Instant) -> Vec<Span> {
+pub async fn spans(store: Store, keys: Vec<Key>, start: Instant) -> Vec<TraceSpan> {
     let kinds: BTreeSet<&str> = keys.iter().map(|key| key.kind.as_str()).collect();
     let mut changes = store.changes(&kinds.into_iter().collect::<Vec<_>>());
     let mut waiting: BTreeSet<Key> = keys.iter().cloned().collect();
@@ -66,13 +66,13 @@ fn progress(object: &Object, member: &MemberName) -> Progress {
     }
 }
 
-fn span(key: &Key, reports: Reports, start: Instant) -> Span {
+fn span(key: &Key, reports: Reports, start: Instant) -> TraceSpan {
     let object = ("seedbed.object", key.to_string());
-    let mut whole = Span::new(&format!("converge {}", key.kind), start, start);
+    let mut whole = TraceSpan::new(&format!("converge {}", key.kind), start, start);
     for (member, report) in reports {
         let (end, error) = report.unwrap_or_else(|| (Instant::now(), Some(format!("{key} on {member}: unfinished"))));
         let attributes = vec![object.clone(), ("seedbed.member", member.to_string())];
-        whole.push(Span { attributes, error, ..Span::new(&format!("reconcile on {member}"), start, end) });
+        whole.push(TraceSpan { attributes, error, ..TraceSpan::new(&format!("reconcile on {member}"), start, end) });
     }
-    Span { attributes: vec![object], ..whole }
+    TraceSpan { attributes: vec![object], ..whole }
 }

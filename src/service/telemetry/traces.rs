@@ -8,7 +8,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::otlp::{Span, Trace};
+use super::otlp::{Trace, TraceSpan};
 use super::rollout;
 use crate::api::ApiError;
 use crate::client::ExternalServer;
@@ -88,8 +88,8 @@ impl fmt::Debug for TraceExporter {
 }
 
 impl TracedApply<'_> {
-    fn span(&self, now: Instant) -> Span {
-        let mut root = Span::new("apply", self.begun, now);
+    fn span(&self, now: Instant) -> TraceSpan {
+        let mut root = TraceSpan::new("apply", self.begun, now);
         root.attributes.push(("seedbed.by", self.by.to_owned()));
         if let Ok((revision, keys)) = self.outcome {
             root.attributes.extend([
@@ -100,12 +100,12 @@ impl TracedApply<'_> {
         }
         let last = match self.planned {
             Some(planned) => {
-                root.push(Span::new("plan", self.begun, planned));
-                Span::new("commit", planned, now)
+                root.push(TraceSpan::new("plan", self.begun, planned));
+                TraceSpan::new("commit", planned, now)
             }
-            None => Span::new("plan", self.begun, now),
+            None => TraceSpan::new("plan", self.begun, now),
         };
-        root.push(Span { error: self.outcome.err().map(|error| error.message.clone()), ..last });
+        root.push(TraceSpan { error: self.outcome.err().map(|error| error.message.clone()), ..last });
         root
     }
 }

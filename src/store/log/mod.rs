@@ -20,20 +20,20 @@ use rusqlite::{Connection, OptionalExtension};
 use tokio::sync::{Notify, oneshot};
 
 use self::recent::Recent;
-use self::writer::{Op, Writer};
+use self::writer::{LogWriter, Op};
 use super::blocking::{BlockingIo, WorkerHandle};
-use super::disk::{self, Format};
+use super::disk::{self, DatabaseFormat};
 use super::error::StoreError;
-use super::failure::Failure;
+use super::failure::FatalFailure;
 use super::raft::codec;
 use super::raft::epoch::Epoch;
-use super::raft::types::{Config, Entry, LogId, Vote};
+use super::raft::types::{Config, LogId, RaftEntry, Vote};
 use crate::model::{MemberId, Term};
 
 /// The name of the file.
 pub(super) const FILE: &str = "raft-log.db";
 
-const FORMAT: Format = Format {
+const FORMAT: DatabaseFormat = DatabaseFormat {
     application: 0x5EED_4C47,
     // Small pages: an entry is a few hundred bytes, and its page goes into the WAL whole.
     permanent: "PRAGMA page_size = 1024;",
@@ -71,7 +71,12 @@ struct Shared {
 
 impl LogStore {
     /// Opens the log of `member`, and creates it if it is missing.
-    pub(super) fn open(dir: &Path, member: MemberId, failure: Failure, io: BlockingIo) -> Result<Self, StoreError> {
+    pub(super) fn open(
+        dir: &Path,
+        member: MemberId,
+        failure: FatalFailure,
+        io: BlockingIo,
+    ) -> Result<Self, StoreError> {
         let path = dir.join(FILE);
         let connection = disk::open_writer(&path, &FORMAT)?;
         claim(&connection, dir, &path, member)?;
@@ -80,7 +85,7 @@ impl LogStore {
             let recent = Arc::clone(&recent);
             move |index: u64| recent.lock().flushed(index)
         };
-        let writer = Writer::new(connection, path.clone(), failure, Box::new(flushed));
+        let writer = LogWriter::new(connection, path.clone(), failure, Box::new(flushed));
         let writer = WorkerHandle::start(&io, "raft-log", writer).map_err(disk::disk("start the writer of", &path))?;
         let readers = Mutex::new(Some(Vec::new()));
         Ok(Self { shared: Arc::new(Shared { path, recent, writer, readers, io, superseded: Notify::new() }) })
@@ -145,7 +150,7 @@ impl LogStore {
     }
 
     /// Reads entries that are no longer in memory.
-    async fn stored(&self, from: u64, until: u64) -> io::Result<Vec<Entry>> {
+    async fn stored(&self, from: u64, until: u64) -> io::Result<Vec<RaftEntry>> {
         let shared = self.shared.clone();
         let read = move || {
             let idle = match shared.readers.lock().as_mut() {
@@ -170,7 +175,7 @@ impl RaftLogReader<Config> for LogStore {
     async fn try_get_log_entries<R: RangeBounds<u64> + Clone + Debug + Send>(
         &mut self,
         range: R,
-    ) -> io::Result<Vec<Entry>> {
+    ) -> io::Result<Vec<RaftEntry>> {
         let (from, until, mut in_memory) = {
             let recent = self.shared.recent.lock();
             let (from, until) = recent.clip(start_of(&range), end_of(&range));
@@ -193,7 +198,7 @@ impl RaftLogReader<Config> for LogStore {
         Ok(self.shared.recent.lock().vote)
     }
 
-    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<RaftEntry>> {
         // A few large entries fill a message, and must not all be in memory at once.
         let step = if start < self.shared.recent.lock().first() { end.min(start + 64) } else { end };
         let mut entries = self.try_get_log_entries(start..step).await?;
@@ -248,7 +253,7 @@ impl RaftLogStorage<Config> for LogStore {
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<Config>) -> io::Result<()>
     where
-        I: IntoIterator<Item = Entry> + Send,
+        I: IntoIterator<Item = RaftEntry> + Send,
         I::IntoIter: Send,
     {
         let mut rows = Vec::new();
@@ -343,7 +348,7 @@ fn load(connection: &Connection, path: &Path) -> Result<Recent, StoreError> {
     Ok(recent)
 }
 
-fn read_entries(connection: &Connection, from: u64, until: u64) -> io::Result<Vec<Entry>> {
+fn read_entries(connection: &Connection, from: u64, until: u64) -> io::Result<Vec<RaftEntry>> {
     let sql = "SELECT entry FROM log WHERE idx >= ?1 AND idx < ?2 ORDER BY idx";
     let mut statement = connection.prepare_cached(sql).map_err(io::Error::other)?;
     let rows = statement.query_map((from.cast_signed(), until.cast_signed()), |row| row.get::<_, Vec<u8>>(0));

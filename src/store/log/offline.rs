@@ -7,10 +7,10 @@ use crate::model::MemberId;
 use crate::store::disk;
 use crate::store::error::StoreError;
 use crate::store::raft::codec;
-use crate::store::raft::types::{Entry, LogId, Vote};
+use crate::store::raft::types::{LogId, RaftEntry, Vote};
 
 /// The entries that continue a state which has applied `last`, committed or not.
-pub fn entries_after(dir: &Path, last: Option<LogId>) -> Result<Vec<Entry>, StoreError> {
+pub fn entries_after(dir: &Path, last: Option<LogId>) -> Result<Vec<RaftEntry>, StoreError> {
     let (path, from) = (dir.join(FILE), last.map_or(0, |id| id.index + 1));
     let entries = read_entries(&disk::open_reader(&path)?, from, i64::MAX.cast_unsigned());
     let numbered = entries.map_err(disk::disk("read", &path))?.into_iter().zip(from..);

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use openraft::entry::EntryPayload;
 
-use crate::store::raft::types::{Entry, LogId, Vote};
+use crate::store::raft::types::{LogId, RaftEntry, Vote};
 
 /// The bytes of the log that stay in memory: followers and the state machine read only the newest entries.
 const BYTES_MAX: usize = 2 << 20;
@@ -19,7 +19,7 @@ pub(super) struct Recent {
     last: Option<LogId>,
     /// The index of the first entry in memory, or of the next one to be appended.
     first: u64,
-    entries: VecDeque<Entry>,
+    entries: VecDeque<RaftEntry>,
     bytes: usize,
     /// Every entry before this index is on disk.
     flushed_until: u64,
@@ -44,7 +44,7 @@ impl Recent {
         self.vote.is_none() && self.last.is_none()
     }
 
-    pub(super) fn push(&mut self, entry: Entry) {
+    pub(super) fn push(&mut self, entry: RaftEntry) {
         if self.entries.is_empty() {
             self.first = entry.log_id.index;
         }
@@ -103,7 +103,7 @@ impl Recent {
     }
 
     /// The entries of a range that are in memory.
-    pub(super) fn range(&self, from: u64, until: u64) -> Vec<Entry> {
+    pub(super) fn range(&self, from: u64, until: u64) -> Vec<RaftEntry> {
         let skip = usize::try_from(from.saturating_sub(self.first)).unwrap_or(usize::MAX);
         let count = usize::try_from(until.saturating_sub(from.max(self.first))).unwrap_or(usize::MAX);
         self.entries.iter().skip(skip).take(count).cloned().collect()
@@ -111,10 +111,10 @@ impl Recent {
 }
 
 /// About how much memory an entry takes.
-pub(super) fn size(entry: &Entry) -> usize {
+pub(super) fn size(entry: &RaftEntry) -> usize {
     let body = match &entry.payload {
         EntryPayload::Normal(proposal) => proposal.bytes.len(),
         EntryPayload::Blank | EntryPayload::Membership(_) => 0,
     };
-    body + size_of::<Entry>()
+    body + size_of::<RaftEntry>()
 }

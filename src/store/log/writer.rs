@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::store::blocking::Worker;
-use crate::store::failure::Failure;
+use crate::store::failure::FatalFailure;
 use crate::store::raft::types::Config;
 
 /// How long the commit index waits for another change to be written with it.
@@ -56,20 +56,20 @@ struct Committed {
     due: Instant,
 }
 
-pub(super) struct Writer {
+pub(super) struct LogWriter {
     connection: Connection,
     path: PathBuf,
-    failure: Failure,
+    failure: FatalFailure,
     flushed: Box<dyn Fn(u64) + Send>,
     committed: Option<Committed>,
     is_broken: bool,
 }
 
-impl Writer {
+impl LogWriter {
     pub(super) fn new(
         connection: Connection,
         path: PathBuf,
-        failure: Failure,
+        failure: FatalFailure,
         flushed: Box<dyn Fn(u64) + Send>,
     ) -> Self {
         Self { connection, path, failure, flushed, committed: None, is_broken: false }
@@ -122,7 +122,7 @@ impl Writer {
     }
 }
 
-impl Worker for Writer {
+impl Worker for LogWriter {
     type Job = Op;
 
     /// Commits all of it as one transaction.

@@ -13,18 +13,18 @@ use tokio::sync::oneshot;
 
 use super::apply::{Transition, needs_action, transition};
 use super::audit;
-use super::chain::{self, Hash, Link};
+use super::chain::{self, ChainEntry, Hash};
 use super::changes;
-use super::receipts::{self, Receipts, Request};
-use super::state_view::{View, request};
-use super::{Progress, Watches, rows, snapshot};
+use super::receipts::{self, Receipts, RequestDigest};
+use super::state_view::{StateView, request};
+use super::{AppliedPosition, Watches, rows, snapshot};
 use crate::model::{Command, Key, KindName, Level, MemberName, Object, Reply, Revision, with_causes};
 use crate::store::blocking::Worker;
 use crate::store::disk;
 use crate::store::error::StoreError;
-use crate::store::failure::Failure;
+use crate::store::failure::FatalFailure;
 use crate::store::raft::codec;
-use crate::store::raft::types::{Config, Entry, LogId, Proposal, StoredMembership};
+use crate::store::raft::types::{Config, LogId, Proposal, RaftEntry, StoredMembership};
 
 type Applied = (Option<LogId>, StoredMembership);
 
@@ -40,7 +40,7 @@ pub(super) struct Applier {
     connection: Connection,
     path: PathBuf,
     speaks: Level,
-    failure: Failure,
+    failure: FatalFailure,
     receipts: Receipts,
     /// The last hash of the audit log.
     head: Hash,
@@ -52,7 +52,7 @@ impl Applier {
         connection: Connection,
         path: PathBuf,
         speaks: Level,
-        failure: Failure,
+        failure: FatalFailure,
         watches: Watches,
     ) -> Result<Self, StoreError> {
         connection.set_prepared_statement_cache_capacity(32);
@@ -70,7 +70,7 @@ impl Applier {
         self.receipts.expire(applied.map_or(0, |id| id.index));
         self.watches.kinds.notify_all(revision);
         self.watches.work.notify_all(revision);
-        self.watches.notify(Progress { applied, revision });
+        self.watches.notify(AppliedPosition { applied, revision });
         Ok(())
     }
 
@@ -88,7 +88,7 @@ impl Applier {
 
     fn apply(&mut self, entries: Vec<EntryResponder<Config>>) -> io::Result<()> {
         self.failure.check().map_err(io::Error::other)?;
-        let (entries, responders): (Vec<Entry>, Vec<_>) = entries.into_iter().unzip();
+        let (entries, responders): (Vec<RaftEntry>, Vec<_>) = entries.into_iter().unzip();
         let result = self.commit(&entries);
         let replies = result.map_err(|cause| self.failure.stop("apply the log to", &self.path, cause))?;
         for (reply, responder) in replies.into_iter().zip(responders) {
@@ -99,7 +99,7 @@ impl Applier {
         Ok(())
     }
 
-    pub(super) fn commit(&mut self, entries: &[Entry]) -> Result<Vec<Reply>, String> {
+    pub(super) fn commit(&mut self, entries: &[RaftEntry]) -> Result<Vec<Reply>, String> {
         let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return Ok(Vec::new()) };
         let text = |error: rusqlite::Error| error.to_string();
         let behavior = TransactionBehavior::Immediate;
@@ -136,7 +136,7 @@ impl Applier {
         // The topics come first: a reader that has seen the new revision may ask for the changes up to it.
         self.watches.kinds.notify(revision, &kinds);
         self.watches.work.notify(revision, &members);
-        self.watches.notify(Progress { applied: Some(last.log_id), revision });
+        self.watches.notify(AppliedPosition { applied: Some(last.log_id), revision });
         Ok(replies)
     }
 }
@@ -180,9 +180,9 @@ struct AppliedRow {
     id: LogId,
     revision: Revision,
     /// The digest of its request id, and the reply if it is not the usual one.
-    receipt: Option<(Request, Option<Reply>)>,
+    receipt: Option<(RequestDigest, Option<Reply>)>,
     /// Its entry in the audit log.
-    link: Option<Link>,
+    link: Option<ChainEntry>,
     /// The objects that it has changed.
     changed: Option<String>,
 }
@@ -230,7 +230,7 @@ struct Batch<'a> {
 }
 
 impl Batch<'_> {
-    fn apply(&mut self, entry: &Entry) -> Result<Reply, String> {
+    fn apply(&mut self, entry: &RaftEntry) -> Result<Reply, String> {
         match &entry.payload {
             EntryPayload::Blank => Ok(Reply::Nothing),
             EntryPayload::Membership(membership) => {
@@ -265,7 +265,7 @@ impl Batch<'_> {
         Ok(reply)
     }
 
-    fn known(&self, request: &Request) -> Option<Reply> {
+    fn known(&self, request: &RequestDigest) -> Option<Reply> {
         let reply = |id: &LogId| Reply::Applied { revision: Revision(id.index) };
         let known = |row: &AppliedRow| {
             let (_, stored) = row.receipt.as_ref().filter(|(known, _)| known == request)?;
@@ -289,7 +289,7 @@ struct Tables<'a> {
     /// Objects as they were before the batch.
     loaded: RefCell<BTreeMap<Key, Option<Object>>>,
     changed: BTreeMap<Key, Option<Object>>,
-    /// A [`View`] cannot return errors: they are kept here and checked afterwards.
+    /// A [`StateView`] cannot return errors: they are kept here and checked afterwards.
     error: RefCell<Option<String>>,
 }
 
@@ -341,7 +341,7 @@ impl<'a> Tables<'a> {
     }
 }
 
-impl View for Tables<'_> {
+impl StateView for Tables<'_> {
     fn object(&self, key: &Key) -> Option<Object> {
         if let Some(object) = self.changed.get(key) {
             return object.clone();

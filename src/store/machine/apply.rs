@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::placements::{forget, may_be_realised, phase_after, placed, rolled_up};
-use super::state_view::View;
+use super::state_view::StateView;
 use crate::model::{
     Assignment, Change, Command, Expect, FailedPrecondition, Generation, KeptContent, Key, Management, MemberName,
     Object, Phase, Placement, PlacementPhase, PlacementPolicy, PlacementReport, PriorObject, Put, Reply, Revision,
@@ -23,7 +23,7 @@ pub struct Transition {
 }
 
 /// Applies `command` as the entry `revision`.
-pub fn transition(view: &dyn View, revision: Revision, command: &Command) -> Transition {
+pub fn transition(view: &dyn StateView, revision: Revision, command: &Command) -> Transition {
     let mut write_set = WriteSet { view, revision, objects: BTreeMap::new() };
     match command {
         Command::Write(write) => {
@@ -43,7 +43,7 @@ pub fn transition(view: &dyn View, revision: Revision, command: &Command) -> Tra
 
 /// The changes that a command has made so far to the state before it.
 struct WriteSet<'a> {
-    view: &'a dyn View,
+    view: &'a dyn StateView,
     revision: Revision,
     objects: BTreeMap<Key, Option<Object>>,
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::state_view::View;
+use super::state_view::StateView;
 use crate::model::{
     AuditEntry, AuditedAction, AuditedChange, Command, Condition, ConditionState, Key, Object, Phase, PlacementReport,
     Report, Write,
@@ -14,7 +14,7 @@ use crate::model::{
 pub type Changed = BTreeMap<Key, Option<Object>>;
 
 /// What a command has changed in the state `before`; `None` when it is not worth an entry.
-pub fn entry(before: &dyn View, command: &Command, changed: &Changed) -> Option<AuditEntry> {
+pub fn entry(before: &dyn StateView, command: &Command, changed: &Changed) -> Option<AuditEntry> {
     let entry = match command {
         Command::Write(write) => written(before, write, changed),
         Command::Report(report) => reported(before, report, changed),
@@ -22,7 +22,7 @@ pub fn entry(before: &dyn View, command: &Command, changed: &Changed) -> Option<
     Some(entry).filter(|entry| !entry.what.is_empty())
 }
 
-fn written(before: &dyn View, write: &Write, changed: &Changed) -> AuditEntry {
+fn written(before: &dyn StateView, write: &Write, changed: &Changed) -> AuditEntry {
     let deed = |(key, new): (&Key, &Option<Object>)| {
         let old = before.object(key);
         let (did, names) = match (&old, new) {
@@ -100,7 +100,7 @@ where
     old.keys().chain(new.keys()).copied().filter(|key| old.get(*key) != new.get(*key)).collect()
 }
 
-fn reported(before: &dyn View, report: &Report, changed: &Changed) -> AuditEntry {
+fn reported(before: &dyn StateView, report: &Report, changed: &Changed) -> AuditEntry {
     let deed = |entry: &PlacementReport| {
         let condition = |object: &Object| object.placements.get(&entry.member).map(|it| it.condition.clone());
         let was = before.object(&entry.key).as_ref().and_then(condition)?;

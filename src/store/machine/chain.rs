@@ -11,7 +11,7 @@ use crate::model::{AuditCheck, AuditEntry, BrokenEntry, ChainedEntry, Revision};
 pub(super) type Hash = [u8; 32];
 
 /// One entry as it is stored.
-pub(super) type Link = (String, Hash);
+pub(super) type ChainEntry = (String, Hash);
 
 /// A query of the audit log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub(super) fn head(connection: &Connection) -> rusqlite::Result<Hash> {
 }
 
 /// Adds an entry to the chain.
-pub(super) fn link(before: &Hash, revision: Revision, entry: &AuditEntry) -> Result<Link, serde_json::Error> {
+pub(super) fn link(before: &Hash, revision: Revision, entry: &AuditEntry) -> Result<ChainEntry, serde_json::Error> {
     let text = serde_json::to_string(entry)?;
     let hash = hashed(before, revision, &text);
     Ok((text, hash))

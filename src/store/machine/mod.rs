@@ -35,13 +35,13 @@ pub use self::changes::ChangesSince;
 pub(super) use self::reads::Reads;
 pub use self::snapshot::Incoming;
 pub(super) use self::snapshot::{checked as checked_snapshot, digest};
-pub use self::watches::Changes;
+pub use self::watches::TopicSubscription;
 use self::watches::Topics;
 use super::blocking::{BlockingIo, WorkerHandle};
-use super::disk::{self, Format};
+use super::disk::{self, DatabaseFormat};
 use super::error::StoreError;
-use super::failure::Failure;
-use super::raft::types::{Config, LogId, Snapshot, SnapshotMeta, StoredMembership, common_level};
+use super::failure::FatalFailure;
+use super::raft::types::{Config, LogId, RaftSnapshot, SnapshotMeta, StoredMembership, common_level};
 use crate::model::{KindName, Level, MemberName, Revision, with_causes};
 
 /// The name of the file.
@@ -50,7 +50,7 @@ pub(super) const FILE: &str = "state.db";
 /// crash.
 const UNCLEAN: &str = "state.open";
 
-pub(super) const FORMAT: Format = Format {
+pub(super) const FORMAT: DatabaseFormat = DatabaseFormat {
     application: 0x5EED_5354,
     // Small pages: a commit changes two or three of them, and each goes into the WAL whole. This must never change: a
     // snapshot is restored page by page into the file of another member.
@@ -71,14 +71,14 @@ const SNAPSHOT_LAG_MAX: u64 = 50_000;
 
 /// How far this member has applied the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Progress {
+pub(super) struct AppliedPosition {
     /// The last entry of any kind.
     pub(super) applied: Option<LogId>,
     /// The last entry that was a command.
     pub(super) revision: Revision,
 }
 
-impl Progress {
+impl AppliedPosition {
     /// The index of the last entry of any sort.
     pub(super) fn index(&self) -> u64 {
         self.applied.map_or(0, |id| id.index)
@@ -88,7 +88,7 @@ impl Progress {
 /// What the applier notifies of its progress.
 #[derive(Clone, Default)]
 struct Watches {
-    progress: watch::Sender<Progress>,
+    progress: watch::Sender<AppliedPosition>,
     revision: watch::Sender<Revision>,
     kinds: Topics<KindName>,
     /// By member: the placements on it that need action have changed.
@@ -96,7 +96,7 @@ struct Watches {
 }
 
 impl Watches {
-    fn notify(&self, progress: Progress) {
+    fn notify(&self, progress: AppliedPosition) {
         self.progress.send_replace(progress);
         self.revision.send_if_modified(|revision| std::mem::replace(revision, progress.revision) != progress.revision);
     }
@@ -110,9 +110,9 @@ pub(crate) struct StateMachine {
 
 struct Shared {
     dir: PathBuf,
-    failure: Failure,
+    failure: FatalFailure,
     applier: WorkerHandle<Job>,
-    progress: watch::Sender<Progress>,
+    progress: watch::Sender<AppliedPosition>,
     revision: watch::Sender<Revision>,
     kinds: Topics<KindName>,
     work: Topics<MemberName>,
@@ -129,7 +129,7 @@ impl StateMachine {
     /// # Errors
     /// When the files are damaged or newer than this program, and when the cluster has switched to a later level than
     /// it speaks.
-    pub(super) fn open(dir: &Path, speaks: Level, failure: Failure, io: BlockingIo) -> Result<Self, StoreError> {
+    pub(super) fn open(dir: &Path, speaks: Level, failure: FatalFailure, io: BlockingIo) -> Result<Self, StoreError> {
         let path = dir.join(FILE);
         snapshot::sweep(dir)?;
         rebuild_if_damaged(dir, &path)?;
@@ -159,7 +159,7 @@ impl StateMachine {
     }
 
     /// A watch on how far this member has applied the log.
-    pub(super) fn progress(&self) -> watch::Receiver<Progress> {
+    pub(super) fn progress(&self) -> watch::Receiver<AppliedPosition> {
         self.shared.progress.subscribe()
     }
 
@@ -169,12 +169,12 @@ impl StateMachine {
     }
 
     /// A watch on the objects of these kinds.
-    pub(super) fn changes(&self, kinds: &[&str]) -> Changes {
+    pub(super) fn changes(&self, kinds: &[&str]) -> TopicSubscription {
         self.shared.kinds.subscribe(kinds.iter().map(|kind| KindName::from(*kind)))
     }
 
     /// A watch on the placements on a member that need action.
-    pub(super) fn work_changes(&self, member: &MemberName) -> Changes {
+    pub(super) fn work_changes(&self, member: &MemberName) -> TopicSubscription {
         self.shared.work.subscribe([member.clone()])
     }
 
@@ -256,7 +256,7 @@ impl RaftStateMachine<Config> for StateMachine {
         self.ask(|done| Job::Install { file: placed, done }).await
     }
 
-    async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<RaftSnapshot>> {
         let dir = self.shared.dir.clone();
         self.blocking(move || snapshot::newest(&dir).map_err(io::Error::other)).await
     }
@@ -265,7 +265,7 @@ impl RaftStateMachine<Config> for StateMachine {
 impl RaftSnapshotBuilder<Config> for StateMachine {
     type SnapshotData = PathBuf;
 
-    async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
+    async fn build_snapshot(&mut self) -> io::Result<RaftSnapshot> {
         let dir = self.shared.dir.clone();
         let failure = self.shared.failure.clone();
         let built = self.blocking(move || {

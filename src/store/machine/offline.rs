@@ -11,8 +11,8 @@ use super::{FILE, FORMAT, Watches, chain, check_level, rows, snapshot};
 use crate::model::{ClusterState, Command, Key, Level, Write};
 use crate::store::disk;
 use crate::store::error::StoreError;
-use crate::store::failure::Failure;
-use crate::store::raft::types::{Entry, LogId, StoredMembership};
+use crate::store::failure::FatalFailure;
+use crate::store::raft::types::{LogId, RaftEntry, StoredMembership};
 
 /// Copies the state in `from`, which may be in use, and returns its last entry.
 pub fn copy(from: &Path, to: &Path) -> Result<Option<LogId>, StoreError> {
@@ -32,10 +32,10 @@ pub fn copy_newest(from: &Path, to: &Path) -> Result<Option<LogId>, StoreError> 
 }
 
 /// Applies entries.
-pub fn replay(dir: &Path, entries: &[Entry], speaks: Level) -> Result<(), StoreError> {
+pub fn replay(dir: &Path, entries: &[RaftEntry], speaks: Level) -> Result<(), StoreError> {
     let path = dir.join(FILE);
     let connection = disk::open_writer(&path, &FORMAT)?;
-    let mut applier = Applier::new(connection, path.clone(), speaks, Failure::default(), Watches::default())?;
+    let mut applier = Applier::new(connection, path.clone(), speaks, FatalFailure::default(), Watches::default())?;
     applier.commit(entries).map(drop).map_err(|detail| StoreError::Damaged { path, detail })
 }
 

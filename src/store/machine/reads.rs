@@ -16,7 +16,7 @@ use crate::model::{
 use crate::store::apart;
 use crate::store::disk;
 use crate::store::error::StoreError;
-use crate::store::failure::Failure;
+use crate::store::failure::FatalFailure;
 
 /// The most idle connections that are kept. When more readers run at once, they open new ones.
 const KEPT: usize = 4;
@@ -24,12 +24,12 @@ const KEPT: usize = 4;
 /// The connections for reading.
 pub(in crate::store) struct Reads {
     path: PathBuf,
-    failure: Failure,
+    failure: FatalFailure,
     idle: Mutex<Option<Vec<Connection>>>,
 }
 
 impl Reads {
-    pub(super) fn new(path: PathBuf, failure: Failure) -> Self {
+    pub(super) fn new(path: PathBuf, failure: FatalFailure) -> Self {
         Self { path, failure, idle: Mutex::new(Some(Vec::new())) }
     }
 

@@ -14,14 +14,14 @@ const KEPT: u64 = 32_768;
 const SWEEP: u64 = 1024;
 
 /// The digest of a request id.
-pub(super) type Request = [u8; 16];
+pub(super) type RequestDigest = [u8; 16];
 
 /// The replies to the newest requests.
 #[derive(Default)]
 pub(super) struct Receipts {
     /// With the entry of the request; `None` for the usual reply, `Applied` at that entry.
-    replies: HashMap<Request, (u64, Option<Reply>)>,
-    order: VecDeque<(u64, Request)>,
+    replies: HashMap<RequestDigest, (u64, Option<Reply>)>,
+    order: VecDeque<(u64, RequestDigest)>,
 }
 
 impl Receipts {
@@ -45,13 +45,13 @@ impl Receipts {
     }
 
     /// The first reply to a request.
-    pub(super) fn get(&self, request: &Request) -> Option<Reply> {
+    pub(super) fn get(&self, request: &RequestDigest) -> Option<Reply> {
         let (index, reply) = self.replies.get(request)?;
         Some(reply.clone().unwrap_or(Reply::Applied { revision: Revision(*index) }))
     }
 
     /// Stores the reply to the request in the entry `index`.
-    pub(super) fn insert(&mut self, index: u64, request: Request, reply: Option<Reply>) {
+    pub(super) fn insert(&mut self, index: u64, request: RequestDigest, reply: Option<Reply>) {
         self.replies.insert(request, (index, reply));
         self.order.push_back((index, request));
     }
@@ -92,8 +92,8 @@ fn is_skipped(connection: &Connection, index: u64) -> rusqlite::Result<bool> {
 }
 
 /// The digest of a request id.
-pub(super) fn digest(request: &str) -> Request {
-    let mut short = Request::default();
+pub(super) fn digest(request: &str) -> RequestDigest {
+    let mut short = RequestDigest::default();
     short.copy_from_slice(&Sha256::digest(request)[..16]);
     short
 }

@@ -16,7 +16,7 @@ use sha2::{Digest, Sha256};
 use super::{FILE, FORMAT, rows};
 use crate::store::disk::{self, disk as failed};
 use crate::store::error::StoreError;
-use crate::store::raft::types::{LogId, Snapshot, SnapshotMeta};
+use crate::store::raft::types::{LogId, RaftSnapshot, SnapshotMeta};
 
 const PREFIX: &str = "snapshot-";
 const SUFFIX: &str = ".db";
@@ -26,13 +26,13 @@ const PART: &str = ".part";
 const DRAFT: &str = "snapshot.tmp";
 
 /// Copies the live state, while the writer continues.
-pub(super) fn build(dir: &Path) -> Result<Snapshot, StoreError> {
+pub(super) fn build(dir: &Path) -> Result<RaftSnapshot, StoreError> {
     let (live, draft) = (dir.join(FILE), dir.join(DRAFT));
     remove_if_there(&draft)?;
     copy(&live, &draft)?;
     let meta = read_meta(&draft)?;
     let file = place(dir, &draft, meta.last_log_id).map_err(failed("keep", &draft))?;
-    Ok(Snapshot { meta, snapshot: file })
+    Ok(RaftSnapshot { meta, snapshot: file })
 }
 
 /// Copies a state into a new file, as it is at one moment.
@@ -64,11 +64,11 @@ pub(super) fn place(dir: &Path, file: &Path, last: Option<LogId>) -> io::Result<
 }
 
 /// The newest snapshot on disk.
-pub(super) fn newest(dir: &Path) -> Result<Option<Snapshot>, StoreError> {
+pub(super) fn newest(dir: &Path) -> Result<Option<RaftSnapshot>, StoreError> {
     let mut files = files(dir, PREFIX).map_err(failed("list", dir))?;
     files.sort();
     let Some(file) = files.pop() else { return Ok(None) };
-    Ok(Some(Snapshot { meta: read_meta(&file)?, snapshot: file }))
+    Ok(Some(RaftSnapshot { meta: read_meta(&file)?, snapshot: file }))
 }
 
 /// Checks that a snapshot file is whole and readable by this program, and returns its metadata.

@@ -3,7 +3,7 @@
 use crate::model::{ClusterState, Command, Key, MemberName, Object};
 
 /// The state that a command is applied to.
-pub trait View {
+pub trait StateView {
     /// The object with this key.
     fn object(&self, key: &Key) -> Option<Object>;
 
@@ -11,7 +11,7 @@ pub trait View {
     fn objects_placed_on(&self, member: &MemberName) -> Vec<Object>;
 }
 
-impl View for ClusterState {
+impl StateView for ClusterState {
     fn object(&self, key: &Key) -> Option<Object> {
         self.objects.get(key).cloned()
     }

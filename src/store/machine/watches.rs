@@ -48,19 +48,19 @@ impl<T: Clone + Ord> Topics<T> {
         }
     }
 
-    pub(super) fn subscribe(&self, topics: impl IntoIterator<Item = T>) -> Changes {
+    pub(super) fn subscribe(&self, topics: impl IntoIterator<Item = T>) -> TopicSubscription {
         let mut watched = self.0.lock();
         let revision = watched.revision;
         let subscribe = |topic| watched.topics.entry(topic).or_insert_with(|| watch::Sender::new(revision)).subscribe();
-        Changes(topics.into_iter().map(subscribe).collect())
+        TopicSubscription(topics.into_iter().map(subscribe).collect())
     }
 }
 
 /// A subscription to some topics.
 #[derive(Clone, Debug)]
-pub struct Changes(Vec<watch::Receiver<Revision>>);
+pub struct TopicSubscription(Vec<watch::Receiver<Revision>>);
 
-impl Changes {
+impl TopicSubscription {
     /// These topics and those of `other`.
     #[must_use]
     pub fn and(mut self, other: Self) -> Self {
@@ -73,7 +73,7 @@ impl Changes {
         self.0.iter_mut().map(|kind| *kind.borrow_and_update()).max().unwrap_or_default()
     }
 
-    /// Returns when something on these topics has changed since the last [`Changes::look`].
+    /// Returns when something on these topics has changed since the last [`TopicSubscription::look`].
     ///
     /// # Errors
     /// When the store has gone.

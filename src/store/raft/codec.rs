@@ -12,7 +12,7 @@ use bytes::Bytes;
 use openraft::entry::EntryPayload;
 use openraft::impls::leader_id_adv::LeaderId;
 
-use super::types::{Entry, LogId, Proposal};
+use super::types::{LogId, Proposal, RaftEntry};
 use crate::model::{Command, Level};
 use crate::store::error::StoreError;
 
@@ -58,7 +58,7 @@ const COMMAND: u8 = 1;
 const MEMBERSHIP: u8 = 2;
 
 /// Appends an entry to `out`: version, kind, term, leader and index, then its payload.
-pub fn write_entry(entry: &Entry, out: &mut Vec<u8>) -> io::Result<()> {
+pub fn write_entry(entry: &RaftEntry, out: &mut Vec<u8>) -> io::Result<()> {
     let (kind, body): (u8, Bytes) = match &entry.payload {
         EntryPayload::Blank => (BLANK, Bytes::new()),
         EntryPayload::Normal(proposal) => (COMMAND, proposal.bytes.clone()),
@@ -72,7 +72,7 @@ pub fn write_entry(entry: &Entry, out: &mut Vec<u8>) -> io::Result<()> {
 }
 
 /// Reads what [`write_entry`] wrote.
-pub fn read_entry(bytes: &Bytes) -> io::Result<Entry> {
+pub fn read_entry(bytes: &Bytes) -> io::Result<RaftEntry> {
     if bytes.len() < ENTRY_HEAD_BYTES || bytes[0] != ENTRY_VERSION {
         return Err(unreadable("a log entry has a format that this seedbed does not know: upgrade it"));
     }
@@ -84,7 +84,7 @@ pub fn read_entry(bytes: &Bytes) -> io::Result<Entry> {
         MEMBERSHIP => EntryPayload::Membership(serde_json::from_slice(&body)?),
         _ => return Err(unreadable("a log entry carries something that this seedbed does not know: upgrade it")),
     };
-    Ok(Entry { log_id, payload })
+    Ok(RaftEntry { log_id, payload })
 }
 
 pub fn write_log_id(id: &LogId, out: &mut Vec<u8>) {

@@ -19,7 +19,7 @@ use tokio::sync::watch;
 
 use super::log_match::Replicas;
 use super::transport::{Rpc, Transport, TransportError};
-use super::types::{Config, Node, Snapshot, Vote};
+use super::types::{Config, Node, RaftSnapshot, Vote};
 use super::wire::{self, SnapshotHead};
 use crate::model::MemberId;
 use crate::store::blocking::BlockingIo;
@@ -52,9 +52,9 @@ impl Addresses {
     }
 }
 
-/// Creates a [`Link`] for each member.
+/// Creates a [`PeerClient`] for each member.
 #[derive(Clone)]
-pub struct Network {
+pub struct PeerClients {
     pub me: MemberId,
     pub transport: Arc<dyn Transport>,
     pub addresses: Addresses,
@@ -65,20 +65,20 @@ pub struct Network {
 }
 
 /// The client of one member.
-pub struct Link {
-    network: Network,
+pub struct PeerClient {
+    network: PeerClients,
     peer: Peer,
 }
 
-impl RaftNetworkFactory<Config> for Network {
-    type Network = Link;
+impl RaftNetworkFactory<Config> for PeerClients {
+    type Network = PeerClient;
 
-    async fn new_client(&mut self, target: u64, node: &Node) -> Link {
-        Link { network: self.clone(), peer: super::types::peer(target, node) }
+    async fn new_client(&mut self, target: u64, node: &Node) -> PeerClient {
+        PeerClient { network: self.clone(), peer: super::types::peer(target, node) }
     }
 }
 
-impl Link {
+impl PeerClient {
     fn peer(&self) -> Peer {
         let address = self.network.addresses.of(self.peer.id.0).filter(|address| !address.is_empty());
         Peer { id: self.peer.id, address: address.unwrap_or_else(|| self.peer.address.clone()) }
@@ -121,7 +121,7 @@ fn network_error(error: StoreError) -> RPCError<Config> {
     NetworkError::new(&AnyError::new(&error)).into()
 }
 
-impl RaftNetworkV2<Config> for Link {
+impl RaftNetworkV2<Config> for PeerClient {
     type SnapshotData = PathBuf;
 
     async fn append_entries(
@@ -175,7 +175,7 @@ impl RaftNetworkV2<Config> for Link {
     async fn full_snapshot(
         &mut self,
         vote: Vote,
-        snapshot: Snapshot,
+        snapshot: RaftSnapshot,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<Config>, StreamingError<Config>> {

@@ -9,7 +9,7 @@ use openraft::raft::{AppendEntriesRequest, VoteRequest};
 
 use super::epoch::Epoch;
 use super::transport::Rpc;
-use super::types::{Config, LogId, Snapshot, SnapshotMeta, Vote};
+use super::types::{Config, LogId, RaftSnapshot, SnapshotMeta, Vote};
 use super::wire::{self, SnapshotHead};
 use crate::model::Term;
 use crate::store::error::StoreError;
@@ -119,7 +119,7 @@ pub async fn receive_snapshot(store: &Inner, header: &Bytes, file: Incoming) -> 
     let path = file.path().to_owned();
     let checked = store.io.run(move || {
         check(&path, &sha256, &meta)?;
-        Ok(Snapshot { meta, snapshot: path })
+        Ok(RaftSnapshot { meta, snapshot: path })
     });
     let snapshot = checked.await.map_err(wire::message)??;
     let installed = store.raft.install_full_snapshot(vote, snapshot).await.map_err(|fatal| store.fatal(&fatal))?;
@@ -143,18 +143,18 @@ mod tests {
     use tempfile::TempDir;
 
     use super::super::codec::log_id;
-    use super::super::types::Entry;
+    use super::super::types::RaftEntry;
     use super::*;
     use crate::model::MemberId;
     use crate::store::BlockingIo;
-    use crate::store::failure::Failure;
+    use crate::store::failure::FatalFailure;
 
     #[tokio::test]
     async fn only_what_was_applied_can_be_contradicted() {
         let dir = TempDir::new().expect("a directory");
-        let log = LogStore::open(dir.path(), MemberId(3), Failure::default(), BlockingIo::Threads).expect("a log");
+        let log = LogStore::open(dir.path(), MemberId(3), FatalFailure::default(), BlockingIo::Threads).expect("a log");
         // Entries of a leader that was deposed before they were committed.
-        let entries = (0..8).map(|index| Entry { log_id: log_id(1, 1, index), payload: EntryPayload::Blank });
+        let entries = (0..8).map(|index| RaftEntry { log_id: log_id(1, 1, index), payload: EntryPayload::Blank });
         log.clone().append(entries, IOFlushed::noop()).await.expect("they are there");
         let theirs = log_id(2, 2, 5);
         let found = |applied| contradicted(&log, applied, theirs);

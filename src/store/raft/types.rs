@@ -20,12 +20,12 @@ openraft::declare_raft_types!(
         Node = Node,
 );
 
-pub type Entry = alias::EntryOf<Config>;
+pub type RaftEntry = alias::EntryOf<Config>;
 pub type LogId = alias::LogIdOf<Config>;
 pub type Vote = alias::VoteOf<Config>;
 pub type StoredMembership = alias::StoredMembershipOf<Config>;
 pub type SnapshotMeta = alias::SnapshotMetaOf<Config>;
-pub type Snapshot = alias::SnapshotOf<Config, PathBuf>;
+pub type RaftSnapshot = alias::SnapshotOf<Config, PathBuf>;
 
 /// A command in the format of the log, see [`codec`](super::codec).
 ///

@@ -35,7 +35,7 @@ pub struct SnapshotHead {
 /// The answer of the leader to one proposed command.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Outcome {
+pub enum ProposalOutcome {
     /// It was applied as the entry `index`, with this reply.
     Done { index: u64, reply: Reply },
     /// This member does not lead, or has lost the leadership: try again.

@@ -14,7 +14,7 @@ use crate::model::{
     PlacementPhase, PlacementPolicy, PlacementReport, Put, Report, Revision, Stage, Timestamp, Write,
 };
 use crate::store::BlockingIo;
-use crate::store::failure::Failure;
+use crate::store::failure::FatalFailure;
 use crate::store::machine::{AuditAsk, StateMachine};
 use crate::store::raft::codec;
 
@@ -28,8 +28,8 @@ struct Member {
 impl Member {
     fn new() -> Self {
         let dir = TempDir::new().expect("a directory");
-        let machine =
-            StateMachine::open(dir.path(), Level::NEWEST, Failure::default(), BlockingIo::Threads).expect("a state");
+        let machine = StateMachine::open(dir.path(), Level::NEWEST, FatalFailure::default(), BlockingIo::Threads)
+            .expect("a state");
         Self { dir, machine, index: 0 }
     }
 
@@ -37,7 +37,7 @@ impl Member {
         let entry = |command| {
             self.index += 1;
             let payload = EntryPayload::Normal(codec::propose(command, Level::NEWEST).expect("it is small"));
-            Ok((crate::store::raft::types::Entry { log_id: codec::log_id(1, 1, self.index), payload }, None))
+            Ok((crate::store::raft::types::RaftEntry { log_id: codec::log_id(1, 1, self.index), payload }, None))
         };
         let entries: Vec<_> = batch.into_iter().map(entry).collect();
         self.machine.apply(stream::iter(entries)).await.expect("it applies");
@@ -53,7 +53,7 @@ impl Member {
 
     fn restart(&mut self) {
         self.machine.close();
-        self.machine = StateMachine::open(self.dir.path(), Level::NEWEST, Failure::default(), BlockingIo::Threads)
+        self.machine = StateMachine::open(self.dir.path(), Level::NEWEST, FatalFailure::default(), BlockingIo::Threads)
             .expect("a state");
     }
 

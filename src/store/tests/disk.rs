@@ -286,9 +286,9 @@ async fn every_command_of_a_batch_gets_an_outcome_when_the_leader_stops_in_its_m
     let proposals = ["one", "two", "three", "four"].map(command);
     let body = wire::submit(MemberId(1), proposals.iter()).expect("it is written");
     let answer = store.answer(Rpc::Submit, body).await.expect("an answer");
-    let outcomes: Vec<wire::Outcome> = wire::read(&answer).expect("it reads");
+    let outcomes: Vec<wire::ProposalOutcome> = wire::read(&answer).expect("it reads");
     assert_eq!(outcomes.len(), proposals.len());
-    let carried_out = |outcome: &wire::Outcome| matches!(outcome, wire::Outcome::Done { .. });
+    let carried_out = |outcome: &wire::ProposalOutcome| matches!(outcome, wire::ProposalOutcome::Done { .. });
     assert!(!outcomes.iter().any(carried_out));
 }
 

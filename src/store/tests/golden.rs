@@ -12,7 +12,7 @@ use crate::model::{
     Revision, Stage, Timestamp, Version, Waves, Write,
 };
 use crate::store::raft::codec;
-use crate::store::raft::types::{Entry, Node, Proposal};
+use crate::store::raft::types::{Node, Proposal, RaftEntry};
 
 /// Every variant and every field, in the order of the golden file.
 fn commands() -> Vec<Command> {
@@ -179,7 +179,7 @@ fn log_entries_have_the_bytes_of_version_one() {
     let json = r#"{"configs":[[1]],"nodes":{"1":{"addr":"10.0.0.1:8443","level":1}}}"#;
     let golden = [head(0), [head(1), b"\x01{}".to_vec()].concat(), [head(2), json.as_bytes().to_vec()].concat()];
     for (payload, bytes) in payloads.into_iter().zip(golden) {
-        let entry = Entry { log_id: codec::log_id(3, 2, 258), payload };
+        let entry = RaftEntry { log_id: codec::log_id(3, 2, 258), payload };
         let mut written = Vec::new();
         codec::write_entry(&entry, &mut written).expect("it is written");
         assert_eq!(written, bytes);

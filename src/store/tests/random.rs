@@ -17,10 +17,10 @@ use crate::model::{
     PartialState, PlacementPhase, PlacementPolicy, PlacementReport, Put, ReadSet, Report, Revision, Stage, Timestamp,
     Version, Waves, Write,
 };
-use crate::store::failure::Failure;
+use crate::store::failure::FatalFailure;
 use crate::store::machine::{Reads, StateMachine};
 use crate::store::raft::codec;
-use crate::store::raft::types::Entry;
+use crate::store::raft::types::RaftEntry;
 use crate::store::{BlockingIo, MemoryState, needs_action};
 
 fn member() -> impl Strategy<Value = MemberName> {
@@ -131,18 +131,18 @@ pub(super) fn aimed(mut command: Command, ledger: &MemoryState) -> Command {
     command
 }
 
-fn entry(index: u64, command: Command) -> Entry {
+fn entry(index: u64, command: Command) -> RaftEntry {
     let proposal = codec::propose(command, Level::NEWEST).expect("it is small");
     // Followers read the bytes.
     let payload = EntryPayload::Normal(Vec::from(proposal).into());
-    Entry { log_id: codec::log_id(1, 1, index), payload }
+    RaftEntry { log_id: codec::log_id(1, 1, index), payload }
 }
 
 /// Applies the history to a database in batches of the given sizes, with a snapshot on the way, and compares.
 async fn compare(history: Vec<Command>, sizes: Vec<usize>) {
     let (dir, other) = (TempDir::new().expect("a directory"), TempDir::new().expect("another"));
     let mut machine =
-        StateMachine::open(dir.path(), Level::NEWEST, Failure::default(), BlockingIo::Threads).expect("a state");
+        StateMachine::open(dir.path(), Level::NEWEST, FatalFailure::default(), BlockingIo::Threads).expect("a state");
     let mut ledger = MemoryState::default();
     let (mut entries, mut past) = (Vec::new(), vec![ClusterState::default()]);
     for (index, command) in (1..).zip(history) {
@@ -159,13 +159,14 @@ async fn compare(history: Vec<Command>, sizes: Vec<usize>) {
         machine.apply(stream::iter(batch)).await.expect("it applies");
         if size == 3 {
             let snapshot = machine.build_snapshot().await.expect("it is built");
-            let mut fresh = StateMachine::open(other.path(), Level::NEWEST, Failure::default(), BlockingIo::Threads)
-                .expect("a state");
+            let mut fresh =
+                StateMachine::open(other.path(), Level::NEWEST, FatalFailure::default(), BlockingIo::Threads)
+                    .expect("a state");
             fresh.install_snapshot(&snapshot.meta, snapshot.snapshot).await.expect("it is installed");
             machine.close();
             fresh.close();
             std::fs::rename(other.path().join("state.db"), dir.path().join("state.db")).expect("it moves");
-            machine = StateMachine::open(dir.path(), Level::NEWEST, Failure::default(), BlockingIo::Threads)
+            machine = StateMachine::open(dir.path(), Level::NEWEST, FatalFailure::default(), BlockingIo::Threads)
                 .expect("a state");
         }
     }
@@ -264,8 +265,9 @@ fn receipts_leave_at_the_same_entry_however_the_entries_are_batched() {
     let replies = |sizes: [usize; 2]| {
         runtime.block_on(async {
             let dir = TempDir::new().expect("a directory");
-            let mut machine = StateMachine::open(dir.path(), Level::NEWEST, Failure::default(), BlockingIo::Threads)
-                .expect("a state");
+            let mut machine =
+                StateMachine::open(dir.path(), Level::NEWEST, FatalFailure::default(), BlockingIo::Threads)
+                    .expect("a state");
             let mut entries: Vec<_> =
                 (1..).zip(history(40_000)).map(|(index, command)| entry(index, command)).collect();
             // The first request again: 32,768 entries and a step later it is new.

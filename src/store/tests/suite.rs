@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 use crate::model::{Level, MemberId};
 use crate::store::BlockingIo;
-use crate::store::failure::Failure;
+use crate::store::failure::FatalFailure;
 use crate::store::log::LogStore;
 use crate::store::machine::StateMachine;
 use crate::store::raft::types::Config;
@@ -16,9 +16,9 @@ struct Builder;
 impl StoreBuilder<Config, LogStore, StateMachine, TempDir> for Builder {
     async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), StorageError<Config>> {
         let dir = TempDir::new().expect("a directory");
-        let log = LogStore::open(dir.path(), MemberId(1), Failure::default(), BlockingIo::Threads).expect("a log");
-        let machine =
-            StateMachine::open(dir.path(), Level::NEWEST, Failure::default(), BlockingIo::Threads).expect("a state");
+        let log = LogStore::open(dir.path(), MemberId(1), FatalFailure::default(), BlockingIo::Threads).expect("a log");
+        let machine = StateMachine::open(dir.path(), Level::NEWEST, FatalFailure::default(), BlockingIo::Threads)
+            .expect("a state");
         Ok((dir, log, machine))
     }
 }

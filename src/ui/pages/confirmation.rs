@@ -3,14 +3,14 @@
 use maud::{Markup, html};
 
 use crate::kinds::records::confirmation::PendingConfirmation;
-use crate::status::{Notice, StatusView};
+use crate::status::{StatusNotice, StatusView};
 use crate::ui::parts::{action, button, time};
 use crate::ui::visit::Visit;
 
 /// The apply that waits, if one is known to.
 pub fn pending(view: &StatusView) -> Option<&PendingConfirmation> {
     view.notices.iter().find_map(|notice| match notice {
-        Notice::Pending(pending) if view.outdated.is_none() => Some(&**pending),
+        StatusNotice::Pending(pending) if view.outdated.is_none() => Some(&**pending),
         _ => None,
     })
 }

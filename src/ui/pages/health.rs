@@ -6,7 +6,7 @@ use serde::Serialize;
 use crate::api::ClusterMember;
 use crate::api::maintenance::RestartStatus;
 use crate::model::plural;
-use crate::status::{Moment, Notice, StatusView};
+use crate::status::{Moment, StatusNotice, StatusView};
 use crate::ui::budget::clipped;
 use crate::ui::parts::Tone;
 
@@ -22,7 +22,7 @@ impl Concern {
     pub fn all(view: &StatusView, moment: &Moment) -> Vec<Self> {
         let mut lines = view.troubles(moment);
         for notice in view.notices_at(moment) {
-            if view.outdated.is_none() && !matches!(notice, Notice::Hold { .. } | Notice::Pending(_)) {
+            if view.outdated.is_none() && !matches!(notice, StatusNotice::Hold { .. } | StatusNotice::Pending(_)) {
                 lines.extend(notice.lines(moment));
             }
         }

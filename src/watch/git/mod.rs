@@ -20,7 +20,7 @@ use repository::{FETCH_BYTES_MAX, Repository};
 
 /// A branch or tag of a repository.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Remote {
+pub struct GitRemote {
     /// The address.
     pub url: String,
     /// The branch or tag; the repository's default when empty.
@@ -106,7 +106,7 @@ impl GitError {
 ///
 /// # Errors
 /// See [`GitError`]. The last commit that was fetched stays checked out.
-pub async fn fetch(remote: &Remote, home: &Path) -> Result<Checkout, GitError> {
+pub async fn fetch(remote: &GitRemote, home: &Path) -> Result<Checkout, GitError> {
     let user = remote.user;
     disk(home, move |home| prepare(home, user)).await?;
     let repository = Repository::open(home, user).await?;
@@ -124,7 +124,7 @@ pub async fn fetch(remote: &Remote, home: &Path) -> Result<Checkout, GitError> {
 /// The newest commit, and its size in bytes if it was not checked out before.
 async fn fetch_newest(
     repository: &Repository,
-    remote: &Remote,
+    remote: &GitRemote,
     home: &Path,
 ) -> Result<(Checkout, Option<u64>), GitError> {
     let commit = repository.fetch(remote).await?;

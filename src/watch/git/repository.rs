@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::super::program::{Program, ProgramError, RunAs};
-use super::{GitError, Remote};
+use super::{GitError, GitRemote};
 
 /// A commit that takes longer to fetch is too large, or its server does not answer.
 const FETCH_LIMIT: Duration = Duration::from_secs(120);
@@ -43,7 +43,7 @@ impl Repository {
     }
 
     /// Fetches the newest commit, without its history, and returns its hash.
-    pub async fn fetch(&self, remote: &Remote) -> Result<String, GitError> {
+    pub async fn fetch(&self, remote: &GitRemote) -> Result<String, GitError> {
         let reference = if remote.reference.is_empty() { "HEAD" } else { &remote.reference };
         let what = format!("{reference} of {}", remote.url);
         let target = format!("+{reference}:{HEAD}");

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::super::program::RunAs;
-use super::{Checkout, GitError, Remote, fetch};
+use super::{Checkout, GitError, GitRemote, fetch};
 
 struct Fixture {
     // Kept because dropping it removes the directory.
@@ -62,12 +62,12 @@ impl Fixture {
         file
     }
 
-    fn remote(&self) -> Remote {
+    fn remote(&self) -> GitRemote {
         let url = format!("file://{}", self.repo().display());
-        Remote { url, reference: "main".to_owned(), signers: String::new(), user: None }
+        GitRemote { url, reference: "main".to_owned(), signers: String::new(), user: None }
     }
 
-    async fn fetch(&self, remote: &Remote) -> Result<Checkout, GitError> {
+    async fn fetch(&self, remote: &GitRemote) -> Result<Checkout, GitError> {
         fetch(remote, &self.home()).await
     }
 }
@@ -120,7 +120,7 @@ async fn git_runs_as_a_user_that_cannot_change_a_checkout() {
     let first = fixture.commit("one", &[]);
     // The owner stands in for a remote server: git accepts a local repository only from its owner.
     fixture.run("chown", &["-R", "54321:54322", "repo"], &fixture.top);
-    let remote = Remote { user: Some(OTHER_USER), ..fixture.remote() };
+    let remote = GitRemote { user: Some(OTHER_USER), ..fixture.remote() };
     let checkout = fixture.fetch(&remote).await.expect("fetched");
     assert_eq!((checkout.commit.as_str(), text(&checkout).as_str()), (first.as_str(), "one"));
     let seen = |path: PathBuf| {
@@ -203,7 +203,7 @@ async fn a_tag_and_the_default_branch_lead_to_their_commits() {
     let first = fixture.commit("one", &[]);
     fixture.git(&["tag", "-a", "v1", "-m", "release"]);
     let second = fixture.commit("two", &[]);
-    let by = |reference: &str| Remote { reference: reference.to_owned(), ..fixture.remote() };
+    let by = |reference: &str| GitRemote { reference: reference.to_owned(), ..fixture.remote() };
     assert_eq!(fixture.fetch(&by("v1")).await.expect("fetched").commit, first);
     assert_eq!(fixture.fetch(&by("")).await.expect("fetched").commit, second);
 }
@@ -213,7 +213,7 @@ async fn a_failed_fetch_leaves_the_last_commit_in_place() {
     let fixture = Fixture::new();
     fixture.commit("one", &[]);
     let one = fixture.fetch(&fixture.remote()).await.expect("fetched");
-    let branch = Remote { reference: "nowhere".to_owned(), ..fixture.remote() };
+    let branch = GitRemote { reference: "nowhere".to_owned(), ..fixture.remote() };
     let error = fixture.fetch(&branch).await.expect_err("no such branch");
     assert!(error.to_string().contains("couldn't find remote ref nowhere"), "{error}");
     fs::rename(fixture.repo(), fixture.top.join("gone")).expect("renamed");
@@ -226,7 +226,7 @@ async fn a_failed_fetch_leaves_the_last_commit_in_place() {
 async fn other_protocols_are_refused_by_git_itself() {
     let fixture = Fixture::new();
     let mark = fixture.top.join("ran");
-    let remote = Remote { url: format!("ext::touch {}", mark.display()), ..fixture.remote() };
+    let remote = GitRemote { url: format!("ext::touch {}", mark.display()), ..fixture.remote() };
     let error = fixture.fetch(&remote).await.expect_err("refused");
     assert!(error.to_string().contains("transport 'ext' not allowed"), "{error}");
     assert!(!mark.exists());
@@ -238,7 +238,7 @@ async fn only_commits_of_allowed_signers_are_taken() {
     let (good, bad) = (fixture.key("good"), fixture.key("bad"));
     let public = fs::read_to_string(format!("{good}.pub")).expect("a public key");
     let signers = format!("me@example.org {public}");
-    let remote = Remote { signers, ..fixture.remote() };
+    let remote = GitRemote { signers, ..fixture.remote() };
     let signed = |key: &str, text: &str| {
         let key = format!("user.signingkey={key}");
         fixture.commit(text, &["-c", "gpg.format=ssh", "-c", &key, "-c", "commit.gpgsign=true"])

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::dice::Dice;
 use super::history::{Fate, History};
 use super::register::{self, Act};
+use super::rng::SplitMix;
 use crate::wire::{Reply, Silence, exchange};
 
 /// A member that is stopped answers nobody: what it was asked is open after this time.
@@ -34,21 +34,21 @@ pub fn profiles(round: usize) -> [String; 2] {
 }
 
 /// One client that reads and writes registers until it is told to stop.
-pub fn use_registers(round: &Round<'_>, client: usize, mut dice: Dice) {
+pub fn use_registers(round: &Round<'_>, client: usize, mut rng: SplitMix) {
     let names = profiles(round.number);
     while !round.stop.load(Ordering::Relaxed) {
-        let via = &round.sockets[dice.below(round.sockets.len())];
-        let other = &round.sockets[dice.below(round.sockets.len())];
-        let name = &names[dice.below(names.len())];
+        let via = &round.sockets[rng.below(round.sockets.len())];
+        let other = &round.sockets[rng.below(round.sockets.len())];
+        let name = &names[rng.below(names.len())];
         let who = |what: &str| format!("client {client}, {what}");
-        match dice.below(6) {
+        match rng.below(6) {
             0 | 1 => {
                 read(round.history, via, name, &who("read"));
             }
             2 => swap(round.history, (via, other), name, "PUT", &who("PUT with If-Match")),
             3 => swap(round.history, (via, other), name, "PATCH", &who("PATCH with If-Match")),
             _ => {
-                let key = KEYS[dice.below(KEYS.len())];
+                let key = KEYS[rng.below(KEYS.len())];
                 let value = NEXT.fetch_add(1, Ordering::Relaxed);
                 let body = json!({ "config": { key: text(value) } });
                 let called = round.history.now();
@@ -56,20 +56,20 @@ pub fn use_registers(round: &Round<'_>, client: usize, mut dice: Dice) {
                 round.history.record(&format!("{name} {key}"), &who("PATCH"), Act::Write(value), called, fate);
             }
         }
-        std::thread::sleep(Duration::from_millis(dice.below(8) as u64));
+        std::thread::sleep(Duration::from_millis(rng.below(8) as u64));
     }
 }
 
 /// One client that makes things until it is told to stop.
-pub fn make_things(round: &Round<'_>, client: usize, mut dice: Dice) {
+pub fn make_things(round: &Round<'_>, client: usize, mut rng: SplitMix) {
     let mut count = 0;
     while !round.stop.load(Ordering::Relaxed) {
-        let via = &round.sockets[dice.below(round.sockets.len())];
+        let via = &round.sockets[rng.below(round.sockets.len())];
         let name = format!("made-{}-{client}-{count}", round.number);
         let body = json!({ "name": name });
         round.history.creation(name, fate(&exchange(via, "POST", "/1.0/profiles", None, Some(&body), LIMIT)));
         count += 1;
-        std::thread::sleep(Duration::from_millis(10 + dice.below(30) as u64));
+        std::thread::sleep(Duration::from_millis(10 + rng.below(30) as u64));
     }
 }
 
@@ -77,9 +77,9 @@ pub fn make_things(round: &Round<'_>, client: usize, mut dice: Dice) {
 const PARTS: [&str; 3] = ["a", "b", "c"];
 
 /// One client that applies manifests of several objects, and looks for halves of them, until it is told to stop.
-pub fn apply_plans(round: &Round<'_>, mut dice: Dice) {
+pub fn apply_plans(round: &Round<'_>, mut rng: SplitMix) {
     while !round.stop.load(Ordering::Relaxed) {
-        let [via, other] = [(); 2].map(|()| &round.sockets[dice.below(round.sockets.len())]);
+        let [via, other] = [(); 2].map(|()| &round.sockets[rng.below(round.sockets.len())]);
         let plan = NEXT.fetch_add(1, Ordering::Relaxed);
         let names = PARTS.map(|part| format!("plan-{plan}-{part}"));
         let body = json!({ "yaml": format!("profiles:\n- name: {}\n", names.join("\n- name: ")) });
@@ -89,7 +89,7 @@ pub fn apply_plans(round: &Round<'_>, mut dice: Dice) {
         if let Ok(Reply { status: 200, value, .. }) = exchange(other, "GET", "/1.0/profiles", None, None, LIMIT) {
             assert_eq!(half_applied(&value), None, "a plan is half applied at {}", other.display());
         }
-        std::thread::sleep(Duration::from_millis(30 + dice.below(60) as u64));
+        std::thread::sleep(Duration::from_millis(30 + rng.below(60) as u64));
     }
 }
 

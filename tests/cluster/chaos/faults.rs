@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::clock;
-use super::dice::Dice;
 use super::disk::Disk;
 use super::network::{Delay, Filter};
+use super::rng::SplitMix;
 use crate::health::members::{self, copy_database, restore_database};
 use crate::lab::{Lab, wait_for};
 
@@ -53,14 +53,14 @@ pub enum Whom {
 
 impl Fault {
     /// Any fault of a cluster of this size.
-    pub fn any(dice: &mut Dice, members: usize) -> Self {
-        let whom = match dice.below(5) {
+    pub fn any(rng: &mut SplitMix, members: usize) -> Self {
+        let whom = match rng.below(5) {
             0 => Whom::Leader,
             1 => Whom::Minority,
-            2 | 3 => Whom::One(dice.below(members)),
+            2 | 3 => Whom::One(rng.below(members)),
             _ => Whom::All,
         };
-        match dice.below(16) {
+        match rng.below(16) {
             0 | 1 => Self::Kill(whom),
             2 => Self::Freeze(whom),
             3 | 4 => Self::Unplug(whom),
@@ -70,9 +70,9 @@ impl Fault {
             10 => Self::BlockInbound(whom),
             11 => Self::BlockOutbound(whom),
             12 => Self::LoseAndDelay(whom),
-            13 => Self::JumpClock(whom, [-86_400, -60, 60, 86_400][dice.below(4)]),
+            13 => Self::JumpClock(whom, [-86_400, -60, 60, 86_400][rng.below(4)]),
             14 => Self::RestoreFollower,
-            _ => Self::RestartAll(dice.below((1..=members).product())),
+            _ => Self::RestartAll(rng.below((1..=members).product())),
         }
     }
 

@@ -11,7 +11,6 @@
 
 mod clients;
 pub mod clock;
-pub mod dice;
 pub mod disk;
 mod faults;
 mod full;
@@ -19,6 +18,7 @@ mod history;
 mod network;
 mod register;
 mod replicas;
+pub mod rng;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -27,11 +27,11 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use self::clients::Round;
-pub use self::dice::Dice;
 use self::disk::Disk;
 use self::faults::{Fault, Whom};
 use self::history::History;
 use self::replicas::{Replica, term_with_two_leaders};
+pub use self::rng::SplitMix;
 use crate::health::members::{self, ADDRESSES};
 use crate::lab::{Lab, wait_for, with};
 use crate::soak::number_of;
@@ -94,7 +94,7 @@ fn none_has_died(lab: &mut Lab, fault: Fault) {
     }
 }
 
-fn play(lab: &mut Lab, disks: &mut [Disk], number: usize, fault: Fault, dice: &mut Dice) {
+fn play(lab: &mut Lab, disks: &mut [Disk], number: usize, fault: Fault, rng: &mut SplitMix) {
     for name in clients::profiles(number) {
         let body = json!({ "name": name });
         // An election may leave the outcome of an attempt unknown.
@@ -111,18 +111,18 @@ fn play(lab: &mut Lab, disks: &mut [Disk], number: usize, fault: Fault, dice: &m
     let (history, stop) = (History::new(), AtomicBool::new(false));
     let sockets = lab.nodes.iter().map(|node| node.state_dir.join("unix.socket")).collect();
     let round = Round { number, sockets, history: &history, stop: &stop };
-    let [before, length, after] = [200 + dice.below(500), 1500 + dice.below(1500), 300 + dice.below(700)]
+    let [before, length, after] = [200 + rng.below(500), 1500 + rng.below(1500), 300 + rng.below(700)]
         .map(|milliseconds| Duration::from_millis(milliseconds as u64));
-    let seeds: Vec<u64> = (0..6).map(|_| dice.below(usize::MAX) as u64).collect();
+    let seeds: Vec<u64> = (0..6).map(|_| rng.below(usize::MAX) as u64).collect();
     std::thread::scope(|scope| {
         // Also when something fails: the clients would never end.
         let _stops = StopOnDrop(&stop);
         for (client, seed) in seeds.into_iter().enumerate() {
             let round = &round;
             scope.spawn(move || match client {
-                0 => clients::make_things(round, client, Dice(seed)),
-                1 => clients::apply_plans(round, Dice(seed)),
-                _ => clients::use_registers(round, client, Dice(seed)),
+                0 => clients::make_things(round, client, SplitMix(seed)),
+                1 => clients::apply_plans(round, SplitMix(seed)),
+                _ => clients::use_registers(round, client, SplitMix(seed)),
             });
         }
         std::thread::sleep(before);
@@ -228,10 +228,10 @@ fn seconds() -> u64 {
 fn play_all(lab: &mut Lab, disks: &mut [Disk], first: &[Fault], seconds: u64) {
     let seed = number_of("SEEDBED_CHAOS_SEED").unwrap_or(SEED);
     println!("SEEDBED_CHAOS_SEED={seed}");
-    let (mut dice, end) = (Dice(seed), Instant::now() + Duration::from_secs(seconds));
+    let (mut rng, end) = (SplitMix(seed), Instant::now() + Duration::from_secs(seconds));
     for number in (0_usize..).take_while(|number| *number < first.len() || Instant::now() < end) {
-        let fault = first.get(number).copied().unwrap_or_else(|| Fault::any(&mut dice, lab.nodes.len()));
-        play(lab, disks, number, fault, &mut dice);
+        let fault = first.get(number).copied().unwrap_or_else(|| Fault::any(&mut rng, lab.nodes.len()));
+        play(lab, disks, number, fault, &mut rng);
     }
     for node in &mut lab.nodes {
         node.stop();

@@ -185,7 +185,7 @@ fn told(history: &[Operation], deepest: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::dice::Dice;
+    use super::super::rng::SplitMix;
     use super::*;
 
     fn op(act: Act, called: u64, answered: u64) -> Operation {
@@ -241,11 +241,11 @@ mod tests {
     }
 
     /// A history of a real register: each operation takes effect at one instant of its time.
-    fn of_a_register(dice: &mut Dice, count: usize) -> Vec<Operation> {
+    fn of_a_register(rng: &mut SplitMix, count: usize) -> Vec<Operation> {
         let (mut state, mut now, mut history) = (0, 0, Vec::new());
         for number in 1..=count as u64 {
             now += 10;
-            let act = match dice.below(3) {
+            let act = match rng.below(3) {
                 0 => Act::Read(state),
                 1 => Act::Write(number),
                 _ => Act::Swap { from: state, to: number },
@@ -253,8 +253,8 @@ mod tests {
             if let Act::Write(value) | Act::Swap { to: value, .. } = act {
                 state = value;
             }
-            let operation = op(act, now - dice.below(40).min(now as usize) as u64, now + dice.below(40) as u64);
-            let is_open = dice.below(8) == 0;
+            let operation = op(act, now - rng.below(40).min(now as usize) as u64, now + rng.below(40) as u64);
+            let is_open = rng.below(8) == 0;
             history.push(if is_open { Operation { answered: None, ..operation } } else { operation });
         }
         history
@@ -275,13 +275,13 @@ mod tests {
 
     #[test]
     fn the_search_agrees_with_trying_every_order() {
-        let (mut dice, mut wrong) = (Dice(17), 0);
+        let (mut rng, mut wrong) = (SplitMix(17), 0);
         for _ in 0..3000 {
-            let mut history = of_a_register(&mut dice, 6);
+            let mut history = of_a_register(&mut rng, 6);
             assert_eq!(check(&history), Ok(()), "{history:?}");
             // Something is read that may not have been there.
-            let spoiled = dice.below(history.len());
-            history[spoiled].act = Act::Read(dice.below(7) as u64);
+            let spoiled = rng.below(history.len());
+            history[spoiled].act = Act::Read(rng.below(7) as u64);
             let all: Vec<&Operation> = history.iter().collect();
             let expected = by_force(&all, 0);
             assert_eq!(check(&history).is_ok(), expected, "{history:?}");
@@ -292,7 +292,7 @@ mod tests {
 
     #[test]
     fn thousands_of_operations_take_no_time() {
-        let history = of_a_register(&mut Dice(3), 5000);
+        let history = of_a_register(&mut SplitMix(3), 5000);
         assert_eq!(check(&history), Ok(()));
     }
 }

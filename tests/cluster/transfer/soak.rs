@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use seedbed::model::Object;
 
 use super::{root, stored, with_cluster};
-use crate::chaos::dice::Dice;
+use crate::chaos::rng::SplitMix;
 use crate::lab::{Lab, exists, wait_for};
 
 const NAMES: [&str; 3] = ["c1", "c2", "c3"];
@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(180);
 
 struct Soak<'a> {
     lab: &'a mut Lab,
-    dice: Dice,
+    rng: SplitMix,
     /// What was last written into each instance that nobody has tried to delete since.
     written: BTreeMap<&'static str, String>,
     n_requests: usize,
@@ -37,8 +37,8 @@ fn instances_come_move_and_go_while_members_are_killed() {
     with_cluster(|lab| {
         let (seed, seconds) = (setting("SEEDBED_SOAK_SEED", 1), setting("SEEDBED_SOAK_SECONDS", 10));
         println!("to repeat it: SEEDBED_SOAK_SEED={seed}");
-        let (dice, written) = (Dice(seed), BTreeMap::new());
-        let mut soak = Soak { lab, dice, written, n_requests: 0, n_moves: 0, n_deaths_in_moves: 0 };
+        let (rng, written) = (SplitMix(seed), BTreeMap::new());
+        let mut soak = Soak { lab, rng, written, n_requests: 0, n_moves: 0, n_deaths_in_moves: 0 };
         let end = Instant::now() + Duration::from_secs(seconds);
         while Instant::now() < end || soak.n_moves.min(soak.n_deaths_in_moves) < EVENTS_MIN {
             assert!(Instant::now() < end + PATIENCE, "hardly anything moves");
@@ -54,9 +54,9 @@ fn instances_come_move_and_go_while_members_are_killed() {
 
 impl Soak<'_> {
     fn turn(&mut self) {
-        let (name, target) = (NAMES[self.dice.below(NAMES.len())], format!("node{}", 1 + self.dice.below(3)));
+        let (name, target) = (NAMES[self.rng.below(NAMES.len())], format!("node{}", 1 + self.rng.below(3)));
         let is_there = self.instances().iter().any(|instance| instance.key.name == name);
-        match self.dice.below(8) {
+        match self.rng.below(8) {
             _ if !is_there => {
                 self.ask(&["launch", "busybox", name, "--target", &target], 10);
                 self.write(name);
@@ -80,8 +80,8 @@ impl Soak<'_> {
     /// Whether a command has succeeded. So often in a hundred, a member is killed meanwhile.
     fn ask(&mut self, words: &[&str], deaths: usize) -> bool {
         self.n_requests += 1;
-        let mut command = self.lab.nodes[self.dice.below(3)].spawn(words);
-        if self.dice.below(100) < deaths {
+        let mut command = self.lab.nodes[self.rng.below(3)].spawn(words);
+        if self.rng.below(100) < deaths {
             // The pause counts from the commit, which takes longer on a busy machine.
             let mut is_moving = false;
             wait_for("the commit", PATIENCE, || {
@@ -89,9 +89,9 @@ impl Soak<'_> {
                 is_moving = all.iter().any(Object::is_moving);
                 !all.iter().all(Object::is_converged) || command.try_wait().expect("its status").is_some()
             });
-            std::thread::sleep(Duration::from_millis([0, 0, 10, 30, 100][self.dice.below(5)]));
+            std::thread::sleep(Duration::from_millis([0, 0, 10, 30, 100][self.rng.below(5)]));
             self.n_deaths_in_moves += usize::from(is_moving && self.instances().iter().any(Object::is_moving));
-            let victim = &mut self.lab.nodes[self.dice.below(3)];
+            let victim = &mut self.lab.nodes[self.rng.below(3)];
             println!("{} is killed", victim.name);
             victim.kill9();
             victim.start();

@@ -15,7 +15,7 @@ use super::history::{Act, Operation};
 use super::member::Life;
 use super::network::LATE_MAX;
 use super::world::World;
-use crate::dice::Seeded;
+use crate::rng::Seeded;
 
 /// They share few objects, so that they meet.
 const OBJECTS: u64 = 4;

@@ -11,7 +11,7 @@ use seedbed::kinds::Rng;
 use seedbed::store::BlockingIo;
 
 use super::bugs::Flaw;
-use crate::dice::Seeded;
+use crate::rng::Seeded;
 
 /// How long a healthy disk takes at most, in milliseconds.
 const FAST_MS: u64 = 2;

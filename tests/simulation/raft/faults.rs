@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::member::{cut_power, start, stop};
 use super::world::World;
-use crate::dice::Seeded;
+use crate::rng::Seeded;
 
 /// The longest pause between two faults, in milliseconds.
 const PAUSE_MS_MAX: u64 = 900;

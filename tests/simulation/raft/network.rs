@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::bugs::{self, Flaw};
 use super::world::World;
-use crate::dice::Seeded;
+use crate::rng::Seeded;
 
 /// A transfer that has stood still for so long is given up.
 const TRANSFER_MS_MAX: u64 = 2000;

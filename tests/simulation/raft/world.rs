@@ -14,7 +14,7 @@ use super::history::Operation;
 use super::member::{Life, Member};
 use super::network::Network;
 use super::process::{Outcome, Run, Violation};
-use crate::dice::Seeded;
+use crate::rng::Seeded;
 
 /// One run. There is one thread, so that nobody ever waits for the lock.
 pub struct World {

@@ -3,11 +3,11 @@
 use futures_util::future::join_all;
 use serde_json::Value;
 
-use super::diagnosis::{Diagnosis, Severity};
+use super::diagnosis::{CheckSeverity, Diagnosis};
 use crate::api::maintenance::{RestartStatus, UpgradeStatus};
 use crate::api::{ClusterMember, ClusterTime, paths};
 use crate::cli::input::plural;
-use crate::cli::status_view::{Moment, Notice, Row, Skew, State, StatusView, spoken};
+use crate::cli::status_view::{Moment, Row, Skew, State, StatusNotice, StatusView, spoken};
 use crate::client::{Client, ClientError};
 use crate::model::{Lack, MemberName, Outdated, Phase};
 
@@ -32,7 +32,7 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     let mut all: Vec<Diagnosis> = cluster
         .removal
         .iter()
-        .map(|notice| Severity::Error.of("membership", notice, "seedbed cluster join TOKEN"))
+        .map(|notice| CheckSeverity::Error.of("membership", notice, "seedbed cluster join TOKEN"))
         .collect();
     if cluster.enabled {
         all.extend(client.get::<UpgradeStatus>(paths::UPGRADE).await?.restart.and_then(of_restart));
@@ -46,8 +46,8 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     all.extend(view.notices.iter().filter(|it| !it.is_over(&moment)).map(|it| of_notice(it, &moment)));
     let converged = format!("{} of {} converged", view.converged(), view.rows.len());
     all.push(match view.is_converged() {
-        true => Severity::Ok.of("objects", &converged, ""),
-        false => Severity::Note.of("objects", &converged, "seedbed status --watch"),
+        true => CheckSeverity::Ok.of("objects", &converged, ""),
+        false => CheckSeverity::Note.of("objects", &converged, "seedbed status --watch"),
     });
     Ok(all)
 }
@@ -62,13 +62,15 @@ fn of_outdated(outdated: &Outdated) -> Diagnosis {
             then on the one with the newest log: seedbed cluster recover-from-quorum-loss"
         }
     };
-    Severity::Error.of("quorum", &message, remedy)
+    CheckSeverity::Error.of("quorum", &message, remedy)
 }
 
 fn of_restart(restart: RestartStatus) -> Option<Diagnosis> {
     let (severity, message, remedy) = match restart {
-        RestartStatus::Running(progress) => (Severity::Note, progress, "seedbed cluster upgrade"),
-        RestartStatus::Failed(why) => (Severity::Error, why, "mend that, or give up: seedbed cluster upgrade --cancel"),
+        RestartStatus::Running(progress) => (CheckSeverity::Note, progress, "seedbed cluster upgrade"),
+        RestartStatus::Failed(why) => {
+            (CheckSeverity::Error, why, "mend that, or give up: seedbed cluster upgrade --cancel")
+        }
         RestartStatus::Cancelled | RestartStatus::Done => return None,
     };
     Some(severity.of("rolling restart", &message, remedy))
@@ -88,11 +90,15 @@ fn quorum(answering: usize, voters: usize) -> Diagnosis {
     let spare = answering.saturating_sub(voters / 2 + 1);
     let message = format!("{answering} of {} up, {spare} more may fail", plural(voters, "voter"));
     match spare {
-        1.. => Severity::Ok.of("quorum", &message, ""),
+        1.. => CheckSeverity::Ok.of("quorum", &message, ""),
         0 if answering < voters => {
-            Severity::Warning.of("quorum", &message, "bring the others back: seedbed cluster list")
+            CheckSeverity::Warning.of("quorum", &message, "bring the others back: seedbed cluster list")
         }
-        0 => Severity::Note.of("quorum", &message, "three members survive the loss of one: seedbed cluster add NAME"),
+        0 => CheckSeverity::Note.of(
+            "quorum",
+            &message,
+            "three members survive the loss of one: seedbed cluster add NAME",
+        ),
     }
 }
 
@@ -100,15 +106,16 @@ fn of_member(member: &ClusterMember, view: &StatusView, moment: &Moment) -> Vec<
     let ClusterMember { server_name: name, status, message, conditions, .. } = member;
     if let Some(heard) = view.silent.get(&MemberName(name.clone())) {
         let remedy = remedy_for_silence(name, status);
-        return vec![Severity::Error.of(name, &format!("silent for {}", moment.since(*heard)), &remedy)];
+        return vec![CheckSeverity::Error.of(name, &format!("silent for {}", moment.since(*heard)), &remedy)];
     }
-    let mut all: Vec<_> = conditions.iter().map(|it| Severity::Warning.of(name, &it.message, &it.remedy)).collect();
+    let mut all: Vec<_> =
+        conditions.iter().map(|it| CheckSeverity::Warning.of(name, &it.message, &it.remedy)).collect();
     match status.as_str() {
         "Online" | "Degraded" if !all.is_empty() => {}
-        "Online" => all.push(Severity::Ok.of(name, "online", "")),
-        "Evacuated" => all.push(Severity::Note.of(name, "evacuated", &format!("seedbed cluster restore {name}"))),
-        "Blocked" => all.push(Severity::Error.of(name, message, "seedbed cluster upgrade")),
-        _ => all.push(Severity::Warning.of(name, message, &format!("seedbed cluster show {name}"))),
+        "Online" => all.push(CheckSeverity::Ok.of(name, "online", "")),
+        "Evacuated" => all.push(CheckSeverity::Note.of(name, "evacuated", &format!("seedbed cluster restore {name}"))),
+        "Blocked" => all.push(CheckSeverity::Error.of(name, message, "seedbed cluster upgrade")),
+        _ => all.push(CheckSeverity::Warning.of(name, message, &format!("seedbed cluster show {name}"))),
     }
     all
 }
@@ -119,7 +126,7 @@ async fn space(client: &Client, member: &ClusterMember) -> Vec<Diagnosis> {
         Ok(state) => state,
         Err(error) => {
             let message = format!("the space in its pools is unknown: {error}");
-            return vec![Severity::Warning.of(name, &message, &format!("on {name}: seedbed doctor"))];
+            return vec![CheckSeverity::Warning.of(name, &message, &format!("on {name}: seedbed doctor"))];
         }
     };
     let pools = state["storage_pools"].as_object().into_iter().flatten();
@@ -130,22 +137,22 @@ fn of_pool(pool: &str, member: &str, space: &Value) -> Option<Diagnosis> {
     let share = space["used"].as_u64()?.saturating_mul(100).checked_div(space["total"].as_u64()?)?;
     let remedy = format!("see what it holds: seedbed storage volume list {pool} --filter location={member}");
     let subject = format!("pool {pool} on {member}");
-    (share >= POOL_FULL).then(|| Severity::Warning.of(&subject, &format!("{share} % full"), &remedy))
+    (share >= POOL_FULL).then(|| CheckSeverity::Warning.of(&subject, &format!("{share} % full"), &remedy))
 }
 
 fn of_object(row: &Row) -> Vec<Diagnosis> {
     let (key, details) = (row.key.to_string(), format!("seedbed status {}", row.key));
     if row.phase == Phase::Pending {
-        return vec![Severity::Warning.of(&key, "defined, but not created", &details)];
+        return vec![CheckSeverity::Warning.of(&key, "defined, but not created", &details)];
     }
     let found = row.cells.iter().filter_map(|(member, cell)| {
         let attempts = format!("seedbed logs {member} --grep {key}");
         let (severity, remedy) = match cell.state {
-            State::Stalled => (Severity::Error, attempts.as_str()),
-            State::Drifted => (Severity::Warning, "seedbed drift"),
-            State::Stopped | State::Degraded => (Severity::Warning, details.as_str()),
-            State::Reconciling if !cell.message.is_empty() => (Severity::Warning, attempts.as_str()),
-            State::Ready if !cell.message.is_empty() => (Severity::Note, details.as_str()),
+            State::Stalled => (CheckSeverity::Error, attempts.as_str()),
+            State::Drifted => (CheckSeverity::Warning, "seedbed drift"),
+            State::Stopped | State::Degraded => (CheckSeverity::Warning, details.as_str()),
+            State::Reconciling if !cell.message.is_empty() => (CheckSeverity::Warning, attempts.as_str()),
+            State::Ready if !cell.message.is_empty() => (CheckSeverity::Note, details.as_str()),
             _ => return None,
         };
         let message = if cell.message.is_empty() { cell.state.word() } else { cell.message.as_str() };
@@ -154,10 +161,11 @@ fn of_object(row: &Row) -> Vec<Diagnosis> {
     found.collect()
 }
 
-fn of_notice(notice: &Notice, moment: &Moment) -> Diagnosis {
+fn of_notice(notice: &StatusNotice, moment: &Moment) -> Diagnosis {
     let mut lines = notice.lines(moment);
     let remedy = lines.pop().unwrap_or_default();
-    let severity = if matches!(notice, Notice::Hold { .. }) { Severity::Note } else { Severity::Warning };
+    let severity =
+        if matches!(notice, StatusNotice::Hold { .. }) { CheckSeverity::Note } else { CheckSeverity::Warning };
     severity.of("notice", &lines.join("\n"), remedy.trim())
 }
 

@@ -7,7 +7,7 @@ use crate::cli::screen::Palette;
 /// What a check has found.
 #[derive(Debug, Serialize)]
 pub struct Diagnosis {
-    pub severity: Severity,
+    pub severity: CheckSeverity,
     /// What was checked.
     pub subject: String,
     pub message: String,
@@ -18,7 +18,7 @@ pub struct Diagnosis {
 /// How bad it is, in rising order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Severity {
+pub enum CheckSeverity {
     Ok,
     /// It may be meant so, as a storage driver that is not installed.
     Note,
@@ -27,7 +27,7 @@ pub enum Severity {
     Error,
 }
 
-impl Severity {
+impl CheckSeverity {
     /// A diagnosis of this severity.
     pub fn of(self, subject: &str, message: &str, remedy: &str) -> Diagnosis {
         Diagnosis {

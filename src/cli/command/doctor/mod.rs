@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use self::diagnosis::{Diagnosis, Severity};
-use super::check::{self, Need};
+use self::diagnosis::{CheckSeverity, Diagnosis};
+use super::check::{self, Prerequisite};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::input::plural;
@@ -36,24 +36,24 @@ pub async fn run(session: &Session) -> Result<Exit, Failure> {
         Err(Failure { exit, message, hints, .. }) => {
             all.extend(check::rights(&session.state_dir).iter().filter(|_| is_local).map(of_need));
             let hint = hints.first().filter(|_| exit != Exit::Timeout);
-            all.push(Severity::Error.of("daemon", &message, hint.map_or("journalctl -u seedbed", String::as_str)));
+            all.push(CheckSeverity::Error.of("daemon", &message, hint.map_or("journalctl -u seedbed", String::as_str)));
         }
     }
     // The worst comes last, where it does not scroll away.
     all.sort_by_key(|it| it.severity);
     show(&all, session.screen)?;
-    let count = |severity: Severity| all.iter().filter(|it| it.severity == severity).count();
-    let (errors, warnings) = (count(Severity::Error), count(Severity::Warning));
+    let count = |severity: CheckSeverity| all.iter().filter(|it| it.severity == severity).count();
+    let (errors, warnings) = (count(CheckSeverity::Error), count(CheckSeverity::Warning));
     if !session.screen.format.is_for_programs() {
         session.screen.say(&format!("{}, {}", plural(errors, "error"), plural(warnings, "warning")));
     }
     Ok(if errors + warnings == 0 { Exit::Done } else { Exit::Failed })
 }
 
-fn of_need(need: &Need) -> Diagnosis {
-    let severity = if need.is_vital { Severity::Error } else { Severity::Note };
+fn of_need(need: &Prerequisite) -> Diagnosis {
+    let severity = if need.is_vital { CheckSeverity::Error } else { CheckSeverity::Note };
     match &need.found {
-        Ok(version) => Severity::Ok.of(&need.what, version, ""),
+        Ok(version) => CheckSeverity::Ok.of(&need.what, version, ""),
         // The errors of the host end with their hint; a storage driver only names what it lacks.
         Err(lack) => match lack.split_once("; ") {
             Some((message, hint)) => severity.of(&need.what, message, hint),

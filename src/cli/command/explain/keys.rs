@@ -9,7 +9,7 @@ use crate::kinds::tables::key_table::{self, Edit, KeyInfo, KeyScope};
 use crate::kinds::tables::meaning::{self, Meaning};
 
 /// A key as the user named it. `volume.KEY` of a pool stands for KEY of its volumes.
-pub struct Named {
+pub struct NamedKey {
     entity: &'static str,
     key: String,
     info: &'static KeyInfo,
@@ -21,10 +21,10 @@ pub fn entity(word: &str) -> Option<&'static str> {
 }
 
 /// The keys of this name: `ENTITY.KEY` names one, a bare key may belong to several entities.
-pub fn named(word: &str) -> Vec<Named> {
+pub fn named(word: &str) -> Vec<NamedKey> {
     let of = |entity: &'static str, key: &str| {
         let info = key_table::lookup(entity, key)?;
-        Some(Named { entity, key: key.to_owned(), info })
+        Some(NamedKey { entity, key: key.to_owned(), info })
     };
     let by_entity = word.split_once('.').and_then(|(name, key)| of(entity(name)?, key));
     match by_entity {
@@ -34,7 +34,7 @@ pub fn named(word: &str) -> Vec<Named> {
 }
 
 /// Prints everything about some keys.
-pub fn explain(keys: &[Named], screen: Screen) -> Result<(), Failure> {
+pub fn explain(keys: &[NamedKey], screen: Screen) -> Result<(), Failure> {
     if screen.format == Format::Table {
         return screen.write(&keys.iter().map(|key| block(key, screen)).collect::<Vec<_>>().join("\n"));
     }
@@ -43,8 +43,8 @@ pub fn explain(keys: &[Named], screen: Screen) -> Result<(), Failure> {
 
 /// Prints all keys of an entity.
 pub fn list(entity: &'static str, screen: Screen) -> Result<(), Failure> {
-    let named = |info: &'static KeyInfo| Named { entity, key: info.key.to_owned(), info };
-    let keys: Vec<Named> = key_table::keys_of(entity).map(named).collect();
+    let named = |info: &'static KeyInfo| NamedKey { entity, key: info.key.to_owned(), info };
+    let keys: Vec<NamedKey> = key_table::keys_of(entity).map(named).collect();
     if screen.format != Format::Table {
         return write(&keys, screen);
     }
@@ -71,8 +71,8 @@ fn sentence(info: &KeyInfo) -> String {
     if instead.is_empty() { text.to_owned() } else { format!("{text} Dropped; in its place: {instead}.") }
 }
 
-fn block(key: &Named, screen: Screen) -> String {
-    let Named { entity, key, info } = key;
+fn block(key: &NamedKey, screen: Screen) -> String {
+    let NamedKey { entity, key, info } = key;
     let KeyInfo { entity: of, key: row, form: _, scope, default, dialect, edit, words: _ } = info;
     let mut text = format!("{}\n{}\n\n", screen.data.strong(&format!("{entity}.{key}")), sentence(info));
     let default = if default.is_empty() { "none" } else { default };
@@ -92,9 +92,9 @@ fn block(key: &Named, screen: Screen) -> String {
     text
 }
 
-fn write(keys: &[Named], screen: Screen) -> Result<(), Failure> {
+fn write(keys: &[NamedKey], screen: Screen) -> Result<(), Failure> {
     let mut table = Table::new(["OF", "KEY", "VALUE", "MEMBERS", "DEFAULT", "KNOWN TO", "CHANGES", "MEANING"]);
-    for Named { entity, key, info } in keys {
+    for NamedKey { entity, key, info } in keys {
         let KeyInfo { entity: _, key: _, form: _, scope, default, dialect, edit, words: _ } = info;
         let cells = [
             entity,
@@ -111,8 +111,8 @@ fn write(keys: &[Named], screen: Screen) -> Result<(), Failure> {
     screen.write_table(&table, &keys.iter().map(object).collect())
 }
 
-fn object(named: &Named) -> Value {
-    let Named { entity, key, info } = named;
+fn object(named: &NamedKey) -> Value {
+    let NamedKey { entity, key, info } = named;
     let Meaning { text, instead } = meaning::of(info);
     json!({
         "entity": entity, "key": key, "meaning": text, "value": info.wanted(), "form": info.form.base.name(), "pattern": info.form.pattern(),

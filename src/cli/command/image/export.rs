@@ -23,7 +23,7 @@ const CHUNK_BYTES: usize = 256 << 10;
 
 /// The arguments of `seedbed image export`.
 #[derive(Args, Debug)]
-pub struct ExportArgs {
+pub struct ImageExportArgs {
     /// Its alias, or the first digits of its fingerprint
     #[arg(value_name = "IMAGE")]
     name: String,
@@ -38,7 +38,7 @@ pub struct ExportArgs {
 ///
 /// # Errors
 /// An error of the daemon, a file that cannot be written, or files that are damaged.
-pub async fn run(args: &ExportArgs, session: &Session) -> Result<(), Failure> {
+pub async fn run(args: &ImageExportArgs, session: &Session) -> Result<(), Failure> {
     let image = fingerprint(&args.name, &args.place, session).await?;
     let request = Request::get(path_of(&image, "/export", &args.place)).body(body(bytes::Bytes::new()));
     let request = request.map_err(|cause| Failure::because("ask for the image", &cause))?;

@@ -39,7 +39,7 @@ enum ImageVerb {
     /// Import an image from its file, or from two when its root is in a file of its own
     Import(import::ImportArgs),
     /// Copy an image of a simplestreams server into the cluster
-    Copy(pull::CopyArgs),
+    Copy(pull::ImageCopyArgs),
     /// Replace one by the newest of its server
     Refresh(Named),
     /// List all
@@ -50,7 +50,7 @@ enum ImageVerb {
     /// Show what one is, and which members have it
     Info(Named),
     /// Write the files of one
-    Export(export::ExportArgs),
+    Export(export::ImageExportArgs),
     /// Delete images; instances that were made from them stay
     #[command(visible_alias = "rm")]
     Delete {

@@ -13,7 +13,7 @@ use crate::cli::session::Session;
 
 /// The arguments of `seedbed image copy`.
 #[derive(Args, Debug)]
-pub struct CopyArgs {
+pub struct ImageCopyArgs {
     #[arg(help = "images:ALIAS, ubuntu:ALIAS, ubuntu-daily:ALIAS or https://SERVER/PATH#ALIAS")]
     image: String,
     /// A name for it; may be given several times
@@ -33,7 +33,7 @@ pub struct CopyArgs {
 ///
 /// # Errors
 /// Why the image cannot be had.
-pub async fn copy(args: &CopyArgs, session: &Session) -> Result<(), Failure> {
+pub async fn copy(args: &ImageCopyArgs, session: &Session) -> Result<(), Failure> {
     let mut source = remote_source(&args.image)?;
     if let Some(path) = &args.server_certificate {
         let read = std::fs::read_to_string(path);

@@ -5,7 +5,7 @@ use hyper::Method;
 use serde_json::Value;
 
 use crate::api::paths;
-use crate::cli::command::noun::{self, Place};
+use crate::cli::command::noun::{self, ScopeArgs};
 use crate::cli::failure::Failure;
 use crate::cli::instance::InProject;
 use crate::cli::session::Session;
@@ -33,7 +33,7 @@ pub enum RemoteVerb {
 pub async fn run(verb: &RemoteVerb, session: &Session) -> Result<(), Failure> {
     match verb {
         RemoteVerb::List(place) => {
-            noun::list(&DeclaredImage, &Place { project: place.project.clone(), target: None }, session).await
+            noun::list(&DeclaredImage, &ScopeArgs { project: place.project.clone(), target: None }, session).await
         }
         RemoteVerb::Delete { name, place } => {
             let path = format!("/1.0/{}/{}", DeclaredImage::WORDS.collection, paths::escape(name));

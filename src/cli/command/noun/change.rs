@@ -6,7 +6,7 @@ use hyper::Method;
 use serde_json::{Map, Value};
 
 use super::create::capital;
-use super::{Named, Place, pairs};
+use super::{Named, ScopeArgs, pairs};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::session::{Session, failure};
@@ -22,7 +22,7 @@ pub struct SetArgs {
     pairs: Vec<String>,
     /// The member and the project.
     #[command(flatten)]
-    pub place: Place,
+    pub place: ScopeArgs,
 }
 
 /// The arguments of `get`.
@@ -34,7 +34,7 @@ pub struct KeyArgs {
     key: String,
     /// The member and the project.
     #[command(flatten)]
-    pub place: Place,
+    pub place: ScopeArgs,
 }
 
 /// The arguments of `unset`.
@@ -47,7 +47,7 @@ pub struct KeysArgs {
     keys: Vec<String>,
     /// The member and the project.
     #[command(flatten)]
-    pub place: Place,
+    pub place: ScopeArgs,
 }
 
 /// Fields that the API shows and does not accept.

@@ -5,7 +5,7 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::shape::{driver_field, type_field};
-use super::{Place, has_members, pairs};
+use super::{ScopeArgs, has_members, pairs};
 use crate::cli::failure::Failure;
 use crate::cli::session::Session;
 use crate::kinds::Kind;
@@ -26,7 +26,7 @@ pub struct CreateArgs {
     description: String,
     /// The member and the project.
     #[command(flatten)]
-    pub place: Place,
+    pub place: ScopeArgs,
 }
 
 /// Adapts the arguments to the kind.

@@ -22,7 +22,7 @@ pub use view::{list, show};
 pub enum NounVerb {
     /// List all
     #[command(visible_alias = "ls")]
-    List(#[command(flatten)] Place),
+    List(#[command(flatten)] ScopeArgs),
     /// Show one with all its keys
     Show(Named),
     /// Show the status of one on every member
@@ -45,7 +45,7 @@ const VERBS: [&str; 8] = ["list", "show", "info", "create", "delete", "set", "ge
 
 /// The member and the project of a command.
 #[derive(Args, Debug)]
-pub struct Place {
+pub struct ScopeArgs {
     /// The member whose own keys to show or change
     #[arg(long, value_name = "MEMBER")]
     pub target: Option<String>,
@@ -61,11 +61,11 @@ pub struct Named {
     pub name: String,
     /// The member and the project.
     #[command(flatten)]
-    pub place: Place,
+    pub place: ScopeArgs,
 }
 
 impl NounVerb {
-    fn place(&self) -> &Place {
+    fn place(&self) -> &ScopeArgs {
         match self {
             Self::List(place) => place,
             Self::Show(named) | Self::Info(named) | Self::Delete(named) => &named.place,
@@ -77,7 +77,7 @@ impl NounVerb {
     }
 }
 
-impl Place {
+impl ScopeArgs {
     fn query(&self) -> Vec<String> {
         let part = |key: &str, value: &Option<String>| Some(format!("{key}={}", paths::escape(value.as_ref()?)));
         [part("target", &self.target), part("project", &self.project)].into_iter().flatten().collect()

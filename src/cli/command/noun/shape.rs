@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::cli::screen::Table;
-use crate::kinds::{Column, Form, Kind};
+use crate::kinds::{CellFormat, Column, Kind};
 use crate::model::read_bool;
 
 /// The field that is the second word of `create`: the one that every object must have.
@@ -30,10 +30,10 @@ fn cell(column: &Column, object: &Value) -> String {
     let value = object.pointer(column.pointer).unwrap_or(&Value::Null);
     let text = value.as_str().unwrap_or_default();
     match column.form {
-        Form::Text => text.to_owned(),
-        Form::Capitals => text.to_uppercase(),
-        Form::Count => value.as_array().map_or(0, Vec::len).to_string(),
-        Form::YesNo => {
+        CellFormat::Text => text.to_owned(),
+        CellFormat::Capitals => text.to_uppercase(),
+        CellFormat::Count => value.as_array().map_or(0, Vec::len).to_string(),
+        CellFormat::YesNo => {
             let is_yes = value.as_bool().unwrap_or(read_bool(text) == Some(true));
             if is_yes { "YES" } else { "NO" }.to_owned()
         }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::shape::table;
-use super::{Named, Place};
+use super::{Named, ScopeArgs};
 use crate::cli::command::status;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
@@ -15,7 +15,7 @@ use crate::model::{Key, ProjectName};
 ///
 /// # Errors
 /// An error of the daemon.
-pub async fn list(kind: &dyn Kind, place: &Place, session: &Session) -> Result<(), Failure> {
+pub async fn list(kind: &dyn Kind, place: &ScopeArgs, session: &Session) -> Result<(), Failure> {
     let (objects, _) = session.fetch(&place.recursed(kind)).await?;
     let rows = objects.as_array().map(Vec::as_slice).unwrap_or_default();
     session.screen.write_table(&table(kind, rows), &objects)

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::facts::Facts;
-use super::navigation::{Mode, Navigation, TABS, Tab};
+use super::navigation::{Navigation, TABS, Tab, TabMode};
 use super::page;
 use crate::cli::failure::Failure;
 use crate::cli::screen::{ListOptions, Palette, Table, wrapped};
@@ -50,10 +50,10 @@ impl Frame {
         };
         lines.resize(self.height - 1, String::new());
         lines.push(match (navigation.mode, navigation.filter.as_str()) {
-            (Mode::Filter, filter) => format!("/{filter}█"),
-            (Mode::List, "") => self.palette.dim(&format!("{position}q quit · ? keys")),
-            (Mode::List, filter) => format!("{position}/{filter} · Esc shows all"),
-            (Mode::Details | Mode::Help, _) => self.palette.dim(&format!("{position}Esc back · q quit")),
+            (TabMode::Filter, filter) => format!("/{filter}█"),
+            (TabMode::List, "") => self.palette.dim(&format!("{position}q quit · ? keys")),
+            (TabMode::List, filter) => format!("{position}/{filter} · Esc shows all"),
+            (TabMode::Details | TabMode::Help, _) => self.palette.dim(&format!("{position}Esc back · q quit")),
         });
         lines
     }
@@ -63,7 +63,7 @@ impl Frame {
         let mut lines = self.head(facts, &problems, navigation.tab);
         let rest = Self { height: self.height.saturating_sub(lines.len() + 1), ..self };
         let (body, position) = match (navigation.tab, &facts.instances) {
-            _ if navigation.mode == Mode::Help => rest.text(HELP, navigation),
+            _ if navigation.mode == TabMode::Help => rest.text(HELP, navigation),
             (Tab::Objects, _) => {
                 rest.list(&facts.view.table_in(self.palette, self.width.saturating_sub(2)), facts, navigation)
             }
@@ -104,7 +104,7 @@ impl Frame {
         };
         let names: Vec<&str> = rows.iter().map(|row| table.rows()[*row][0].as_str()).collect();
         let Some(selected) = navigation.select(&names) else { return self.text("There are none.", navigation) };
-        if navigation.mode == Mode::Details {
+        if navigation.mode == TabMode::Details {
             let details = match navigation.tab {
                 Tab::Objects => page::object(&facts.view.rows[rows[selected]], facts, self.palette, self.width),
                 _ => table.with_rows([rows[selected]]).stacked(self.palette, self.width),

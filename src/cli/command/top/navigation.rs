@@ -20,7 +20,7 @@ pub const TABS: [Tab; 4] = [Tab::Objects, Tab::Members, Tab::Instances, Tab::Pro
 
 /// What the screen shows of a tab.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Mode {
+pub enum TabMode {
     #[default]
     List,
     /// The list, while its filter is typed.
@@ -34,7 +34,7 @@ pub enum Mode {
 #[derive(Debug, Default)]
 pub struct Navigation {
     pub tab: Tab,
-    pub mode: Mode,
+    pub mode: TabMode,
     pub filter: String,
     pub has_quit: bool,
     /// The name of the selected row: its number changes as rows are sorted anew.
@@ -49,14 +49,16 @@ impl Navigation {
     /// Acts on a key.
     pub fn press(&mut self, key: KeyPress) {
         match (self.mode, key) {
-            (Mode::Filter, KeyPress::Letter(letter)) => self.filter.push(letter),
-            (Mode::Filter, KeyPress::Backspace) => _ = self.filter.pop(),
+            (TabMode::Filter, KeyPress::Letter(letter)) => self.filter.push(letter),
+            (TabMode::Filter, KeyPress::Backspace) => _ = self.filter.pop(),
             (_, KeyPress::Interrupt | KeyPress::Letter('q')) => self.has_quit = true,
-            (Mode::List | Mode::Filter, KeyPress::Escape) => self.open(self.tab as usize),
-            (Mode::List, KeyPress::Enter) if self.tab != Tab::Problems => self.enter(Mode::Details),
-            (_, KeyPress::Enter | KeyPress::Escape) | (Mode::Help, KeyPress::Letter('?')) => self.enter(Mode::List),
-            (_, KeyPress::Letter('?')) => self.enter(Mode::Help),
-            (_, KeyPress::Letter('/')) if self.tab != Tab::Problems => self.enter(Mode::Filter),
+            (TabMode::List | TabMode::Filter, KeyPress::Escape) => self.open(self.tab as usize),
+            (TabMode::List, KeyPress::Enter) if self.tab != Tab::Problems => self.enter(TabMode::Details),
+            (_, KeyPress::Enter | KeyPress::Escape) | (TabMode::Help, KeyPress::Letter('?')) => {
+                self.enter(TabMode::List)
+            }
+            (_, KeyPress::Letter('?')) => self.enter(TabMode::Help),
+            (_, KeyPress::Letter('/')) if self.tab != Tab::Problems => self.enter(TabMode::Filter),
             (_, KeyPress::Letter(digit @ '1'..='4')) => self.open(digit as usize - '1' as usize),
             (_, KeyPress::Right) => self.open(self.tab as usize + 1),
             (_, KeyPress::Left) => self.open(self.tab as usize + TABS.len() - 1),
@@ -73,11 +75,11 @@ impl Navigation {
     /// The number of the selected one of these rows. Until the user chooses, that is the first, which is the worst.
     pub fn select(&mut self, names: &[&str]) -> Option<usize> {
         let found = names.iter().position(|name| Some(*name) == self.selected.as_deref());
-        if found.is_none() && self.selected.take().is_some() && self.mode == Mode::Details {
-            self.enter(Mode::List);
+        if found.is_none() && self.selected.take().is_some() && self.mode == TabMode::Details {
+            self.enter(TabMode::List);
         }
         let row = found.unwrap_or(0).saturating_add_signed(take(&mut self.moved_rows)).min(names.len().checked_sub(1)?);
-        self.selected = (row > 0 || self.mode == Mode::Details).then(|| names[row].to_owned());
+        self.selected = (row > 0 || self.mode == TabMode::Details).then(|| names[row].to_owned());
         Some(row)
     }
 
@@ -93,12 +95,12 @@ impl Navigation {
         *self = Self { tab: TABS[tab % TABS.len()], has_quit: self.has_quit, ..Self::default() };
     }
 
-    fn enter(&mut self, mode: Mode) {
+    fn enter(&mut self, mode: TabMode) {
         (self.mode, self.first_line) = (mode, 0);
     }
 
     fn step(&mut self, by: isize) {
-        let is_text = self.tab == Tab::Problems || matches!(self.mode, Mode::Details | Mode::Help);
+        let is_text = self.tab == Tab::Problems || matches!(self.mode, TabMode::Details | TabMode::Help);
         let moved = if is_text { &mut self.moved_lines } else { &mut self.moved_rows };
         *moved = moved.saturating_add(by);
     }

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Value, json};
 
-use super::{Named, Place};
+use super::{NamedVolume, VolumeScope};
 use crate::api::paths;
 use crate::cli::failure::Failure;
 use crate::cli::session::Session;
@@ -15,21 +15,21 @@ pub enum CopyVerb {
     /// Keep how one is now
     Snapshot {
         #[command(flatten)]
-        volume: Named,
+        volume: NamedVolume,
         /// The name of the snapshot; snap0, snap1 … without it
         snapshot: Option<String>,
     },
     /// Bring back the files of a snapshot; what was written since is lost
     Restore {
         #[command(flatten)]
-        volume: Named,
+        volume: NamedVolume,
         /// The snapshot
         snapshot: String,
     },
     /// Give one, or a snapshot of it, another name
     Rename {
         #[command(flatten)]
-        volume: Named,
+        volume: NamedVolume,
         /// The new name
         new_name: String,
     },
@@ -60,7 +60,7 @@ pub struct Ends {
     #[arg(long, value_name = "MEMBER")]
     destination_target: Option<String>,
     #[command(flatten)]
-    place: Place,
+    place: VolumeScope,
 }
 
 impl Ends {
@@ -73,9 +73,9 @@ impl Ends {
         Ok(session.fetch(&self.place.with_query(volume, &[])).await?.0.get("location").cloned())
     }
 
-    fn destination(&self) -> Place {
+    fn destination(&self) -> VolumeScope {
         let target = self.destination_target.as_ref().or(self.place.target.as_ref()).cloned();
-        Place { target, project: self.place.project.clone() }
+        VolumeScope { target, project: self.place.project.clone() }
     }
 }
 
@@ -98,7 +98,7 @@ pub async fn run(verb: &CopyVerb, session: &Session) -> Result<(), Failure> {
 /// The method, path and body of the request, and what is said when it is done.
 fn request(verb: &CopyVerb) -> (Method, String, Value, String) {
     match verb {
-        CopyVerb::Snapshot { volume: Named { pool, name, place }, snapshot } => {
+        CopyVerb::Snapshot { volume: NamedVolume { pool, name, place }, snapshot } => {
             let path = place.with_query(format!("{}/snapshots", paths::volume(pool, name)), &[]);
             (Method::POST, path, json!({ "name": snapshot }), format!("{name} has a new snapshot"))
         }

@@ -9,7 +9,7 @@ use crate::cli::screen::palette::unpainted;
 use crate::cli::screen::table::Table;
 
 /// A condition on a row.
-pub enum Filter {
+pub enum RowFilter {
     /// Some cell contains this text.
     Contains(String),
     /// A line of the cell matches the pattern, or none does.
@@ -18,7 +18,7 @@ pub enum Filter {
     Compares { column: usize, bound: SortKey, is_wanted: fn(Ordering) -> bool },
 }
 
-impl Filter {
+impl RowFilter {
     /// Reads a filter for a table.
     ///
     /// # Errors

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Map, Value};
 
-use self::filter::Filter;
+use self::filter::RowFilter;
 use self::order::SortKey;
 use super::palette::unpainted;
 use super::table::Table;
@@ -67,7 +67,7 @@ impl ListOptions {
     /// # Errors
     /// A column that the table does not have.
     pub fn rows(&self, table: &Table) -> Result<Vec<usize>, String> {
-        let filters = self.filters.iter().map(|text| Filter::parse(text, table)).collect::<Result<Vec<_>, _>>()?;
+        let filters = self.filters.iter().map(|text| RowFilter::parse(text, table)).collect::<Result<Vec<_>, _>>()?;
         let all = table.rows();
         let mut rows: Vec<usize> =
             (0..all.len()).filter(|row| filters.iter().all(|filter| filter.matches(&all[*row]))).collect();

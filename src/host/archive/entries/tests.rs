@@ -5,7 +5,7 @@ use std::io::{Seek, Write};
 use tar::{Builder, EntryType};
 
 use super::*;
-use crate::host::archive::{Form, form, read_metadata};
+use crate::host::archive::{FileFormat, form, read_metadata};
 
 const METADATA: &str = "architecture: x86_64\n";
 
@@ -32,7 +32,7 @@ fn archive(kind: EntryType, path: &str, link: &str, holds: &[u8]) -> Vec<u8> {
     bytes
 }
 
-fn entries(bytes: &[u8]) -> Result<Vec<Entry>, ArchiveError> {
+fn entries(bytes: &[u8]) -> Result<Vec<ArchiveEntry>, ArchiveError> {
     let mut archive = Entries::new(bytes);
     let mut found = Vec::new();
     while let Some(entry) = archive.next_entry()? {
@@ -92,8 +92,8 @@ fn every_compression_is_told_by_its_first_bytes_and_read() {
         assert_eq!((last.path.as_path(), text.as_str()), (Path::new("rootfs/last"), "last"), "{name}");
         assert!(archive.next_entry().expect("the end").is_none(), "{name}");
     }
-    assert_eq!(form(&mut &b"hsqs"[..]).expect("readable"), Some(Form::Squashfs));
-    assert!(Form::Squashfs.entries(tempfile::tempfile().expect("a file")).is_err());
+    assert_eq!(form(&mut &b"hsqs"[..]).expect("readable"), Some(FileFormat::Squashfs));
+    assert!(FileFormat::Squashfs.entries(tempfile::tempfile().expect("a file")).is_err());
     assert_eq!(form(&mut &b"MZ"[..]).expect("readable"), None);
 }
 

@@ -16,7 +16,7 @@ pub struct Surroundings {
     /// Whether the kernel translates the owners of its files. They are those of the machine otherwise.
     pub is_translated: bool,
     /// What each disk device shows, by the device's name.
-    pub disks: Vec<(String, Source)>,
+    pub disks: Vec<(String, MountSource)>,
     /// Its limits.
     pub limits: Vec<Setting>,
     /// Whether the machine has AppArmor, and the program that loads its rules.
@@ -27,7 +27,7 @@ pub struct Surroundings {
 
 /// What a disk device shows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Source {
+pub struct MountSource {
     /// Where the engine finds it, and the container's users can pass.
     pub path: PathBuf,
     /// Its device and inode when it was checked. The path may lead elsewhere by the time it is mounted.
@@ -146,7 +146,7 @@ pub fn inner_path<'a>(name: &str, disk: &'a Disk) -> Result<&'a Path, HostError>
     Ok(inner)
 }
 
-fn disk_entry(name: &str, disk: &Disk, source: &Source) -> Result<String, HostError> {
+fn disk_entry(name: &str, disk: &Disk, source: &MountSource) -> Result<String, HostError> {
     let inner = inner_path(name, disk)?;
     let mut options = vec!["bind", if source.is_file { "create=file" } else { "create=dir" }];
     options.extend(disk.read_only.then_some("ro"));

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::cgroups::Cgroups;
-use crate::host::linux::{Command, Runner, SEARCH_PATH};
+use crate::host::linux::{Runner, SEARCH_PATH, ToolCommand};
 use crate::host::{Engine, HostError, IdRange};
 
 /// The numbers that containers may have where the machine gives root none: those of LXD.
@@ -15,7 +15,7 @@ const V2_ONLY: u32 = 7;
 /// What runs containers here.
 pub async fn engine(runner: &dyn Runner, cgroups: &Cgroups) -> Engine {
     let ids = Some(machine_ids());
-    match runner.run(Command::new("lxc-start", ["--version"])).await {
+    match runner.run(ToolCommand::new("lxc-start", ["--version"])).await {
         Err(HostError { cause, hint, .. }) => {
             let missing: Vec<String> = [Some(cause), hint].into_iter().flatten().collect();
             Engine { version: String::new(), missing: Some(missing.join("; ")), ids }

@@ -10,7 +10,7 @@ use super::cgroups::Cgroups;
 use super::record::{Folder, Running};
 use crate::host::HostError;
 use crate::host::linux::process::numbered;
-use crate::host::linux::{Command, Runner};
+use crate::host::linux::{Runner, ToolCommand};
 
 /// liblxc has `newuidmap` write down the numbers of a container's users where it finds it, and that refuses what subuid(5) does
 /// not give to root. Without it the kernel takes them from root directly.
@@ -24,7 +24,7 @@ const STEP: Duration = Duration::from_millis(5);
 pub async fn start(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<Running, HostError> {
     let home = folder.home.to_string_lossy();
     let command =
-        Command::new("lxc-start", ["-P", &*home, "-n", &folder.name, "-d"]).finding_others_in(WITHOUT_NEWUIDMAP);
+        ToolCommand::new("lxc-start", ["-P", &*home, "-n", &folder.name, "-d"]).finding_others_in(WITHOUT_NEWUIDMAP);
     let output = runner.run(command).await?;
     // It may be another start that has succeeded, or still goes on: that of a daemon that was killed.
     if let Some(running) = settle(folder).await? {
@@ -90,7 +90,7 @@ async fn ended(running: Running) {
 /// Lets the programs of a container stand still, or go on.
 pub async fn freeze(runner: &dyn Runner, folder: &Folder, still: bool, doing: &str) -> Result<(), HostError> {
     let program = if still { "lxc-freeze" } else { "lxc-unfreeze" };
-    let command = Command::new(program, ["-P", &*folder.home.to_string_lossy(), "-n", &folder.name]);
+    let command = ToolCommand::new(program, ["-P", &*folder.home.to_string_lossy(), "-n", &folder.name]);
     runner.run(command).await?.checked(doing).map(|_| ())
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use rustix::fs::{CWD, Mode, OFlags, ResolveFlags, openat2};
 use tokio::time::sleep;
 
-use super::config::{self, HOOK, SECCOMP, SECCOMP_FILE, Source, Surroundings};
+use super::config::{self, HOOK, MountSource, SECCOMP, SECCOMP_FILE, Surroundings};
 use super::engine::{self, has_apparmor, has_seccomp};
 use super::record::{self, Folder, Running};
 use super::{LinuxContainers, user_of};
@@ -37,7 +37,7 @@ impl LinuxContainers {
         let is_translated = self.give(&ask.root, ask, doing).await?;
         let mut started = ask.clone();
         started.devices.retain(|_, device| device.is_of_engine());
-        let mut disks: Vec<(String, &Disk, Source)> = Vec::new();
+        let mut disks: Vec<(String, &Disk, MountSource)> = Vec::new();
         for (name, device) in Device::in_order(&ask.devices) {
             if let Device::Disk(disk) = device
                 && let Some(source) = self.source(disk, ask, doing).await?
@@ -121,7 +121,7 @@ impl LinuxContainers {
         disk: &Disk,
         ask: &ContainerAsk,
         doing: &str,
-    ) -> Result<Option<Source>, HostError> {
+    ) -> Result<Option<MountSource>, HostError> {
         let (path, is_translated): (PathBuf, bool) = match &disk.source {
             DiskSource::Volume(id) => match self.give(id, ask, doing).await {
                 Err(error) if error.reason == "VolumeMissing" && !disk.required => return Ok(None),
@@ -132,9 +132,12 @@ impl LinuxContainers {
         let refuses_links = matches!(disk.source, DiskSource::Path { refuses_links: true, .. });
         let found = if refuses_links { metadata_without_links(&path) } else { std::fs::metadata(&path) };
         match found {
-            Ok(found) => {
-                Ok(Some(Source { identity: (found.dev(), found.ino()), is_file: !found.is_dir(), path, is_translated }))
-            }
+            Ok(found) => Ok(Some(MountSource {
+                identity: (found.dev(), found.ino()),
+                is_file: !found.is_dir(),
+                path,
+                is_translated,
+            })),
             Err(cause) if refuses_links && cause.raw_os_error() == Some(libc::ELOOP) => {
                 let cause = format!("`{}` has a symbolic link, which its project may not follow", path.display());
                 Err(HostError::lasting(doing, "SourceRefused", cause).hinting("name the path that it leads to"))
@@ -175,9 +178,9 @@ const STAGES: [&str; 4] = ["/mnt", "/srv", "/media", "/opt"];
 /// Writes down for the engine's hook what disk devices show, and returns where the container finds it.
 fn stage(
     folder: &Folder,
-    disks: Vec<(String, &Disk, Source)>,
+    disks: Vec<(String, &Disk, MountSource)>,
     doing: &str,
-) -> Result<Vec<(String, Source)>, HostError> {
+) -> Result<Vec<(String, MountSource)>, HostError> {
     let (sources, places, link) = (folder.path("sources"), folder.path("disks"), folder.path("stage"));
     must_hold_none(&places)?;
     for left in [&sources, &places] {
@@ -208,7 +211,7 @@ fn stage(
             true => std::fs::File::create(places.join(&number)).map(drop).doing("make", &places)?,
             false => make_directory(&places.join(&number))?,
         }
-        staged.push((name, Source { path: Path::new(stage).join(number), ..source }));
+        staged.push((name, MountSource { path: Path::new(stage).join(number), ..source }));
     }
     Ok(staged)
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::entry::Entry;
+use super::entry::KernelFile;
 use crate::host::hardware::{
     Card, Cards, DrmDevice, Gpu, NetworkCard, NetworkPort, NvidiaDevice, PciDevice, VirtualFunctions,
 };
@@ -18,7 +18,7 @@ const ETHERNET: u64 = 1;
 const INFINIBAND: u64 = 32;
 
 /// The network cards of the machine.
-pub fn network_cards(top: &Entry) -> Cards<NetworkCard> {
+pub fn network_cards(top: &KernelFile) -> Cards<NetworkCard> {
     let devices = top.at("sys/class/net").entries();
     cards(top, devices.iter().map(|(_, interface)| interface), NETWORK, |device| {
         let ports = device.at("net").entries();
@@ -30,7 +30,7 @@ pub fn network_cards(top: &Entry) -> Cards<NetworkCard> {
 }
 
 /// The graphics cards of the machine.
-pub fn graphics_cards(top: &Entry) -> Cards<Gpu> {
+pub fn graphics_cards(top: &KernelFile) -> Cards<Gpu> {
     let devices = top.at("sys/class/drm").numbered("card");
     cards(top, devices.iter().map(|(_, card)| card), DISPLAY, |device| Gpu {
         drm: drm_device(&device.at("drm")),
@@ -41,12 +41,12 @@ pub fn graphics_cards(top: &Entry) -> Cards<Gpu> {
 /// The cards behind these interfaces and those of a class on the PCI bus, each once. Virtual functions are listed with
 /// their cards.
 fn cards<'a, T>(
-    top: &Entry,
-    interfaces: impl Iterator<Item = &'a Entry>,
+    top: &KernelFile,
+    interfaces: impl Iterator<Item = &'a KernelFile>,
     class: &str,
-    details: impl Fn(&Entry) -> T,
+    details: impl Fn(&KernelFile) -> T,
 ) -> Cards<T> {
-    let mut devices: BTreeMap<String, Entry> = BTreeMap::new();
+    let mut devices: BTreeMap<String, KernelFile> = BTreeMap::new();
     for device in interfaces.filter_map(|interface| interface.target("device")) {
         let address = pci_address(&device);
         let key = if address.is_empty() { device.path().display().to_string() } else { address };
@@ -80,13 +80,13 @@ fn cards<'a, T>(
     Cards { cards, total }
 }
 
-fn virtual_functions<T>(device: &Entry) -> Option<VirtualFunctions<T>> {
+fn virtual_functions<T>(device: &KernelFile) -> Option<VirtualFunctions<T>> {
     let (current_vfs, maximum_vfs) = (device.number("sriov_numvfs")?, device.number("sriov_totalvfs")?);
     Some(VirtualFunctions { current_vfs, maximum_vfs, vfs: Vec::new() })
 }
 
 /// `names` is the content of `pci.ids`.
-fn pci_device(top: &Entry, device: &Entry, names: &str) -> PciDevice {
+fn pci_device(top: &KernelFile, device: &KernelFile, names: &str) -> PciDevice {
     let id = |name: &str| device.text(name).trim_start_matches("0x").to_owned();
     let (vendor_id, product_id) = (id("vendor"), id("device"));
     let (vendor, product) = names_of(names, &vendor_id, &product_id);
@@ -120,8 +120,8 @@ fn names_of(names: &str, vendor_id: &str, product_id: &str) -> (String, String) 
 }
 
 /// The PCI address of a device. A virtio device has that of the device above it. Empty for devices on other buses.
-pub fn pci_address(device: &Entry) -> String {
-    let is_on = |device: &Entry, bus: &str| device.target_name("subsystem") == bus;
+pub fn pci_address(device: &KernelFile) -> String {
+    let is_on = |device: &KernelFile, bus: &str| device.target_name("subsystem") == bus;
     let device = match device.above().next().filter(|_| is_on(device, "virtio")) {
         Some(above) => above,
         None => device.clone(),
@@ -130,12 +130,13 @@ pub fn pci_address(device: &Entry) -> String {
 }
 
 /// The address of a USB device or of a part of one; empty for others.
-pub fn usb_address(device: &Entry) -> String {
-    let address = |entry: Entry| Some(format!("{}:{}", entry.number::<u64>("busnum")?, entry.number::<u64>("devnum")?));
+pub fn usb_address(device: &KernelFile) -> String {
+    let address =
+        |entry: KernelFile| Some(format!("{}:{}", entry.number::<u64>("busnum")?, entry.number::<u64>("devnum")?));
     std::iter::once(device.clone()).chain(device.above()).find_map(address).unwrap_or_default()
 }
 
-fn network_port(name: &str, port: &Entry) -> NetworkPort {
+fn network_port(name: &str, port: &KernelFile) -> NetworkPort {
     let protocol = match port.index("type") {
         ETHERNET => "ethernet",
         INFINIBAND => "infiniband",
@@ -154,14 +155,14 @@ fn network_port(name: &str, port: &Entry) -> NetworkPort {
     }
 }
 
-fn drm_device(drm: &Entry) -> Option<DrmDevice> {
+fn drm_device(drm: &KernelFile) -> Option<DrmDevice> {
     let (id, card) = drm.numbered("card").into_iter().next()?;
     let render = drm.numbered("renderD").into_iter().next().map(|(_, render)| render);
     Some(DrmDevice {
         id,
         card_name: card.name(),
         card_device: card.text("dev"),
-        render_name: render.as_ref().map(Entry::name).unwrap_or_default(),
+        render_name: render.as_ref().map(KernelFile::name).unwrap_or_default(),
         render_device: render.as_ref().map(|render| render.text("dev")).unwrap_or_default(),
     })
 }

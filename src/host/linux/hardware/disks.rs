@@ -1,15 +1,15 @@
 //! Reads disks from `/sys/class/block`, and what udev knows of them.
 
 use super::cards::{pci_address, usb_address};
-use super::entry::Entry;
-use crate::host::hardware::{Disk, Disks, Partition};
+use super::entry::KernelFile;
+use crate::host::hardware::{Disks, Partition, PhysicalDisk};
 
 /// The kernel counts the sizes of all disks in sectors of this size.
 const SECTOR_BYTES: u64 = 512;
 
 /// The disks of the machine.
-pub fn disks(top: &Entry) -> Disks {
-    let disks: Vec<Disk> =
+pub fn disks(top: &KernelFile) -> Disks {
+    let disks: Vec<PhysicalDisk> =
         top.at("sys/class/block").entries().iter().filter_map(|(name, block)| disk(top, name, block)).collect();
     let partitions: usize = disks.iter().map(|disk| disk.partitions.len()).sum();
     let total = (disks.len() + partitions) as u64;
@@ -18,7 +18,7 @@ pub fn disks(top: &Entry) -> Disks {
 
 /// `None` for partitions, and for what is no disk of this machine: loop devices, paths of multipath devices, and images
 /// in a Ceph cluster.
-fn disk(top: &Entry, name: &str, block: &Entry) -> Option<Disk> {
+fn disk(top: &KernelFile, name: &str, block: &KernelFile) -> Option<PhysicalDisk> {
     let device = block.target("device")?;
     let (number, bus) = (block.text("dev"), device.target_name("subsystem"));
     if number.is_empty() || bus == "rbd" {
@@ -34,7 +34,7 @@ fn disk(top: &Entry, name: &str, block: &Entry) -> Option<Disk> {
     };
     let known = |key: &str| udev.get(key).to_owned();
     let entries = block.entries();
-    Some(Disk {
+    Some(PhysicalDisk {
         id: name.to_owned(),
         model: first([device.text("model"), known("ID_MODEL")]),
         kind: kind.to_owned(),
@@ -62,7 +62,7 @@ fn first<const COUNT: usize>(texts: [String; COUNT]) -> String {
 }
 
 /// `None` for what is no partition.
-fn partition(name: &str, block: &Entry) -> Option<Partition> {
+fn partition(name: &str, block: &KernelFile) -> Option<Partition> {
     let partition = block.number("partition")?;
     Some(Partition {
         id: name.to_owned(),
@@ -73,13 +73,13 @@ fn partition(name: &str, block: &Entry) -> Option<Partition> {
     })
 }
 
-fn size(block: &Entry) -> u64 {
+fn size(block: &KernelFile) -> u64 {
     block.index("size") * SECTOR_BYTES
 }
 
 /// The name of a link in this directory that leads to a disk; empty when there is none.
-fn link_to(dir: &Entry, disk: &str) -> String {
-    let is_it = |(name, _): &(String, Entry)| dir.target_name(name) == disk;
+fn link_to(dir: &KernelFile, disk: &str) -> String {
+    let is_it = |(name, _): &(String, KernelFile)| dir.target_name(name) == disk;
     dir.entries().into_iter().find(is_it).map(|(name, _)| name).unwrap_or_default()
 }
 

@@ -7,9 +7,9 @@ use std::str::FromStr;
 
 /// A file or a directory below `/proc`, `/sys` or `/run`.
 #[derive(Clone, Debug)]
-pub struct Entry(PathBuf);
+pub struct KernelFile(PathBuf);
 
-impl Entry {
+impl KernelFile {
     /// The top of the tree: `/`, or the directory of a test.
     pub fn top(path: impl Into<PathBuf>) -> Self {
         Self(path.into())

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::entry::Entry;
+use super::entry::KernelFile;
 use crate::host::hardware::{MemoryNode, MemoryResources, SystemLoad};
 
 /// The memory of the machine.
-pub fn memory(top: &Entry) -> MemoryResources {
+pub fn memory(top: &KernelFile) -> MemoryResources {
     let info = MemoryInfo::read(top, "proc/meminfo");
     let system = top.at("sys/devices/system");
     let block_size = u64::from_str_radix(&system.text("memory/block_size_bytes"), 16).unwrap_or_default();
@@ -34,7 +34,7 @@ pub fn memory(top: &Entry) -> MemoryResources {
 }
 
 /// The load of the machine.
-pub fn load(top: &Entry) -> SystemLoad {
+pub fn load(top: &KernelFile) -> SystemLoad {
     let info = MemoryInfo::read(top, "proc/meminfo");
     let averages = top.text("proc/loadavg");
     let fields: Vec<&str> = averages.split(' ').collect();
@@ -54,7 +54,7 @@ pub fn load(top: &Entry) -> SystemLoad {
 }
 
 /// The memory that is built in, in bytes: `MemTotal` leaves out what the kernel has taken for itself at the start.
-fn installed(dir: &Entry, block_size: u64) -> Option<u64> {
+fn installed(dir: &KernelFile, block_size: u64) -> Option<u64> {
     let blocks = dir.numbered("memory").iter().filter(|(_, block)| block.is_set("online")).count() as u64;
     Some(blocks * block_size).filter(|bytes| *bytes > 0)
 }
@@ -63,7 +63,7 @@ fn installed(dir: &Entry, block_size: u64) -> Option<u64> {
 struct MemoryInfo(BTreeMap<String, u64>);
 
 impl MemoryInfo {
-    fn read(dir: &Entry, name: &str) -> Self {
+    fn read(dir: &KernelFile, name: &str) -> Self {
         let line = |line: &str| {
             let (key, value) = line.split_once(':')?;
             // Those of NUMA nodes begin with `Node 0`.

@@ -19,11 +19,11 @@ use super::Runner;
 use crate::host::hardware::{Hardware, Resources, SystemLoad, SystemType};
 use crate::host::{HostError, HostFuture};
 use crate::model::DiskSpace;
-use entry::Entry;
+use entry::KernelFile;
 
 /// The hardware of this machine.
 pub struct LinuxHardware {
-    top: Entry,
+    top: KernelFile,
     runner: Arc<dyn Runner>,
     /// It does not change while the daemon runs.
     system_type: OnceCell<SystemType>,
@@ -32,11 +32,14 @@ pub struct LinuxHardware {
 impl LinuxHardware {
     /// The hardware that is described below this directory: `/`.
     pub fn new(top: impl Into<PathBuf>, runner: Arc<dyn Runner>) -> Self {
-        Self { top: Entry::top(top), runner, system_type: OnceCell::new() }
+        Self { top: KernelFile::top(top), runner, system_type: OnceCell::new() }
     }
 
     /// Reads many small files on a thread that may wait for them.
-    async fn read<T: Send + 'static>(&self, read: impl FnOnce(&Entry) -> T + Send + 'static) -> Result<T, HostError> {
+    async fn read<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&KernelFile) -> T + Send + 'static,
+    ) -> Result<T, HostError> {
         const DOING: &str = "read the resources of the machine";
         if !self.top.has("proc/meminfo") {
             return Err(HostError::lasting(DOING, "Missing", "`/proc` is not mounted"));

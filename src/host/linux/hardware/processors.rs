@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::entry::Entry;
+use super::entry::KernelFile;
 use crate::host::hardware::{Core, CpuCache, CpuSocket, Processors, Thread};
 
 /// The processors of the machine.
-pub fn processors(top: &Entry) -> Processors {
+pub fn processors(top: &KernelFile) -> Processors {
     let all = top.at("sys/devices/system/cpu");
     let isolated = numbers(&all.text("isolated"));
     let info = top.text("proc/cpuinfo");
@@ -39,7 +39,7 @@ pub fn processors(top: &Entry) -> Processors {
 }
 
 /// A socket without its cores. `id` is the first CPU in it.
-fn socket(number: u64, id: u64, cpu: &Entry, info: &str) -> CpuSocket {
+fn socket(number: u64, id: u64, cpu: &KernelFile, info: &str) -> CpuSocket {
     let about = about(info, id);
     let field = |names: &[&str]| {
         let found = names.iter().find_map(|name| about.iter().find(|(key, _)| key == name));
@@ -69,7 +69,7 @@ fn pair(line: &str) -> Option<(&str, &str)> {
     Some((key.trim(), value.trim()))
 }
 
-fn cache_of(cache: &Entry) -> Option<CpuCache> {
+fn cache_of(cache: &KernelFile) -> Option<CpuCache> {
     let size = cache.text("size");
     let kib = size.strip_suffix('K').and_then(|number| number.parse::<u64>().ok());
     let size = kib.map(|kib| kib << 10).or_else(|| size.parse().ok()).unwrap_or_default();
@@ -77,7 +77,7 @@ fn cache_of(cache: &Entry) -> Option<CpuCache> {
 }
 
 /// The first of these frequencies that is known, in MHz. The kernel has kHz.
-fn megahertz(cpu: &Entry, names: &[&str]) -> Option<u64> {
+fn megahertz(cpu: &KernelFile, names: &[&str]) -> Option<u64> {
     names.iter().find_map(|name| cpu.number::<u64>(&format!("cpufreq/{name}"))).map(|kilohertz| kilohertz / 1000)
 }
 

@@ -1,8 +1,8 @@
 //! Reads what the firmware tells of the machine (DMI), and asks systemd whether it is a real one.
 
-use super::entry::Entry;
+use super::entry::KernelFile;
 use crate::host::hardware::{Chassis, Firmware, Motherboard, SystemResources, SystemType};
-use crate::host::linux::{Command, Runner};
+use crate::host::linux::{Runner, ToolCommand};
 
 /// The types of cases, from 1 on (SMBIOS specification 3.6, section 7.4.1).
 const CHASSIS: [&str; 36] = [
@@ -45,7 +45,7 @@ const CHASSIS: [&str; 36] = [
 ];
 
 /// The machine as a product. Some numbers are only told to root.
-pub fn system(top: &Entry, kind: SystemType) -> SystemResources {
+pub fn system(top: &KernelFile, kind: SystemType) -> SystemResources {
     let dmi = top.at("sys/class/dmi/id");
     let chassis = dmi.number::<usize>("chassis_type").and_then(|number| CHASSIS.get(number.checked_sub(1)?));
     SystemResources {
@@ -80,7 +80,7 @@ pub fn system(top: &Entry, kind: SystemType) -> SystemResources {
 /// Whether this is a real machine.
 pub async fn system_type(runner: &dyn Runner) -> SystemType {
     for (option, kind) in [("--container", SystemType::Container), ("--vm", SystemType::VirtualMachine)] {
-        match runner.run(Command::new("systemd-detect-virt", ["--quiet", option])).await {
+        match runner.run(ToolCommand::new("systemd-detect-virt", ["--quiet", option])).await {
             Ok(output) if output.is_good() => return kind,
             Ok(_) => {}
             Err(error) => {

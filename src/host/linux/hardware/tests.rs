@@ -12,7 +12,7 @@ use super::*;
 use crate::host::linux::{Recorded, Tools};
 
 /// A machine with these files and links. The links lead to paths of the same tree.
-fn machine(files: &[(&str, &str)], links: &[(&str, &str)]) -> (TempDir, Entry) {
+fn machine(files: &[(&str, &str)], links: &[(&str, &str)]) -> (TempDir, KernelFile) {
     let dir = tempfile::tempdir().expect("a directory");
     let place = |path: &str| {
         let path = dir.path().join(path);
@@ -29,7 +29,7 @@ fn machine(files: &[(&str, &str)], links: &[(&str, &str)]) -> (TempDir, Entry) {
         }
         symlink(target, place(path)).expect("a link");
     }
-    let top = Entry::top(dir.path());
+    let top = KernelFile::top(dir.path());
     (dir, top)
 }
 
@@ -123,7 +123,7 @@ fn memory_is_told_in_all_and_by_node() {
 }
 
 /// A machine with a network card, one of its virtual functions, a graphics card and a network card on the USB bus.
-fn machine_with_cards() -> (TempDir, Entry) {
+fn machine_with_cards() -> (TempDir, KernelFile) {
     let names =
         "# names\n8086  Intel Corporation\n\t10fb  82599ES\n\t\t8086 0003  X520\n\t5916  HD Graphics 620\n8087  Other";
     machine(

@@ -20,7 +20,7 @@ use crate::host::{
 };
 use upload::Upload;
 
-pub use tree::{Tree, below, is_usual_device};
+pub use tree::{TreeWriter, below, is_usual_device};
 pub use unpack::{Unpack, belongs, unpack};
 
 /// What is known of an image's files. It is written last: what has none was not taken in to its end.

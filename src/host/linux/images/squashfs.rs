@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::tree::{is_usual_device, refusal, refuse_device};
 use crate::host::archive::{ArchiveError, shown};
 use crate::host::linux::background::in_background;
-use crate::host::linux::{Command, Doing, Runner};
+use crate::host::linux::{Doing, Runner, ToolCommand};
 use crate::host::{HostError, StepContext};
 
 /// The name that `unsquashfs` gives the root in its lists.
@@ -18,13 +18,13 @@ const PATIENCE: Duration = Duration::from_secs(3600);
 /// Unpacks a file system into a directory that is there and empty.
 pub async fn unpack(runner: &dyn Runner, archive: &Path, into: &Path, bytes_max: u64) -> Result<(), HostError> {
     let archive = archive.to_string_lossy();
-    let list = Command::new("unsquashfs", ["-lln", &*archive]).within(PATIENCE);
+    let list = ToolCommand::new("unsquashfs", ["-lln", &*archive]).within(PATIENCE);
     let listed = runner.run(list).await?.checked("list the files of the image")?;
     look_through(&listed, bytes_max)?;
     // Its queues take a quarter of the machine's memory otherwise.
     let args =
         ["-quiet", "-no-progress", "-force", "-da", "32", "-fr", "32", "-dest", &*into.to_string_lossy(), &*archive];
-    let unpacked = runner.run(Command::new("unsquashfs", args).within(PATIENCE)).await?;
+    let unpacked = runner.run(ToolCommand::new("unsquashfs", args).within(PATIENCE)).await?;
     unpacked.checked("unpack the image")?;
     let into = into.to_owned();
     in_background(&StepContext::detached(), "removing devices", move |_| remove_devices(&into)).await

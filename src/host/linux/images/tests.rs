@@ -264,7 +264,7 @@ async fn a_squashfs_root_is_unpacked_without_its_devices() {
         let _earlier = std::fs::remove_file(&packed);
         let (source, packed) = (source.to_string_lossy(), packed.to_string_lossy());
         let args = [&*source, &*packed, "-quiet", "-no-progress", "-comp", "gzip", "-p", pseudo];
-        let command = crate::host::linux::Command::new("mksquashfs", args);
+        let command = crate::host::linux::ToolCommand::new("mksquashfs", args);
         Tools.run(command).await.expect("it runs").checked("pack it").expect("packed");
         std::fs::read(&*packed).expect("packed")
     };

@@ -14,8 +14,8 @@ use rustix::fs::{
 use rustix::io::Errno;
 
 use crate::host::HostError;
-use crate::host::archive::{ArchiveError, Entry, EntryKind, shown};
-use crate::host::linux::background::Task;
+use crate::host::archive::{ArchiveEntry, ArchiveError, EntryKind, shown};
+use crate::host::linux::background::TaskContext;
 use crate::host::linux::{Doing, io_failure};
 
 const DOING: &str = "unpack the image";
@@ -26,18 +26,18 @@ const ENTRY_BYTES: u64 = 4096;
 const REMEMBERED_BYTES_MAX: usize = 256 << 20;
 
 /// A tree that is being written.
-pub struct Tree {
+pub struct TreeWriter {
     root: OwnedFd,
     /// The directory that was written to last: most entries follow their neighbours.
     last: Option<(PathBuf, OwnedFd)>,
     /// Directories get their attributes at the end: what is put into one changes its time.
-    directories: Vec<Entry>,
+    directories: Vec<ArchiveEntry>,
     remembered_bytes: usize,
     /// How many bytes may still be written.
     left: u64,
 }
 
-impl Tree {
+impl TreeWriter {
     /// A tree below a directory that is there, of at most so many bytes.
     pub fn new(root: &Path, bytes_max: u64) -> Result<Self, HostError> {
         let flags = OFlags::DIRECTORY | OFlags::RDONLY | OFlags::CLOEXEC;
@@ -46,7 +46,7 @@ impl Tree {
     }
 
     /// Writes an entry, whose bytes are read from `holds`.
-    pub fn write(&mut self, entry: Entry, holds: &mut impl Read, task: &Task) -> Result<(), HostError> {
+    pub fn write(&mut self, entry: ArchiveEntry, holds: &mut impl Read, task: &TaskContext) -> Result<(), HostError> {
         self.spend(ENTRY_BYTES, task)?;
         if entry.kind == EntryKind::Device {
             // Containers get their devices from the machine. One in an image could be the machine's disk.
@@ -72,7 +72,7 @@ impl Tree {
     }
 
     /// Writes the device 0:0, which leads nowhere. Containers that run containers themselves have many.
-    pub fn whiteout(&mut self, entry: &Entry, task: &Task) -> Result<(), HostError> {
+    pub fn whiteout(&mut self, entry: &ArchiveEntry, task: &TaskContext) -> Result<(), HostError> {
         self.spend(ENTRY_BYTES, task)?;
         let Some(name) = entry.path.file_name() else { return refuse_device(&entry.path) };
         self.enter(entry.path.parent().unwrap_or(Path::new("")))?;
@@ -130,7 +130,7 @@ impl Tree {
         }
     }
 
-    fn directory(&mut self, name: &OsStr, entry: Entry) -> Result<(), HostError> {
+    fn directory(&mut self, name: &OsStr, entry: ArchiveEntry) -> Result<(), HostError> {
         match mkdirat(self.here(), name, Mode::RWXU) {
             // Named twice, or made for what is in it. Anything else of that name would be a second entry.
             Err(Errno::EXIST) => {
@@ -142,7 +142,7 @@ impl Tree {
             made => made.doing("make", &entry.path)?,
         }
         let attributes = entry.attributes.iter().map(|both| size_of_val(both) + both.0.len() + both.1.len());
-        self.remembered_bytes += size_of::<Entry>() + entry.path.as_os_str().len() + attributes.sum::<usize>();
+        self.remembered_bytes += size_of::<ArchiveEntry>() + entry.path.as_os_str().len() + attributes.sum::<usize>();
         if self.remembered_bytes > REMEMBERED_BYTES_MAX {
             return refuse("its directories and their attributes would fill the memory");
         }
@@ -153,10 +153,10 @@ impl Tree {
     fn file(
         &mut self,
         name: &OsStr,
-        entry: &Entry,
+        entry: &ArchiveEntry,
         (size, parts): (u64, &[(u64, u64)]),
         holds: &mut impl Read,
-        task: &Task,
+        task: &TaskContext,
     ) -> Result<(), HostError> {
         let flags = OFlags::CREATE | OFlags::EXCL | OFlags::WRONLY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
         let file = openat(self.here(), name, flags, Mode::RUSR | Mode::WUSR);
@@ -190,7 +190,7 @@ impl Tree {
         })
     }
 
-    fn spend(&mut self, bytes: u64, task: &Task) -> Result<(), HostError> {
+    fn spend(&mut self, bytes: u64, task: &TaskContext) -> Result<(), HostError> {
         task.did(0)?;
         match self.left.checked_sub(bytes) {
             Some(left) => self.left = left,
@@ -216,7 +216,7 @@ pub fn refuse_device(path: &Path) -> Result<(), HostError> {
 }
 
 /// Gives a file or directory what belongs to it. The owner comes first: the kernel takes rights away when it changes.
-fn finish(file: &impl std::os::fd::AsFd, entry: &Entry) -> Result<(), HostError> {
+fn finish(file: &impl std::os::fd::AsFd, entry: &ArchiveEntry) -> Result<(), HostError> {
     let all = || {
         fchown(file, Some(Uid::from_raw(entry.uid)), Some(Gid::from_raw(entry.gid)))?;
         fchmod(file, Mode::from_raw_mode(entry.mode))?;
@@ -228,13 +228,13 @@ fn finish(file: &impl std::os::fd::AsFd, entry: &Entry) -> Result<(), HostError>
     all().doing("set the attributes of", &entry.path)
 }
 
-fn own(directory: &OwnedFd, name: &OsStr, entry: &Entry) -> rustix::io::Result<()> {
+fn own(directory: &OwnedFd, name: &OsStr, entry: &ArchiveEntry) -> rustix::io::Result<()> {
     let (uid, gid) = (Uid::from_raw(entry.uid), Gid::from_raw(entry.gid));
     chownat(directory, name, Some(uid), Some(gid), AtFlags::SYMLINK_NOFOLLOW)?;
     utimensat(directory, name, &times(entry), AtFlags::SYMLINK_NOFOLLOW)
 }
 
-fn times(entry: &Entry) -> Timestamps {
+fn times(entry: &ArchiveEntry) -> Timestamps {
     Timestamps {
         last_access: Timespec { tv_sec: 0, tv_nsec: UTIME_OMIT },
         last_modification: Timespec { tv_sec: entry.modified, tv_nsec: 0 },

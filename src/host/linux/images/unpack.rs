@@ -6,9 +6,9 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use super::squashfs;
-use super::tree::{Tree, refusal};
-use crate::host::archive::{self, ArchiveError, Entries, EntryKind, Form};
-use crate::host::linux::background::{Task, in_background};
+use super::tree::{TreeWriter, refusal};
+use crate::host::archive::{self, ArchiveError, Entries, EntryKind, FileFormat};
+use crate::host::linux::background::{TaskContext, in_background};
 use crate::host::linux::locks::Held;
 use crate::host::linux::{Doing, Runner};
 use crate::host::{Fingerprint, HostError, ImagePart, StepContext};
@@ -50,7 +50,7 @@ impl Unpack {
     fn squashfs(&self) -> Result<Option<&Path>, HostError> {
         let Some(root) = &self.root else { return Ok(None) };
         let form = archive::form(&mut File::open(root).doing("open", root)?).doing("read", root)?;
-        Ok((form == Some(Form::Squashfs)).then_some(root.as_path()))
+        Ok((form == Some(FileFormat::Squashfs)).then_some(root.as_path()))
     }
 
     /// How large the root file system may be when it is unpacked.
@@ -69,7 +69,7 @@ pub fn unpacked_max(archive: &Path) -> Result<u64, HostError> {
 /// Unpacks an image. What a failure leaves in the directory is to be removed with it.
 pub async fn unpack(runner: &dyn Runner, image: Unpack, context: &StepContext) -> Result<(), HostError> {
     let archives = image.clone();
-    let write = move |task: &Task| {
+    let write = move |task: &TaskContext| {
         let written = write_archives(&archives, task);
         drop(archives.held);
         written
@@ -82,7 +82,7 @@ pub async fn unpack(runner: &dyn Runner, image: Unpack, context: &StepContext) -
 }
 
 /// Unpacks everything but a root file system of squashfs.
-fn write_archives(image: &Unpack, task: &Task) -> Result<(), HostError> {
+fn write_archives(image: &Unpack, task: &TaskContext) -> Result<(), HostError> {
     let root = image.into.join(ROOT);
     std::fs::DirBuilder::new().mode(0o755).create(&root).doing("make directory", &root)?;
     let bytes_max = image.bytes_max()?;
@@ -119,12 +119,12 @@ fn write(
     archive: &Path,
     into: &Path,
     bytes_max: u64,
-    task: &Task,
+    task: &TaskContext,
     belongs: impl Fn(&Path, &EntryKind) -> Result<bool, ArchiveError>,
 ) -> Result<(), HostError> {
     // What belongs to no volume is skipped, and counts as well.
     let mut entries = open(archive)?.up_to(bytes_max.saturating_mul(2));
-    let mut tree = Tree::new(into, bytes_max)?;
+    let mut tree = TreeWriter::new(into, bytes_max)?;
     while let Some(entry) = entries.next_entry().map_err(refusal)? {
         if belongs(&entry.path, &entry.kind).map_err(refusal)? {
             tree.write(entry, &mut entries, task)?;

@@ -25,7 +25,7 @@ use super::Runner;
 use super::files::Files;
 use crate::host::{
     BridgeAsk, BridgeFacts, BridgeMedium, BridgeSeen, BridgeStep, Cidr, Disturbance, Family, HostError, HostFuture,
-    Lease, Link, Network, Reach, Reservation, ServiceState, Unfit,
+    HostNetwork, Lease, Link, Reach, Reservation, ServiceState, Unfit,
 };
 
 pub use self::kernel::{Kernel, links_through, open as open_netlink};
@@ -257,7 +257,7 @@ pub fn digest(parts: &[&str]) -> String {
     HEXLOWER.encode(&hash.finalize())
 }
 
-impl Network for LinuxNetwork {
+impl HostNetwork for LinuxNetwork {
     fn look<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<BridgeSeen>> {
         Box::pin(self.look_now(bridge))
     }

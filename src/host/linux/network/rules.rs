@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{digest, ruleset};
 use crate::host::linux::files::Files;
-use crate::host::linux::{Command, Output, Runner};
+use crate::host::linux::{Output, Runner, ToolCommand};
 use crate::host::{BridgeAsk, HostError, Rules, ServiceState};
 
 const RECORD: &str = "rules.json";
@@ -89,5 +89,5 @@ fn drop_handles(value: &mut Value) {
 }
 
 async fn nft<const N: usize>(runner: &dyn Runner, args: [&str; N], input: &str) -> Result<Output, HostError> {
-    runner.run(Command::new("nft", args).reading(input)).await
+    runner.run(ToolCommand::new("nft", args).reading(input)).await
 }

@@ -9,7 +9,7 @@ use std::os::unix::net::{SocketAddr, UnixDatagram, UnixListener};
 use rustix::fs::Mode;
 
 use crate::host::linux::namespaces::make_files_as;
-use crate::host::{Account, Endpoint, Protocol, Proxy};
+use crate::host::{Account, Protocol, Proxy, ProxySocket};
 
 /// One socket.
 pub enum Listener {
@@ -24,18 +24,18 @@ impl Listener {
         // The file is made as it is to be: afterwards a link could stand in its place.
         rustix::process::umask(Mode::from_raw_mode(!proxy.socket_mode & 0o777));
         make_files_as(owner)?;
-        let bind = |at: Endpoint| {
+        let bind = |at: ProxySocket| {
             let failed = |cause| io::Error::other(format!("cannot listen on {at}: {cause}"));
             Self::bind(proxy.listen.protocol, &at).map_err(failed)
         };
         proxy.listen.endpoints().map(bind).collect()
     }
 
-    fn bind(protocol: Protocol, at: &Endpoint) -> io::Result<Self> {
+    fn bind(protocol: Protocol, at: &ProxySocket) -> io::Result<Self> {
         match at {
-            Endpoint::Ip(at) if protocol == Protocol::Udp => UdpSocket::bind(at).map(Self::Udp),
-            Endpoint::Ip(at) => TcpListener::bind(at).map(Self::Tcp),
-            Endpoint::Unix(path) => match path.strip_prefix('@') {
+            ProxySocket::Ip(at) if protocol == Protocol::Udp => UdpSocket::bind(at).map(Self::Udp),
+            ProxySocket::Ip(at) => TcpListener::bind(at).map(Self::Tcp),
+            ProxySocket::Unix(path) => match path.strip_prefix('@') {
                 Some(name) => UnixListener::bind_addr(&SocketAddr::from_abstract_name(name)?).map(Self::Unix),
                 None => remove_if_stale(path).and_then(|()| UnixListener::bind(path)).map(Self::Unix),
             },

@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use super::confine::close_inherited;
 use super::namespaces;
 use super::process::{Process, registered};
-use crate::host::{Account, Endpoint, IdRange, Proxy, ProxyMode};
+use crate::host::{Account, IdRange, Proxy, ProxyMode, ProxySocket};
 use listener::Listener;
 
 pub(super) use listener::remove_if_stale;
@@ -94,8 +94,8 @@ async fn relay(proxy: &Proxy, listeners: Vec<Listener>, container: OwnedFd) -> i
         match (listener, to) {
             (Listener::Tcp(from), to) => relays.spawn(streams::from_tcp(from, to, proxy.sends_header)),
             (Listener::Unix(from), to) => relays.spawn(streams::from_unix(from, to, proxy.sends_header)),
-            (Listener::Udp(from), Endpoint::Ip(to)) => relays.spawn(datagrams::relay(from, to)),
-            (Listener::Udp(_), Endpoint::Unix(_)) => return Err(io::Error::other("udp leads to udp only")),
+            (Listener::Udp(from), ProxySocket::Ip(to)) => relays.spawn(datagrams::relay(from, to)),
+            (Listener::Udp(_), ProxySocket::Unix(_)) => return Err(io::Error::other("udp leads to udp only")),
         };
     }
     writeln!(io::stdout(), "{READY}")?;

@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use tokio::sync::Semaphore;
 
-use crate::host::Endpoint;
+use crate::host::ProxySocket;
 
 /// The connections of one device at a time; further ones wait. This process is outside of the container's limits.
 static CONNECTIONS: Semaphore = Semaphore::const_new(8192);
@@ -18,7 +18,7 @@ static CONNECTIONS: Semaphore = Semaphore::const_new(8192);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Leads the clients of a TCP socket to `to`, for ever.
-pub async fn from_tcp(listener: std::net::TcpListener, to: Endpoint, sends_header: bool) -> io::Result<()> {
+pub async fn from_tcp(listener: std::net::TcpListener, to: ProxySocket, sends_header: bool) -> io::Result<()> {
     listener.set_nonblocking(true)?;
     let listener = TcpListener::from_std(listener)?;
     loop {
@@ -31,7 +31,11 @@ pub async fn from_tcp(listener: std::net::TcpListener, to: Endpoint, sends_heade
 }
 
 /// Leads the clients of a Unix socket to `to`, for ever.
-pub async fn from_unix(listener: std::os::unix::net::UnixListener, to: Endpoint, sends_header: bool) -> io::Result<()> {
+pub async fn from_unix(
+    listener: std::os::unix::net::UnixListener,
+    to: ProxySocket,
+    sends_header: bool,
+) -> io::Result<()> {
     listener.set_nonblocking(true)?;
     let listener = UnixListener::from_std(listener)?;
     loop {
@@ -40,7 +44,7 @@ pub async fn from_unix(listener: std::os::unix::net::UnixListener, to: Endpoint,
     }
 }
 
-async fn admit<C>(accepted: io::Result<(C, Option<String>)>, to: &Endpoint) -> io::Result<()>
+async fn admit<C>(accepted: io::Result<(C, Option<String>)>, to: &ProxySocket) -> io::Result<()>
 where
     C: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
@@ -59,15 +63,15 @@ where
 async fn pass_on(
     mut client: impl AsyncRead + AsyncWrite + Unpin,
     header: Option<String>,
-    to: Endpoint,
+    to: ProxySocket,
 ) -> io::Result<()> {
     match to {
-        Endpoint::Ip(to) => {
+        ProxySocket::Ip(to) => {
             let mut server = tuned(TcpStream::connect(to).await?)?;
             server.write_all(header.unwrap_or_default().as_bytes()).await?;
             copy_bidirectional(&mut client, &mut server).await.map(drop)
         }
-        Endpoint::Unix(path) => {
+        ProxySocket::Unix(path) => {
             let path = path.strip_prefix('@').map_or_else(|| path.clone(), |name| format!("\0{name}"));
             copy_bidirectional(&mut client, &mut UnixStream::connect(path).await?).await.map(drop)
         }

@@ -4,9 +4,9 @@ use std::fs::OpenOptions;
 use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
 use std::path::Path;
 
+use super::context::PoolContext;
 use super::files::{make_directory, remove_file, sync_names};
-use super::site::PoolContext;
-use crate::host::linux::{Command, Doing, disk_full};
+use crate::host::linux::{Doing, ToolCommand, disk_full};
 use crate::host::{HostError, PoolMedium};
 use crate::model::ByteSize;
 
@@ -84,7 +84,7 @@ pub async fn detach(site: &PoolContext<'_>, image: &Path) -> Result<(), HostErro
 
 /// The content of a device or file, by its signatures.
 pub async fn probe(site: &PoolContext<'_>, path: &Path) -> Result<Option<Contents>, HostError> {
-    let command = Command::new("blkid", ["-p", "-o", "export", &path.to_string_lossy()]);
+    let command = ToolCommand::new("blkid", ["-p", "-o", "export", &path.to_string_lossy()]);
     let doing = format!("{}: run `{command}`", site.doing("look at"));
     let output = site.machine.runner.run(command).await?;
     // Exit code 2: no signature was found.

@@ -4,10 +4,10 @@
 use std::path::{Path, PathBuf};
 
 use super::block;
-use super::record::{Form, Marker, PoolRecord, RecordState};
-use super::site::{self, PoolContext, StorageTools};
+use super::context::{self, PoolContext, StorageTools};
+use super::record::{Backing, Marker, PoolRecord, RecordState};
 use super::{Driver, conflicting, state_of};
-use crate::host::linux::{Command, Doing};
+use crate::host::linux::{Doing, ToolCommand};
 use crate::host::{BTRFS_MOUNT_OPTIONS, DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
 use crate::model::ByteSize;
 
@@ -34,7 +34,7 @@ impl Driver for Btrfs {
             RecordState::Begun(_) => Ok(Some(PoolSeen { recorded: true, ..PoolSeen::default() })),
             RecordState::New => {
                 let image = site.image();
-                let is_foreign = form(&site)? == Form::Loop && image.exists();
+                let is_foreign = form(&site)? == Backing::Loop && image.exists();
                 Ok(is_foreign.then(|| PoolSeen { medium: foreign_image(&image), ..PoolSeen::default() }))
             }
         }
@@ -51,9 +51,9 @@ impl Driver for Btrfs {
             unmount(&site).await?;
         }
         let mut record = match form(&site)? {
-            Form::Loop => make_loop(&site, begun.as_ref()).await?,
-            Form::Device => make_device(&site, begun.as_ref()).await?,
-            Form::Own | Form::Directory | Form::Named => make_subvolume(&site, begun.as_ref()).await?,
+            Backing::Loop => make_loop(&site, begun.as_ref()).await?,
+            Backing::Device => make_device(&site, begun.as_ref()).await?,
+            Backing::Own | Backing::Directory | Backing::Named => make_subvolume(&site, begun.as_ref()).await?,
         };
         mount(&site, &record).await?;
         Marker::of(&record, site.name(), site.state).claim(&site.mount_point(), &site.doing("make"))?;
@@ -103,19 +103,19 @@ impl Driver for Btrfs {
 
     async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         let source = PathBuf::from(&record.source);
-        if record.form == Form::Directory && is_mounted(&site, &record) {
+        if record.form == Backing::Directory && is_mounted(&site, &record) {
             site.clear(&site.mount_point())?;
         }
         if site.is_mount_point() {
             unmount(&site).await?;
         }
         match record.form {
-            Form::Loop => block::remove_image(&source)?,
-            Form::Device => wipe_ours(&site, &source, &record).await?,
+            Backing::Loop => block::remove_image(&source)?,
+            Backing::Device => wipe_ours(&site, &source, &record).await?,
             _ if record.owned && source.exists() => {
-                let left = site::contents(&source)?;
+                let left = context::contents(&source)?;
                 if !left.is_empty() {
-                    return Err(site::in_use(&site, "remove", &left));
+                    return Err(context::in_use(&site, "remove", &left));
                 }
                 site.run("btrfs", ["subvolume", "delete", &record.source]).await?;
             }
@@ -125,7 +125,7 @@ impl Driver for Btrfs {
     }
 
     async fn usage(&self, site: PoolContext<'_>) -> Result<PoolUsage, HostError> {
-        site::usage(&site.mount_point())
+        context::usage(&site.mount_point())
     }
 }
 
@@ -141,7 +141,8 @@ impl Btrfs {
 }
 
 async fn tool_version(machine: StorageTools<'_>) -> Result<String, HostError> {
-    let text = machine.runner.run(Command::new("btrfs", ["--version"])).await?.checked("ask btrfs for its version")?;
+    let text =
+        machine.runner.run(ToolCommand::new("btrfs", ["--version"])).await?.checked("ask btrfs for its version")?;
     let version = text.lines().next().unwrap_or_default().trim();
     Ok(version.trim_start_matches("btrfs-progs").trim().trim_start_matches('v').to_owned())
 }
@@ -157,32 +158,32 @@ fn has_kernel_support(machine: StorageTools<'_>) -> bool {
 }
 
 /// The form of the source. A path that does not exist yet becomes a subvolume.
-fn form(site: &PoolContext<'_>) -> Result<Form, HostError> {
-    let Some(given) = site.given() else { return Ok(Form::Loop) };
+fn form(site: &PoolContext<'_>) -> Result<Backing, HostError> {
+    let Some(given) = site.given() else { return Ok(Backing::Loop) };
     let path = Path::new(given);
     if path == site.image() {
-        return Ok(Form::Loop);
+        return Ok(Backing::Loop);
     }
     if block::is_device(path) {
-        return Ok(Form::Device);
+        return Ok(Backing::Device);
     }
     if !path.is_absolute() {
         return Err(site.lasting("make", "InvalidSource", format!("the source `{given}` is not an absolute path")));
     }
-    Ok(Form::Directory)
+    Ok(Backing::Directory)
 }
 
 /// The desired mount options; `None` for a directory, which has those of its file system.
-fn options(site: &PoolContext<'_>, form: Form) -> Option<String> {
+fn options(site: &PoolContext<'_>, form: Backing) -> Option<String> {
     let wanted = site.ask.config.value("btrfs.mount_options").unwrap_or(BTRFS_MOUNT_OPTIONS);
-    matches!(form, Form::Loop | Form::Device).then(|| wanted.to_owned())
+    matches!(form, Backing::Loop | Backing::Device).then(|| wanted.to_owned())
 }
 
 async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<PoolSeen, HostError> {
     let mounted = is_mounted(site, record);
     let is_there = match record.form {
         _ if mounted => true,
-        Form::Device => find_device(site, record).await?.is_some(),
+        Backing::Device => find_device(site, record).await?.is_some(),
         _ => Path::new(&record.source).exists(),
     };
     let medium = if is_there { medium } else { lost(&record.source) };
@@ -194,7 +195,7 @@ async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -
         mounted,
         mount_options: record.mount_options.clone(),
         missing: if mounted { site.missing() } else { Vec::new() },
-        volumes: if mounted { site::contents(&site.mount_point())? } else { Vec::new() },
+        volumes: if mounted { context::contents(&site.mount_point())? } else { Vec::new() },
     })
 }
 
@@ -223,7 +224,7 @@ async fn make_loop(site: &PoolContext<'_>, begun: Option<&PoolRecord>) -> Result
         foreign_image(&image).refuse(site.doing("make"))?;
     }
     let size = site.loop_size()?;
-    let mut record = begin(site, &image, Form::Loop, true);
+    let mut record = begin(site, &image, Backing::Loop, true);
     record.size = Some(size.0);
     record.write(site.state, site.name())?;
     block::make_image(&image, size)?;
@@ -235,7 +236,7 @@ async fn make_device(site: &PoolContext<'_>, begun: Option<&PoolRecord>) -> Resu
     let device = PathBuf::from(site.given().unwrap_or_default());
     let token = begun.map(|record| record.token.as_str());
     block::must_be_empty(site, &device, token).await?;
-    let record = begin(site, &device, Form::Device, false);
+    let record = begin(site, &device, Backing::Device, false);
     record.write(site.state, site.name())?;
     format(site, &device, &record, false).await?;
     Ok(record)
@@ -247,7 +248,7 @@ async fn make_subvolume(site: &PoolContext<'_>, begun: Option<&PoolRecord>) -> R
     let on = if exists { path.as_path() } else { path.parent().unwrap_or(Path::new("/")) };
     must_be_btrfs(site, on, &path)?;
     let was_made_here = begun.is_some_and(|record| record.owned && Path::new(&record.source) == path);
-    let record = begin(site, &path, Form::Directory, !exists || was_made_here);
+    let record = begin(site, &path, Backing::Directory, !exists || was_made_here);
     if exists {
         must_be_free(site, &path, begun)?;
     }
@@ -276,7 +277,7 @@ fn must_be_btrfs(site: &PoolContext<'_>, on: &Path, path: &Path) -> Result<(), H
 fn must_be_free(site: &PoolContext<'_>, path: &Path, begun: Option<&PoolRecord>) -> Result<(), HostError> {
     let marker = Marker::read(path);
     let is_begun = marker.as_ref().zip(begun).is_some_and(|(marker, record)| marker.token == record.token);
-    let found = site::contents(path)?;
+    let found = context::contents(path)?;
     let medium = match marker {
         Some(marker) if !is_begun => marker.foreign(path),
         _ if found.is_empty() => return Ok(()),
@@ -285,7 +286,7 @@ fn must_be_free(site: &PoolContext<'_>, path: &Path, begun: Option<&PoolRecord>)
     medium.refuse(site.doing("make"))
 }
 
-fn begin(site: &PoolContext<'_>, source: &Path, form: Form, owned: bool) -> PoolRecord {
+fn begin(site: &PoolContext<'_>, source: &Path, form: Backing, owned: bool) -> PoolRecord {
     // Each attempt has a new token, because mkfs refuses a UUID that a loop device still has.
     let mut record = PoolRecord::begin(site.ask, source.to_string_lossy(), form, owned);
     record.mount_options = options(site, form);
@@ -308,17 +309,17 @@ async fn mount(site: &PoolContext<'_>, record: &PoolRecord) -> Result<(), HostEr
     let at = at.to_string_lossy();
     let options = record.mount_options.as_deref().unwrap_or(BTRFS_MOUNT_OPTIONS);
     match record.form {
-        Form::Loop => {
+        Backing::Loop => {
             let options = format!("loop,{options}");
             site.run("mount", ["-t", "btrfs", "-o", &options, &record.source, &at]).await?;
         }
-        Form::Device => {
+        Backing::Device => {
             let Some(device) = find_device(site, record).await? else {
                 return lost(&record.source).refuse(site.doing("mount"));
             };
             site.run("mount", ["-t", "btrfs", "-o", options, &device, &at]).await?;
         }
-        Form::Own | Form::Directory | Form::Named => {
+        Backing::Own | Backing::Directory | Backing::Named => {
             site.run("mount", ["--bind", &record.source, &at]).await?;
         }
     }
@@ -332,7 +333,7 @@ async fn find_device(site: &PoolContext<'_>, record: &PoolRecord) -> Result<Opti
     if found.is_some_and(|found| found.uuid.as_deref() == Some(&record.token)) {
         return Ok(Some(record.source.clone()));
     }
-    let output = site.machine.runner.run(Command::new("blkid", ["-U", &record.token])).await?;
+    let output = site.machine.runner.run(ToolCommand::new("blkid", ["-U", &record.token])).await?;
     Ok(Some(output.stdout.trim().to_owned()).filter(|name| output.is_good() && !name.is_empty()))
 }
 

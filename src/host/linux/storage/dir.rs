@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::record::{Form, Marker, PoolRecord, RecordState};
-use super::site::{self, PoolContext, StorageTools};
+use super::context::{self, PoolContext, StorageTools};
+use super::record::{Backing, Marker, PoolRecord, RecordState};
 use super::{Driver, conflicting};
 use crate::host::linux::Doing;
 use crate::host::{DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
@@ -46,7 +46,7 @@ impl Driver for Dir {
         if let Some(medium) = foreign(&site, &path, begun.as_ref())? {
             return medium.refuse(site.doing("make"));
         }
-        let form = if is_own { Form::Own } else { Form::Directory };
+        let form = if is_own { Backing::Own } else { Backing::Directory };
         let mut record = PoolRecord::begin(site.ask, path.to_string_lossy(), form, is_own);
         if !is_own {
             record.write(site.state, site.name())?;
@@ -77,9 +77,9 @@ impl Driver for Dir {
 
     async fn must_be_empty(&self, site: PoolContext<'_>, record: &PoolRecord, verb: &str) -> Result<(), HostError> {
         if is_ours(Path::new(&record.source), record) {
-            let volumes = site::contents(Path::new(&record.source))?;
+            let volumes = context::contents(Path::new(&record.source))?;
             if !volumes.is_empty() {
-                return Err(site::in_use(&site, verb, &volumes));
+                return Err(context::in_use(&site, verb, &volumes));
             }
         }
         site.must_be_empty(verb)
@@ -88,18 +88,18 @@ impl Driver for Dir {
     async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         let path = PathBuf::from(&record.source);
         let at = site.mount_point();
-        if path != at && site::is_same(&path, &at) {
+        if path != at && context::is_same(&path, &at) {
             rustix::mount::unmount(&at, rustix::mount::UnmountFlags::empty()).doing("unmount", &at)?;
         }
         // Only the daemon uses its own directory. A power failure may have come before the marker was written.
-        if is_ours(&path, &record) || (record.form == Form::Own && Marker::read(&path).is_none()) {
+        if is_ours(&path, &record) || (record.form == Backing::Own && Marker::read(&path).is_none()) {
             site.clear(&path)?;
         }
         site.remove_mount_point()
     }
 
     async fn usage(&self, site: PoolContext<'_>) -> Result<PoolUsage, HostError> {
-        site::usage(&site.mount_point())
+        context::usage(&site.mount_point())
     }
 }
 
@@ -114,21 +114,21 @@ fn is_ours(path: &Path, record: &PoolRecord) -> bool {
 
 fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<PoolSeen, HostError> {
     let path = Path::new(&record.source);
-    let is_own = record.form == Form::Own;
+    let is_own = record.form == Backing::Own;
     // Only the daemon uses its own directory, so that it can be made again.
     let medium = match (is_ours(path, record), is_own) {
         (true, _) => medium,
         (false, true) => foreign(site, path, Some(record))?.unwrap_or(PoolMedium::Unmade),
         (false, false) => lost(path),
     };
-    let mounted = is_own || site::is_same(path, &site.mount_point());
+    let mounted = is_own || context::is_same(path, &site.mount_point());
     Ok(PoolSeen {
         medium,
         recorded: true,
         keys: record.keys(),
         mounted,
         missing: if mounted { site.missing() } else { Vec::new() },
-        volumes: if mounted { site::contents(&site.mount_point())? } else { Vec::new() },
+        volumes: if mounted { context::contents(&site.mount_point())? } else { Vec::new() },
         ..PoolSeen::default()
     })
 }
@@ -142,7 +142,7 @@ fn lost(path: &Path) -> PoolMedium {
 
 /// The owner of the data in a directory that is to become a pool; `None` when the directory is free.
 fn foreign(site: &PoolContext<'_>, path: &Path, begun: Option<&PoolRecord>) -> Result<Option<PoolMedium>, HostError> {
-    let found = if path.is_dir() { site::contents(path)? } else { Vec::new() };
+    let found = if path.is_dir() { context::contents(path)? } else { Vec::new() };
     let other = Marker::read(path).filter(|marker| {
         let is_begun = begun.is_some_and(|record| record.token == marker.token);
         let is_leftover = marker.pool == site.name() && marker.state == site.state && found.is_empty();
@@ -180,10 +180,10 @@ fn must_be_usable(site: &PoolContext<'_>, path: &Path) -> Result<(), HostError> 
 }
 
 fn bind(source: &Path, at: &Path) -> Result<(), HostError> {
-    if site::is_same(source, at) {
+    if context::is_same(source, at) {
         return Ok(());
     }
-    if !site::names_in(at)?.is_empty() {
+    if !context::names_in(at)?.is_empty() {
         return Err(HostError::lasting(
             format!("mount `{}` on `{}`", source.display(), at.display()),
             "MountPointNotEmpty",

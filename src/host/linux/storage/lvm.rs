@@ -4,10 +4,10 @@
 use std::path::{Path, PathBuf};
 
 use super::block;
-use super::record::{Form, PoolRecord};
-use super::site::{self, PoolContext, StorageTools};
+use super::context::{self, PoolContext, StorageTools};
+use super::record::{Backing, PoolRecord};
 use super::{Driver, Inspection, inspect_record, state_of};
-use crate::host::linux::Command;
+use crate::host::linux::ToolCommand;
 use crate::host::{DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
 
 /// The driver `lvm`.
@@ -43,8 +43,8 @@ impl Driver for Lvm {
         let tag = format!("{TAG}{}", record.token);
         match (form, group(&site, &vg_name(&record)).await?) {
             (_, Some(group)) if group.tags.contains(&tag) => {}
-            (Form::Named, Some(group)) => take_group(&site, &record, &group).await?,
-            (Form::Named, None) => return Err(no_group(&site, &record)),
+            (Backing::Named, Some(group)) => take_group(&site, &record, &group).await?,
+            (Backing::Named, None) => return Err(no_group(&site, &record)),
             (_, Some(_)) => return taken(&vg_name(&record)).refuse(site.doing("make")),
             (_, None) => make_group(&site, &mut record, begun.is_some()).await?,
         }
@@ -58,7 +58,7 @@ impl Driver for Lvm {
         must_be_there(&site).await?;
         site.make_mount_point()?;
         let name = vg_name(&record);
-        if record.form == Form::Loop {
+        if record.form == Backing::Loop {
             block::attach(&site, Path::new(&record.source)).await?;
         }
         site.run("vgchange", ["-ay", &name]).await?;
@@ -94,7 +94,7 @@ impl Driver for Lvm {
 
     async fn must_be_empty(&self, site: PoolContext<'_>, record: &PoolRecord, verb: &str) -> Result<(), HostError> {
         let found = volumes(record, &logical_volumes(&site, &vg_name(record)).await?);
-        if found.is_empty() { site.must_be_empty(verb) } else { Err(site::in_use(&site, verb, &found)) }
+        if found.is_empty() { site.must_be_empty(verb) } else { Err(context::in_use(&site, verb, &found)) }
     }
 
     async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
@@ -104,7 +104,7 @@ impl Driver for Lvm {
         if is_ours {
             remove_group(&site, &record, &name, &tag).await?;
         }
-        if record.form == Form::Loop {
+        if record.form == Backing::Loop {
             block::detach(&site, Path::new(&record.source)).await?;
             block::remove_image(Path::new(&record.source))?;
         }
@@ -136,7 +136,7 @@ struct Group {
 }
 
 async fn tool_version(machine: StorageTools<'_>) -> Result<String, HostError> {
-    let output = machine.runner.run(Command::new("lvm", ["version"])).await?;
+    let output = machine.runner.run(ToolCommand::new("lvm", ["version"])).await?;
     let version = output.stdout.lines().find_map(|line| line.trim().strip_prefix("LVM version:"));
     Ok(version.unwrap_or_default().split_whitespace().next().unwrap_or_default().to_owned())
 }
@@ -149,7 +149,7 @@ fn has_device_mapper(machine: StorageTools<'_>) -> bool {
 async fn must_be_there(site: &PoolContext<'_>) -> Result<(), HostError> {
     tool_version(site.machine).await?;
     if site.ask.flag("lvm.use_thinpool", true) {
-        site.machine.runner.run(Command::new("thin_check", ["--version"])).await?;
+        site.machine.runner.run(ToolCommand::new("thin_check", ["--version"])).await?;
     }
     if has_device_mapper(site.machine) {
         return Ok(());
@@ -159,26 +159,26 @@ async fn must_be_there(site: &PoolContext<'_>) -> Result<(), HostError> {
         .hinting("load it: modprobe dm_mod dm_thin_pool"))
 }
 
-fn form(site: &PoolContext<'_>) -> Form {
+fn form(site: &PoolContext<'_>) -> Backing {
     match site.given() {
-        None => Form::Loop,
-        Some(given) if Path::new(given) == site.image() => Form::Loop,
-        Some(given) if given.starts_with('/') => Form::Device,
-        Some(_) => Form::Named,
+        None => Backing::Loop,
+        Some(given) if Path::new(given) == site.image() => Backing::Loop,
+        Some(given) if given.starts_with('/') => Backing::Device,
+        Some(_) => Backing::Named,
     }
 }
 
-fn begin(site: &PoolContext<'_>, form: Form, begun: Option<&PoolRecord>) -> PoolRecord {
+fn begin(site: &PoolContext<'_>, form: Backing, begun: Option<&PoolRecord>) -> PoolRecord {
     let source = match form {
-        Form::Loop => site.image().to_string_lossy().into_owned(),
+        Backing::Loop => site.image().to_string_lossy().into_owned(),
         _ => site.given().unwrap_or_default().to_owned(),
     };
     let name = match (form, site.ask.config.value("lvm.vg_name")) {
-        (Form::Named, _) => source.clone(),
+        (Backing::Named, _) => source.clone(),
         (_, Some(name)) => name.to_owned(),
         _ => site.name().to_owned(),
     };
-    let mut record = PoolRecord::begin(site.ask, source, form, form != Form::Named);
+    let mut record = PoolRecord::begin(site.ask, source, form, form != Backing::Named);
     record.keys.insert("lvm.vg_name".to_owned(), name);
     if site.ask.flag("lvm.use_thinpool", true) {
         let thin = site.ask.config.value("lvm.thinpool_name").unwrap_or(THIN_POOL);
@@ -218,7 +218,7 @@ fn thin_usage(cells: &[String]) -> PoolUsage {
 }
 
 async fn group(site: &PoolContext<'_>, name: &str) -> Result<Option<Group>, HostError> {
-    let command = Command::new("vgs", ["--noheadings", "-o", "vg_tags", name]);
+    let command = ToolCommand::new("vgs", ["--noheadings", "-o", "vg_tags", name]);
     let doing = format!("{}: run `{command}`", site.doing("look at"));
     let output = site.machine.runner.run(command).await?;
     if !output.is_good() && output.stderr.contains("not found") {
@@ -248,7 +248,7 @@ async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -
     let name = vg_name(record);
     let seen = PoolSeen { recorded: true, keys: record.keys(), size: record.size, ..PoolSeen::default() };
     match group(site, &name).await? {
-        None if record.form == Form::Loop && !Path::new(&record.source).exists() => {
+        None if record.form == Backing::Loop && !Path::new(&record.source).exists() => {
             Ok(PoolSeen { medium: lost(record), ..seen })
         }
         None => Ok(PoolSeen { medium, ..seen }),
@@ -284,7 +284,7 @@ fn no_group(site: &PoolContext<'_>, record: &PoolRecord) -> HostError {
 async fn make_group(site: &PoolContext<'_>, record: &mut PoolRecord, is_begun: bool) -> Result<(), HostError> {
     let path = PathBuf::from(&record.source);
     let device = match record.form {
-        Form::Loop => {
+        Backing::Loop => {
             make_image(site, record, &path, is_begun)?;
             block::attach(site, &path).await?
         }
@@ -320,7 +320,7 @@ fn make_image(site: &PoolContext<'_>, record: &mut PoolRecord, path: &Path, is_b
 
 /// Whether a device is a physical volume without a group.
 async fn is_bare_volume(site: &PoolContext<'_>, device: &str) -> Result<bool, HostError> {
-    let command = Command::new("pvs", ["--noheadings", "-o", "vg_name", device]);
+    let command = ToolCommand::new("pvs", ["--noheadings", "-o", "vg_name", device]);
     let output = site.machine.runner.run(command).await?;
     Ok(output.is_good() && output.stdout.trim().is_empty())
 }
@@ -370,7 +370,7 @@ async fn remove_group(site: &PoolContext<'_>, record: &PoolRecord, name: &str, t
     }
     site.run("vgremove", [name]).await?;
     let device = match record.form {
-        Form::Loop => block::loop_device(site, Path::new(&record.source)).await?,
+        Backing::Loop => block::loop_device(site, Path::new(&record.source)).await?,
         _ => Some(record.source.clone()),
     };
     match device {

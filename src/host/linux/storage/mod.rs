@@ -2,12 +2,12 @@
 
 mod block;
 mod btrfs;
+mod context;
 mod dir;
 mod files;
+mod lookup;
 mod lvm;
 mod record;
-mod site;
-mod standing;
 mod watch;
 mod zfs;
 
@@ -19,13 +19,13 @@ use super::Runner;
 use crate::host::{
     Disturbance, DriverState, HostError, HostFuture, PoolAsk, PoolMedium, PoolSeen, PoolStep, PoolUsage, Storage,
 };
+use context::{PoolContext, StorageTools};
 use record::{PoolRecord, RecordState};
-use site::{PoolContext, StorageTools};
 use watch::RootWatch;
 
+pub use context::{names_in, pool_mount_point};
 pub use files::make_directory;
-pub use site::{names_in, pool_mount_point};
-pub use standing::pool_driver;
+pub use lookup::pool_driver;
 
 macro_rules! with_driver {
     ($ask:expr, |$driver:ident| $body:expr) => {
@@ -181,7 +181,7 @@ async fn act<D: Driver>(driver: D, site: PoolContext<'_>, step: &PoolStep) -> Re
             made
         }
         (PoolStep::Make, RecordState::Begun(record)) => driver.make(site, Some(record)).await,
-        (PoolStep::Make, RecordState::Made(record)) if record.form == record::Form::Own => {
+        (PoolStep::Make, RecordState::Made(record)) if record.form == record::Backing::Own => {
             driver.make(site, Some(record)).await
         }
         (PoolStep::Adopt, RecordState::Earlier(record)) => {

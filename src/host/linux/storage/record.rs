@@ -30,7 +30,7 @@ pub struct PoolRecord {
     /// The source in effect: a directory, an image, a device, a data set, a volume group.
     pub source: String,
     /// What the source is.
-    pub form: Form,
+    pub form: Backing,
     /// Whether the daemon has made the source itself, so that it is removed with the pool.
     pub owned: bool,
     /// Whether the pool is complete. An incomplete one has never held a volume.
@@ -52,7 +52,7 @@ pub struct PoolRecord {
 /// What the source of a pool is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Form {
+pub enum Backing {
     /// The pool's own directory in the state directory.
     Own,
     /// A directory that was given.
@@ -82,7 +82,7 @@ pub enum RecordState {
 
 impl PoolRecord {
     /// The record of a pool that is about to be made.
-    pub fn begin(ask: &PoolAsk, source: impl Into<String>, form: Form, owned: bool) -> Self {
+    pub fn begin(ask: &PoolAsk, source: impl Into<String>, form: Backing, owned: bool) -> Self {
         Self {
             token: uuid::Uuid::new_v4().to_string(),
             uid: ask.uid,

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use super::block;
-use super::record::{Form, PoolRecord};
-use super::site::{self, PoolContext, StorageTools};
+use super::context::{self, PoolContext, StorageTools};
+use super::record::{Backing, PoolRecord};
 use super::{Driver, Inspection, inspect_record, state_of};
-use crate::host::linux::Command;
+use crate::host::linux::ToolCommand;
 use crate::host::{DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
 
 /// The driver `zfs`.
@@ -48,7 +48,7 @@ impl Driver for Zfs {
         let mut record = begin(&site, form, begun.as_ref());
         match owner(&site, &dataset(&site)).await? {
             Some(owner) if begun.is_some() && owner == record.token => {}
-            found if form == Form::Named => take_dataset(&site, &mut record, found).await?,
+            found if form == Backing::Named => take_dataset(&site, &mut record, found).await?,
             Some(_) => return taken(&dataset(&site)).refuse(site.doing("make")),
             None => make_zpool(&site, &mut record, begun.is_some()).await?,
         }
@@ -65,7 +65,7 @@ impl Driver for Zfs {
         let folder = site.state.join("disks");
         let mut args = vec!["import", "-f"];
         let folder = folder.to_string_lossy();
-        if record.form == Form::Loop {
+        if record.form == Backing::Loop {
             args.extend(["-d", &folder]);
         }
         args.push(zpool);
@@ -108,20 +108,20 @@ impl Driver for Zfs {
 
     async fn must_be_empty(&self, site: PoolContext<'_>, record: &PoolRecord, verb: &str) -> Result<(), HostError> {
         let volumes = volumes(&datasets(&site, &pool_name(record)).await?);
-        if volumes.is_empty() { site.must_be_empty(verb) } else { Err(site::in_use(&site, verb, &volumes)) }
+        if volumes.is_empty() { site.must_be_empty(verb) } else { Err(context::in_use(&site, verb, &volumes)) }
     }
 
     async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         let name = pool_name(&record);
         let is_ours = owner(&site, &name).await?.is_some_and(|owner| owner == record.token);
-        if is_ours && record.form == Form::Named {
+        if is_ours && record.form == Backing::Named {
             release_dataset(&site, &record, &name).await?;
         } else if is_ours {
             site.run("zpool", ["destroy", &name]).await?;
         }
         match record.form {
-            Form::Loop => block::remove_image(Path::new(&record.source))?,
-            Form::Device if is_ours => block::wipe(&site, Path::new(&record.source)).await?,
+            Backing::Loop => block::remove_image(Path::new(&record.source))?,
+            Backing::Device if is_ours => block::wipe(&site, Path::new(&record.source)).await?,
             _ => {}
         }
         site.clear(&site.mount_point())?;
@@ -138,7 +138,7 @@ impl Driver for Zfs {
 }
 
 async fn tool_version(machine: StorageTools<'_>) -> Result<String, HostError> {
-    let output = machine.runner.run(Command::new("zfs", ["version"])).await?;
+    let output = machine.runner.run(ToolCommand::new("zfs", ["version"])).await?;
     let line = output.stdout.lines().next().unwrap_or_default().trim().to_owned();
     Ok(line.trim_start_matches("zfs-").to_owned())
 }
@@ -158,19 +158,19 @@ async fn must_be_there(site: &PoolContext<'_>) -> Result<(), HostError> {
         .hinting("load it: modprobe zfs (Debian package zfs-dkms, in contrib)"))
 }
 
-fn form(site: &PoolContext<'_>) -> Form {
+fn form(site: &PoolContext<'_>) -> Backing {
     match site.given() {
-        None => Form::Loop,
-        Some(given) if Path::new(given) == site.image() => Form::Loop,
-        Some(given) if given.starts_with('/') => Form::Device,
-        Some(_) => Form::Named,
+        None => Backing::Loop,
+        Some(given) if Path::new(given) == site.image() => Backing::Loop,
+        Some(given) if given.starts_with('/') => Backing::Device,
+        Some(_) => Backing::Named,
     }
 }
 
 /// The root data set of the pool: the zpool itself, or a data set in it.
 fn dataset(site: &PoolContext<'_>) -> String {
     match (form(site), site.given(), site.ask.config.value("zfs.pool_name")) {
-        (Form::Named, Some(given), _) => given.to_owned(),
+        (Backing::Named, Some(given), _) => given.to_owned(),
         (_, _, Some(name)) => name.to_owned(),
         _ => site.name().to_owned(),
     }
@@ -180,9 +180,9 @@ fn pool_name(record: &PoolRecord) -> String {
     record.keys.value("zfs.pool_name").unwrap_or(&record.source).to_owned()
 }
 
-fn begin(site: &PoolContext<'_>, form: Form, begun: Option<&PoolRecord>) -> PoolRecord {
+fn begin(site: &PoolContext<'_>, form: Backing, begun: Option<&PoolRecord>) -> PoolRecord {
     let source = match form {
-        Form::Loop => site.image().to_string_lossy().into_owned(),
+        Backing::Loop => site.image().to_string_lossy().into_owned(),
         _ => site.given().unwrap_or_default().to_owned(),
     };
     let mut record = PoolRecord::begin(site.ask, source, form, begun.is_some_and(|record| record.owned));
@@ -196,7 +196,7 @@ fn begin(site: &PoolContext<'_>, form: Form, begun: Option<&PoolRecord>) -> Pool
 
 /// The token of the pool that owns a data set; `-` when it has none, and `None` when the data set does not exist.
 async fn owner(site: &PoolContext<'_>, dataset: &str) -> Result<Option<String>, HostError> {
-    let command = Command::new("zfs", ["get", "-H", "-o", "value", OWNER, dataset]);
+    let command = ToolCommand::new("zfs", ["get", "-H", "-o", "value", OWNER, dataset]);
     let doing = format!("{}: run `{command}`", site.doing("look at"));
     let output = site.machine.runner.run(command).await?;
     if !output.is_good() && output.stderr.contains("does not exist") {
@@ -220,7 +220,7 @@ async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -
     let name = pool_name(record);
     let seen = PoolSeen { recorded: true, keys: record.keys(), size: record.size, ..PoolSeen::default() };
     match owner(site, &name).await? {
-        None if record.form == Form::Loop && !Path::new(&record.source).exists() => {
+        None if record.form == Backing::Loop && !Path::new(&record.source).exists() => {
             Ok(PoolSeen { medium: lost(record), ..seen })
         }
         None => Ok(PoolSeen { medium, ..seen }),
@@ -252,7 +252,7 @@ fn lost(record: &PoolRecord) -> PoolMedium {
 async fn make_zpool(site: &PoolContext<'_>, record: &mut PoolRecord, is_begun: bool) -> Result<(), HostError> {
     let path = PathBuf::from(&record.source);
     match record.form {
-        Form::Loop => {
+        Backing::Loop => {
             if path.exists() && !is_begun {
                 foreign_image(&path).refuse(site.doing("make"))?;
             }

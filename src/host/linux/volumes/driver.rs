@@ -10,7 +10,7 @@ use crate::host::linux::files::gone;
 use crate::host::linux::locks::Held;
 use crate::host::linux::mounts::must_hold_none;
 use crate::host::linux::storage::{pool_driver, pool_mount_point};
-use crate::host::linux::{Command, Doing, Runner};
+use crate::host::linux::{Doing, Runner, ToolCommand};
 use crate::host::{HostError, StepContext, VolumeAbilities, no_quota, no_volumes};
 
 /// Copying large volumes takes its time.
@@ -70,7 +70,7 @@ impl<'a> Driver<'a> {
         self.create(to).await?;
         context.tell("copying the files", 0, None);
         let args = ["-a", "--reflink=auto", &format!("{}/.", from.display()), &*to.to_string_lossy()];
-        let copied = self.runner.run(Command::new("cp", args).within(PATIENCE)).await?;
+        let copied = self.runner.run(ToolCommand::new("cp", args).within(PATIENCE)).await?;
         copied.checked(&format!("copy `{}`", from.display())).map(|_| ())
     }
 
@@ -99,7 +99,7 @@ impl<'a> Driver<'a> {
         if self.form == Form::Btrfs {
             // A volume with volumes of its own, as containers can make them, is removed file by file.
             let args = ["subvolume", "delete", &*at.to_string_lossy()];
-            if self.runner.run(Command::new("btrfs", args).within(PATIENCE)).await?.is_good() {
+            if self.runner.run(ToolCommand::new("btrfs", args).within(PATIENCE)).await?.is_good() {
                 return Ok(());
             }
         }
@@ -171,12 +171,12 @@ impl<'a> Driver<'a> {
         }
         let args = ["qgroup", "show", "--raw", "-f", &*at.to_string_lossy()];
         // Nobody counts before the first volume has a limit.
-        let shown = self.runner.run(Command::new("btrfs", args)).await?;
+        let shown = self.runner.run(ToolCommand::new("btrfs", args)).await?;
         Ok(shown.is_good().then(|| referenced(&shown.stdout)).flatten())
     }
 
     async fn btrfs<S: Into<String>>(&self, args: impl IntoIterator<Item = S>) -> Result<String, HostError> {
-        let command = Command::new("btrfs", args).within(PATIENCE);
+        let command = ToolCommand::new("btrfs", args).within(PATIENCE);
         let doing = format!("run `{command}`");
         self.runner.run(command).await?.checked(&doing)
     }

@@ -7,7 +7,7 @@ use super::mark::{Mark, Owners};
 use super::pack::Packer;
 use super::pipe::{CHUNK_BYTES, PipeWriter, pipe};
 use super::place::{VolumePaths, files};
-use crate::host::archive::{Entry, EntryKind, Section, Writer};
+use crate::host::archive::{ArchiveEntry, EntryKind, Section, Writer};
 use crate::host::linux::containers::user_of;
 use crate::host::linux::io_failure;
 use crate::host::linux::locks::Held;
@@ -74,7 +74,7 @@ impl Export {
         }
         let begun = match &self.export.image {
             Some(says) => metadata(&at, says).and_then(|text| archive.text(&prefix.join(METADATA), &text)),
-            None => archive.begin(&Entry::of_root(prefix, EntryKind::Directory, 0o700)),
+            None => archive.begin(&ArchiveEntry::of_root(prefix, EntryKind::Directory, 0o700)),
         };
         begun.map_err(|cause| io_failure(self.doing(), &cause))?;
         // Without the record, templates would be rendered once more after a move. Instances of an image begin without one.

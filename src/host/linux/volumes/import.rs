@@ -12,10 +12,10 @@ use super::mark::Mark;
 use super::pipe::pipe;
 use super::place::{VolumePaths, files};
 use super::{VolumeContext, change};
-use crate::host::archive::{self, Entry, EntryKind, Layout};
+use crate::host::archive::{self, ArchiveEntry, EntryKind, Layout};
 use crate::host::linux::Doing;
-use crate::host::linux::background::{Task, in_background};
-use crate::host::linux::images::{Tree, belongs};
+use crate::host::linux::background::{TaskContext, in_background};
+use crate::host::linux::images::{TreeWriter, belongs};
 use crate::host::linux::locks::Held;
 use crate::host::transfer::{VolumeImport, bad_archive};
 use crate::host::{ByteStream, HostError, MetadataFile, StepContext, VolumeKind};
@@ -45,7 +45,7 @@ impl VolumeReceiver<'_> {
         }
         let at = self.place.volume();
         std::fs::rename(self.place.beside(), &at).doing("name", &at)?;
-        let save = move |_: &Task| File::open(at.join("..")).and_then(|all| all.sync_all()).doing("sync", &at);
+        let save = move |_: &TaskContext| File::open(at.join("..")).and_then(|all| all.sync_all()).doing("sync", &at);
         in_background(self.context, "saving the files", save).await
     }
 
@@ -60,7 +60,7 @@ impl VolumeReceiver<'_> {
         let mark = Mark { uid: ask.uid, size: ask.size, fulfilled: import.fulfilled, ..Mark::default() };
         let (kind, directories) = (ask.id.kind, self.prepare(&import).await?);
         let (writer, reader) = pipe();
-        let write = move |task: &Task| {
+        let write = move |task: &TaskContext| {
             let _until_it_is_done = held;
             unpack(reader, &import, (kind, &directories), task).map_err(as_of_archive)?;
             directories.iter().try_for_each(|at| mark.write(at).and_then(|()| close(at)))?;
@@ -103,12 +103,12 @@ fn unpack(
     archive: impl Read + 'static,
     import: &VolumeImport,
     (kind, directories): (VolumeKind, &[PathBuf]),
-    task: &Task,
+    task: &TaskContext,
 ) -> Result<(), HostError> {
     let mut entries = archive::open(archive).map_err(bad_archive)?.up_to(import.bytes_max);
     let mut layout = Layout::new(&import.sections);
     // Only one tree is open at a time: there may be more snapshots than files may be open.
-    let mut open: Option<(usize, Tree)> = None;
+    let mut open: Option<(usize, TreeWriter)> = None;
     let mut bytes_left = import.bytes_max;
     while let Some(entry) = entries.next_entry().map_err(bad_archive)? {
         let Some((index, entry)) = layout.locate(entry).map_err(bad_archive)? else { continue };
@@ -121,7 +121,7 @@ fn unpack(
         }
         let (_, tree) = match &mut open {
             Some(open) => open,
-            none => none.insert((index, Tree::new(&top_of(&directories[index], kind), bytes_left)?)),
+            none => none.insert((index, TreeWriter::new(&top_of(&directories[index], kind), bytes_left)?)),
         };
         match entries.is_whiteout() {
             true => tree.whiteout(&entry, task)?,
@@ -137,7 +137,7 @@ fn top_of(volume: &Path, kind: VolumeKind) -> PathBuf {
 }
 
 /// The volume of a container takes what it would take of an image, and the record of its templates.
-fn is_kept(entry: &Entry, kind: VolumeKind) -> Result<bool, HostError> {
+fn is_kept(entry: &ArchiveEntry, kind: VolumeKind) -> Result<bool, HostError> {
     if kind == VolumeKind::Custom {
         return Ok(true);
     }

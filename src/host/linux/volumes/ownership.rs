@@ -8,7 +8,7 @@ use rustix::fs::{Gid, Mode, Uid, XattrFlags, lgetxattr, lsetxattr};
 
 use super::mark::{Mark, Owners};
 use super::place::{VolumePaths, files};
-use crate::host::linux::background::{Task, in_background};
+use crate::host::linux::background::{TaskContext, in_background};
 use crate::host::linux::bind_mount::BindMount;
 use crate::host::linux::{Doing, namespaces};
 use crate::host::{HostError, IdRange, StepContext, VolumeId};
@@ -24,7 +24,7 @@ pub async fn give(state: &Path, id: &VolumeId, ids: IdRange, known: Option<bool>
     if !files.is_dir() {
         return Err(HostError::passing(format!("use the volume `{id}`"), "VolumeMissing", "it is not there (yet)"));
     }
-    let give = move |task: &Task| {
+    let give = move |task: &TaskContext| {
         let can_translate = known.unwrap_or_else(|| can_translate(&files));
         let wanted = if can_translate { Owners::Inside } else { Owners::Machine(ids) };
         shift(&volume, &files, wanted, task)?;
@@ -44,7 +44,7 @@ pub fn shifted(state: &Path, id: &VolumeId) -> Option<IdRange> {
 
 /// Gives the files other owners. Begun anew after a crash, it leaves alone what is done: the numbers before and after have none
 /// in common.
-fn shift(volume: &Path, files: &Path, wanted: Owners, task: &Task) -> Result<(), HostError> {
+fn shift(volume: &Path, files: &Path, wanted: Owners, task: &TaskContext) -> Result<(), HostError> {
     let mark = Mark::read(volume).unwrap_or_default();
     let next = match (mark.becoming, mark.owners, wanted) {
         // What was begun is finished first.
@@ -69,7 +69,12 @@ fn translated(id: u32, from: Owners, to: Owners) -> Option<u32> {
     }
 }
 
-fn change(path: &Path, translate: &dyn Fn(u32) -> Option<u32>, to: Owners, task: &Task) -> Result<(), HostError> {
+fn change(
+    path: &Path,
+    translate: &dyn Fn(u32) -> Option<u32>,
+    to: Owners,
+    task: &TaskContext,
+) -> Result<(), HostError> {
     task.did(1)?;
     let found = path.symlink_metadata().doing("look at", path)?;
     if let (Some(uid), Some(gid)) = (translate(found.uid()), translate(found.gid())) {
@@ -160,7 +165,7 @@ mod tests {
         };
         let before = (owners(), std::fs::metadata("/etc/passwd").expect("there").uid());
         let inside = [(1_000_033, 1_000_034), (1_000_000, 1_000_000), (1_000_000, 1_000_000)];
-        let (mine, task) = (Owners::Machine(IDS), Task::default());
+        let (mine, task) = (Owners::Machine(IDS), TaskContext::default());
         shift(&volume, &files, mine, &task).expect("shifted");
         assert_eq!((owners(), program.metadata().expect("there").mode() & 0o7777), (inside, 0o4755));
         let mark = Mark::read(&volume).expect("marked");

@@ -15,7 +15,7 @@ use rustix::io::Errno;
 
 use super::mark::Owners;
 use super::ownership::{CAPABILITY, rights_for};
-use crate::host::archive::{Entry, EntryKind, PARTS_MAX, Writer, is_taken_along, shown};
+use crate::host::archive::{ArchiveEntry, EntryKind, PARTS_MAX, Writer, is_taken_along, shown};
 use crate::host::linux::images::{below, is_usual_device};
 use crate::host::linux::{Doing, io_failure};
 use crate::host::{HostError, IdRange};
@@ -87,7 +87,7 @@ impl<'a, W: Write> Packer<'a, W> {
 
     fn directory(&mut self, path: &Path, itself: &Path, found: &Metadata) -> io::Result<()> {
         let attributes = self.attributes(&File::open(itself)?)?;
-        self.archive.begin(&Entry { attributes, ..self.entry(path, EntryKind::Directory, found) })?;
+        self.archive.begin(&ArchiveEntry { attributes, ..self.entry(path, EntryKind::Directory, found) })?;
         let names = std::fs::read_dir(itself)?.map(|entry| Ok(entry?.file_name()));
         let mut names = names.collect::<io::Result<Vec<_>>>()?;
         names.sort();
@@ -106,7 +106,7 @@ impl<'a, W: Write> Packer<'a, W> {
         let mut file = File::open(itself)?;
         let (attributes, parts) = (self.attributes(&file)?, parts(&file, found)?);
         let kind = EntryKind::File { size: found.len(), parts: parts.clone() };
-        self.archive.begin(&Entry { attributes, ..self.entry(path, kind, found) })?;
+        self.archive.begin(&ArchiveEntry { attributes, ..self.entry(path, kind, found) })?;
         for (from, length) in parts {
             file.seek(io::SeekFrom::Start(from))?;
             self.archive.content(&file, length)?;
@@ -114,10 +114,10 @@ impl<'a, W: Write> Packer<'a, W> {
         Ok(())
     }
 
-    fn entry(&self, path: &Path, kind: EntryKind, found: &Metadata) -> Entry {
+    fn entry(&self, path: &Path, kind: EntryKind, found: &Metadata) -> ArchiveEntry {
         let (uid, gid) = (unshifted(found.uid(), self.shifted), unshifted(found.gid(), self.shifted));
         let (mode, modified) = (found.mode() & 0o7777, found.mtime());
-        Entry { path: self.prefix.join(path), kind, uid, gid, mode, modified, attributes: Vec::new() }
+        ArchiveEntry { path: self.prefix.join(path), kind, uid, gid, mode, modified, attributes: Vec::new() }
     }
 
     fn attributes(&mut self, file: &File) -> io::Result<Vec<(String, Vec<u8>)>> {

@@ -10,7 +10,7 @@ use super::make::{close, unpacked};
 use super::mark::Mark;
 use super::place::{VolumePaths, files};
 use crate::host::linux::Doing;
-use crate::host::linux::background::{Task, in_background};
+use crate::host::linux::background::{TaskContext, in_background};
 use crate::host::linux::locks::Held;
 use crate::host::linux::storage::make_directory;
 use crate::host::{Fingerprint, HostError, StepContext, VolumeStep};
@@ -40,7 +40,7 @@ pub async fn rebuild(
         close(&beside)?;
         // The old root goes only when a loss of power cannot take the new one.
         let new = beside.clone();
-        let save = move |_: &Task| syncfs(File::open(&new).doing("open", &new)?).doing("sync", &new);
+        let save = move |_: &TaskContext| syncfs(File::open(&new).doing("open", &new)?).doing("sync", &new);
         in_background(context, "saving the files", save).await?;
         renameat_with(CWD, &beside, CWD, &at, RenameFlags::EXCHANGE).doing("rebuild", &at)
     };

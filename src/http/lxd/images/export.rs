@@ -60,7 +60,7 @@ impl File {
         let mut head = Vec::new();
         (&mut content).take(HEAD_BYTES).read_to_end(&mut head).await.map_err(|cause| unusable(&cause))?;
         let form = archive::form(&mut head.as_slice()).map_err(|cause| unusable(&cause))?;
-        let extension = form.map(archive::Form::extension).unwrap_or_default();
+        let extension = form.map(archive::FileFormat::extension).unwrap_or_default();
         Ok(Self { content: Box::pin(Cursor::new(head).chain(content)), size, extension })
     }
 }

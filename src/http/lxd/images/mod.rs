@@ -16,7 +16,7 @@ use axum::{Extension, Router};
 use serde_json::{Map, Value, json};
 
 use crate::api::{ApiError, paths};
-use crate::http::server::filter::Filter;
+use crate::http::server::filter::ObjectFilter;
 use crate::http::server::requests::{CollectionRequest, ObjectRequest};
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::Resource as _;
@@ -48,7 +48,7 @@ pub fn routes() -> Router<Arc<Server>> {
 
 async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
-    let filter = Filter::read(query.value("filter"))?;
+    let filter = ObjectFilter::read(query.value("filter"))?;
     let store = server.replica.store();
     let project = match query.is_set("all-projects") {
         true => None,

@@ -12,7 +12,7 @@ use crate::api::{ApiError, PublishPost, PublishSource};
 use crate::http::server::forwarding;
 use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::ApiResponse;
-use crate::service::instances::place::{self, Place};
+use crate::service::instances::place::{self, InstanceLocation};
 use crate::service::instances::subject;
 use crate::service::peers::request_origin;
 use crate::service::transfer::publish::Publication;
@@ -46,8 +46,8 @@ async fn publish(
     let (PublishSource::Instance { name } | PublishSource::Snapshot { name }) = &post.source;
     let (name, snapshot) = name.split_once('/').map_or((name.as_str(), None), |(of, name)| (of, Some(name)));
     let instance = match place::find(&server, &caller, &place::path(query.project(), name)).await? {
-        Place::Here(instance) => instance,
-        Place::There(member) => return forwarding::to_member(&server, &member, &caller, request).await,
+        InstanceLocation::Here(instance) => instance,
+        InstanceLocation::There(member) => return forwarding::to_member(&server, &member, &caller, request).await,
     };
     let publication = Publication::of(&server, &instance, snapshot, &post).await?;
     let (here, origin) = (Arc::clone(&server), request_origin::now().unwrap_or_default());

@@ -8,7 +8,7 @@ use axum::extract::State;
 use serde_json::{Map, Value, json};
 
 use crate::api::{ApiError, InstancesPost, SourceType, paths};
-use crate::http::server::filter::Filter;
+use crate::http::server::filter::ObjectFilter;
 use crate::http::server::query::RequestQuery;
 use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
@@ -31,7 +31,7 @@ use crate::service::wire::parse;
 /// what they use. `all` is the path of the collection, as the client has called it.
 pub async fn list(all: &'static str, (State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
-    let (filter, project) = (Filter::read(query.value("filter"))?, project_of(&server, &query)?);
+    let (filter, project) = (ObjectFilter::read(query.value("filter"))?, project_of(&server, &query)?);
     if query.value("instance-type").is_some_and(|wanted| wanted != "container") {
         return ApiResponse::of(&Vec::<Value>::new());
     }

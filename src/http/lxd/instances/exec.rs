@@ -15,7 +15,7 @@ use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
 use crate::kinds::instance::machine_name;
 use crate::model::Object;
-use crate::service::instances::exec::{self as programs, Recorded, ask_of, size};
+use crate::service::instances::exec::{self as programs, RecordedOutput, ask_of, size};
 use crate::service::instances::recordings::Recordings;
 use crate::service::instances::view::View;
 use crate::service::instances::{power, subject};
@@ -70,7 +70,7 @@ fn finish(
     server: &Server,
     instance: &Object,
     handle: &OperationHandle,
-    Recorded { code, output, errors }: Recorded,
+    RecordedOutput { code, output, errors }: RecordedOutput,
     is_recorded: bool,
 ) -> Outcome {
     if is_recorded {

@@ -26,7 +26,7 @@ use crate::http::server::query::RequestQuery;
 use crate::http::server::requests::{CollectionRequest, ObjectRequest};
 use crate::model::Object;
 use crate::service::access::caller::Caller;
-use crate::service::instances::place::{self, Place};
+use crate::service::instances::place::{self, InstanceLocation};
 use crate::service::server::Server;
 
 /// The routes under both names.
@@ -79,8 +79,8 @@ async fn on_its_member<F: Future<Output = Result<Response, ApiError>>>(
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
     match place::find(&server, &caller, &place::path(query.project(), &name)).await? {
-        Place::Here(instance) => work(Here { server, caller, query, instance: *instance }, request).await,
-        Place::There(member) => forwarding::to_member(&server, &member, &caller, request).await,
+        InstanceLocation::Here(instance) => work(Here { server, caller, query, instance: *instance }, request).await,
+        InstanceLocation::There(member) => forwarding::to_member(&server, &member, &caller, request).await,
     }
 }
 

@@ -18,7 +18,7 @@ use crate::http::server::response::ApiResponse;
 use crate::model::{Key, Object, PartialState};
 use crate::plan::{lxd, read_set};
 use crate::service::instances::now::{self, RuntimeState};
-use crate::service::instances::place::{self, Place};
+use crate::service::instances::place::{self, InstanceLocation};
 use crate::service::instances::view::{View, tagged};
 use crate::service::instances::{power, progress, subject, update};
 use crate::service::objects::change;
@@ -35,15 +35,15 @@ pub async fn show(
     caller.trusted()?;
     let path = place::path(query.project(), &name);
     let (instance, known): (Object, RuntimeState) = match place::find(&server, &caller, &path).await {
-        Ok(Place::There(member)) if server.replica.liveness().is_reachable(&member) => {
+        Ok(InstanceLocation::There(member)) if server.replica.liveness().is_reachable(&member) => {
             return forwarding::to_member(&server, &member, &caller, request).await;
         }
-        Ok(Place::Here(instance)) => {
+        Ok(InstanceLocation::Here(instance)) => {
             let known = now::one(&server, &instance).await;
             (*instance, known)
         }
         // What is stored of it is shown nevertheless.
-        Ok(Place::There(_)) | Err(_) => (path.object(&server.replica.store())?, RuntimeState::Unknown),
+        Ok(InstanceLocation::There(_)) | Err(_) => (path.object(&server.replica.store())?, RuntimeState::Unknown),
     };
     let shown = View::new(&server.replica)?.show(&instance, &known, query.wants_objects())?;
     Ok(ApiResponse::of(&shown)?.tagged(&tagged(&shown.put)).into_response())

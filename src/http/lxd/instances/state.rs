@@ -11,7 +11,7 @@ use crate::api::{ApiError, InstanceStatePut};
 use crate::http::server::forwarding;
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
-use crate::service::instances::power::{self, Action};
+use crate::service::instances::power::{self, PowerAction};
 use crate::service::instances::view::View;
 use crate::service::instances::{now, subject};
 use crate::service::peers::request_origin;
@@ -37,7 +37,7 @@ async fn change_here(here: Here, request: Request) -> Result<Response, ApiError>
     let Here { server, caller, instance, .. } = here;
     let (_, body) = forwarding::read(request).await?;
     let put: InstanceStatePut = parse(&body)?;
-    let action = Action::read(&put)?;
+    let action = PowerAction::read(&put)?;
     let (subject, here) = (subject(&server, action.description(), &instance.key), Arc::clone(&server));
     let origin = request_origin::now().unwrap_or_default();
     let operation = server.operations.start(subject, |handle| {

@@ -1,9 +1,9 @@
 //! The metrics of operations, warnings and sources.
 
-use super::figures::{Family, Labels, gauge, state_set};
+use super::figures::{Labels, MetricFamily, gauge, state_set};
 use crate::api::{ApiError, OperationClass, WarningStatus};
 use crate::kinds::Resource as _;
-use crate::kinds::source::Source;
+use crate::kinds::source::SourceKind;
 use crate::service::error::store_failed;
 use crate::service::replica::Replica;
 use crate::service::server::Server;
@@ -16,7 +16,7 @@ const SOURCE_STATUSES: [&str; 4] = ["ready", "reconciling", "stalled", "suspende
 ///
 /// # Errors
 /// When the replica cannot be read.
-pub fn families(server: &Server) -> Result<Vec<Family>, ApiError> {
+pub fn families(server: &Server) -> Result<Vec<MetricFamily>, ApiError> {
     Ok(vec![
         gauge("seedbed_operations", "The operations that run on this member.", operations(server)),
         gauge("seedbed_warnings", "The warnings that nobody has acknowledged.", warnings(&server.replica)?),
@@ -43,7 +43,7 @@ fn warnings(replica: &Replica) -> Result<Vec<(Labels, f64)>, ApiError> {
 
 fn sources(replica: &Replica) -> Result<Vec<(Labels, f64)>, ApiError> {
     let mut samples = Vec::new();
-    for source in replica.store().list(Source::KIND).map_err(store_failed)? {
+    for source in replica.store().list(SourceKind::KIND).map_err(store_failed)? {
         let status = format!("{:?}", source_status_now(replica, &source)?.standing);
         samples.extend(state_set(&vec![("name", source.key.name)], "status", &SOURCE_STATUSES, &[status]));
     }

@@ -9,13 +9,13 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::exemplar::Exemplar;
 use prometheus_client::registry::Registry;
 
-use super::figures::{Family, Figures, buckets, seconds};
+use super::figures::{Figures, MetricFamily, buckets, seconds};
 
 /// The metrics of a member in the exposition format.
 ///
 /// # Errors
 /// None in practice: writing to a string does not fail.
-pub fn text(families: Vec<Family>) -> Result<String, fmt::Error> {
+pub fn text(families: Vec<MetricFamily>) -> Result<String, fmt::Error> {
     let mut registry = Registry::default();
     registry.register_collector(Box::new(Families(families)));
     let mut text = String::new();
@@ -24,7 +24,7 @@ pub fn text(families: Vec<Family>) -> Result<String, fmt::Error> {
 }
 
 #[derive(Debug)]
-struct Families(Vec<Family>);
+struct Families(Vec<MetricFamily>);
 
 impl Collector for Families {
     fn encode(&self, mut encoder: DescriptorEncoder) -> fmt::Result {
@@ -32,7 +32,7 @@ impl Collector for Families {
     }
 }
 
-fn write(family: &Family, encoder: &mut DescriptorEncoder) -> fmt::Result {
+fn write(family: &MetricFamily, encoder: &mut DescriptorEncoder) -> fmt::Result {
     let sort = match family.figures {
         Figures::Gauge(_) => MetricType::Gauge,
         Figures::Counter(_) => MetricType::Counter,

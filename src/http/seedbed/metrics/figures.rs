@@ -9,7 +9,7 @@ use crate::model::{
 };
 
 /// The data of one member at one time.
-pub struct Snapshot {
+pub struct MetricsInput {
     /// The program's version.
     pub version: String,
     /// The member.
@@ -42,7 +42,7 @@ pub type Labels = Vec<(&'static str, String)>;
 
 /// A metric family.
 #[derive(Debug, PartialEq)]
-pub struct Family {
+pub struct MetricFamily {
     /// The name, without the suffix that OpenMetrics adds to counters.
     pub name: &'static str,
     /// The help text.
@@ -63,7 +63,7 @@ pub enum Figures {
 }
 
 /// All metric families that have samples.
-pub fn families(snapshot: &Snapshot) -> Vec<Family> {
+pub fn families(snapshot: &MetricsInput) -> Vec<MetricFamily> {
     let mut all = of_member(snapshot);
     all.extend(of_cluster(snapshot));
     all.extend(of_objects(snapshot));
@@ -77,7 +77,7 @@ pub fn families(snapshot: &Snapshot) -> Vec<Family> {
     all
 }
 
-fn of_member(snapshot: &Snapshot) -> Vec<Family> {
+fn of_member(snapshot: &MetricsInput) -> Vec<MetricFamily> {
     let build = vec![("version", snapshot.version.clone()), (MEMBER_LABEL, snapshot.member.to_string())];
     let one = |name, help, value: u64| gauge(name, help, vec![(Labels::new(), value as f64)]);
     vec![
@@ -99,7 +99,7 @@ fn of_member(snapshot: &Snapshot) -> Vec<Family> {
     ]
 }
 
-fn of_cluster(snapshot: &Snapshot) -> Vec<Family> {
+fn of_cluster(snapshot: &MetricsInput) -> Vec<MetricFamily> {
     let members = snapshot.state.members();
     let of = |name: &MemberName| vec![(MEMBER_LABEL, name.to_string())];
     let reachable =
@@ -112,7 +112,7 @@ fn of_cluster(snapshot: &Snapshot) -> Vec<Family> {
     ]
 }
 
-fn of_objects(snapshot: &Snapshot) -> Vec<Family> {
+fn of_objects(snapshot: &MetricsInput) -> Vec<MetricFamily> {
     let mut created = snapshot.counts.clone();
     let mut objects: BTreeMap<(String, &str), f64> = BTreeMap::new();
     let mut placements: BTreeMap<(String, String, ConditionState), f64> = BTreeMap::new();
@@ -150,7 +150,7 @@ fn of_objects(snapshot: &Snapshot) -> Vec<Family> {
 }
 
 /// The metrics of a pending confirmation. They have samples only while there is one.
-fn of_confirmation(snapshot: &Snapshot) -> Vec<Family> {
+fn of_confirmation(snapshot: &MetricsInput) -> Vec<MetricFamily> {
     let spec = |key: &Key| snapshot.state.get(key).map(|object| &object.spec.0);
     let pending = spec(&PendingConfirmation::key()).and_then(|spec| spec.get("until")?.as_i64());
     let pending = pending.map(|until| (Labels::new(), seconds(Timestamp(until).since_ms(snapshot.now))));
@@ -181,7 +181,7 @@ fn condition(key: &Key, member: &MemberName, placement: &Placement) -> Labels {
     ]
 }
 
-fn drifted(snapshot: &Snapshot) -> Vec<(Labels, f64)> {
+fn drifted(snapshot: &MetricsInput) -> Vec<(Labels, f64)> {
     let is_drifted = |object: &&Object| {
         object.placements.values().any(|placement| placement.condition.state == ConditionState::Drifted)
     };
@@ -193,7 +193,7 @@ fn drifted(snapshot: &Snapshot) -> Vec<(Labels, f64)> {
     count.into_iter().map(|(kind, n)| (vec![("kind", kind)], n)).collect()
 }
 
-fn of_work(tally: &AttemptMetrics) -> Vec<Family> {
+fn of_work(tally: &AttemptMetrics) -> Vec<MetricFamily> {
     let counts = tally.attempts().map(|(kind, ending, timing)| {
         (vec![("kind", kind.to_string()), ("result", ending.word().to_owned())], timing.count)
     });
@@ -206,12 +206,12 @@ fn of_work(tally: &AttemptMetrics) -> Vec<Family> {
     }
     let durations = by_kind.into_iter().map(|(kind, timing)| (vec![("kind", kind)], timing)).collect();
     vec![
-        Family {
+        MetricFamily {
             name: "seedbed_reconcile",
             help: "Attempts of this member to bring a placement about.",
             figures: Figures::Counter(counts.collect()),
         },
-        Family {
+        MetricFamily {
             name: "seedbed_reconcile_duration_seconds",
             help: "How long they took.",
             figures: Figures::Histogram(durations),
@@ -232,8 +232,8 @@ pub fn seconds(ms: u64) -> f64 {
 }
 
 /// A family of gauges.
-pub fn gauge(name: &'static str, help: &'static str, figures: Vec<(Labels, f64)>) -> Family {
-    Family { name, help, figures: Figures::Gauge(figures) }
+pub fn gauge(name: &'static str, help: &'static str, figures: Vec<(Labels, f64)>) -> MetricFamily {
+    MetricFamily { name, help, figures: Figures::Gauge(figures) }
 }
 
 /// A sample for each known value of a label: 1 for those that hold, 0 for the others. An unknown one that holds is added.

@@ -1,8 +1,8 @@
 //! The members as `cluster list` shows them, under the names that Incus has for them.
 
-use super::figures::{Family, MEMBER_LABEL, gauge, state_set};
+use super::figures::{MEMBER_LABEL, MetricFamily, gauge, state_set};
 use crate::api::ApiError;
-use crate::service::cluster::members::View;
+use crate::service::cluster::members::MembersView;
 use crate::service::replica::Replica;
 
 const STATUSES: [&str; 8] =
@@ -14,8 +14,8 @@ const ROLES: [&str; 3] = ["database", "database-leader", "database-standby"];
 ///
 /// # Errors
 /// When the replica cannot be read.
-pub fn families(replica: &Replica) -> Result<Vec<Family>, ApiError> {
-    let view = View::new(replica)?;
+pub fn families(replica: &Replica) -> Result<Vec<MetricFamily>, ApiError> {
+    let view = MembersView::new(replica)?;
     let (mut infos, mut statuses, mut roles, mut conditions) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for object in replica.members()? {
         let member = view.show(&object)?;

@@ -20,7 +20,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 
 use self::exposition::text;
-use self::figures::Snapshot;
+use self::figures::MetricsInput;
 use crate::api::ApiError;
 use crate::kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
 use crate::model::{Key, ReadSet};
@@ -50,7 +50,7 @@ pub async fn show(
     let outdated = server.replica.outdated();
     let (counts, state) =
         blocking::apart(|| Ok((node.store.counts()?, node.store.part(&|_| measured())?))).map_err(store_failed)?;
-    let snapshot = Snapshot {
+    let snapshot = MetricsInput {
         version: server.environment.server_version.clone(),
         member: node.name.clone(),
         counts,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::figures::{Family, gauge};
+use super::figures::{MetricFamily, gauge};
 use crate::api::ApiError;
 use crate::http::lxd::machine::usage_of;
 use crate::kinds::Resource as _;
@@ -19,7 +19,7 @@ const LIMIT: Duration = Duration::from_secs(3);
 ///
 /// # Errors
 /// When the replica cannot be read.
-pub async fn families(server: &Server) -> Result<Vec<Family>, ApiError> {
+pub async fn families(server: &Server) -> Result<Vec<MetricFamily>, ApiError> {
     let pools = server.replica.store().list(StoragePool::KIND).map_err(store_failed)?;
     let asked: Vec<_> = pools.iter().map(|pool| tokio::time::timeout(LIMIT, usage_of(server, pool))).collect();
     let usages = join_all(asked).await;

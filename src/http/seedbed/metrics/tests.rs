@@ -1,7 +1,7 @@
 //! The text that a scrape gives.
 
 use super::exposition::text;
-use super::figures::{Snapshot, families};
+use super::figures::{MetricsInput, families};
 use crate::model::{
     Assignment, AttemptMetrics, AttemptResult, ClusterState, Condition, ConditionState, Config, Generation, Key,
     KindName, LastSeen, Liveness, MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy, Revision,
@@ -31,7 +31,7 @@ fn object(key: Key, phase: Phase, placements: &[(&str, ConditionState, &str)]) -
     }
 }
 
-fn snapshot() -> Snapshot {
+fn snapshot() -> MetricsInput {
     let mut state = ClusterState { revision: Revision(12), ..ClusterState::default() };
     let bridge: Key = "network/br\"0".parse().expect("a key");
     for object in [
@@ -50,7 +50,7 @@ fn snapshot() -> Snapshot {
         tally.record(&KindName::from("network"), AttemptResult::Done, took_ms);
     }
     let seen = LastSeen { heard: Timestamp(8_500), reachable: true };
-    Snapshot {
+    MetricsInput {
         version: "0.1.0".to_owned(),
         member: MemberName::from("node1"),
         counts: [("member".into(), 2), ("network".into(), 1), ("profile".into(), 7)].into(),

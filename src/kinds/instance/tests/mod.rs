@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::actuator::InstanceActuator;
 use crate::host::fake::FakeHost;
 use crate::host::{Fingerprint, ImageMetadata, PoolAsk, PoolStep, StepContext};
-use crate::kinds::registry::{ActOutcome, AnyActuator, Input, InputContent, Inputs, Intent, Local, Work};
+use crate::kinds::registry::{ActOutcome, AnyActuator, ContentInput, InputContent, Inputs, Intent, Local, Work};
 use crate::model::{Config, Key, MemberName, Revision, Spec};
 
 fn spec(value: Value) -> Spec {
@@ -51,7 +51,7 @@ fn instance(fields: Value) -> Work {
 fn with_profile(mut work: Work, name: &str, content: Value) -> Work {
     let key = Key::new("profile", name);
     let content = InputContent { spec: spec(content), config: Config::default() };
-    work.local.inputs.insert(key.clone(), Input { key, content: Some(content) });
+    work.local.inputs.insert(key.clone(), ContentInput { key, content: Some(content) });
     work.local.spec.0.insert("profiles".to_owned(), json!([name]));
     work
 }

@@ -20,7 +20,7 @@ fn found(mut work: Work, project: &str, is_there: bool) -> Work {
     let named = Key::new("storage-volume", "data/custom/home");
     let key = Key { project: project.into(), ..named.clone() }.located(&"node1".into());
     let content = is_there.then(|| InputContent { spec: Spec::default(), config: Config::default() });
-    work.local.inputs.insert(named, Input { key, content });
+    work.local.inputs.insert(named, ContentInput { key, content });
     work
 }
 

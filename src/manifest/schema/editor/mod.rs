@@ -13,7 +13,7 @@ mod values;
 use serde_json::{Map, Value, json};
 
 use super::json_schema::{allow_disk_filter, grammar};
-use super::section::{self, Section};
+use super::section::{self, KindSection};
 use crate::kinds::tables::key_table::{KeyInfo, KeyScope};
 use crate::model::{PlacementPolicy, Spec};
 use keys::{Definitions, Side};
@@ -42,7 +42,7 @@ pub fn schema() -> Value {
 }
 
 // An object of a list. Its keys depend on its driver or type.
-fn entry(item: &mut Value, section: &Section, definitions: &mut Definitions) {
+fn entry(item: &mut Value, section: &KindSection, definitions: &mut Definitions) {
     let kind = section.kind;
     let has_config = item["properties"].get("config").is_some();
     let has_members = kind.placement_policy() != PlacementPolicy::Record;

@@ -6,9 +6,9 @@ mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::manifest::schema::section::{self, Section};
+use crate::manifest::schema::section::{self, KindSection};
 use crate::model::{Config, Declared, Desired, Key, MemberName, Policy, Spec};
-use tree::{Entry, Tree};
+use tree::{EmitEntry, EmitNode};
 
 /// Content of a manifest in addition to the objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,16 +27,16 @@ const FIRST: [&str; 6] = ["driver", "type", "address", "failure_domain", "descri
 /// Objects of kinds that manifests cannot declare are left out.
 pub fn emit(desired: &Desired, options: &EmitOptions) -> String {
     let mut sections: Vec<String> =
-        cluster(desired, options).into_iter().map(|entry| Tree::Map(vec![entry]).render()).collect();
+        cluster(desired, options).into_iter().map(|entry| EmitNode::Map(vec![entry]).render()).collect();
     for section in section::applied() {
         let entry = if section.is_map() { server(desired, options) } else { list(&section, desired, options) };
-        sections.extend(entry.map(|entry| Tree::Map(vec![entry]).render()));
+        sections.extend(entry.map(|entry| EmitNode::Map(vec![entry]).render()));
     }
     sections.join("\n")
 }
 
 // The members with their own keys, including member-specific server keys.
-fn cluster(desired: &Desired, options: &EmitOptions) -> Option<Entry> {
+fn cluster(desired: &Desired, options: &EmitOptions) -> Option<EmitEntry> {
     let server = desired.objects.get(&Key::server());
     let own: BTreeMap<&MemberName, &Config> = server.into_iter().flat_map(|server| &server.members).collect();
     let records: BTreeMap<MemberName, &Declared> =
@@ -48,56 +48,56 @@ fn cluster(desired: &Desired, options: &EmitOptions) -> Option<Entry> {
         if let Some(own) = own.get(name).filter(|own| !own.is_empty()) {
             spec.set_config(&spec.config().overlaid(own));
         }
-        members.push(Tree::Map(fields(&spec, &Config::default())).under(name.as_str()));
+        members.push(EmitNode::Map(fields(&spec, &Config::default())).under(name.as_str()));
     }
-    let mut entries: Vec<Entry> = comments(options, &Key::membership());
-    entries.extend(options.enabled.map(|enabled| Tree::Text(enabled.to_string()).under("enabled")));
+    let mut entries: Vec<EmitEntry> = comments(options, &Key::membership());
+    entries.extend(options.enabled.map(|enabled| EmitNode::Text(enabled.to_string()).under("enabled")));
     if !members.is_empty() {
-        entries.push(Tree::Map(members).under("members"));
+        entries.push(EmitNode::Map(members).under("members"));
     }
-    (!entries.is_empty()).then(|| Tree::Map(entries).under("cluster"))
+    (!entries.is_empty()).then(|| EmitNode::Map(entries).under("cluster"))
 }
 
-fn server(desired: &Desired, options: &EmitOptions) -> Option<Entry> {
+fn server(desired: &Desired, options: &EmitOptions) -> Option<EmitEntry> {
     let declared = desired.objects.get(&Key::server())?;
     let config = declared.spec.config().overlaid(&declared.here);
     let mut entries = comments(options, &Key::server());
-    entries.extend(config.iter().map(|(key, value)| Tree::Text(value.clone()).under(key)));
-    (!entries.is_empty()).then(|| Tree::Map(entries).under("config"))
+    entries.extend(config.iter().map(|(key, value)| EmitNode::Text(value.clone()).under(key)));
+    (!entries.is_empty()).then(|| EmitNode::Map(entries).under("config"))
 }
 
-fn list(section: &Section, desired: &Desired, options: &EmitOptions) -> Option<Entry> {
+fn list(section: &KindSection, desired: &Desired, options: &EmitOptions) -> Option<EmitEntry> {
     let objects = of_kind(desired, section.kind.words().kind);
-    let items: Vec<Tree> = objects.map(|(key, declared)| object(section, key, declared, options)).collect();
-    (!items.is_empty()).then(|| Tree::List(items).under(section.name))
+    let items: Vec<EmitNode> = objects.map(|(key, declared)| object(section, key, declared, options)).collect();
+    (!items.is_empty()).then(|| EmitNode::List(items).under(section.name))
 }
 
-fn object(section: &Section, key: &Key, declared: &Declared, options: &EmitOptions) -> Tree {
+fn object(section: &KindSection, key: &Key, declared: &Declared, options: &EmitOptions) -> EmitNode {
     let parent = section.kind.handling().parent;
     let mut entries = match parent.and_then(|parent| Some((parent.field, key.name.split_once(parent.separator)?))) {
         Some((field, (parent, name))) => {
-            vec![Tree::Text(name.to_owned()).under("name"), Tree::Text(parent.to_owned()).under(field)]
+            vec![EmitNode::Text(name.to_owned()).under("name"), EmitNode::Text(parent.to_owned()).under(field)]
         }
-        None => vec![Tree::Text(key.name.clone()).under("name")],
+        None => vec![EmitNode::Text(key.name.clone()).under("name")],
     };
     if section.has_projects() && !key.project.is_default() {
-        entries.push(Tree::Text(key.project.as_str().to_owned()).under("project"));
+        entries.push(EmitNode::Text(key.project.as_str().to_owned()).under("project"));
     }
     entries.extend(comments(options, key));
     let Policy { apply, protect, delete } = declared.policy;
-    entries.extend(apply.map(|mode| Tree::Text(mode.to_string()).under("apply")));
-    entries.extend(protect.map(|flag| Tree::Text(flag.to_string()).under("protect")));
-    entries.extend(delete.map(|may| Tree::Text(Policy::delete_word(may).to_owned()).under("delete")));
+    entries.extend(apply.map(|mode| EmitNode::Text(mode.to_string()).under("apply")));
+    entries.extend(protect.map(|flag| EmitNode::Text(flag.to_string()).under("protect")));
+    entries.extend(delete.map(|may| EmitNode::Text(Policy::delete_word(may).to_owned()).under("delete")));
     entries.extend(fields(&declared.spec, &declared.here));
     if !declared.members.is_empty() {
         let own = declared.members.iter().map(|(name, config)| map(config).under(name.as_str()));
-        entries.push(Tree::Map(own.collect()).under("members"));
+        entries.push(EmitNode::Map(own.collect()).under("members"));
     }
-    Tree::Map(entries)
+    EmitNode::Map(entries)
 }
 
 // The spec, with keys that have no member's name added to its `config`.
-fn fields(spec: &Spec, here: &Config) -> Vec<Entry> {
+fn fields(spec: &Spec, here: &Config) -> Vec<EmitEntry> {
     let mut spec = spec.clone();
     if !here.is_empty() {
         spec.set_config(&spec.config().overlaid(here));
@@ -105,15 +105,15 @@ fn fields(spec: &Spec, here: &Config) -> Vec<Entry> {
     let rank = |field: &str| FIRST.iter().position(|first| *first == field).unwrap_or(FIRST.len());
     let mut fields: Vec<_> = spec.0.iter().filter(|(_, value)| !value.is_null()).collect();
     fields.sort_by_key(|(field, _)| (rank(field), field.as_str()));
-    fields.into_iter().map(|(field, value)| Tree::from(value).under(field)).collect()
+    fields.into_iter().map(|(field, value)| EmitNode::from(value).under(field)).collect()
 }
 
-fn map(config: &Config) -> Tree {
-    Tree::Map(config.iter().map(|(key, value)| Tree::Text(value.clone()).under(key)).collect())
+fn map(config: &Config) -> EmitNode {
+    EmitNode::Map(config.iter().map(|(key, value)| EmitNode::Text(value.clone()).under(key)).collect())
 }
 
-fn comments(options: &EmitOptions, key: &Key) -> Vec<Entry> {
-    options.comments.get(key).into_iter().flatten().cloned().map(Entry::Comment).collect()
+fn comments(options: &EmitOptions, key: &Key) -> Vec<EmitEntry> {
+    options.comments.get(key).into_iter().flatten().cloned().map(EmitEntry::Comment).collect()
 }
 
 fn of_kind<'a>(desired: &'a Desired, kind: &'a str) -> impl Iterator<Item = (&'a Key, &'a Declared)> {

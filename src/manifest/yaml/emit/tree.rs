@@ -6,28 +6,28 @@ use super::scalar;
 
 /// A value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Tree {
+pub enum EmitNode {
     /// A scalar.
     Text(String),
     /// A list.
-    List(Vec<Tree>),
+    List(Vec<EmitNode>),
     /// A mapping with comments.
-    Map(Vec<Entry>),
+    Map(Vec<EmitEntry>),
 }
 
 /// An entry of a mapping, or a comment between entries.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Entry {
+pub enum EmitEntry {
     /// A key with its value.
-    Key(String, Tree),
+    Key(String, EmitNode),
     /// A comment.
     Comment(String),
 }
 
-impl Tree {
+impl EmitNode {
     /// An entry with this value.
-    pub fn under(self, key: &str) -> Entry {
-        Entry::Key(key.to_owned(), self)
+    pub fn under(self, key: &str) -> EmitEntry {
+        EmitEntry::Key(key.to_owned(), self)
     }
 
     /// The text of the document.
@@ -84,7 +84,7 @@ impl Tree {
     }
 }
 
-impl Entry {
+impl EmitEntry {
     fn write(&self, indent: usize, text: &mut String) {
         match self {
             Self::Comment(remark) => text.push_str(&format!("# {remark}\n")),
@@ -92,11 +92,11 @@ impl Entry {
                 text.push_str(&scalar::key(key));
                 text.push(':');
                 match value {
-                    Tree::Map(entries) if !entries.is_empty() => {
+                    EmitNode::Map(entries) if !entries.is_empty() => {
                         text.push('\n');
                         value.write(indent + 2, text);
                     }
-                    Tree::List(items) if !items.is_empty() => {
+                    EmitNode::List(items) if !items.is_empty() => {
                         text.push('\n');
                         value.write(indent, text);
                     }
@@ -107,7 +107,7 @@ impl Entry {
     }
 }
 
-impl From<&Value> for Tree {
+impl From<&Value> for EmitNode {
     fn from(value: &Value) -> Self {
         match value {
             Value::Null => Self::Text(String::new()),

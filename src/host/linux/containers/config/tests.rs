@@ -37,7 +37,7 @@ fn ask() -> ContainerAsk {
 }
 
 fn around() -> Surroundings {
-    let source = Source { path: "/pool/v".into(), is_translated: true, ..Source::default() };
+    let source = MountSource { path: "/pool/v".into(), is_translated: true, ..MountSource::default() };
     Surroundings {
         folder: "/s'/c1".into(),
         root: "/pool/c1/rootfs".into(),

@@ -3,7 +3,7 @@
 //! The kernel queues only what leaves an interface. So what the container sends takes a detour through an ifb device.
 
 use crate::host::linux::network::{Kernel, digest};
-use crate::host::linux::{Command, Runner};
+use crate::host::linux::{Runner, ToolCommand};
 use crate::host::{Bandwidth, HostError};
 
 /// A bucket must hold the largest packet.
@@ -55,7 +55,7 @@ fn bucket(rate_bps: u64) -> String {
 }
 
 async fn tc(runner: &dyn Runner, verb: &str, interface: &str, rest: &str) -> Result<(), HostError> {
-    let command = Command::new("tc", verb.split(' ').chain(["dev", interface]).chain(rest.split(' ')));
+    let command = ToolCommand::new("tc", verb.split(' ').chain(["dev", interface]).chain(rest.split(' ')));
     runner.run(command).await?.checked("limit an interface").map(drop)
 }
 

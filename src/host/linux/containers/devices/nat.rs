@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use crate::host::linux::containers::record::Folder;
 use crate::host::linux::network::digest;
-use crate::host::linux::{Command, Runner};
+use crate::host::linux::{Runner, ToolCommand};
 use crate::host::{HostError, Proxy};
 
 /// Loads the rules of a device in one transaction.
@@ -28,7 +28,7 @@ pub async fn remove(runner: &dyn Runner, folder: &Folder, name: &str, doing: &st
 
 /// Whether the rules are still there: a firewall that is reloaded removes all tables.
 pub async fn is_loaded(runner: &dyn Runner, folder: &Folder, name: &str) -> bool {
-    let command = Command::new("nft", ["list", "table", "inet", &table(folder, name)]);
+    let command = ToolCommand::new("nft", ["list", "table", "inet", &table(folder, name)]);
     runner.run(command).await.is_ok_and(|listed| listed.stdout.contains("dnat"))
 }
 
@@ -51,5 +51,5 @@ fn rule(Proxy { listen, connect, .. }: &Proxy) -> String {
 }
 
 async fn nft(runner: &dyn Runner, text: String, doing: &str) -> Result<(), HostError> {
-    runner.run(Command::new("nft", ["-f", "-"]).reading(text)).await?.checked(doing).map(drop)
+    runner.run(ToolCommand::new("nft", ["-f", "-"]).reading(text)).await?.checked(doing).map(drop)
 }

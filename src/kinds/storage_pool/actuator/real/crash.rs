@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::{ActOutcome, Lab, done, failed, gone};
 use crate::host::HostError;
-use crate::host::linux::{Command, RunFuture, Runner, Tools};
+use crate::host::linux::{RunFuture, Runner, ToolCommand, Tools};
 use crate::kinds::registry::Intent;
 
 fn edit_record(lab: &Lab, edit: impl FnOnce(&mut serde_json::Value)) {
@@ -54,7 +54,7 @@ struct Crashing {
 }
 
 impl Runner for Crashing {
-    fn run(&self, command: Command) -> RunFuture<'_> {
+    fn run(&self, command: ToolCommand) -> RunFuture<'_> {
         let can = self.left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)).is_ok();
         if can {
             return Tools.run(command);

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use super::context::pool_mount_point;
 use super::record::{Marker, PoolRecord};
-use super::site::pool_mount_point;
 use crate::host::HostError;
 
 /// The driver of a pool that stands where it belongs.

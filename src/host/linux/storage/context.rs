@@ -9,7 +9,7 @@ use super::files::{make_directory, remove_empty};
 use super::record::{Marker, PoolRecord};
 use crate::host::linux::mounts::mount_points;
 use crate::host::linux::volumes::is_marked;
-use crate::host::linux::{Command, Doing, Runner};
+use crate::host::linux::{Doing, Runner, ToolCommand};
 use crate::host::{Fingerprint, HostError, PoolAsk, PoolUsage};
 use crate::model::ByteSize;
 
@@ -102,7 +102,7 @@ impl<'a> PoolContext<'a> {
         program: &'static str,
         args: impl IntoIterator<Item = S>,
     ) -> Result<String, HostError> {
-        let command = Command::new(program, args).within(TOOL_LIMIT);
+        let command = ToolCommand::new(program, args).within(TOOL_LIMIT);
         let doing = format!("{}: run `{command}`", self.doing("work on"));
         self.machine.runner.run(command).await?.checked(&doing)
     }

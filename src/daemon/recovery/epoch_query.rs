@@ -9,7 +9,7 @@ use crate::client::Client;
 use crate::model::MemberName;
 
 /// The answer of one member.
-pub struct Answer {
+pub struct EpochReply {
     /// Its name.
     pub member: MemberName,
     /// The connection to it.
@@ -19,13 +19,13 @@ pub struct Answer {
 }
 
 /// The answers that come within `limit`, from those that are in the cluster with this id.
-pub async fn survey(members: Vec<(MemberName, Client)>, cluster: &str, limit: Duration) -> Vec<Answer> {
+pub async fn query_epochs(members: Vec<(MemberName, Client)>, cluster: &str, limit: Duration) -> Vec<EpochReply> {
     let path = format!("{}{}", internal::EPOCH, paths::escape(cluster));
     let asked: Vec<_> = members.into_iter().map(|(member, client)| ask(member, client, &path, limit)).collect();
     join_all(asked).await.into_iter().flatten().collect()
 }
 
-async fn ask(member: MemberName, client: Client, path: &str, limit: Duration) -> Option<Answer> {
+async fn ask(member: MemberName, client: Client, path: &str, limit: Duration) -> Option<EpochReply> {
     let status = client.with_timeout(limit).get::<EpochStatus>(path).await.ok()?;
-    Some(Answer { member, client, status })
+    Some(EpochReply { member, client, status })
 }
