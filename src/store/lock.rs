@@ -3,6 +3,12 @@
 use std::fs::{File, TryLockError};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
+use std::time::{Duration, Instant};
+
+/// How long a lock may outlive its process. A child that was being started when the daemon was killed has copies of all its
+/// files and ports, until its own program runs.
+const WAIT_MAX: Duration = Duration::from_secs(3);
+const RETRY_EVERY: Duration = Duration::from_millis(10);
 
 /// A held lock file. Dropping it releases the lock.
 #[derive(Debug)]
@@ -12,7 +18,7 @@ impl DirLock {
     /// Locks the file `path`, and creates it when it is missing.
     ///
     /// # Errors
-    /// `WouldBlock` when another process holds the lock; otherwise the error of the system.
+    /// `WouldBlock` when another process still holds the lock after 3 s, for which this blocks; otherwise the error of the system.
     pub fn take(path: &Path) -> Result<Self, TryLockError> {
         let file = File::options()
             .create(true)
@@ -21,8 +27,13 @@ impl DirLock {
             .mode(0o600)
             .open(path)
             .map_err(TryLockError::Error)?;
-        file.try_lock()?;
-        Ok(Self(file))
+        let begun = Instant::now();
+        loop {
+            match file.try_lock() {
+                Err(TryLockError::WouldBlock) if begun.elapsed() < WAIT_MAX => std::thread::sleep(RETRY_EVERY),
+                outcome => return outcome.map(|()| Self(file)),
+            }
+        }
     }
 }
 
@@ -50,5 +61,17 @@ mod tests {
         drop(lock);
         DirLock::take(&path).expect("the lock");
         drop(copy);
+    }
+
+    #[test]
+    fn a_lock_that_only_the_child_of_a_killed_process_holds_is_waited_for() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("lock");
+        let file = File::create(&path).expect("a file");
+        file.lock().expect("the lock");
+        let mut child = std::process::Command::new("sleep").arg("0.2").stdout(file).spawn().expect("a child");
+        let taken = DirLock::take(&path);
+        child.wait().expect("it ends");
+        taken.expect("the lock");
     }
 }
