@@ -29,11 +29,11 @@ pub(super) const PRIVATE: u32 = 0o600;
 /// Opens a file for writing, creates it if it is missing, and migrates it to the newest format.
 pub(super) fn open_writer(path: &Path, format: &DatabaseFormat) -> Result<Connection, StoreError> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-    let file = File::options().create(true).append(true).mode(PRIVATE).open(path).map_err(disk("create", path))?;
+    create_if_missing(path).map_err(disk("create", path))?;
     let mut connection = Connection::open_with_flags(path, flags).map_err(|error| refused("open", path, error))?;
     let fail = |error| refused("open", path, error);
     check(&connection, path, format)?;
-    make_private(path, &file)?;
+    make_private(path)?;
     connection.execute_batch(format.permanent).map_err(fail)?;
     connection.execute_batch("PRAGMA journal_mode = WAL;").map_err(fail)?;
     connection.execute_batch(format.writer).map_err(fail)?;
@@ -41,15 +41,22 @@ pub(super) fn open_writer(path: &Path, format: &DatabaseFormat) -> Result<Connec
     Ok(connection)
 }
 
-fn make_private(path: &Path, file: &File) -> Result<(), StoreError> {
-    let private = || Permissions::from_mode(PRIVATE);
-    file.set_permissions(private()).map_err(disk("protect", path))?;
-    for ending in ["-wal", "-shm"] {
-        let mut beside = path.as_os_str().to_owned();
-        beside.push(ending);
-        match fs::set_permissions(&beside, private()) {
+/// Only SQLite may have a database open: to close any handle of a file ends all locks of the process on it, see fcntl(2).
+/// Another program that looks at the file would then take itself for the last user, and delete the write-ahead log.
+fn create_if_missing(path: &Path) -> io::Result<()> {
+    match File::options().create_new(true).write(true).mode(PRIVATE).open(path) {
+        Err(cause) if cause.kind() != io::ErrorKind::AlreadyExists => Err(cause),
+        Ok(_) | Err(_) => Ok(()),
+    }
+}
+
+fn make_private(path: &Path) -> Result<(), StoreError> {
+    for ending in ["", "-wal", "-shm"] {
+        let mut file = path.as_os_str().to_owned();
+        file.push(ending);
+        match fs::set_permissions(&file, Permissions::from_mode(PRIVATE)) {
             Err(cause) if cause.kind() != io::ErrorKind::NotFound => {
-                return Err(disk("protect", Path::new(&beside))(cause));
+                return Err(disk("protect", Path::new(&file))(cause));
             }
             Ok(()) | Err(_) => {}
         }

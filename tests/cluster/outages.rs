@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::lab::{exists, wait_for, with_three};
+use crate::lab::{exists, wait_for, with, with_three};
 
 fn pools(count: usize) -> String {
     let lines: String = (0..count).map(|number| format!("- {{name: pool{number}, driver: dir}}\n")).collect();
@@ -128,5 +128,25 @@ fn a_member_that_is_cut_off_writes_nothing_and_comes_back() {
             lab.nodes[leader].get("/1.0/profiles/other").is_some()
         });
         assert!(lab.nodes[via].get("/1.0/profiles/lonely").is_none(), "the refused write appeared");
+    });
+}
+
+/// "How To Corrupt An SQLite Database File", 2.2: the daemon had lost its locks, so the reader deleted the write-ahead logs.
+#[test]
+fn a_look_into_the_databases_by_another_program_loses_no_later_write() {
+    with(&["10.93.0.1"], |lab| {
+        lab.start_imagined();
+        let node = &mut lab.nodes[0];
+        for name in ["after-the-first-start", "after-a-crash"] {
+            for file in ["raft-log.db", "state.db"] {
+                let database = rusqlite::Connection::open(node.state_dir.join("database").join(file)).expect(file);
+                database.query_row("SELECT count(*) FROM sqlite_master", [], |_| Ok(())).expect("its tables");
+            }
+            node.run_ok(&["profile", "create", name]);
+            node.kill9();
+            node.start_with(&["--host", "fake"]);
+            node.wait_ready();
+            node.run_ok(&["profile", "show", name]);
+        }
     });
 }
