@@ -63,6 +63,11 @@ impl DatabaseCopy {
         machine::digest(&dir.join(Self::FILE))
     }
 
+    /// How many members vote. One that was removed may still be among them.
+    pub fn n_voters(&self) -> usize {
+        self.group.membership().voter_ids().count()
+    }
+
     /// Its directory.
     pub fn dir(&self) -> &Path {
         &self.dir

@@ -67,7 +67,7 @@ impl Preparer<'_> {
         let scratch = Scratch::beside(self.dir)?;
         let copy = scratch.copy_whole_log(&self.dir.database())?;
         let (term, last, mut draft) = (copy.term(), copy.last_index(), Draft::of(scratch, copy));
-        if members(&draft.state).len() < 2 {
+        if members(&draft.state).len() < 2 && draft.copy.n_voters() < 2 {
             return Err(ApiError::conflict("this member has no others, and needs no quorum: start its daemon"));
         }
         let answers = self.ask_others(&mut draft).await?;

@@ -7,6 +7,7 @@ use super::prepare::{PreparedRecovery, Preparer};
 use super::scratch::Scratch;
 use crate::api::{ApiError, RecoveryReport};
 use crate::service::recovery::report::divergence;
+use crate::service::recovery::rewrite::members;
 use crate::service::store_failed;
 
 impl Preparer<'_> {
@@ -14,6 +15,9 @@ impl Preparer<'_> {
     pub async fn resync(&self) -> Result<PreparedRecovery, ApiError> {
         let (scratch, database) = (Scratch::beside(self.dir)?, self.dir.database());
         let own = scratch.copy_whole_log(&database)?;
+        if members(own.state()).len() < 2 {
+            return Err(ApiError::conflict("this server has no other members to copy from: start its daemon"));
+        }
         let EpochReply { member, client, .. } = source(self.query_epochs(own.state()).await?)?;
         let (staged, copy) = fetch(self.dir, self.own, &member, &client).await?;
         if !copy.supersedes(&database).map_err(store_failed)? {
