@@ -150,6 +150,7 @@ impl Daemon {
             backup_locks: Locks::default(),
             backup_has_failed: Default::default(),
             ports: Mutex::default(),
+            removals: Mutex::default(),
             admission: Default::default(),
             events,
             strangers: Strangers::default(),

@@ -58,6 +58,8 @@ pub struct Server {
     pub backup_has_failed: AtomicBool,
     /// Locked while the ports of this member change, from opening them until their addresses are stored.
     pub ports: Mutex<()>,
+    /// Locked while a member is removed: two removals must not each count on the vote that the other one takes.
+    pub removals: Mutex<()>,
     /// Holds entries to the limits and restrictions of projects.
     pub admission: ProjectAdmission,
     /// Events for clients and other members.

@@ -17,7 +17,7 @@ use crate::service::failpoints::Failpoint;
 use crate::service::objects::records;
 use crate::service::peers::connections::Channel;
 use crate::service::replica::Replica;
-use crate::service::roles::quorum::require_quorum_without;
+use crate::service::roles::quorum::{demote_if_even, require_quorum_without};
 use crate::service::server::Server;
 use crate::store::{PeerStatus, Role, Store};
 
@@ -55,11 +55,12 @@ pub async fn remove(server: &Server, caller: &Caller, name: &MemberName, force: 
     if force == Force::No {
         refuse_if_in_use(&server.replica.store(), name)?;
         if !is_reachable {
-            let text = format!("member {name} is offline: `seedbed cluster remove {name} --force` goes on without it");
-            return Err(ApiError::unavailable(text));
+            return Err(unreachable_member(&server.replica, name));
         }
     }
+    let one_at_a_time = server.removals.lock().await;
     require_quorum_without(server, name).await?;
+    demote_if_even(&server.replica.store(), id_of(&record)).await?;
     let address = record.spec.text("address").to_owned();
     let state = server.replica.store().part(&|_| placed()).map_err(store_failed)?;
     let held: Vec<Object> = match force {
@@ -75,11 +76,20 @@ pub async fn remove(server: &Server, caller: &Caller, name: &MemberName, force: 
         // The member still has the private key of the shared certificate.
         Force::Yes => forget_and_renew_certificate(server, caller, &record, Vec::new()).await?,
     }
+    drop(one_at_a_time);
     if is_reachable && let Err(error) = reset(client, id_of(&record), held).await {
         tracing::warn!(member = %name, error = %error.message, "the removed member must be reset by hand");
     }
     server.peers.close_address(&address);
     Ok(())
+}
+
+/// A member that is not OFFLINE yet may only be restarting, so force is not advised.
+fn unreachable_member(replica: &Replica, name: &MemberName) -> ApiError {
+    ApiError::unavailable(match replica.offline_members().contains(name) {
+        true => format!("member {name} is offline: `seedbed cluster remove {name} --force` goes on without it"),
+        false => format!("member {name} does not answer: try again when it is back"),
+    })
 }
 
 /// Refuses to remove the last member.

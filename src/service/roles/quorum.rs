@@ -9,9 +9,10 @@ use super::assignment::voters;
 use crate::api::{ApiError, EpochStatus, internal};
 use crate::kinds::member::id_of;
 use crate::model::{MemberId, MemberName};
+use crate::service::error::store_failed;
 use crate::service::peers::connections::Channel;
 use crate::service::server::Server;
-use crate::store::Peer;
+use crate::store::{Peer, Store};
 
 /// How long a voter may take to answer before it does not count.
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
@@ -45,6 +46,20 @@ pub async fn require_quorum_without(server: &Server, name: &MemberName) -> Resul
         "{name} stays: without it the cluster would lose its quorum. First bring back, or remove: {}",
         away.join(", ")
     )))
+}
+
+/// Takes the vote of a member that is about to be removed from an even number of voters; on the leader only. Most of
+/// those that stay are no quorum of that group, so the change may need the member, and nobody trusts it after its removal.
+///
+/// # Errors
+/// When the voters cannot be changed.
+pub async fn demote_if_even(store: &Store, leaving: MemberId) -> Result<(), ApiError> {
+    store.finish_change().await.map_err(store_failed)?;
+    let mut voters = voters(store);
+    if voters.len().is_multiple_of(2) && voters.remove(&leaving) {
+        store.set_voters(voters).await.map_err(store_failed)?;
+    }
+    Ok(())
 }
 
 /// The id of the peer, if it answers as a member of this cluster.

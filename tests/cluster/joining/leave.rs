@@ -32,6 +32,34 @@ fn the_first_leader_leaves_once_it_holds_nothing() {
 }
 
 #[test]
+fn the_leader_of_two_leaves_and_the_other_goes_on() {
+    // The removal races with the new leader's loop, which takes the second vote back.
+    for _ in 0..3 {
+        with_machines(2, |lab| {
+            lab.start_imagined();
+            form(lab, 2);
+            run(&lab.nodes[0], "cluster remove node1");
+            wait_alone(&lab.nodes[0]);
+            run(&lab.nodes[1], "profile create after");
+            lab.nodes[0].stop();
+            says(&lab.nodes[0], "cluster resync --yes", 5, "no other members");
+        });
+    }
+}
+
+#[test]
+fn force_is_not_advised_for_a_member_that_may_be_restarting() {
+    with_machines(3, |lab| {
+        lab.start_imagined();
+        form(lab, 3);
+        run(&lab.nodes[0], "config set cluster.offline_threshold=600");
+        lab.nodes[2].kill9();
+        wait_silent(lab);
+        wait_said(&lab.nodes[0], "cluster remove node3", "try again when it is back");
+    });
+}
+
+#[test]
 fn a_replacement_gets_the_name_the_settings_the_keys_and_the_objects_of_a_dead_member() {
     with_machines(4, |lab| {
         lab.start_imagined();
@@ -143,7 +171,9 @@ fn a_removal_is_finished_although_the_leader_dies_right_after_its_commit() {
             lab.nodes[0].wait_members(2, "Online");
             // The same machine could not join beside what is left of it, nor with a certificate whose key was lost.
             wait_for("a new join", PATIENCE, || {
-                lab.nodes[2].run(&["cluster", "join", &token(lab, "node3")]).status.success()
+                let added = lab.nodes[0].run(&["cluster", "add", "node3"]);
+                let token = String::from_utf8_lossy(&added.stdout);
+                added.status.success() && lab.nodes[2].run(&["cluster", "join", token.trim()]).status.success()
             });
             lab.nodes[2].wait_members(3, "Online");
         });
