@@ -101,8 +101,8 @@ impl GitError {
 
 /// Fetches the newest commit of a remote into `home`, a directory of this source alone that other users cannot read.
 ///
-/// The layout: `repository` (bare), `signers`, and `commits/NAME` for the last commit. A commit's directory appears
-/// atomically, by a rename; older ones are removed.
+/// The layout: `repository` (bare), `signers`, `boot-id`, and `commits/NAME` for the last commit. A commit's directory
+/// appears atomically, by a rename; older ones are removed.
 ///
 /// # Errors
 /// See [`GitError`]. The last commit that was fetched stays checked out.
@@ -165,12 +165,13 @@ async fn disk<T: Send + 'static>(
     done.unwrap_or_else(|cause| Err(GitError::disk("use", &named)(io::Error::other(cause))))
 }
 
-/// Makes the directories that git needs. A repository of another user is removed first, because git would refuse it.
+/// Makes the directories that git needs. A repository that git would refuse is removed first: a locked one, and
+/// that of another user.
 fn prepare(home: &Path, user: Option<RunAs>) -> Result<(), GitError> {
     let repository = home.join("repository");
     let me = rustix::process::geteuid().as_raw();
     let owner = fs::symlink_metadata(&repository).map(|metadata| metadata.uid());
-    if owner.is_ok_and(|uid| uid != user.map_or(me, |user| user.uid)) {
+    if owner.is_ok_and(|uid| uid != user.map_or(me, |user| user.uid)) || repository::is_locked(&repository) {
         remove(&repository)?;
     }
     match user {
@@ -181,7 +182,18 @@ fn prepare(home: &Path, user: Option<RunAs>) -> Result<(), GitError> {
             make(home, 0o711)?;
         }
     }
+    discard_earlier_boot(home)?;
     make_for(user, &repository)
+}
+
+/// Nothing here is synced, so a power cut can leave files empty. What an empty manifest had declared would be pruned.
+fn discard_earlier_boot(home: &Path) -> Result<(), GitError> {
+    let (file, boot) = (home.join("boot-id"), fs::read("/proc/sys/kernel/random/boot_id").unwrap_or_default());
+    if fs::read(&file).is_ok_and(|then| then == boot) {
+        return Ok(());
+    }
+    ["commits", "repository"].iter().try_for_each(|cache| remove(&home.join(cache)))?;
+    fs::write(&file, boot).map_err(GitError::disk("write", &file))
 }
 
 /// Makes a directory that only one user can read, because the repository may be private.

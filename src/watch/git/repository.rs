@@ -175,6 +175,13 @@ impl Repository {
     }
 }
 
+/// Whether a git that was killed has left a lock file, at which every later one would fail.
+pub fn is_locked(git_dir: &Path) -> bool {
+    let mut files = fs::read_dir(git_dir).into_iter().flatten().flatten();
+    git_dir.join(format!("{HEAD}.lock")).exists()
+        || files.any(|file| file.path().extension().is_some_and(|ending| ending == "lock"))
+}
+
 /// The size of all files below a directory in bytes. A file that vanishes meanwhile counts as 0.
 fn size(dir: &Path) -> u64 {
     let Ok(entries) = fs::read_dir(dir) else { return 0 };

@@ -277,3 +277,25 @@ async fn links_become_plain_files_and_hooks_and_filters_do_not_run() {
     assert_eq!(fs::read_to_string(link).expect("text"), "/etc/passwd");
     assert!(!mark.exists(), "a hook has run");
 }
+
+#[tokio::test]
+async fn the_locks_of_a_git_that_was_killed_block_no_later_commit() {
+    let fixture = Fixture::new();
+    fixture.commit("first", &[]);
+    fixture.fetch(&fixture.remote()).await.expect("fetched");
+    for lock in ["shallow.lock", "checkout.index.lock", "refs/seedbed/head.lock"] {
+        fs::write(fixture.home().join("repository").join(lock), "").expect("a lock");
+        fixture.commit(lock, &[]);
+        assert_eq!(text(&fixture.fetch(&fixture.remote()).await.expect(lock)), lock);
+    }
+}
+
+#[tokio::test]
+async fn a_checkout_that_a_power_cut_has_emptied_is_made_again() {
+    let fixture = Fixture::new();
+    fixture.commit("one", &[]);
+    let checkout = fixture.fetch(&fixture.remote()).await.expect("fetched");
+    fs::write(checkout.dir.join("a.yaml"), "").expect("emptied");
+    fs::write(fixture.home().join("boot-id"), "an earlier one").expect("written");
+    assert_eq!(text(&fixture.fetch(&fixture.remote()).await.expect("fetched")), "one");
+}
