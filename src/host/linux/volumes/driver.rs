@@ -87,7 +87,10 @@ impl<'a> Driver<'a> {
             return self.btrfs(args).await.map(|_| ());
         }
         self.copy(volume, beside, context).await?;
-        std::fs::rename(beside, at).doing("name", at)
+        // Its name says that it is whole, and a restore deletes the volume for it.
+        self.sync(beside, context).await?;
+        std::fs::rename(beside, at).doing("name", at)?;
+        self.sync(at, context).await
     }
 
     /// Removes a volume; that there is none is no error.

@@ -120,6 +120,7 @@ async fn copy_snapshots(
         if !at.exists() {
             driver.remove(&beside, context, held).await?;
             driver.copy(&other.snapshot(&name)?, &beside, context).await?;
+            driver.sync(&beside, context).await?;
             std::fs::rename(&beside, &at).doing("name", &at)?;
         }
     }

@@ -106,6 +106,26 @@ async fn a_volume_of_btrfs_lives_from_its_making_to_its_removal() {
     live_through("btrfs").await;
 }
 
+#[tokio::test]
+async fn a_snapshot_of_a_directory_outlasts_a_power_cut() {
+    let Some(lab) = Lab::open(&["mkfs.ext4"]) else { return };
+    let sh = |script: &str| {
+        let done = std::process::Command::new("sh").args(["-ec", script]).current_dir(lab.path(".")).output();
+        let done = done.expect("a shell");
+        assert!(done.status.success(), "{script}: {}", String::from_utf8_lossy(&done.stderr));
+        done.stdout
+    };
+    sh("mkfs.ext4 -q disk 16M; mount -o loop disk state");
+    lab.pool("data", "dir").await;
+    let one = custom("default_one");
+    done(&lab.host, &one, VolumeStep::Make(VolumeSource::Empty)).await;
+    write(&lab, &one, "precious");
+    done(&lab.host, &one, snapshot("first")).await;
+    // A copy of the disk has only what has reached it.
+    sh("cp disk cut; mkdir after; mount -o loop cut after");
+    assert_eq!(sh("find after -path '*/first/*' -name file -exec cat {} +"), b"precious");
+}
+
 /// lxd issue of July 2026, pitfall 14: an image that two containers want at once was unpacked twice, or half.
 #[tokio::test]
 async fn an_image_is_unpacked_once_for_all_and_goes_with_the_pool() {
