@@ -7,7 +7,7 @@ use rusqlite::Connection;
 
 use super::applier::Applier;
 use super::audit::{self, Changed};
-use super::{FILE, FORMAT, Watches, chain, check_level, rows, snapshot};
+use super::{FILE, FORMAT, UNCLEAN, Watches, chain, check_level, rows, snapshot};
 use crate::model::{ClusterState, Command, Key, Level, Write};
 use crate::store::disk;
 use crate::store::error::StoreError;
@@ -21,14 +21,28 @@ pub fn copy(from: &Path, to: &Path) -> Result<Option<LogId>, StoreError> {
     Ok(snapshot::read_meta(&copy)?.last_log_id)
 }
 
-/// The same for a store that may have crashed: a power cut can leave its state behind its snapshot.
+/// The same for a store that may have crashed: a power cut can leave its state behind its snapshot, or torn. Nothing is
+/// copied of a torn state without a snapshot, because the log has all entries then.
 pub fn copy_newest(from: &Path, to: &Path) -> Result<Option<LogId>, StoreError> {
-    let newest = snapshot::newest(from)?;
-    let last = snapshot::read_meta(&from.join(FILE))?.last_log_id;
+    let (newest, is_torn) = (snapshot::newest(from)?, is_torn(from));
+    let last = if is_torn { None } else { snapshot::read_meta(&from.join(FILE))?.last_log_id };
     match newest.filter(|newest| newest.meta.last_log_id > last) {
         Some(newest) => snapshot::copy(&newest.snapshot, &to.join(FILE)).map(|()| newest.meta.last_log_id),
+        None if is_torn => Ok(None),
         None => copy(from, to),
     }
+}
+
+/// Whether a crash has damaged the state, or has left it without tables: those of a young one are only in its write-ahead log.
+fn is_torn(dir: &Path) -> bool {
+    let path = dir.join(FILE);
+    let has_tables = || {
+        let connection = disk::open_reader(&path)?;
+        snapshot::quick_check(&connection, &path)?;
+        let any = connection.query_row("SELECT count(*) > 0 FROM sqlite_master", [], |row| row.get(0));
+        any.map_err(|error| disk::refused("read", &path, error))
+    };
+    dir.join(UNCLEAN).exists() && matches!(has_tables(), Ok(false) | Err(StoreError::Damaged { .. }))
 }
 
 /// Applies entries.

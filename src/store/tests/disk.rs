@@ -12,7 +12,8 @@ use super::kit::{Cluster, create, names, profile, write};
 use crate::model::{Level, MemberId};
 use crate::store::raft::{codec, wire};
 use crate::store::{
-    BlockingIo, BoxFuture, Peer, Rpc, Store, StoreError, StoreOptions, Timing, Transport, TransportError, machine,
+    BlockingIo, BoxFuture, DatabaseCopy, Peer, Rpc, Store, StoreError, StoreOptions, Timing, Transport, TransportError,
+    machine,
 };
 
 /// A transport without any peers.
@@ -216,6 +217,9 @@ async fn a_state_that_a_crash_has_torn_is_made_again_from_the_snapshot_and_the_l
     torn.resize(torn.len().max(40_960), 0);
     torn[4096..].fill(7);
     std::fs::write(copy.path().join("state.db"), torn).expect("it is torn");
+    let scratch = TempDir::new().expect("a directory");
+    let recovered = DatabaseCopy::of_whole_log(copy.path(), scratch.path(), Level::NEWEST).expect("also while stopped");
+    assert_eq!(recovered.state().objects.len(), 40);
     let store = open(copy.path(), 1).await.expect("it opens");
     store.barrier().await.expect("it leads");
     assert_eq!(names(&store).len(), 40);
