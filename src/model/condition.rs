@@ -34,8 +34,6 @@ pub enum ConditionState {
     Stalled,
     /// The host differs from what the member had set up.
     Drifted,
-    /// Some parts of the placement work and others do not.
-    Degraded,
     /// The member cannot be reached.
     Offline,
 }
@@ -85,7 +83,6 @@ impl fmt::Display for ConditionState {
             Self::Reconciling => "reconciling",
             Self::Stalled => "stalled",
             Self::Drifted => "drifted",
-            Self::Degraded => "degraded",
             Self::Offline => "offline",
         })
     }

@@ -93,7 +93,7 @@ impl Warnings {
     fn add(&mut self, object: &Object, member: &MemberName, condition: &Condition) {
         let severity = match condition.state {
             ConditionState::Stalled | ConditionState::Offline => "high",
-            ConditionState::Degraded | ConditionState::Drifted => "moderate",
+            ConditionState::Drifted => "moderate",
             _ if condition.reason == Condition::RESTART_NEEDED => "low",
             ConditionState::Ready | ConditionState::Reconciling => return,
         };

@@ -34,8 +34,6 @@ pub enum State {
     Stalled,
     /// The host differs from what the member has applied.
     Drifted,
-    /// A part of it works.
-    Degraded,
     /// The member does not answer.
     Offline,
     /// Only an outdated state is known.
@@ -78,7 +76,6 @@ impl State {
             Self::Reconciling => "reconciling",
             Self::Stalled => "stalled",
             Self::Drifted => "drifted",
-            Self::Degraded => "degraded",
             Self::Offline => "offline",
             Self::Unknown => "?",
         }
@@ -87,7 +84,7 @@ impl State {
     /// Whether the member may be at work on it.
     pub fn may_progress(self) -> bool {
         match self {
-            Self::Waiting | Self::Reconciling | Self::Drifted | Self::Degraded => true,
+            Self::Waiting | Self::Reconciling | Self::Drifted => true,
             Self::Ready | Self::Defined | Self::Stopped | Self::Stalled | Self::Offline | Self::Unknown => false,
         }
     }
@@ -96,7 +93,7 @@ impl State {
     pub fn is_blocked(self) -> bool {
         match self {
             Self::Offline | Self::Unknown | Self::Stalled | Self::Stopped => true,
-            Self::Ready | Self::Defined | Self::Waiting | Self::Reconciling | Self::Drifted | Self::Degraded => false,
+            Self::Ready | Self::Defined | Self::Waiting | Self::Reconciling | Self::Drifted => false,
         }
     }
 }
@@ -108,7 +105,6 @@ impl From<ConditionState> for State {
             ConditionState::Reconciling => Self::Reconciling,
             ConditionState::Stalled => Self::Stalled,
             ConditionState::Drifted => Self::Drifted,
-            ConditionState::Degraded => Self::Degraded,
             ConditionState::Offline => Self::Offline,
         }
     }

@@ -197,9 +197,7 @@ impl Row {
 
     /// The status in one word.
     pub fn status(&self) -> &'static str {
-        let fails = |cell: &Cell| {
-            !cell.is_settled && matches!(cell.state, State::Stalled | State::Reconciling | State::Degraded)
-        };
+        let fails = |cell: &Cell| !cell.is_settled && matches!(cell.state, State::Stalled | State::Reconciling);
         match self.phase {
             _ if !self.is_known => UNKNOWN,
             Phase::Created if self.cells.values().any(fails) => DEGRADED,

@@ -150,7 +150,7 @@ fn of_object(row: &Row) -> Vec<Diagnosis> {
         let (severity, remedy) = match cell.state {
             State::Stalled => (CheckSeverity::Error, attempts.as_str()),
             State::Drifted => (CheckSeverity::Warning, "seedbed drift"),
-            State::Stopped | State::Degraded => (CheckSeverity::Warning, details.as_str()),
+            State::Stopped => (CheckSeverity::Warning, details.as_str()),
             State::Reconciling if !cell.message.is_empty() => (CheckSeverity::Warning, attempts.as_str()),
             State::Ready if !cell.message.is_empty() => (CheckSeverity::Note, details.as_str()),
             _ => return None,

@@ -110,7 +110,6 @@ impl Poller {
 
 /// What needs a person comes first, then what is unfinished.
 fn urgency(row: &Row) -> (bool, bool, bool) {
-    let needs_person =
-        row.cells.values().any(|it| matches!(it.state, State::Stalled | State::Drifted | State::Degraded));
+    let needs_person = row.cells.values().any(|it| matches!(it.state, State::Stalled | State::Drifted));
     (needs_person, !row.is_converged, row.cells.values().any(|cell| cell.state != State::Ready))
 }
