@@ -41,9 +41,9 @@ impl MemberCondition {
             reason: MemberConditionReason::AddressClaimed,
             message: format!("another cluster has a member at its address, for {caller} keeps calling it"),
             remedy: format!(
-                "Check with seedbed cluster list on {caller}. If this machine has lost its disk and belongs there: set \
-                 its database aside, seedbed cluster replace there, and join (docs/operating/joining.md). Otherwise \
-                 remove it there"
+                "Anybody can fake such calls: check with seedbed cluster list on {caller}. If this machine has lost its \
+                 disk and belongs there: set its database aside, seedbed cluster replace there, and join \
+                 (docs/operating/joining.md). Otherwise remove it there"
             ),
         }
     }
