@@ -122,7 +122,8 @@ fn a_restore_is_whole_or_undone_wherever_members_are_killed() {
         ok(&lab.nodes[0], RESTORE);
         lab.nodes[0].wait_dead();
         restart_to_crash(&mut lab.nodes[0], "restore-installed");
-        assert!(lab.nodes.iter().all(|node| has(node, "later")) && !exists(&lab.nodes[0], "database.scratch"));
+        wait_for("the undone restore", PATIENCE, || lab.nodes.iter().all(|node| has(node, "later")));
+        assert!(!exists(&lab.nodes[0], "database.scratch"));
 
         ok(&lab.nodes[0], RESTORE);
         lab.nodes[0].wait_dead();
