@@ -91,7 +91,8 @@ async fn check_applied(store: &Inner, request: &AppendEntriesRequest<Config>) ->
 /// The log alone does not tell. A snapshot may have replaced entries that are still in the log, and that were never
 /// applied. Applied entries are followed by the last applied one, because a log has one history.
 async fn contradicted(log: &LogStore, applied: LogId, theirs: LogId) -> io::Result<Option<LogId>> {
-    if theirs.index > applied.index {
+    // Every heartbeat of an idle leader names the applied entry, which may be large and on disk only.
+    if theirs.index > applied.index || theirs == applied {
         return Ok(None);
     }
     let own = log.id_at(theirs.index).await?.filter(|own| *own != theirs);
