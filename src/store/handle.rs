@@ -297,6 +297,11 @@ impl Store {
         members::finish_change(&self.inner).boxed().await
     }
 
+    /// Sends a heartbeat ahead of its time. Does nothing unless this member leads.
+    pub async fn heartbeat_now(&self) {
+        let _stopped = self.inner.raft.trigger().heartbeat().await;
+    }
+
     /// Removes a member for good. On the leader only, which cannot remove itself.
     pub async fn remove(&self, id: MemberId) -> Result<(), StoreError> {
         members::remove(&self.inner, id).boxed().await

@@ -44,6 +44,8 @@ pub async fn health(State(server): State<Arc<Server>>, Extension(caller): Extens
 /// `GET /internal/liveness`: the last report, for a member that has just started.
 pub async fn liveness(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
     caller.member()?;
+    // A joiner asks this last, and then waits until it has heard its leader.
+    server.replica.store().heartbeat_now().await;
     let told = server.replica.liveness_report.borrow().report.clone();
     ApiResponse::of(&LivenessReport { at: server.replica.now(), ..told })
 }
