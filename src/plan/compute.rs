@@ -1,6 +1,6 @@
 //! Computes a plan: every declared object is compared with the stored one, and all changes become one log entry.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::change::{Action, Impact, PlannedChange};
 use super::context::{Context, PlanInput};
@@ -202,7 +202,7 @@ fn preconditions(input: &PlanInput<'_>, changes: &[(PlannedChange, Change)]) -> 
 }
 
 fn set_dependencies(changes: &mut [(PlannedChange, Change)]) {
-    let changed: Vec<Key> = changes.iter().map(|(planned, _)| planned.key.clone()).collect();
+    let changed: BTreeSet<Key> = changes.iter().map(|(planned, _)| planned.key.clone()).collect();
     for (planned, change) in changes {
         let Change::Put(put) = change else { continue };
         let needs = references::needs(&planned.key, &put.spec);

@@ -162,8 +162,8 @@ pub async fn init(State(server): State<Arc<Server>>, Extension(caller): Extensio
 }
 
 fn secrets(object: &Object) -> Vec<String> {
-    let is_secret = |key: &String| kinds::is_secret(object.key.kind.as_str(), key);
-    object.spec.config().0.into_keys().filter(is_secret).collect()
+    let keys = object.spec.config_entries().map(|(key, _)| key);
+    keys.filter(|key| kinds::is_secret(object.key.kind.as_str(), key)).map(str::to_owned).collect()
 }
 
 /// The object without secrets, and without hashes of passwords and tokens.
@@ -177,10 +177,9 @@ fn without_secrets(mut object: Object) -> Object {
     kept.for_each(|kept| *kept = Default::default());
     let secret = |key: &str| kinds::is_secret(kind.as_str(), key);
     for spec in [Some(&mut object.spec), object.applied.as_mut()].into_iter().flatten() {
-        let mut config = spec.config();
-        let before = config.len();
-        config.retain(|key, _| !secret(key));
-        if config.len() != before {
+        if spec.config_entries().any(|(key, _)| secret(key)) {
+            let mut config = spec.config();
+            config.retain(|key, _| !secret(key));
             spec.set_config(&config);
         }
         spec.0.retain(|field, _| !secret(field));

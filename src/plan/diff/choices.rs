@@ -23,6 +23,9 @@ impl OtherObjects for ProjectedObjects<'_> {
 
 /// The completed spec, with the paths where it differs from the merged one.
 pub fn with_paths(merged: &Spec, chosen: Spec) -> (Spec, Vec<String>) {
+    if merged.config_entries().eq(chosen.config_entries()) {
+        return (chosen, Vec::new());
+    }
     let requested = merged.config();
     let computed = chosen.config();
     let differs = |(name, value): &(&String, &String)| requested.get(*name) != Some(*value);

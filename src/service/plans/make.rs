@@ -36,12 +36,12 @@ pub async fn hide_secrets(server: &Server, desired: &mut Desired) -> Result<(), 
 }
 
 /// The selected part of a desired state.
-pub fn selected(replica: &Replica, desired: &Desired, selection: &Selection, mode: Mode) -> Result<Selected, ApiError> {
+pub fn selected(replica: &Replica, desired: Desired, selection: &Selection, mode: Mode) -> Result<Selected, ApiError> {
     if selection.is_everything() {
-        return Ok(Selected { desired: desired.clone(), ..Selected::default() });
+        return Ok(Selected { desired, ..Selected::default() });
     }
-    let state = replica.store().part(&|known| of_selection(desired, selection, mode, known)).map_err(store_failed)?;
-    select(desired, selection, mode, &state).map_err(|findings| {
+    let state = replica.store().part(&|known| of_selection(&desired, selection, mode, known)).map_err(store_failed)?;
+    select(&desired, selection, mode, &state).map_err(|findings| {
         ApiError::bad_request("these objects cannot be picked out: nothing was changed").with_findings(findings)
     })
 }

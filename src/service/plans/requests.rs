@@ -26,7 +26,7 @@ pub async fn planned(server: &Server, request: PlanRequest) -> Result<Plan, ApiE
     if let Some(revision) = back_to {
         return blocking::plan(|| with_users(replica, history::planned(replica, revision, None)?.0)).await;
     }
-    let mut selected = blocking::plan(|| make::selected(replica, &desired, &selection, mode(merge))).await?;
+    let mut selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge))).await?;
     make::hide_secrets(server, &mut selected.desired).await?;
     let options = PlanOptions { mode: mode(merge), claim: &claim };
     blocking::plan(|| {
@@ -71,7 +71,7 @@ pub async fn apply(
     let outcome = if let Some(revision) = back_to {
         history::apply(server, revision, options).await?
     } else {
-        let selected = blocking::plan(|| make::selected(replica, &desired, &selection, mode(merge))).await?;
+        let selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge))).await?;
         let mut desired = selected.desired;
         make::hide_secrets(server, &mut desired).await?;
         let plan = PlanOptions { mode: mode(merge), claim: &claim };

@@ -57,6 +57,9 @@ fn with_placements(
     params: impl Params,
     found: Vec<(i64, Object)>,
 ) -> rusqlite::Result<Vec<Object>> {
+    if found.is_empty() {
+        return Ok(Vec::new());
+    }
     let (ids, mut objects): (Vec<i64>, Vec<Object>) = found.into_iter().unzip();
     let positions: HashMap<i64, usize> = ids.into_iter().zip(0..).collect();
     let sql =
