@@ -31,6 +31,8 @@
 //!
 //! `status` is a layer so that the terminal and the web page say the same. `ui` cannot reach `service`: it asks a
 //! backend in `http/ui`, which acts in the name of the visitor. `http` reads the store directly, and serves Raft's calls.
+//! It uses `host` for the streams of files, images and terminals, and `watch` uses it only in a test.
+//! There is no layer `remote`, because nothing applies a plan to an existing LXD or Incus yet.
 //!
 //! # How one manifest flows
 //!
