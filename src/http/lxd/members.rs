@@ -98,7 +98,8 @@ pub async fn remove(
     if joining::replace::give_up(&server, &caller.audit(), &name).await? {
         return Ok(ApiResponse::done()?.into_response());
     }
-    records::not_protected(&server.replica.member(&name)?)?;
+    let record = server.replica.member(&name)?;
+    records::not_protected(&record)?;
     server.replica.require_current().await?;
     let is_me = name == server.replica.node().name;
     if is_me {
@@ -115,9 +116,14 @@ pub async fn remove(
         removal::hand_over(&server.replica).await?;
     }
     removal::refuse_last(&server.replica)?;
+    let was_leader = removal::leads(&server.replica, &record);
     let elsewhere = match forward::to_leader(&server, Method::DELETE, &path, &caller.audit(), Bytes::new()).await {
         // A removed member loses its leader before the response arrives.
         Err(_) if is_me && removal::leaves_soon(&server.replica).await => {
+            return Ok(ApiResponse::done()?.into_response());
+        }
+        // A leader hands the lead over first, which ends the wait for its response.
+        Err(_) if was_leader && removal::is_removed_soon(&server.replica, &name).await => {
             return Ok(ApiResponse::done()?.into_response());
         }
         elsewhere => elsewhere?,

@@ -9,7 +9,7 @@ use crate::client::Client;
 use crate::kinds::Resource as _;
 use crate::kinds::member::id_of;
 use crate::kinds::remote_image::DeclaredImage;
-use crate::model::{Change, MemberId, MemberName, Object, PlacementPolicy, ReadSet, Spec};
+use crate::model::{Change, Key, MemberId, MemberName, Object, PlacementPolicy, ReadSet, Spec};
 use crate::service::access::caller::Caller;
 use crate::service::commit::commit_once;
 use crate::service::error::store_failed;
@@ -135,12 +135,26 @@ async fn leave_raft_group(server: &Server, record: &Object) {
 
 /// Waits some seconds for this member to leave its cluster. Returns whether it has.
 pub async fn leaves_soon(replica: &Replica) -> bool {
-    let leaves = async {
-        while !replica.is_clustered().is_ok_and(|is_clustered| !is_clustered) {
+    holds_soon(|| replica.is_clustered().is_ok_and(|is_clustered| !is_clustered)).await
+}
+
+/// Waits some seconds for the removal of another member to arrive here. Returns whether it has.
+pub async fn is_removed_soon(replica: &Replica, name: &MemberName) -> bool {
+    holds_soon(|| replica.store().get(&Key::member(name)).is_ok_and(|record| record.is_none())).await
+}
+
+async fn holds_soon(condition: impl Fn() -> bool) -> bool {
+    let holds = async {
+        while !condition() {
             tokio::time::sleep(LOOK_EVERY).await;
         }
     };
-    tokio::time::timeout(HAND_OVER_LIMIT, leaves).await.is_ok()
+    tokio::time::timeout(HAND_OVER_LIMIT, holds).await.is_ok()
+}
+
+/// Whether the member of this record leads, as far as this one knows.
+pub fn leads(replica: &Replica, record: &Object) -> bool {
+    replica.store().leadership().borrow().leader.as_ref().is_some_and(|leader| leader.id == id_of(record))
 }
 
 /// Transfers the leadership when this member leads, because a leader cannot remove itself.

@@ -34,11 +34,11 @@ fn the_first_leader_leaves_once_it_holds_nothing() {
 #[test]
 fn the_leader_of_two_leaves_and_the_other_goes_on() {
     // The removal races with the new leader's loop, which takes the second vote back.
-    for _ in 0..3 {
+    for via in [0, 0, 1] {
         with_machines(2, |lab| {
             lab.start_imagined();
             form(lab, 2);
-            run(&lab.nodes[0], "cluster remove node1");
+            run(&lab.nodes[via], "cluster remove node1");
             wait_alone(&lab.nodes[0]);
             run(&lab.nodes[1], "profile create after");
             lab.nodes[0].stop();
