@@ -27,7 +27,7 @@ pub const JOIN_COMMIT: &str = "/internal/cluster/join/commit";
 pub const JOIN_UNDO: &str = "/internal/cluster/join/undo";
 
 /// Whether the caller is a member of the cluster. Its Raft id follows.
-pub const MEMBER_STANDING: &str = "/internal/cluster/standing/";
+pub const MEMBERSHIP: &str = "/internal/cluster/membership/";
 /// Makes a removed member take its objects down and leave the cluster.
 pub const RESET: &str = "/internal/cluster/reset";
 /// Makes the leader replace a voter that is about to stop.
@@ -53,7 +53,7 @@ pub const HOST_CHECK: &str = "/internal/judge";
 pub const DRIFT: &str = "/internal/drift";
 /// Checks a member's audit log.
 pub const AUDIT: &str = "/internal/audit";
-/// The containers that stand on a member.
+/// The containers that exist on a member.
 pub const INSTANCES: &str = "/internal/instances";
 /// The files of images on a member. A fingerprint follows, and one of its files.
 pub const IMAGES: &str = "/internal/images";

@@ -51,7 +51,7 @@ pub use objects::{Network, Profile, Project, StoragePool};
 pub use operation::{Operation, OperationClass, OperationStatus};
 pub use peer::{
     JoinChallenge, JoinCommit, JoinEnd, JoinHello, JoinOffer, JoinProof, JoinRequest, JoinUndo, JoinWelcome,
-    MEMBER_NAME, MemberStanding, PeerInfo, Reset, SharedPair,
+    MEMBER_NAME, MembershipStatus, PeerInfo, Reset, SharedPair,
 };
 pub use project::{ProjectResource, ProjectState};
 pub use seedbed::{

@@ -49,7 +49,7 @@ impl PartHead {
     }
 }
 
-/// What stands at the end of a body, after its last part.
+/// What is at the end of a body, after its last part.
 pub fn end_text(boundary: &str) -> String {
     format!("\r\n--{boundary}--\r\n")
 }

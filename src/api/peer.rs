@@ -116,7 +116,7 @@ pub struct SharedPair {
 
 /// Whether the caller is still a member of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MemberStanding {
+pub struct MembershipStatus {
     /// Whether the response is certain: it needs a linearizable read.
     pub is_certain: bool,
     /// Whether the caller is a member; always false for callers that are not trusted.

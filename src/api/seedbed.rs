@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::MemberConfigKey;
 use crate::model::{
-    Claim, Config, Desired, Finding, Key, LastSeen, LogTrouble, MemberConditions, MemberName, Object, Outdated,
-    Revision, Secret, Selection, Timestamp,
+    Claim, Config, Desired, Finding, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Revision,
+    Secret, Selection, Timestamp,
 };
 
 /// The body of `POST /1.0/seedbed/plan`. The metadata of the response is the plan.
@@ -213,7 +213,7 @@ pub struct ObjectsReply {
     pub outdated: Option<Outdated>,
     /// The members that are online but have trouble with their logs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub log_troubles: BTreeMap<MemberName, LogTrouble>,
+    pub log_faults: BTreeMap<MemberName, LogFault>,
     /// The conditions of the members' machines: clocks, disks and certificates.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub conditions: MemberConditions,
@@ -240,7 +240,7 @@ impl ObjectsReply {
         known.extend(objects.into_iter().map(|object| (object.key.clone(), object)));
         self.objects = known.into_values().collect();
         (self.revision, self.last_log_index) = (newer.revision, newer.last_log_index);
-        (self.liveness, self.outdated, self.log_troubles) = (newer.liveness, newer.outdated, newer.log_troubles);
+        (self.liveness, self.outdated, self.log_faults) = (newer.liveness, newer.outdated, newer.log_faults);
         (self.conditions, self.offline) = (newer.conditions, newer.offline);
     }
 }

@@ -132,7 +132,7 @@ pub enum Verb {
     Stop(power::StopArgs),
     /// Restart instances
     Restart(power::StopArgs),
-    /// Let instances stand still
+    /// Freeze instances
     Pause(power::InstancesArgs),
     /// Delete instances with everything in them
     #[command(visible_alias = "rm")]

@@ -56,7 +56,7 @@ impl DaemonContext {
         }
         // In a group with others the initial records exist already, and a start must not wait for a leader.
         if store.is_alone() {
-            store.barrier().await?;
+            store.read_index().await?;
             initial_records::ensure(&store, &initial_records::hostname(), server, clock.now()).await?;
         }
         // A member of a cluster keeps its name. A standalone member may have failed to form a cluster under another

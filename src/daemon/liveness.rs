@@ -12,7 +12,7 @@ use super::removal_check;
 use crate::api::internal;
 use crate::kinds::member::id_of;
 use crate::model::{
-    Config, Key, Lack, LivenessReport, LogTrouble, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX,
+    Config, Key, Lack, LivenessReport, LogFault, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX,
     millis,
 };
 use crate::reconcile::MemberSet;
@@ -126,8 +126,8 @@ fn is_same_report(old: &LivenessReport, new: &LivenessReport) -> bool {
     old.members.keys().eq(new.members.keys())
         && old.silent_since == new.silent_since
         && old.conditions == new.conditions
-        && old.troubles.keys().eq(new.troubles.keys())
-        && old.troubles.values().zip(new.troubles.values()).all(|(old, new)| old.is_like(new))
+        && old.faults.keys().eq(new.faults.keys())
+        && old.faults.values().zip(new.faults.values()).all(|(old, new)| old.is_like(new))
 }
 
 fn roll(
@@ -146,26 +146,26 @@ fn roll(
         *seen = go_on(*seen, before.report.members.get(name), age_ms, leading_ms);
     }
     let peers = node.store.peers();
-    let troubles = troubles(&peers, records, before.report.troubles, age_ms);
+    let faults = faults(&peers, records, before.report.faults, age_ms);
     let confirmed = peers.iter().filter_map(|peer| Some((peer.peer.id, peer.confirmed?))).collect();
     Ok(Some(LivenessReport {
         at: server.replica.now(),
         term: leadership.term,
         leading_ms,
         members,
-        troubles,
+        faults,
         confirmed,
         ..LivenessReport::default()
     }))
 }
 
 /// The problems that this leader sees, and the restored disks that the leader before had seen.
-fn troubles(
+fn faults(
     peers: &[PeerStatus],
     records: &[Object],
-    before: BTreeMap<MemberName, LogTrouble>,
+    before: BTreeMap<MemberName, LogFault>,
     age_ms: u64,
-) -> BTreeMap<MemberName, LogTrouble> {
+) -> BTreeMap<MemberName, LogFault> {
     let names: BTreeMap<MemberId, MemberName> =
         records.iter().map(|record| (id_of(record), MemberName(record.key.name.clone()))).collect();
     let named = |peer: &PeerStatus| names.get(&peer.peer.id).cloned();
@@ -174,15 +174,15 @@ fn troubles(
     let is_level = |name: &MemberName| {
         peers.iter().any(|peer| peer.confirmed.is_some() && peer.confirmed == all && named(peer).as_ref() == Some(name))
     };
-    let told = before.into_iter().filter_map(|(name, trouble)| {
-        let LogTrouble::PutBack { age_ms: then_ms, is_healed } = trouble else { return None };
+    let told = before.into_iter().filter_map(|(name, fault)| {
+        let LogFault::PutBack { age_ms: then_ms, is_healed } = fault else { return None };
         let is_healed = is_healed || is_level(&name);
-        Some((name, LogTrouble::PutBack { age_ms: then_ms, is_healed }.later(age_ms)?))
+        Some((name, LogFault::PutBack { age_ms: then_ms, is_healed }.later(age_ms)?))
     });
-    let mut troubles: BTreeMap<MemberName, LogTrouble> =
+    let mut faults: BTreeMap<MemberName, LogFault> =
         told.filter(|(name, _)| names.values().any(|it| it == name)).collect();
-    troubles.extend(peers.iter().filter_map(|peer| Some((named(peer)?, peer.trouble.clone()?))));
-    troubles
+    faults.extend(peers.iter().filter_map(|peer| Some((named(peer)?, peer.fault.clone()?))));
+    faults
 }
 
 /// Continues the silence of a member that neither the leader before nor this one has heard. The silence of a member
@@ -248,31 +248,31 @@ mod tests {
             record.spec.0.insert("id".to_owned(), id.into());
             record
         };
-        let peer = |id: u64, confirmed: u64, trouble: Option<LogTrouble>| PeerStatus {
+        let peer = |id: u64, confirmed: u64, fault: Option<LogFault>| PeerStatus {
             peer: Peer { id: MemberId(id), address: String::new() },
             level: Level::NEWEST,
             role: Role::Voter,
             silent_ms: Some(0),
             confirmed: Some(confirmed),
-            trouble,
+            fault,
         };
         let records = [record(1, "node1"), record(2, "node2"), record(3, "node3")];
-        let put_back = |age_ms, is_healed| LogTrouble::PutBack { age_ms, is_healed };
+        let put_back = |age_ms, is_healed| LogFault::PutBack { age_ms, is_healed };
         let before = BTreeMap::from([
             ("node2".into(), put_back(5_000, false)),
-            ("node3".into(), LogTrouble::Stuck { age_ms: 11_000 }),
+            ("node3".into(), LogFault::Stuck { age_ms: 11_000 }),
             ("gone".into(), put_back(0, false)),
         ]);
         let behind = [peer(1, 90, None), peer(2, 40, None), peer(3, 90, None)];
-        let told = troubles(&behind, &records, before, 1_000);
+        let told = faults(&behind, &records, before, 1_000);
         assert_eq!(told, BTreeMap::from([("node2".into(), put_back(6_000, false))]));
         let level = [peer(1, 90, None), peer(2, 90, None), peer(3, 90, None)];
-        let told = troubles(&level, &records, told, 1_000);
+        let told = faults(&level, &records, told, 1_000);
         assert_eq!(told, BTreeMap::from([("node2".into(), put_back(7_000, true))]));
-        assert!(troubles(&level, &records, told, LogTrouble::PUT_BACK_TOLD_MS).is_empty(), "it is not told for ever");
-        let stuck = LogTrouble::Stuck { age_ms: 12_000 };
+        assert!(faults(&level, &records, told, LogFault::PUT_BACK_TOLD_MS).is_empty(), "it is not told for ever");
+        let stuck = LogFault::Stuck { age_ms: 12_000 };
         let own = [peer(1, 90, None), peer(3, 90, Some(stuck.clone()))];
-        assert_eq!(troubles(&own, &records, BTreeMap::new(), 0), BTreeMap::from([("node3".into(), stuck)]));
+        assert_eq!(faults(&own, &records, BTreeMap::new(), 0), BTreeMap::from([("node3".into(), stuck)]));
     }
 
     #[test]

@@ -32,7 +32,7 @@ pub enum SourceReading {
     /// The daemon itself, when it runs inside another program.
     Here,
     /// A process for each set.
-    Apart {
+    ChildProcess {
         /// Its user; one without rights when none is named.
         user: Option<String>,
         /// Bytes of address space that it may have.

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::{MemberStanding, internal};
+use crate::api::{MembershipStatus, internal};
 use crate::kinds::member::id_of;
 use crate::model::Key;
 use crate::service::{Channel, LeaveReason, LocalMember, Server};
@@ -44,11 +44,11 @@ pub async fn look(server: &Arc<Server>, node: &Arc<LocalMember>, silent: Duratio
 /// Whether a member that knows the leader says so. It answers with its own certificate, which no other server has.
 async fn was_removed(server: &Server, node: &LocalMember) -> bool {
     let Ok(members) = node.store.list(Key::MEMBER) else { return false };
-    let path = format!("{}{}", internal::MEMBER_STANDING, node.id);
+    let path = format!("{}{}", internal::MEMBERSHIP, node.id);
     for member in members.iter().filter(|member| id_of(member) != node.id) {
         let Ok(client) = server.peers.client(member.spec.text("address"), Channel::Liveness) else { continue };
-        match client.with_timeout(ASK_LIMIT).get::<MemberStanding>(&path).await {
-            Ok(standing) if standing.is_certain => return !standing.is_member,
+        match client.with_timeout(ASK_LIMIT).get::<MembershipStatus>(&path).await {
+            Ok(status) if status.is_certain => return !status.is_member,
             Ok(_) => {}
             Err(error) => tracing::debug!(member = %member.key.name, %error, "does not answer"),
         }

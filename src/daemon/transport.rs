@@ -63,7 +63,7 @@ impl Transport for HttpsTransport {
         let line = match rpc {
             Rpc::Append => Channel::Append,
             Rpc::Snapshot => Channel::Snapshot,
-            Rpc::Submit | Rpc::Barrier => Channel::Store,
+            Rpc::Submit | Rpc::ReadIndex => Channel::Store,
             Rpc::Vote | Rpc::PreVote | Rpc::TransferLeader => Channel::Raft,
         };
         let request = post(&format!("{}/{}", internal::RAFT, rpc.as_path()), to).body(body(bytes));

@@ -18,12 +18,12 @@ pub mod linux;
 mod locks;
 mod metadata;
 mod network;
+mod rejected_setting;
 #[cfg(test)]
 mod skip;
 mod step_context;
 mod storage;
 pub mod transfer;
-mod unfit;
 mod volumes;
 
 use std::future::Future;
@@ -37,11 +37,11 @@ pub use cidr::{Cidr, CidrError, Family, number};
 pub use clock::Clock;
 pub use cluster_clock::ClusterClock;
 pub use containers::{
-    Account, Bandwidth, ContainerAsk, ContainerEntry, ContainerLog, ContainerMedium, ContainerSeen, ContainerState,
-    ContainerStep, Containers, Cpus, Device, DeviceChanges, Disk, DiskSource, Ending, Engine, ExecAsk, Execution,
+    Account, Bandwidth, ContainerEntry, ContainerLog, ContainerMedium, ContainerState, ContainerStep, Containers, Cpus,
+    DesiredContainer, Device, DeviceChanges, Disk, DiskSource, Ending, Engine, ExecRequest, Execution,
     ExecutionControl, FileAttributes, FoundContent, FoundFile, IdRange, LimitError, Limits, Memory, MemoryUse,
-    NewContent, NewFile, Nic, NoProxyAddress, Power, Protocol, Proxy, ProxyAddress, ProxyMode, ProxySocket,
-    TerminalSize,
+    NewContent, NewFile, Nic, NoProxyAddress, ObservedContainer, Power, Protocol, Proxy, ProxyAddress, ProxyMode,
+    ProxySocket, TerminalSize,
 };
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;
@@ -55,17 +55,19 @@ pub use link::{Counters, Lease, Link, LinkAddress, Mac, MacError, Reach, Reserva
 pub use locks::{Held, Locks};
 pub use metadata::{MetadataFile, MetadataFiles, metadata_of};
 pub use network::{
-    BridgeAsk, BridgeFacts, BridgeMedium, BridgeSeen, BridgeStep, Dhcp4, Dns, FamilyRules, Filter, HostNetwork, Mode6,
-    Nat, Rules, Serve4, Serve6, Service, ServiceState,
+    BridgeFacts, BridgeMedium, BridgeStep, DesiredBridge, Dhcp4, Dns, FamilyRules, Filter, HostNetwork, Mode6, Nat,
+    ObservedBridge, Rules, Serve4, Serve6, Service, ServiceState,
 };
+pub use rejected_setting::RejectedSetting;
 #[cfg(test)]
 pub(crate) use skip::skip;
 pub use step_context::{StepContext, StepProgress, StepsUnderWay};
-pub use storage::{BTRFS_MOUNT_OPTIONS, DriverState, PoolAsk, PoolMedium, PoolSeen, PoolStep, PoolUsage, Storage};
-pub use unfit::Unfit;
+pub use storage::{
+    BTRFS_MOUNT_OPTIONS, DesiredPool, DriverState, ObservedPool, PoolMedium, PoolStep, PoolUsage, Storage,
+};
 pub use volumes::{
-    VolumeAbilities, VolumeAsk, VolumeId, VolumeKind, VolumeMedium, VolumeSeen, VolumeSource, VolumeStep, Volumes,
-    no_quota, no_volumes,
+    DesiredVolume, ObservedVolume, VolumeAbilities, VolumeId, VolumeKind, VolumeMedium, VolumeSource, VolumeStep,
+    Volumes, no_quota, no_volumes,
 };
 
 /// The future of a host call. It is boxed, so that the traits can be used as `dyn`.

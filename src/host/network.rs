@@ -7,23 +7,23 @@ use serde::{Deserialize, Serialize};
 
 use super::cidr::{Cidr, Family};
 use super::link::{Lease, Link, Mac, Reservation};
-use super::{Disturbance, HostFuture, Unfit};
+use super::{Disturbance, HostFuture, RejectedSetting};
 use crate::model::Revision;
 
 /// The networks of one machine.
 pub trait HostNetwork: Send + Sync {
     /// The state of a bridge, compared with `bridge`; `None` when nothing of this name exists.
-    fn look<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<BridgeSeen>>;
+    fn look<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>>;
 
     /// Does one step. Doing a step twice is harmless.
-    fn act<'a>(&'a self, bridge: &'a BridgeAsk, step: &'a BridgeStep) -> HostFuture<'a, ()>;
+    fn act<'a>(&'a self, bridge: &'a DesiredBridge, step: &'a BridgeStep) -> HostFuture<'a, ()>;
 
     /// A setting that the programs of the machine reject. The check changes nothing.
-    fn judge<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<Unfit>>;
+    fn judge<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<RejectedSetting>>;
 
     /// Fails when an interface cannot be attached to a bridge. The bridge need not exist yet. The check changes
     /// nothing.
-    fn attachable<'a>(&'a self, bridge: &'a BridgeAsk, port: &'a str) -> HostFuture<'a, ()>;
+    fn attachable<'a>(&'a self, bridge: &'a DesiredBridge, port: &'a str) -> HostFuture<'a, ()>;
 
     /// Every interface of the machine, in the order of their names.
     fn links(&self) -> HostFuture<'_, Vec<Link>>;
@@ -50,7 +50,7 @@ pub trait HostNetwork: Send + Sync {
 
 /// The desired state of a bridge, with all defaults filled in.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BridgeAsk {
+pub struct DesiredBridge {
     /// The name of the interface.
     pub name: String,
     /// The object that it belongs to.
@@ -77,14 +77,14 @@ pub struct BridgeAsk {
 
 /// The observed state of a bridge.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct BridgeSeen {
+pub struct ObservedBridge {
     /// The interface.
     pub medium: BridgeMedium,
     /// Its packet rules.
     pub rules: ServiceState,
     /// Its DHCP and DNS server.
     pub service: ServiceState,
-    /// The families of [`BridgeAsk::forward`] that the machine does not forward.
+    /// The families of [`DesiredBridge::forward`] that the machine does not forward.
     pub not_forwarded: Vec<Family>,
     /// Whether the state directory has files of it.
     pub files: bool,
@@ -131,7 +131,7 @@ pub enum ServiceState {
     #[default]
     Absent,
     /// It matches.
-    AsAsked,
+    AsDesired,
     /// It differs, or should not exist.
     Otherwise,
 }

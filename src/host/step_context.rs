@@ -86,20 +86,20 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn progress_is_passed_on_now_and_then_and_removed_with_the_step() {
         let (under_way, key) = (watch::Sender::new(StepsUnderWay::new()), Key::new("image", "i"));
-        let mut seen = under_way.subscribe();
+        let mut observed = under_way.subscribe();
         let (_cancel, cancelled) = watch::channel(false);
         let context = StepContext::new(key.clone(), under_way, cancelled);
         let mut passed_on = Vec::new();
         for done in 0..=1_000 {
             context.tell("unpacking", done, Some(1_000));
             tokio::time::advance(Duration::from_millis(1)).await;
-            if seen.has_changed().expect("the step runs") {
-                passed_on.push(seen.borrow_and_update()[&key].done);
+            if observed.has_changed().expect("the step runs") {
+                passed_on.push(observed.borrow_and_update()[&key].done);
             }
         }
         assert_eq!(passed_on, [0, 200, 400, 600, 800, 1_000]);
         drop(context);
-        assert!(seen.borrow_and_update().is_empty());
+        assert!(observed.borrow_and_update().is_empty());
     }
 
     #[tokio::test]

@@ -14,17 +14,17 @@ pub trait Storage: Send + Sync {
     fn drivers(&self) -> HostFuture<'_, Vec<DriverState>>;
 
     /// The state of a pool; `None` when nothing of it exists.
-    fn look<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, Option<PoolSeen>>;
+    fn look<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>>;
 
     /// Fails when the source of a pool that is not made yet cannot become one: it must exist and hold no data of
     /// others. The check changes nothing. Pools that are made are not checked.
-    fn judge<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, ()>;
+    fn judge<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, ()>;
 
     /// Does one step. It can safely be repeated after a crash.
-    fn act<'a>(&'a self, pool: &'a PoolAsk, step: &'a PoolStep) -> HostFuture<'a, ()>;
+    fn act<'a>(&'a self, pool: &'a DesiredPool, step: &'a PoolStep) -> HostFuture<'a, ()>;
 
     /// The disk usage of a pool.
-    fn usage<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, PoolUsage>;
+    fn usage<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, PoolUsage>;
 
     /// Waits until a complete pool has lost something, so that it should be observed at once. The default, for machines
     /// without such events, waits forever.
@@ -38,7 +38,7 @@ pub const BTRFS_MOUNT_OPTIONS: &str = "user_subvol_rm_allowed";
 
 /// The desired state of a pool on one member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PoolAsk {
+pub struct DesiredPool {
     /// The pool's name.
     pub name: String,
     /// The UID of the object. An earlier pool of the same name had another one.
@@ -51,7 +51,7 @@ pub struct PoolAsk {
 
 /// The observed state of a pool, which may be incomplete.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PoolSeen {
+pub struct ObservedPool {
     /// Who owns the data of the pool's source.
     pub medium: PoolMedium,
     /// Whether this member has made the pool or begun to, so that there may be something to remove.
@@ -125,7 +125,7 @@ pub enum PoolStep {
     Remove,
 }
 
-impl PoolAsk {
+impl DesiredPool {
     /// The size that loop files get when none is given: a fifth of the free space, in whole GiB from 5 to 30.
     pub fn default_size(free: u64) -> ByteSize {
         ByteSize::gib(((free / 5) >> 30).clamp(5, 30))

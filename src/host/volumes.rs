@@ -17,11 +17,16 @@ pub trait Volumes: Send + Sync {
     /// Every volume of a pool, whoever made it.
     fn list<'a>(&'a self, pool: &'a str) -> HostFuture<'a, Vec<VolumeId>>;
 
-    /// What stands under the volume's name; `None` when there is nothing.
-    fn look<'a>(&'a self, volume: &'a VolumeAsk) -> HostFuture<'a, Option<VolumeSeen>>;
+    /// What exists under the volume's name; `None` when there is nothing.
+    fn look<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>>;
 
     /// Does one step, and says how far it is. Doing it again after a crash finishes it; so does dropping it in the middle.
-    fn act<'a>(&'a self, volume: &'a VolumeAsk, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()>;
+    fn act<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        step: &'a VolumeStep,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()>;
 
     /// Waits for the end of what is being done with a volume, such as an export.
     fn wait_until_idle<'a>(&'a self, _volume: &'a VolumeId) -> HostFuture<'a, ()> {
@@ -29,12 +34,12 @@ pub trait Volumes: Send + Sync {
     }
 
     /// The volume as a tar archive, which is written while it is read. A stream that is not whole ends with an error.
-    fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream>;
+    fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream>;
 
     /// Makes the volume of a tar archive, unless it is there. It appears as a whole and on the disk, or not at all.
     fn import<'a>(
         &'a self,
-        volume: &'a VolumeAsk,
+        volume: &'a DesiredVolume,
         import: VolumeImport,
         archive: ByteStream,
         context: &'a StepContext,
@@ -69,7 +74,7 @@ pub enum VolumeKind {
 
 /// A volume as one member is to have it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct VolumeAsk {
+pub struct DesiredVolume {
     /// Its place.
     pub id: VolumeId,
     /// Tells it from an earlier volume in the same place.
@@ -78,9 +83,9 @@ pub struct VolumeAsk {
     pub size: Option<u64>,
 }
 
-/// What stands under the name of a volume.
+/// What exists under the name of a volume.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct VolumeSeen {
+pub struct ObservedVolume {
     /// Whether it is whole. What was only begun, or removed in part, is made anew or removed.
     pub is_made: bool,
     /// Whose it is.
@@ -127,7 +132,7 @@ pub enum VolumeStep {
     Snapshot {
         /// The snapshot's name.
         name: String,
-        /// The request for it, which the volume remembers as [fulfilled](VolumeSeen::fulfilled).
+        /// The request for it, which the volume remembers as [fulfilled](ObservedVolume::fulfilled).
         request: Revision,
     },
     /// Brings back how it was.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::registry::Notice;
-use crate::host::{HostError, VolumeSeen, VolumeStep};
+use crate::host::{HostError, ObservedVolume, VolumeStep};
 use crate::model::{Condition, Revision, Spec, Timestamp};
 
 /// A spec of any kind that has snapshots.
@@ -42,7 +42,7 @@ pub struct SnapshotRecord {
     pub content: Spec,
 }
 
-/// The wish to bring back a snapshot.
+/// The request to restore a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreRequest {
     /// The request for that snapshot, or [`Self::IMAGE`].
@@ -65,7 +65,7 @@ impl RestoreRequest {
 pub fn steps(
     wanted: &BTreeSet<Revision>,
     restore: Option<RestoreRequest>,
-    volume: &VolumeSeen,
+    volume: &ObservedVolume,
     doing: &str,
 ) -> Result<Vec<VolumeStep>, HostError> {
     // What a person has put there has no number.
@@ -84,12 +84,12 @@ pub fn steps(
     Ok(left.chain(asked.into_values()).collect())
 }
 
-fn has(request: Revision, volume: &VolumeSeen) -> bool {
+fn has(request: Revision, volume: &ObservedVolume) -> bool {
     volume.snapshots.contains(&request.to_string())
 }
 
 /// Whether the snapshot of this request was made, and its files are gone.
-pub fn is_lost(request: Revision, volume: &VolumeSeen) -> bool {
+pub fn is_lost(request: Revision, volume: &ObservedVolume) -> bool {
     request <= volume.fulfilled && !has(request, volume)
 }
 

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::health::MemberConditions;
-use super::log_trouble::LogTrouble;
+use super::log_fault::LogFault;
 use super::name::MemberName;
 use super::number::{MemberId, Term, Timestamp};
 
@@ -43,7 +43,7 @@ pub struct LivenessReport {
     pub members: BTreeMap<MemberName, MemberLiveness>,
     /// The members whose logs have a problem.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub troubles: BTreeMap<MemberName, LogTrouble>,
+    pub faults: BTreeMap<MemberName, LogFault>,
     /// The last committed entry that each member has confirmed. A new leader needs it to notice a member whose disk was
     /// restored from an old copy.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

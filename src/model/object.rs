@@ -235,7 +235,7 @@ impl Object {
     }
 
     /// What to do when it was lost with a member that it was only moving to; `None` for any other object.
-    pub fn way_back(&self) -> Option<String> {
+    pub fn recovery_hint(&self) -> Option<String> {
         let (member, _) =
             self.placements.iter().find(|(_, placement)| placement.assignment == Assignment::Withdrawn)?;
         let (key, name) = (&self.key, &self.key.name);

@@ -83,7 +83,7 @@ pub async fn run_member(
 /// Waits until the state here is as new as it was anywhere at the time of the call. After a power failure, the state of
 /// a member may be older than its host: it would create again what it has removed.
 async fn catch_up(store: &Store) {
-    while let Err(error) = store.barrier().await {
+    while let Err(error) = store.read_index().await {
         tracing::debug!(%error, "waiting for the cluster before the first look at the host");
         sleep(Duration::from_millis(200)).await;
     }

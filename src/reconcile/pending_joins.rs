@@ -55,9 +55,9 @@ impl PendingJoins {
         if orphans(&learner_ids, &store.list(Key::MEMBER)?).is_empty() {
             return Ok(());
         }
-        // A new leader may know the learners from its log before it has applied their records: after the barrier it
+        // A new leader may know the learners from its log before it has applied their records: after the read index it
         // has.
-        store.barrier().await?;
+        store.read_index().await?;
         for id in orphans(&learner_ids, &store.list(Key::MEMBER)?) {
             tracing::info!(%id, "a learner in Raft has no member record: it is removed");
             store.remove(id).await?;

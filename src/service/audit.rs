@@ -29,7 +29,7 @@ pub async fn check_chain(server: &Server, from: Revision, to: Revision) -> Resul
 /// Checks all members, again until each has applied what was acknowledged before the request, or the limit is over.
 /// Returns the checks and the revision that all members must have.
 pub async fn check_current(server: &Server) -> Result<(Checks, Revision), ApiError> {
-    let acknowledged = server.replica.store().barrier().await;
+    let acknowledged = server.replica.store().read_index().await;
     let until = Instant::now() + CATCH_UP_LIMIT;
     loop {
         let found = check_members(server, Revision(0), Revision(0)).await?;

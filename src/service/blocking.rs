@@ -2,7 +2,7 @@
 
 use tokio::sync::Semaphore;
 
-pub use crate::store::apart;
+pub use crate::store::block_in_place;
 
 /// The number of concurrent plans. Each takes a core, and memory for all objects that it reads.
 static PLANS: Semaphore = Semaphore::const_new(2);
@@ -11,5 +11,5 @@ static PLANS: Semaphore = Semaphore::const_new(2);
 pub async fn plan<T>(work: impl FnOnce() -> T) -> T {
     // The semaphore is never closed. Without a permit only the limit would be exceeded.
     let _permit = PLANS.acquire().await;
-    apart(work)
+    block_in_place(work)
 }

@@ -186,7 +186,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ("network_dhcp_expiry", "src/host/linux/network/arguments.rs", "every_setting_has_its_argument"),
     ("network_dhcp_gateway", "src/host/linux/network/arguments.rs", "every_setting_has_its_argument"),
     ("network_dns_search", "src/host/linux/network/arguments.rs", "every_setting_has_its_argument"),
-    ("network_firewall_filtering", "src/kinds/network/tests/asks.rs", "switches_take_parts_away"),
+    ("network_firewall_filtering", "src/kinds/network/tests/desired_bridges.rs", "switches_take_parts_away"),
     ("network_hwaddr", "src/kinds/network/real_tests/mod.rs", "a_bridge_is_made_adopted_changed_and_removed"),
     ("network_leases", "src/kinds/network/real_tests/servers.rs", "clients_get_addresses_and_leases_are_listed"),
     (

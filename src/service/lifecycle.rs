@@ -16,16 +16,16 @@ use crate::model::{AuditEntry, AuditedAction, AuditedChange, Key, MemberName, Or
 
 /// The events of one entry of the audit log, in its order. `here` is the member that publishes them.
 pub fn events(entry: &AuditEntry, here: &MemberName) -> Vec<Event> {
-    let deeds: Vec<(Key, &AuditedChange)> =
-        entry.what.iter().filter_map(|deed| Some((deed.key.parse().ok()?, deed))).collect();
-    let event = |(key, deed): &(Key, &AuditedChange)| {
-        let told = if *key == Key::membership() { of_cluster(deed, here) } else { of_object(key, deed, &deeds) };
+    let changes: Vec<(Key, &AuditedChange)> =
+        entry.what.iter().filter_map(|change| Some((change.key.parse().ok()?, change))).collect();
+    let event = |(key, change): &(Key, &AuditedChange)| {
+        let told = if *key == Key::membership() { of_cluster(change, here) } else { of_object(key, change, &changes) };
         let (action, source, context) = told?;
         let requestor = requestor(&entry.by, entry.from.as_ref());
         let lifecycle = Lifecycle { action, source, context, requestor };
         Some(Event { project: key.project.0.clone(), ..lifecycle_event(&lifecycle, entry.at, here) })
     };
-    deeds.iter().filter_map(event).collect()
+    changes.iter().filter_map(event).collect()
 }
 
 /// The event of a member that leaves its cluster. Its audit log begins anew, without an entry for this.
@@ -53,8 +53,8 @@ fn lifecycle_event(lifecycle: &Lifecycle, at: Timestamp, here: &MemberName) -> E
 type Context = BTreeMap<String, String>;
 
 /// The event for a change of the member list's record, which concerns the whole cluster.
-fn of_cluster(deed: &AuditedChange, here: &MemberName) -> Option<(String, String, Context)> {
-    let has = |name: &str| deed.names.iter().any(|changed| changed == name);
+fn of_cluster(change: &AuditedChange, here: &MemberName) -> Option<(String, String, Context)> {
+    let has = |name: &str| change.names.iter().any(|changed| changed == name);
     let (action, source) = match (has("enabled"), has(CLUSTER_CERTIFICATE)) {
         (true, _) => ("cluster-enabled", format!("{}/{here}", paths::CLUSTER)),
         (_, true) => ("cluster-certificate-updated", paths::CLUSTER_CERTIFICATE.to_owned()),
@@ -63,9 +63,9 @@ fn of_cluster(deed: &AuditedChange, here: &MemberName) -> Option<(String, String
     Some((action.to_owned(), source, Context::new()))
 }
 
-fn of_object(key: &Key, deed: &AuditedChange, all: &[(Key, &AuditedChange)]) -> Option<(String, String, Context)> {
+fn of_object(key: &Key, change: &AuditedChange, all: &[(Key, &AuditedChange)]) -> Option<(String, String, Context)> {
     let words = kinds::find(key.kind.as_str())?.words();
-    let (done, context) = done(key, deed, all)?;
+    let (done, context) = done(key, change, all)?;
     if words.collection.is_empty() {
         return Some((format!("{}-{done}", words.kind), paths::SERVER.to_owned(), context));
     }
@@ -75,14 +75,14 @@ fn of_object(key: &Key, deed: &AuditedChange, all: &[(Key, &AuditedChange)]) -> 
 
 /// LXD's word for an action, with further details. A rename is a removal and a creation in one entry, which must be
 /// told apart from an apply.
-fn done(key: &Key, deed: &AuditedChange, all: &[(Key, &AuditedChange)]) -> Option<(&'static str, Context)> {
+fn done(key: &Key, change: &AuditedChange, all: &[(Key, &AuditedChange)]) -> Option<(&'static str, Context)> {
     let is_member = key.kind.as_str() == Key::MEMBER;
-    let other = match deed.did {
+    let other = match change.did {
         AuditedAction::Create => alone(key, AuditedAction::Delete, all),
         AuditedAction::Delete => alone(key, AuditedAction::Create, all),
         _ => None,
     };
-    match (deed.did, other) {
+    match (change.did, other) {
         (AuditedAction::Create, Some(old)) if old.name != key.name => {
             Some(("renamed", Context::from([("old_name".to_owned(), old.name.clone())])))
         }
@@ -90,7 +90,7 @@ fn done(key: &Key, deed: &AuditedChange, all: &[(Key, &AuditedChange)]) -> Optio
         (AuditedAction::Create | AuditedAction::Delete, Some(_)) => None,
         (AuditedAction::Create, None) => Some((if is_member { "added" } else { "created" }, Context::new())),
         (AuditedAction::Delete, None) => Some((if is_member { "removed" } else { "deleted" }, Context::new())),
-        (AuditedAction::Change, _) => Some(("updated", target(deed))),
+        (AuditedAction::Change, _) => Some(("updated", target(change))),
         (AuditedAction::Define | AuditedAction::Drifted | AuditedAction::Healed | AuditedAction::Cleared, _) => None,
     }
 }
@@ -100,16 +100,16 @@ fn alone<'a>(key: &Key, did: AuditedAction, all: &'a [(Key, &AuditedChange)]) ->
     let is_apply = all.iter().any(|(other, _)| other.kind.as_str() == ApplyRecord::KIND);
     let mut others = all.iter().filter(|(other, _)| other.kind == key.kind && other != key);
     match (others.next(), others.next()) {
-        (Some((other, deed)), None) if deed.did == did && !is_apply => Some(other),
+        (Some((other, change)), None) if change.did == did && !is_apply => Some(other),
         _ => None,
     }
 }
 
 /// The member whose own keys were changed, if the entry changes nothing else.
-fn target(deed: &AuditedChange) -> Context {
+fn target(change: &AuditedChange) -> Context {
     let member = |name: &String| Some(name.strip_prefix("members.")?.split('.').next()?.to_owned());
-    let first = deed.names.first().and_then(member);
-    let is_only = deed.names.iter().all(|name| member(name) == first);
+    let first = change.names.first().and_then(member);
+    let is_only = change.names.iter().all(|name| member(name) == first);
     first.filter(|_| is_only).map(|member| ("target".to_owned(), member)).into_iter().collect()
 }
 
@@ -126,14 +126,14 @@ fn requestor(by: &str, from: Option<&Origin>) -> Requestor {
 mod tests {
     use super::*;
 
-    fn told(deeds: &[(AuditedAction, &str, &[&str])]) -> Vec<(String, String, Context)> {
-        let deed = |(did, key, names): &(AuditedAction, &str, &[&str])| AuditedChange {
+    fn told(changes: &[(AuditedAction, &str, &[&str])]) -> Vec<(String, String, Context)> {
+        let change = |(did, key, names): &(AuditedAction, &str, &[&str])| AuditedChange {
             did: *did,
             key: (*key).to_owned(),
             member: String::new(),
             names: names.iter().map(|name| (*name).to_owned()).collect(),
         };
-        let what = deeds.iter().map(deed).collect();
+        let what = changes.iter().map(change).collect();
         let entry = AuditEntry { at: Timestamp(0), by: "unix:0".to_owned(), from: None, what };
         let events = events(&entry, &MemberName::from("node1"));
         let read = |event: Event| serde_json::from_value(event.metadata).expect("a lifecycle event");

@@ -98,16 +98,16 @@ mod tests {
 
     #[test]
     fn the_text_has_a_version_and_tells_of_losses() {
-        let letter = WebhookMessage {
+        let message = WebhookMessage {
             id: "7-apply".to_owned(),
             kind: EventKind::Apply,
             at: Timestamp(0),
             data: json!({"by": "unix:0"}),
         };
         assert_eq!(
-            letter.text("c-7-apply", "cafe", 0),
+            message.text("c-7-apply", "cafe", 0),
             r#"{"cluster":"cafe","data":{"by":"unix:0"},"id":"c-7-apply","timestamp":"1970-01-01T00:00:00Z","type":"apply","version":1}"#
         );
-        assert!(letter.text("c-7-apply", "cafe", 3).contains(r#""dropped":3"#));
+        assert!(message.text("c-7-apply", "cafe", 3).contains(r#""dropped":3"#));
     }
 }

@@ -101,7 +101,7 @@ pub async fn hand_over(server: &Server, by: &str, request: &ApplyRequest) -> Res
 pub async fn request_sync(server: &Server, caller: &Caller, name: &str) -> Result<SourceStatus, ApiError> {
     if find(&server.replica.store(), name).is_err() {
         // The source may have been added through another member just now.
-        server.replica.store().barrier().await.map_err(store_failed)?;
+        server.replica.store().read_index().await.map_err(store_failed)?;
         find(&server.replica.store(), name)?;
     }
     let ask = |status: SourceStatus| SourceStatus { requested: status.requested + 1, ..status };

@@ -28,26 +28,26 @@ impl StatusView {
         if self.silent.len() > offline {
             members.push_str(&format!(", {} silent", self.silent.len() - offline));
         }
-        if !self.log_troubles.is_empty() {
-            members.push_str(&format!(", {} degraded", self.log_troubles.len()));
+        if !self.log_faults.is_empty() {
+            members.push_str(&format!(", {} degraded", self.log_faults.len()));
         }
         format!("{objects} · {members} · revision {}", self.revision)
     }
 
     /// The lines under the table: messages of members, then members that do not answer, then members with trouble in
     /// their log.
-    pub fn troubles(&self, moment: &Moment) -> Vec<String> {
+    pub fn faults(&self, moment: &Moment) -> Vec<String> {
         // Outdated problems may be over, and nothing can be done about them now.
         if self.outdated.is_some() {
             return Vec::new();
         }
-        let mut lines: Vec<String> = self.rows.iter().flat_map(|row| self.row_troubles(row)).collect();
+        let mut lines: Vec<String> = self.rows.iter().flat_map(|row| self.row_faults(row)).collect();
         lines.extend(self.stops());
         for (member, heard) in &self.silent {
             lines.extend(self.silence(member, &moment.since(*heard)));
         }
-        for (member, trouble) in &self.log_troubles {
-            lines.extend(trouble.condition(member).lines(member.as_str()));
+        for (member, fault) in &self.log_faults {
+            lines.extend(fault.condition(member).lines(member.as_str()));
         }
         for (member, conditions) in &self.conditions {
             lines.extend(conditions.iter().flat_map(|condition| condition.lines(member.as_str())));
@@ -55,7 +55,7 @@ impl StatusView {
         lines
     }
 
-    fn row_troubles(&self, row: &Row) -> Vec<String> {
+    fn row_faults(&self, row: &Row) -> Vec<String> {
         if row.phase == Phase::Pending && !row.is_record {
             return self.only_defined(row).into_iter().collect();
         }

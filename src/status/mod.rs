@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::api::{ObjectsReply, RunningStep};
 use crate::kinds::{self, Export};
 use crate::model::{
-    Generation, Key, LastSeen, LogTrouble, MemberConditions, MemberName, Object, Outdated, Phase, PlacementPolicy,
+    Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase, PlacementPolicy,
     Revision, Timestamp,
 };
 use crate::plan::RolloutProgress;
@@ -33,7 +33,7 @@ pub struct StatusView {
     /// Why the data is outdated, if it is.
     pub outdated: Option<Outdated>,
     /// Members that answer, with trouble in their log.
-    pub log_troubles: BTreeMap<MemberName, LogTrouble>,
+    pub log_faults: BTreeMap<MemberName, LogFault>,
     /// The conditions of the members' machines; only in a view of all objects.
     pub conditions: MemberConditions,
     /// One row for each object.
@@ -113,10 +113,10 @@ impl StatusView {
         members.sort();
         members.dedup();
         let notices = if keys.is_empty() { StatusNotice::of(&reply.objects, &reply.liveness) } else { Vec::new() };
-        let log_troubles = reply.log_troubles.clone();
+        let log_faults = reply.log_faults.clone();
         let conditions = if keys.is_empty() { reply.conditions.clone() } else { MemberConditions::new() };
         let (revision, offline, steps) = (reply.revision, reply.offline.clone(), Vec::new());
-        Self { revision, members, silent, offline, outdated, log_troubles, conditions, rows, notices, steps }
+        Self { revision, members, silent, offline, outdated, log_faults, conditions, rows, notices, steps }
     }
 
     /// The same view with those of these steps that concern its objects. They are not part of the stored state.

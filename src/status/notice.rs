@@ -56,7 +56,7 @@ impl StatusNotice {
             let record = objects.iter().find(|it| it.key == SourceStatus::key(&object.key.name));
             let status: SourceStatus = record.map(|record| record.spec.read()).transpose().ok()?.unwrap_or_default();
             let status = status.seen(&object.spec.read().ok()?, &members, heard);
-            let is_stuck = matches!(status.standing, SourceState::Stalled | SourceState::Suspended);
+            let is_stuck = matches!(status.state, SourceState::Stalled | SourceState::Suspended);
             is_stuck.then(|| Self::Source { name: object.key.name.clone(), status: Box::new(status) })
         });
         let held = hold::held(objects, Timestamp(0)).into_iter().map(|(key, hold)| Self::Hold { key, hold });
@@ -84,7 +84,7 @@ impl StatusNotice {
     pub fn lines(&self, moment: &Moment) -> Vec<String> {
         match self {
             Self::Source { name, status } => vec![
-                format!("source {name}: {:?} for {}: {}", status.standing, moment.since(status.since), status.message),
+                format!("source {name}: {:?} for {}: {}", status.state, moment.since(status.since), status.message),
                 format!("  For details: seedbed source show {name}"),
             ],
             Self::Hold { key, hold } => vec![
@@ -112,7 +112,7 @@ impl StatusNotice {
         match self {
             Self::Source { name, status } => vec![json!({
                 "about": format!("source/{name}"),
-                "state": format!("{:?}", status.standing),
+                "state": format!("{:?}", status.state),
                 "message": status.message,
                 "since": rfc3339(status.since),
             })],

@@ -23,7 +23,7 @@ pub fn state(member: &MemberRelease, newest: &MemberRelease, status: &UpgradeSta
 }
 
 /// What raises the level; `None` when that is happening already.
-pub fn way_back(status: &UpgradeStatus) -> Option<String> {
+pub fn downgrade_hint(status: &UpgradeStatus) -> Option<String> {
     let lagging = status.members.iter().filter(|member| member.level <= status.level);
     let lagging: Vec<&str> = lagging.map(|member| member.name.as_str()).collect();
     let follow = match lagging.len() {

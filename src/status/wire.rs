@@ -15,8 +15,8 @@ impl StatusView {
             let is_known = self.outdated.as_ref().is_none_or(|outdated| outdated.member == *name);
             let reachable = is_known.then_some(silent_since.is_none());
             let mut value = json!({ "name": name, "reachable": reachable, "silent_since": silent_since });
-            if let Some(trouble) = self.log_troubles.get(name) {
-                value["log_trouble"] = json!(trouble);
+            if let Some(fault) = self.log_faults.get(name) {
+                value["log_fault"] = json!(fault);
             }
             if let Some(conditions) = self.conditions.get(name) {
                 value["conditions"] = json!(conditions);

@@ -21,7 +21,7 @@ use super::inner::{Inner, Raft};
 use super::leader_contact::LeaderContact;
 use super::lock::DirLock;
 use super::log::LogStore;
-use super::machine::{AuditAsk, ChangesSince, Incoming, StateMachine, TopicSubscription};
+use super::machine::{AuditQuery, ChangesSince, Incoming, StateMachine, TopicSubscription};
 use super::options::{Peer, StoreOptions};
 use super::raft::leadership::{Leadership, PeerStatus};
 use super::raft::log_match::Replicas;
@@ -107,7 +107,7 @@ impl Store {
         if alone.await.map_err(|fatal| self.inner.fatal(&fatal))? {
             self.inner.raft.trigger().elect(false).await.map_err(|fatal| self.inner.fatal(&fatal))?;
             // This depends on the member's own disk only, and spares early callers a `NoLeader` error.
-            let _current = timeout(ELECTION_MAX, self.barrier()).await;
+            let _current = timeout(ELECTION_MAX, self.read_index()).await;
         }
         Ok(())
     }
@@ -142,7 +142,7 @@ impl Store {
             Err(RaftError::APIError(error)) => return Err(self.inner.failure.error(error)),
             Err(RaftError::Fatal(fatal)) => return Err(self.inner.fatal(&fatal)),
         }
-        self.barrier().await.map(drop)
+        self.read_index().await.map(drop)
     }
 
     /// Appends a command to the log through the leader, and returns once this member has applied it.
@@ -156,10 +156,10 @@ impl Store {
         submit::submit(&self.inner, command).boxed().await
     }
 
-    /// The objects that `ask` selects, at one revision, as applied on this member. `ask` is called again with what was
+    /// The objects that `read_set` selects, at one revision, as applied on this member. It is called again with what was
     /// read so far, until it selects nothing new.
-    pub fn part(&self, ask: &dyn Fn(&PartialState) -> ReadSet) -> Result<ClusterState, StoreError> {
-        self.inner.machine.reads().part(ask)
+    pub fn part(&self, read_set: &dyn Fn(&PartialState) -> ReadSet) -> Result<ClusterState, StoreError> {
+        self.inner.machine.reads().part(read_set)
     }
 
     /// The whole state, as applied on this member. The cost grows with the number of objects.
@@ -204,8 +204,8 @@ impl Store {
     }
 
     /// The audit log of this member, the newest entries first.
-    pub fn audit(&self, ask: &AuditAsk) -> Result<Vec<ChainedEntry>, StoreError> {
-        self.inner.machine.reads().audit(ask)
+    pub fn audit(&self, query: &AuditQuery) -> Result<Vec<ChainedEntry>, StoreError> {
+        self.inner.machine.reads().audit(query)
     }
 
     /// At most `limit` entries of the audit log of this member that follow the entry `after`, the oldest first.
@@ -225,8 +225,8 @@ impl Store {
     }
 
     /// Makes local reads linearizable: whatever was acknowledged anywhere before this call is applied here after it.
-    pub async fn barrier(&self) -> Result<Revision, StoreError> {
-        read_index::barrier(&self.inner).boxed().await
+    pub async fn read_index(&self) -> Result<Revision, StoreError> {
+        read_index::catch_up(&self.inner).boxed().await
     }
 
     /// A watch on the revision of the state on this member.

@@ -7,7 +7,7 @@
 //! `raft` holds openraft and its network, `log` the storage of its log, `machine` its state machine. `raft/codec` and
 //! `raft/wire` define the formats that other members read.
 
-mod apart;
+mod block_in_place;
 mod blocking;
 mod disk;
 mod error;
@@ -27,7 +27,7 @@ mod tasks;
 #[cfg(test)]
 pub(crate) use log::forget_committed;
 
-pub use apart::apart;
+pub use block_in_place::block_in_place;
 pub use blocking::BlockingIo;
 pub use error::StoreError;
 pub use freshness::Freshness;
@@ -36,7 +36,7 @@ pub use lock::DirLock;
 pub use machine::apply::{Transition, needs_action, transition};
 pub use machine::memory_state::MemoryState;
 pub use machine::state_view::StateView;
-pub use machine::{AuditAsk, ChangesSince, Incoming, TopicSubscription};
+pub use machine::{AuditQuery, ChangesSince, Incoming, TopicSubscription};
 pub use options::{Peer, StoreOptions, Timing};
 pub use raft::epoch::Epoch;
 pub use raft::leadership::{Leadership, PeerStatus, Role};

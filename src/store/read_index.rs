@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 const ROUND: Duration = Duration::from_millis(1000);
 
 /// Returns once this member has applied everything that was acknowledged anywhere before the call.
-pub(super) async fn barrier(store: &Inner) -> Result<Revision, StoreError> {
+pub(super) async fn catch_up(store: &Inner) -> Result<Revision, StoreError> {
     let started = Instant::now();
     let deadline = started + store.timing.wait();
     while Instant::now() < deadline {
@@ -60,7 +60,7 @@ async fn round(store: &Inner) -> Option<u64> {
         };
     }
     let body = wire::json(leader.id, &()).ok()?;
-    let answer = store.network.transport.call(&leader, Rpc::Barrier, body, ROUND).await.ok()?;
+    let answer = store.network.transport.call(&leader, Rpc::ReadIndex, body, ROUND).await.ok()?;
     match wire::read(&answer).ok()? {
         ReadIndex::After(index) => Some(index),
         ReadIndex::NotLeader => None,

@@ -69,25 +69,25 @@ pub struct Follower {
     tree: Option<Tree>,
     reported: Option<String>,
     moving_since: Option<Instant>,
-    pace: WatchTiming,
+    timing: WatchTiming,
     /// The read in progress. One that hangs is awaited again, never started twice.
     pending_read: Option<JoinHandle<TreeRead>>,
 }
 
 impl Follower {
     /// Follows these directories or files. `known` is the digest of the set that is applied already.
-    pub fn new(roots: Roots, pace: WatchTiming, known: Option<Digest>) -> Self {
+    pub fn new(roots: Roots, timing: WatchTiming, known: Option<Digest>) -> Self {
         Self {
             roots,
             pending_read: None,
             hints: Hints::new(),
-            tracker: Tracker::new(pace, known),
+            tracker: Tracker::new(timing, known),
             start: Instant::now(),
             due: TrackerAction::Look,
             tree: None,
             reported: None,
             moving_since: None,
-            pace,
+            timing,
         }
         .begun()
     }
@@ -167,7 +167,7 @@ impl Follower {
             ReadOutcome::Moving(why) => {
                 self.step(TrackerEvent::Seen(Observation::Moving));
                 let since = *self.moving_since.get_or_insert_with(Instant::now);
-                let is_long = since.elapsed() >= self.pace.settle_max;
+                let is_long = since.elapsed() >= self.timing.settle_max;
                 (is_long && self.is_news(&why)).then_some(FollowerEvent::Moving(why))
             }
             ReadOutcome::Nothing(why) => {

@@ -4,9 +4,9 @@
 //! the kernel's notifications, and [`Follower`] connects the three. A set that is invalid, half written, empty or
 //! missing is never applied: the last good set stays in force.
 
+pub mod child_protocol;
 mod follower;
 pub mod git;
-pub mod handed;
 mod hints;
 mod ignored;
 mod program;

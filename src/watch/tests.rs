@@ -179,8 +179,8 @@ async fn a_tree_is_not_loaded_while_files_still_come_in() {
 async fn written_slowly() -> (String, Duration) {
     let fixture = Fixture::new();
     fixture.write("site/00.yaml", "old");
-    let pace = WatchTiming { quiet: WatchTiming::default().quiet, ..by_hints() };
-    let mut follower = Follower::new(roots(&[fixture.path("site")]), pace, None);
+    let timing = WatchTiming { quiet: WatchTiming::default().quiet, ..by_hints() };
+    let mut follower = Follower::new(roots(&[fixture.path("site")]), timing, None);
     loaded(&mut follower).await;
     let site = fixture.path("site");
     let writer = tokio::spawn(async move {
@@ -260,8 +260,8 @@ async fn a_single_file_and_its_replacement_are_followed() {
 async fn polling_goes_on_without_notifications() {
     let fixture = Fixture::new();
     fixture.write("site/a.yaml", "one");
-    let pace = WatchTiming { poll: Duration::from_millis(100), ..by_hints() };
-    let mut follower = Follower::new(roots(&[fixture.path("site")]), pace, None);
+    let timing = WatchTiming { poll: Duration::from_millis(100), ..by_hints() };
+    let mut follower = Follower::new(roots(&[fixture.path("site")]), timing, None);
     loaded(&mut follower).await;
     // No content changes and no event comes: only the number of reads shows the polls.
     let before = follower.counters().reads;

@@ -87,7 +87,7 @@ pub enum TrackerAction {
 /// The state of one watched tree.
 #[derive(Debug)]
 pub struct Tracker {
-    pace: WatchTiming,
+    timing: WatchTiming,
     state: State,
     /// The last set that was loaded with a final verdict. Another load would change nothing.
     known: Option<Digest>,
@@ -132,9 +132,9 @@ enum Rest {
 
 impl Tracker {
     /// A tracker that reads at once. `known` is the digest of the applied set.
-    pub fn new(pace: WatchTiming, known: Option<Digest>) -> Self {
+    pub fn new(timing: WatchTiming, known: Option<Digest>) -> Self {
         let state = State::Resting { until: Elapsed::ZERO };
-        Self { pace, state, known, is_requested: false, failures: 0, counters: TrackerCounters::default() }
+        Self { timing, state, known, is_requested: false, failures: 0, counters: TrackerCounters::default() }
     }
 
     /// Counters since the start.
@@ -182,7 +182,7 @@ impl Tracker {
             State::Resting { until } if now >= *until => self.look(now, Rest::ByDigest(None)),
             State::Resting { until } => TrackerAction::Wait(*until),
             State::Settling { since, news, rest } => {
-                let due = (*news + self.pace.quiet).min(*since + self.pace.settle_max);
+                let due = (*news + self.timing.quiet).min(*since + self.timing.settle_max);
                 if now < due {
                     return TrackerAction::Wait(due);
                 }
@@ -214,7 +214,7 @@ impl Tracker {
                 self.rest(now, is_stale)
             }
             // The read was complete, but changes go on: it is read again, until `settle_max` has passed.
-            Observation::Whole(_) if is_stale && now < since + self.pace.settle_max => {
+            Observation::Whole(_) if is_stale && now < since + self.timing.settle_max => {
                 self.settle_again(now, since, Rest::ByEvents)
             }
             Observation::Whole(digest) => match rest {
@@ -233,7 +233,7 @@ impl Tracker {
 
     // After `settle_max` the wait starts again: a tree that changes during every read is never loaded in part.
     fn settle_again(&mut self, now: Elapsed, since: Elapsed, rest: Rest) -> TrackerAction {
-        let since = if now >= since + self.pace.settle_max { now } else { since };
+        let since = if now >= since + self.timing.settle_max { now } else { since };
         self.state = State::Settling { since, news: now, rest };
         self.next(now)
     }
@@ -250,9 +250,9 @@ impl Tracker {
             Verdict::Later => {
                 // The content is the same as before: the next read loads it only if its digest is unknown.
                 self.known = None;
-                let wait = self.pace.retry.saturating_mul(1 << self.failures.min(16)).min(self.pace.poll);
+                let wait = self.timing.retry.saturating_mul(1 << self.failures.min(16)).min(self.timing.poll);
                 self.failures += 1;
-                let since = now + wait.saturating_sub(self.pace.quiet);
+                let since = now + wait.saturating_sub(self.timing.quiet);
                 self.state = match is_stale {
                     true => State::Settling { since: now, news: now, rest: Rest::ByEvents },
                     false => State::Settling { since, news: since, rest: Rest::ByDigest(Some(digest)) },
@@ -265,7 +265,7 @@ impl Tracker {
     fn rest(&mut self, now: Elapsed, is_stale: bool) -> TrackerAction {
         self.state = match is_stale {
             true => State::Settling { since: now, news: now, rest: Rest::ByEvents },
-            false => State::Resting { until: now + self.pace.poll },
+            false => State::Resting { until: now + self.timing.poll },
         };
         self.next(now)
     }

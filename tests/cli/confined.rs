@@ -6,7 +6,7 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, ChildStdin, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use seedbed::watch::handed::Header;
+use seedbed::watch::child_protocol::Header;
 use seedbed::watch::{RawSource, Recipe};
 
 const PATIENCE: Duration = Duration::from_secs(60);

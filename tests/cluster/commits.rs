@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::lab::{Lab, wait_for, with};
-use crate::sources::{Repository, status, wait_standing};
+use crate::sources::{Repository, status, wait_state};
 
 const PATIENCE: Duration = Duration::from_secs(90);
 
@@ -18,7 +18,7 @@ fn with_evil(test: impl FnOnce(&Lab, &Repository)) {
         repository.commit("profiles:\n- name: web\n", false);
         let url = format!("file://{}", repository.dir.display());
         lab.nodes[0].run_ok(&["source", "add", "evil", "--git", &url, "--interval", "1s"]);
-        wait_standing(&lab.nodes[0], "evil", "Ready");
+        wait_state(&lab.nodes[0], "evil", "Ready");
         test(lab, &repository);
     });
 }
@@ -28,7 +28,7 @@ fn refused(lab: &Lab, repository: &Repository, text: &str, code: &str) {
     repository.commit(text, false);
     wait_for(&format!("{code} for {text}"), PATIENCE, || {
         let status = status(&lab.nodes[0], "evil");
-        status["standing"] == "Stalled" && status["findings"][0]["code"] == code
+        status["state"] == "Stalled" && status["findings"][0]["code"] == code
     });
 }
 
@@ -42,7 +42,7 @@ fn a_commit_does_not_become_root() {
         fs::create_dir(&own).expect("a directory");
         fs::write(own.join("a.yaml"), "profiles:\n- name: own\n").expect("a file");
         node.run_ok(&["source", "add", "ops", "--path", &own.to_string_lossy(), "--allow-exec"]);
-        wait_standing(node, "ops", "Ready");
+        wait_state(node, "ops", "Ready");
         let other = lab.dir.path().join("other");
         fs::create_dir(&other).expect("a directory");
         let evil = format!("config:\n  core.trust_password: 'exec:/bin/touch {}'\n", mark.display());
@@ -94,15 +94,15 @@ fn links_in_a_directory_show_nothing_that_lies_elsewhere() {
         fs::write(site.join("a.yaml"), "profiles:\n- name: web\n").expect("a file");
         let secret = lab.write("shadow", "root:$6$PLANTED:1\n");
         node.run_ok(&["source", "add", "site", "--path", &site.to_string_lossy(), "--interval", "1s"]);
-        wait_standing(node, "site", "Ready");
+        wait_state(node, "site", "Ready");
         let before = resident_kib(node.pid());
         for target in ["/dev/zero", secret.as_str()] {
             symlink(target, site.join("x.yaml")).expect("a link");
-            wait_standing(node, "site", "Stalled");
+            wait_state(node, "site", "Stalled");
             let told = status(node, "site").to_string();
             assert!(told.contains("leads out of") && !told.contains("PLANTED"), "{told}");
             fs::remove_file(site.join("x.yaml")).expect("removed");
-            wait_standing(node, "site", "Ready");
+            wait_state(node, "site", "Ready");
         }
         let after = resident_kib(node.pid());
         assert!(after < before + (64 << 10), "{before} KiB before, {after} KiB after");
@@ -153,7 +153,7 @@ fn no_screen_obeys_what_others_have_written() {
         let path = site.to_string_lossy().into_owned();
         let source = serde_json::json!({"name": "site", "description": HOSTILE, "path": path, "member": "node1"});
         assert_eq!(node.request("POST", "/1.0/sources", Some(&source)).0, 201);
-        wait_standing(node, "site", "Stalled");
+        wait_state(node, "site", "Stalled");
         let named = serde_json::json!({"name": format!("a{HOSTILE}"), "config": {}});
         assert_eq!(node.request("POST", "/1.0/profiles", Some(&named)).0, 400, "nor is it a name");
         let escaped = "\\e[2K\\e[1A\\a\\x9b31m\\u202egone";

@@ -1,7 +1,7 @@
 //! A real cluster as a manifest: with what only single members have, changed by clients too, and put back unchanged.
 
 use crate::lab::with_three;
-use crate::sources::wait_standing;
+use crate::sources::wait_state;
 
 const SITE: &str = "storage_pools:
 - name: data
@@ -59,7 +59,7 @@ fn a_cluster_with_a_source_exports_what_can_be_applied_beside_it() {
         std::fs::write(site.join("a.yaml"), "profiles: [{name: of-source}]\n").expect("a file");
         let node = &lab.nodes[0];
         node.run_ok(&["source", "add", "site", "--path", &site.to_string_lossy()]);
-        wait_standing(node, "site", "Ready");
+        wait_state(node, "site", "Ready");
         node.run_ok(&["profile", "create", "by-hand"]);
         let text = node.run_ok(&["export"]);
         let has = |name: &str| text.contains(&format!("- name: {name}\n"));

@@ -32,19 +32,19 @@ fn status(node: &Node, source: &str) -> Value {
     node.get(&format!("/1.0/sources/{source}/status")).unwrap_or_default()
 }
 
-fn wait_message(node: &Node, source: &str, standing: &str, words: &str) -> Value {
+fn wait_message(node: &Node, source: &str, state: &str, words: &str) -> Value {
     let mut last = Value::Null;
     let begun = std::time::Instant::now();
     loop {
         let now = status(node, source);
-        if now["standing"] == standing && now.to_string().contains(words) {
+        if now["state"] == state && now.to_string().contains(words) {
             return now;
         }
         if now != last {
             println!("{source}: {now}");
             last = now;
         }
-        assert!(begun.elapsed() < PATIENCE, "{source} is never {standing} with `{words}`: {last}");
+        assert!(begun.elapsed() < PATIENCE, "{source} is never {state} with `{words}`: {last}");
         std::thread::sleep(Duration::from_millis(50));
     }
 }

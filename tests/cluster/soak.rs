@@ -288,19 +288,19 @@ fn entries(node: &Node, network: &str) -> Vec<(Value, i64)> {
     let mut found = Vec::new();
     for record in list.as_array().into_iter().flatten() {
         let key = format!("network/{network}");
-        let deeds = record["what"].as_array().into_iter().flatten().filter(|deed| deed["key"] == key.as_str());
-        found.extend(deeds.map(|deed| (deed.clone(), record["at"].as_i64().unwrap_or(0))));
+        let changes = record["what"].as_array().into_iter().flatten().filter(|change| change["key"] == key.as_str());
+        found.extend(changes.map(|change| (change.clone(), record["at"].as_i64().unwrap_or(0))));
     }
     found
 }
 
-fn is_change(deed: &Value) -> bool {
-    ["create", "change", "delete"].iter().any(|did| deed["did"] == *did)
+fn is_change(change: &Value) -> bool {
+    ["create", "change", "delete"].iter().any(|did| change["did"] == *did)
 }
 
 /// Whether what a member put right since then is in the log.
 fn is_told(node: &Node, network: &str, member: &str, since: i64) -> bool {
-    let is_it = |(deed, at): &(Value, i64)| deed["member"] == member && !is_change(deed) && *at >= since;
+    let is_it = |(change, at): &(Value, i64)| change["member"] == member && !is_change(change) && *at >= since;
     entries(node, network).iter().any(is_it)
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::lab::{Lab, Node, wait_for, with};
-use crate::sources::{status, wait_standing};
+use crate::sources::{status, wait_state};
 
 const PATIENCE: Duration = Duration::from_secs(90);
 /// More than measuring is inexact by, and less than any of the texts here.
@@ -91,7 +91,7 @@ fn manifests_that_only_root_may_read_are_parsed_by_somebody_else_and_a_reader_th
         Command::new("kill").args(["-9", &pid.to_string()]).status().expect("kill");
         wait_for("its end to be told", PATIENCE, || node.log().contains("was killed, by a user"));
         wait_for("the set to be read by another one", PATIENCE, || has_cpus(node, 1));
-        let ready = wait_standing(node, "site", "Ready");
+        let ready = wait_state(node, "site", "Ready");
         assert!(ready.get("findings").is_none_or(|findings| findings == &Value::Array(Vec::new())), "{ready}");
         assert!(field(node.pid(), "Uid").is_some_and(|uid| uid.starts_with("0 ")), "the daemon is root as before");
     });
@@ -113,7 +113,7 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         let (node, path) = (&lab.nodes[0], site.to_string_lossy().into_owned());
         let add = ["source", "add", "site", "--path", &path, "--layer", "base", "--layer", "prod", "--interval", "1s"];
         node.run_ok(&add);
-        wait_standing(node, "site", "Ready");
+        wait_state(node, "site", "Ready");
         assert!(has_cpus(node, 1));
 
         let before = rss_kib(node);
@@ -128,7 +128,7 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         fs::rename(&new, site.join("base")).expect("renamed");
         wait_for("the set to be given up", PATIENCE, || status(node, "site")["reason"] == "Unread");
         let stalled = status(node, "site");
-        assert_eq!((&stalled["standing"], &stalled["findings"][0]["code"]), (&"Stalled".into(), &"SB197".into()));
+        assert_eq!((&stalled["state"], &stalled["findings"][0]["code"]), (&"Stalled".into(), &"SB197".into()));
         let told = stalled["message"].as_str().unwrap_or_default();
         assert!(told.contains("takes more than 192 MiB of memory"), "{told}");
         let file = stalled["findings"][0]["place"]["file"].as_str().unwrap_or_default();
@@ -141,6 +141,6 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         fs::rename(lab.dir.path().join("old"), site.join("base")).expect("renamed");
         write(&site.join("base/a.yaml"), &profile(3));
         wait_for("the next set", PATIENCE, || has_cpus(node, 3));
-        wait_standing(node, "site", "Ready");
+        wait_state(node, "site", "Ready");
     });
 }

@@ -19,10 +19,8 @@ pub fn status(node: &Node, source: &str) -> Value {
     node.get(&format!("/1.0/sources/{source}/status")).unwrap_or_default()
 }
 
-pub fn wait_standing(node: &Node, source: &str, standing: &str) -> Value {
-    wait_for(&format!("{source} {standing} on {}", node.name), PATIENCE, || {
-        status(node, source)["standing"] == standing
-    });
+pub fn wait_state(node: &Node, source: &str, state: &str) -> Value {
+    wait_for(&format!("{source} {state} on {}", node.name), PATIENCE, || status(node, source)["state"] == state);
     status(node, source)
 }
 
@@ -53,7 +51,7 @@ fn a_directory_of_a_follower_is_followed_and_a_bad_set_changes_nothing() {
         let path = site.to_string_lossy().into_owned();
         lab.nodes[reader].run_ok(&["source", "add", "site", "--path", &path]);
         wait_cpus(lab, 1);
-        let ready = wait_standing(&lab.nodes[(reader + 1) % 3], "site", "Ready");
+        let ready = wait_state(&lab.nodes[(reader + 1) % 3], "site", "Ready");
         assert_eq!(ready["reader"], lab.nodes[reader].name.as_str());
 
         let before = lab.nodes[reader].settled_entries();
@@ -63,7 +61,7 @@ fn a_directory_of_a_follower_is_followed_and_a_bad_set_changes_nothing() {
 
         fs::write(site.join("b.yaml"), "profiles:\n- nam: web\n").expect("a bad file");
         fs::write(site.join("a.yaml"), profile(9)).expect("a good file beside it");
-        let stalled = wait_standing(&lab.nodes[reader], "site", "Stalled");
+        let stalled = wait_state(&lab.nodes[reader], "site", "Stalled");
         assert_eq!(stalled["digest"], ready["digest"], "what is in force is still told");
         assert_eq!(stalled["findings"][0]["place"]["line"], 2, "{stalled}");
         wait_cpus(lab, 1);
@@ -76,7 +74,7 @@ fn a_directory_of_a_follower_is_followed_and_a_bad_set_changes_nothing() {
         fs::remove_file(lab.dir.path().join("gone/b.yaml")).expect("removed");
         fs::rename(lab.dir.path().join("gone"), &site).expect("renamed");
         wait_cpus(lab, 9);
-        wait_standing(&lab.nodes[reader], "site", "Ready");
+        wait_state(&lab.nodes[reader], "site", "Ready");
     });
 }
 
@@ -91,17 +89,17 @@ fn a_file_that_was_emptied_deletes_nothing_until_it_is_removed_or_says_something
         fs::write(&other, "profiles: [{name: other}]\n").expect("a file");
         node.run_ok(&["source", "add", "site", "--path", &site.to_string_lossy(), "--prune"]);
         wait_for("what both files declare", PATIENCE, has_other);
-        wait_standing(node, "site", "Ready");
+        wait_state(node, "site", "Ready");
         fs::write(&other, "").expect("it is emptied");
         fs::write(site.join("a.yaml"), profile(2)).expect("a good file beside it");
-        let stalled = wait_standing(node, "site", "Stalled");
+        let stalled = wait_state(node, "site", "Stalled");
         assert!(stalled.to_string().contains("is empty and looks half written"), "{stalled}");
         assert!(has_other(), "it was deleted");
         wait_cpus(lab, 1);
         fs::write(&other, "# nothing for now\n").expect("it says something");
         wait_for("the deletion", PATIENCE, || !has_other());
         wait_cpus(lab, 2);
-        wait_standing(node, "site", "Ready");
+        wait_state(node, "site", "Ready");
     });
 }
 
@@ -121,7 +119,7 @@ fn a_directory_is_followed_again_after_its_reader_was_killed_and_while_suspended
 
         let other = &lab.nodes[(reader + 1) % 3];
         other.run_ok(&["source", "suspend", "site", "--for", "1h"]);
-        wait_standing(other, "site", "Suspended");
+        wait_state(other, "site", "Suspended");
         fs::write(site.join("a.yaml"), profile(3)).expect("a file");
         other.run_exit(&["source", "sync", "site"], 5);
         wait_cpus(lab, 2);
@@ -161,7 +159,7 @@ fn a_source_has_layers_variables_and_a_secret_that_is_kept_elsewhere() {
         let path = site.to_string_lossy().into_owned();
         let add = ["source", "add", "site", "--path", &path, "--layer", "base", "--layer", "prod", "--var", "CPUS=3"];
         node.run_ok(&add);
-        let stalled = wait_standing(node, "site", "Stalled");
+        let stalled = wait_state(node, "site", "Stalled");
         assert!(
             stalled["findings"][0]["message"].as_str().is_some_and(|text| text.contains("--secrets-dir")),
             "{stalled}"
@@ -170,7 +168,7 @@ fn a_source_has_layers_variables_and_a_secret_that_is_kept_elsewhere() {
         wait_for("the key to be refused", PATIENCE, || status(node, "site")["findings"][0]["code"] == "SB195");
         node.run_ok(&["source", "set", "site", "--allow-raw"]);
         wait_cpus(lab, 3);
-        wait_standing(node, "site", "Ready");
+        wait_state(node, "site", "Ready");
         let web = node.get("/1.0/profiles/web").expect("the profile");
         assert_eq!(web["config"]["user.place"], "prod", "{web}");
         let holds = |text: &str| holds(&lab.dir.path().join(node.name.as_str()), text.as_bytes());
@@ -180,7 +178,7 @@ fn a_source_has_layers_variables_and_a_secret_that_is_kept_elsewhere() {
         prod("profiles:\n- name: web\n  config: {limits.cpu: 5}\n");
         wait_cpus(lab, 5);
         fs::write(site.join("base/a.yaml"), base("${CPUZ}")).expect("a file");
-        let stalled = wait_standing(node, "site", "Stalled");
+        let stalled = wait_state(node, "site", "Stalled");
         assert_eq!(stalled["findings"][0]["code"], "SB190", "{stalled}");
         wait_cpus(lab, 5);
     });
@@ -203,7 +201,7 @@ fn a_directory_of_no_named_member_says_which_members_there_are() {
         lab.form();
         let file = lab.write("sources.yaml", "sources:\n- {name: site, path: /srv/nowhere}\n");
         lab.nodes[1].run_ok(&["apply", "--yes", &file]);
-        let stalled = wait_standing(&lab.nodes[1], "site", "Stalled");
+        let stalled = wait_state(&lab.nodes[1], "site", "Stalled");
         let message = stalled["message"].as_str().unwrap_or_default();
         assert!(lab.nodes.iter().all(|node| message.contains(node.name.as_str())), "{stalled}");
     });
@@ -281,7 +279,7 @@ fn a_repository_is_followed_by_whoever_leads_and_only_signed_commits_count() {
         // What it has put in force shows before it has told so.
         wait_for("a reader that lives", PATIENCE, || {
             let status = status(other, "ops");
-            status["standing"] == "Ready" && status["reader"] != lab.nodes[leader].name.as_str()
+            status["state"] == "Ready" && status["reader"] != lab.nodes[leader].name.as_str()
         });
         other.run_ok(&["source", "sync", "ops"]);
     });
@@ -296,7 +294,7 @@ fn what_another_client_changes_or_deletes_is_put_back_unless_healing_is_off() {
         let path = site.to_string_lossy().into_owned();
         lab.nodes[reader].run_ok(&["source", "add", "site", "--path", &path, "--interval", "1s"]);
         wait_cpus(lab, 1);
-        wait_standing(&lab.nodes[reader], "site", "Ready");
+        wait_state(&lab.nodes[reader], "site", "Ready");
 
         let other = &lab.nodes[(reader + 1) % 3];
         let edit = serde_json::json!({ "config": { "limits.cpu": "7" } });

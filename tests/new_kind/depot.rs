@@ -1,7 +1,7 @@
 //! A kind that every member realises: a directory of its own, which the host keeps like that of a pool.
 
 use schemars::JsonSchema;
-use seedbed::host::{Host, HostError, PoolAsk, PoolMedium, PoolSeen, PoolStep, StepContext};
+use seedbed::host::{DesiredPool, Host, HostError, ObservedPool, PoolMedium, PoolStep, StepContext};
 use seedbed::kinds::{Actuator, AnyActuator, Intent, KindNames, Local, Resource, lenient};
 use seedbed::model::{Config, PlacementPolicy};
 use serde::{Deserialize, Serialize};
@@ -39,14 +39,19 @@ impl Resource for Depot {
 
 impl Actuator for DepotNode {
     type Spec = DepotSpec;
-    type Observed = PoolSeen;
+    type Observed = ObservedPool;
     type Step = PoolStep;
 
-    async fn observe(&self, host: &Host, local: &Local<DepotSpec>) -> Result<Option<PoolSeen>, HostError> {
+    async fn observe(&self, host: &Host, local: &Local<DepotSpec>) -> Result<Option<ObservedPool>, HostError> {
         host.storage.look(&ask(local)).await
     }
 
-    fn steps(&self, _: &Local<DepotSpec>, intent: Intent, have: Option<&PoolSeen>) -> Result<Vec<PoolStep>, HostError> {
+    fn steps(
+        &self,
+        _: &Local<DepotSpec>,
+        intent: Intent,
+        have: Option<&ObservedPool>,
+    ) -> Result<Vec<PoolStep>, HostError> {
         let Some(have) = have else {
             return Ok(if intent == Intent::Present { vec![PoolStep::Make, PoolStep::Furnish] } else { Vec::new() });
         };
@@ -73,7 +78,7 @@ impl Actuator for DepotNode {
     }
 }
 
-fn ask(local: &Local<DepotSpec>) -> PoolAsk {
+fn ask(local: &Local<DepotSpec>) -> DesiredPool {
     let (name, driver) = (format!("{}-{}", local.key.kind, local.key.name), "dir".to_owned());
-    PoolAsk { name, uid: local.uid, driver, config: local.spec.config.overlaid(&local.config) }
+    DesiredPool { name, uid: local.uid, driver, config: local.spec.config.overlaid(&local.config) }
 }

@@ -36,7 +36,7 @@ fn past(world: &World, revision: Revision) -> PriorState {
 }
 
 /// The way back, on all of the state and on the part that is asked for, which must come to the same.
-fn way_back(world: &World, revision: Revision) -> Result<Plan, Vec<Finding>> {
+fn rollback_plan(world: &World, revision: Revision) -> Result<Plan, Vec<Finding>> {
     let past = past(world, revision);
     let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, claim: None };
     let part = world.state().part(&|known| {
@@ -51,7 +51,7 @@ fn way_back(world: &World, revision: Revision) -> Result<Plan, Vec<Finding>> {
 }
 
 fn go_back(world: &mut World, revision: Revision) -> Plan {
-    let plan = way_back(world, revision).unwrap_or_else(|findings| panic!("{findings:#?}"));
+    let plan = rollback_plan(world, revision).unwrap_or_else(|findings| panic!("{findings:#?}"));
     remember(world, &plan, "back");
     world.settle();
     plan
@@ -64,7 +64,7 @@ fn the_way_back_restores_what_was_declared_and_removes_what_was_not_there() {
     let was = content(&world);
     apply(&mut world, SECOND);
     assert_ne!(content(&world), was);
-    let plan = way_back(&world, first).expect("a plan");
+    let plan = rollback_plan(&world, first).expect("a plan");
     insta::assert_snapshot!(plan.render(&RenderOptions::plain("back")), @r"
     Plan  back: 3 to change, 1 to delete
       ~ storage-pool/data  dir     description: more -> (none)
@@ -90,7 +90,7 @@ fn after_the_way_back_the_first_manifest_has_nothing_to_change() {
     go_back(&mut world, first);
     let plan = world.plan(&manifest(FIRST), Mode::Declarative).expect("a plan");
     assert!(plan.is_empty(), "{plan:#?}");
-    assert!(way_back(&world, first).expect("a plan").is_empty(), "it is there already");
+    assert!(rollback_plan(&world, first).expect("a plan").is_empty(), "it is there already");
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn what_is_used_bars_the_way_back_and_nothing_is_changed() {
     apply(&mut world, "networks: [{name: br0, config: {ipv4.address: 10.1.0.1/24}}]");
     let user = "profiles: [{name: mine, devices: {eth0: {type: nic, network: br0}}}]";
     world.apply(&manifest(user), Mode::Merge);
-    let findings = way_back(&world, first).expect_err("somebody uses it");
+    let findings = rollback_plan(&world, first).expect_err("somebody uses it");
     assert_eq!(findings.len(), 1);
     assert_eq!(findings[0].code, "SB182");
     assert!(findings[0].message.starts_with("network/br0 cannot go: "), "{findings:?}");
@@ -165,7 +165,7 @@ fn what_others_did_by_hand_since_is_named() {
     let past = past(&world, last);
     let applies: Vec<PriorObjects> = vec![typed(&world.state().objects[&before_of(&world, last)])];
     let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, claim: None };
-    let plan = way_back(&world, last).expect("a way");
+    let plan = rollback_plan(&world, last).expect("a way");
     assert!(plan.is_empty());
     let plan = plan.with_changes_by_hand((&past, &applies), world.state(), &context, &mut Lcg(5));
     let notes: Vec<&str> = plan.notes.iter().map(|note| note.message.as_str()).collect();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::host::{Lasting, Link, PoolAsk, PoolMedium, PoolSeen, PoolStep};
+use seedbed::host::{DesiredPool, Lasting, Link, ObservedPool, PoolMedium, PoolStep};
 use seedbed::kinds::Rng;
 use seedbed::model::{Config, Key, MemberName, Revision, Timestamp};
 
@@ -64,7 +64,7 @@ impl Member {
 /// Things on a machine that belong to somebody else, as they must stay.
 #[derive(PartialEq)]
 pub struct Foreign {
-    pool: Option<PoolSeen>,
+    pool: Option<ObservedPool>,
     links: Vec<Link>,
 }
 
@@ -88,14 +88,14 @@ impl Machine {
 
     fn do_to_foreign_pool(&self, step: &PoolStep) {
         let (name, driver) = (FOREIGN_POOL.to_owned(), "dir".to_owned());
-        let ask = PoolAsk { name, uid: FOREIGN_UID, driver, config: Config::default() };
+        let ask = DesiredPool { name, uid: FOREIGN_UID, driver, config: Config::default() };
         self.now(self.fake.host().storage.act(&ask, step)).expect("a fake machine does as it is told");
     }
 
     fn seen_foreign(&self) -> Foreign {
         let mut links = self.now(self.fake.host().network.links()).expect("a fake machine does as it is told");
         links.retain(|link| link.name == FOREIGN_LINK);
-        Foreign { pool: self.fake.storage.seen(FOREIGN_POOL), links }
+        Foreign { pool: self.fake.storage.observed(FOREIGN_POOL), links }
     }
 
     /// Whether what belongs to somebody else is as it was.

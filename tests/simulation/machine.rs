@@ -143,7 +143,7 @@ impl Machine {
     /// Whether anything of the object stands.
     pub fn has_traces(&self, me: &MemberName, object: &Object) -> bool {
         // After a reboot its kind cannot look until its pool is mounted again.
-        if let Some(volume) = OtherVolume::of(object).ask() {
+        if let Some(volume) = OtherVolume::of(object).desired() {
             return self.fake.volumes.has(&volume);
         }
         matches!(self.look(me, object, Intent::Absent), Some(ActOutcome::Failed(_)))

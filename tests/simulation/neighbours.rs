@@ -5,7 +5,8 @@ use std::sync::Mutex;
 use seedbed::host::fake::FakeHost;
 use seedbed::host::transfer::{RemoteVolume, VolumePeers, send_volume};
 use seedbed::host::{
-    ByteStream, Fingerprint, HostFuture, ImageFiles, ImagePart, ImageSource, NoSource, VolumeAsk, VolumeId, VolumeKind,
+    ByteStream, DesiredVolume, Fingerprint, HostFuture, ImageFiles, ImagePart, ImageSource, NoSource, VolumeId,
+    VolumeKind,
 };
 use seedbed::model::{Key, Revision};
 
@@ -22,9 +23,9 @@ pub struct Neighbour {
 }
 
 /// The root of an instance.
-pub fn root_of(instance: &Key, uid: Revision) -> VolumeAsk {
+pub fn root_of(instance: &Key, uid: Revision) -> DesiredVolume {
     let id = VolumeId { pool: "data".to_owned(), kind: VolumeKind::Container, name: instance.name.clone() };
-    VolumeAsk { id, uid, size: None }
+    DesiredVolume { id, uid, size: None }
 }
 
 impl Neighbours {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use seedbed::host::transfer::{VolumeExport, VolumeImport};
 use seedbed::host::{
-    BridgeAsk, BridgeMedium, BridgeSeen, BridgeStep, ByteStream, ContainerAsk, ContainerEntry, ContainerLog,
-    ContainerSeen, ContainerState, ContainerStep, Containers, DriverState, Engine, ExecAsk, Execution, FoundFile, Host,
-    HostFuture, HostNetwork, Lease, Link, NewFile, PoolAsk, PoolMedium, PoolSeen, PoolStep, PoolUsage, Reservation,
-    ServiceState, StepContext, Storage, TerminalSize, Unfit, VolumeAbilities, VolumeAsk, VolumeId, VolumeSeen,
-    VolumeStep, Volumes,
+    BridgeMedium, BridgeStep, ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers,
+    DesiredBridge, DesiredContainer, DesiredPool, DesiredVolume, DriverState, Engine, ExecRequest, Execution,
+    FoundFile, Host, HostFuture, HostNetwork, Lease, Link, NewFile, ObservedBridge, ObservedContainer, ObservedPool,
+    ObservedVolume, PoolMedium, PoolStep, PoolUsage, RejectedSetting, Reservation, ServiceState, StepContext, Storage,
+    TerminalSize, VolumeAbilities, VolumeId, VolumeStep, Volumes,
 };
 
 use crate::machine::{Acts, Weather, breathe};
@@ -39,12 +39,12 @@ impl Storage for SlowStorage {
         self.inner.drivers()
     }
 
-    fn look<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, Option<PoolSeen>> {
+    fn look<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("look at pool `{}`", pool.name), Acts::No)?;
             let mut seen = self.inner.look(pool).await?;
-            let foreign = |seen: &&mut PoolSeen| matches!(seen.medium, PoolMedium::Foreign { .. });
+            let foreign = |seen: &&mut ObservedPool| matches!(seen.medium, PoolMedium::Foreign { .. });
             if let Some(seen) = seen.as_mut().filter(foreign).filter(|_| self.covets) {
                 seen.medium = PoolMedium::Unmade;
             }
@@ -52,7 +52,7 @@ impl Storage for SlowStorage {
         })
     }
 
-    fn act<'a>(&'a self, pool: &'a PoolAsk, step: &'a PoolStep) -> HostFuture<'a, ()> {
+    fn act<'a>(&'a self, pool: &'a DesiredPool, step: &'a PoolStep) -> HostFuture<'a, ()> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("{step}: pool `{}`", pool.name), Acts::Yes)?;
@@ -62,11 +62,11 @@ impl Storage for SlowStorage {
         })
     }
 
-    fn judge<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, ()> {
+    fn judge<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, ()> {
         self.inner.judge(pool)
     }
 
-    fn usage<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, PoolUsage> {
+    fn usage<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, PoolUsage> {
         self.inner.usage(pool)
     }
 }
@@ -78,12 +78,12 @@ struct SlowNetwork {
 }
 
 impl HostNetwork for SlowNetwork {
-    fn look<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<BridgeSeen>> {
+    fn look<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("look at bridge `{}`", bridge.name), Acts::No)?;
             let mut seen = self.inner.look(bridge).await?;
-            let foreign = |seen: &&mut BridgeSeen| matches!(seen.medium, BridgeMedium::Foreign { .. });
+            let foreign = |seen: &&mut ObservedBridge| matches!(seen.medium, BridgeMedium::Foreign { .. });
             if let Some(seen) = seen.as_mut().filter(foreign).filter(|_| self.covets) {
                 seen.medium = BridgeMedium::Absent;
             }
@@ -91,7 +91,7 @@ impl HostNetwork for SlowNetwork {
         })
     }
 
-    fn act<'a>(&'a self, bridge: &'a BridgeAsk, step: &'a BridgeStep) -> HostFuture<'a, ()> {
+    fn act<'a>(&'a self, bridge: &'a DesiredBridge, step: &'a BridgeStep) -> HostFuture<'a, ()> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("{step}: bridge `{}`", bridge.name), Acts::Yes)?;
@@ -101,11 +101,11 @@ impl HostNetwork for SlowNetwork {
         })
     }
 
-    fn judge<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<Unfit>> {
+    fn judge<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<RejectedSetting>> {
         self.inner.judge(bridge)
     }
 
-    fn attachable<'a>(&'a self, bridge: &'a BridgeAsk, port: &'a str) -> HostFuture<'a, ()> {
+    fn attachable<'a>(&'a self, bridge: &'a DesiredBridge, port: &'a str) -> HostFuture<'a, ()> {
         self.inner.attachable(bridge, port)
     }
 
@@ -148,7 +148,7 @@ impl Volumes for SlowVolumes {
         self.inner.list(pool)
     }
 
-    fn look<'a>(&'a self, volume: &'a VolumeAsk) -> HostFuture<'a, Option<VolumeSeen>> {
+    fn look<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("look at volume `{}`", volume.id), Acts::No)?;
@@ -156,7 +156,12 @@ impl Volumes for SlowVolumes {
         })
     }
 
-    fn act<'a>(&'a self, volume: &'a VolumeAsk, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()> {
+    fn act<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        step: &'a VolumeStep,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("{step}: volume `{}`", volume.id), Acts::Yes)?;
@@ -166,13 +171,13 @@ impl Volumes for SlowVolumes {
         })
     }
 
-    fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream> {
+    fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream> {
         self.inner.export(volume, export)
     }
 
     fn import<'a>(
         &'a self,
-        volume: &'a VolumeAsk,
+        volume: &'a DesiredVolume,
         import: VolumeImport,
         archive: ByteStream,
         context: &'a StepContext,
@@ -199,7 +204,7 @@ impl Containers for SlowContainers {
         self.inner.list()
     }
 
-    fn look<'a>(&'a self, container: &'a ContainerAsk) -> HostFuture<'a, Option<ContainerSeen>> {
+    fn look<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("look at container `{}`", container.name), Acts::No)?;
@@ -207,7 +212,7 @@ impl Containers for SlowContainers {
         })
     }
 
-    fn act<'a>(&'a self, container: &'a ContainerAsk, step: &'a ContainerStep) -> HostFuture<'a, ()> {
+    fn act<'a>(&'a self, container: &'a DesiredContainer, step: &'a ContainerStep) -> HostFuture<'a, ()> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("{step}: container `{}`", container.name), Acts::Yes)?;
@@ -221,7 +226,7 @@ impl Containers for SlowContainers {
         self.inner.state(name)
     }
 
-    fn exec<'a>(&'a self, name: &'a str, program: &'a ExecAsk) -> HostFuture<'a, Execution> {
+    fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution> {
         self.inner.exec(name, program)
     }
 

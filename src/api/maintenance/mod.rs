@@ -70,7 +70,7 @@ pub struct MemberRelease {
     pub online: bool,
 }
 
-/// How a rolling restart stands.
+/// The state of a rolling restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "state", content = "message", rename_all = "lowercase")]
 pub enum RestartStatus {

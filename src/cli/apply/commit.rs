@@ -35,7 +35,7 @@ pub struct Done {
 ///
 /// # Errors
 /// See [`commit`].
-pub async fn carry_out(invocation: &Invocation, limit: Duration, session: &Session) -> Result<Exit, Failure> {
+pub async fn execute(invocation: &Invocation, limit: Duration, session: &Session) -> Result<Exit, Failure> {
     let plan = plan(invocation, session).await?;
     if !session.screen.format.is_for_programs() {
         session.screen.write(&text(&plan, &invocation.title, session.screen))?;

@@ -152,7 +152,7 @@ pub async fn list(session: &Session) -> Result<(), Failure> {
     let mut table = Table::new(["NAME", "STATE", "GOOD UNTIL", "BY", "FOR"]);
     for plan in value.as_array().into_iter().flatten() {
         let cell = |field: &str| plan[field].as_str().unwrap_or_default().to_owned();
-        table.push([&cell("name"), &cell("standing"), &cell("expires_at"), &cell("by"), &cell("title")]);
+        table.push([&cell("name"), &cell("state"), &cell("expires_at"), &cell("by"), &cell("title")]);
     }
     session.screen.write_table(&table, &value)
 }

@@ -96,9 +96,9 @@ fn from(record: &AuditRecord) -> String {
 }
 
 /// The changes, one object a line; all changes of an object that was selected.
-fn shown(deeds: &[AuditedChange], selected: Option<&Key>) -> String {
-    let is_selected = |deed: &&AuditedChange| selected.is_none_or(|key| deed.key == key.to_string());
-    let lines: Vec<String> = deeds.iter().filter(is_selected).map(line).collect();
+fn shown(changes: &[AuditedChange], selected: Option<&Key>) -> String {
+    let is_selected = |change: &&AuditedChange| selected.is_none_or(|key| change.key == key.to_string());
+    let lines: Vec<String> = changes.iter().filter(is_selected).map(line).collect();
     let more = lines.len().saturating_sub(CHANGES_MAX);
     let mut text = lines.into_iter().take(CHANGES_MAX).collect::<Vec<_>>().join("\n");
     if more > 0 {
@@ -107,8 +107,8 @@ fn shown(deeds: &[AuditedChange], selected: Option<&Key>) -> String {
     text
 }
 
-fn line(deed: &AuditedChange) -> String {
-    let AuditedChange { did, key, member, names } = deed;
+fn line(change: &AuditedChange) -> String {
+    let AuditedChange { did, key, member, names } = change;
     let at = if member.is_empty() { String::new() } else { format!(" on {member}") };
     let mut names: Vec<&str> = names.iter().map(String::as_str).collect();
     let more = names.len().saturating_sub(CHANGES_MAX);
@@ -177,18 +177,18 @@ mod tests {
     use super::*;
     use crate::model::AuditedAction;
 
-    fn deed(did: AuditedAction, key: &str, member: &str, names: &[&str]) -> AuditedChange {
+    fn change(did: AuditedAction, key: &str, member: &str, names: &[&str]) -> AuditedChange {
         let names = names.iter().map(|name| (*name).to_owned()).collect();
         AuditedChange { did, key: key.to_owned(), member: member.to_owned(), names }
     }
 
     #[test]
     fn a_deed_is_one_line_and_many_are_cut_short() {
-        let changed = deed(AuditedAction::Change, "profile/web", "", &["config.limits.cpu", "description"]);
+        let changed = change(AuditedAction::Change, "profile/web", "", &["config.limits.cpu", "description"]);
         assert_eq!(line(&changed), "change profile/web: config.limits.cpu, description");
-        assert_eq!(line(&deed(AuditedAction::Healed, "network/br0", "node2", &[])), "healed network/br0 on node2");
+        assert_eq!(line(&change(AuditedAction::Healed, "network/br0", "node2", &[])), "healed network/br0 on node2");
         let many: Vec<AuditedChange> =
-            (0..9).map(|n| deed(AuditedAction::Create, &format!("profile/p{n}"), "", &[])).collect();
+            (0..9).map(|n| change(AuditedAction::Create, &format!("profile/p{n}"), "", &[])).collect();
         assert!(shown(&many, None).ends_with("create profile/p5\n… and 3 more"));
         assert_eq!(shown(&many, Some(&Key::new("profile", "p8"))), "create profile/p8");
     }

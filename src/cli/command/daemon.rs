@@ -98,7 +98,7 @@ pub async fn run(args: &DaemonArgs, session: &Session) -> Result<Exit, Failure> 
         timing: Timing::default(),
         notify_socket: std::env::var_os("NOTIFY_SOCKET").map(|socket| socket.to_string_lossy().into_owned()),
         traces: traces.map_err(|why| Failure::usage(format!("--otlp-endpoint cannot be used: {why}")))?,
-        sources: SourceReading::Apart {
+        sources: SourceReading::ChildProcess {
             user: args.source_user.clone(),
             memory_bytes: args.source_memory_mib.saturating_mul(1 << 20),
         },

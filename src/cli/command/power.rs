@@ -42,7 +42,7 @@ pub struct DeleteArgs {
     force: bool,
 }
 
-/// Starts instances, and lets those go on that stand still.
+/// Starts instances, and thaws frozen ones.
 ///
 /// # Errors
 /// When one cannot be started.
@@ -57,7 +57,7 @@ pub async fn start(args: &InstancesArgs, session: &Session) -> Result<Exit, Fail
     .await
 }
 
-/// Lets instances stand still.
+/// Freezes instances.
 ///
 /// # Errors
 /// When one does not run.

@@ -9,7 +9,7 @@ use std::io;
 
 use crate::cli::exit::Exit;
 use crate::host::linux::{Bounds, confine};
-use crate::watch::handed;
+use crate::watch::child_protocol;
 
 /// Its name.
 const NAME: &str = "read-source";
@@ -39,5 +39,5 @@ fn read(words: &[OsString]) -> io::Result<()> {
         io::Error::other("the daemon runs this by itself: seedbed read-source MEMORY_BYTES PROCESSOR_S")
     })?;
     confine(Bounds { memory_bytes, processor_s })?;
-    handed::serve(&mut io::stdin().lock(), io::stdout())
+    child_protocol::serve(&mut io::stdin().lock(), io::stdout())
 }

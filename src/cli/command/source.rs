@@ -292,9 +292,9 @@ async fn sync(name: &str, limit: Duration, session: &Session) -> Result<Exit, Fa
     loop {
         let status = status(name, session).await?;
         if status.handled >= round {
-            session.screen.say(&format!("Source {name}: {:?}: {}", status.standing, status.message));
+            session.screen.say(&format!("Source {name}: {:?}: {}", status.state, status.message));
             status.findings.iter().flat_map(show::finding_lines).for_each(|line| session.screen.say(&line));
-            return Ok(match status.standing {
+            return Ok(match status.state {
                 SourceState::Ready => Exit::Done,
                 SourceState::Stalled => Exit::Failed,
                 SourceState::Reconciling => Exit::NotConverged,

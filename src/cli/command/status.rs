@@ -65,7 +65,7 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     if !session.screen.format.is_for_programs() {
         session.screen.say(&view.summary());
     }
-    let is_well = view.is_converged() && view.log_troubles.is_empty();
+    let is_well = view.is_converged() && view.log_faults.is_empty();
     Ok(if is_well { Exit::Done } else { Exit::NotConverged })
 }
 

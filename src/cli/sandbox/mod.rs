@@ -113,7 +113,7 @@ impl Sandbox<'_> {
         let running = self.start(isolation, &members.unwrap_or_default()).await?;
         let Some(first) = running.first() else { return Ok(Exit::NoInput) };
         let invocation = apply::Invocation::new(input.loaded.desired, input.sources, &[file], &apply::How::default());
-        let exit = apply::carry_out(&invocation, self.args.timeout, &first.session).await?;
+        let exit = apply::execute(&invocation, self.args.timeout, &first.session).await?;
         show::ending(exit, &invocation, &first.session).await?;
         if let Some(image) = self.args.image.as_ref().filter(|_| exit == Exit::Done) {
             container::show(self.screen, image, &self.record.members).await?;

@@ -25,7 +25,7 @@ impl StatusView {
 
     /// Problems and notices. Indented lines say what to do about the line above.
     pub(in crate::cli) fn problems(&self, moment: &Moment) -> Vec<String> {
-        let mut lines = self.troubles(moment);
+        let mut lines = self.faults(moment);
         lines.extend(self.notices_at(moment).flat_map(|notice| notice.lines(moment)));
         lines
     }

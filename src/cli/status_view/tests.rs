@@ -207,7 +207,7 @@ fn record(key: Key, spec: serde_json::Value) -> Object {
 
 #[test]
 fn stalled_sources_and_held_objects_are_notices_and_records_are_no_rows() {
-    let status = |standing: &str, message: &str| serde_json::json!({"standing": standing, "reason": "Invalid", "message": message, "since": NOW.0 - 38_000});
+    let status = |state: &str, message: &str| serde_json::json!({"state": state, "reason": "Invalid", "message": message, "since": NOW.0 - 38_000});
     let hold = |key: &str, until: i64| {
         let name = key.replace('/', "+");
         let spec = serde_json::json!({"key": key, "description": "a disk is swapped", "until": until});

@@ -221,15 +221,13 @@ pub async fn settle(server: &Server, done: &str, limit: Duration) -> Result<(), 
         applied.borrow_and_update();
         let state = node.store.part(&|_| ReadSet { placed: true, ..ReadSet::default() }).map_err(store_failed)?;
         let left: Vec<&Object> = state.objects.values().filter(|object| is_awaited(object, &node.name)).collect();
-        let troubles: Vec<String> = left.iter().filter_map(|object| trouble(object, &node.name)).collect();
-        if troubles.len() == left.len() && !left.iter().any(|object| is_retried_soon(object, &node.name)) {
-            return if left.is_empty() { Ok(()) } else { Err(without(&node.name, done, &troubles)) };
+        let faults: Vec<String> = left.iter().filter_map(|object| fault(object, &node.name)).collect();
+        if faults.len() == left.len() && !left.iter().any(|object| is_retried_soon(object, &node.name)) {
+            return if left.is_empty() { Ok(()) } else { Err(without(&node.name, done, &faults)) };
         }
         if !matches!(timeout_at(deadline, applied.changed()).await, Ok(Ok(()))) {
-            let names: Vec<String> = left
-                .iter()
-                .map(|object| trouble(object, &node.name).unwrap_or_else(|| object.key.to_string()))
-                .collect();
+            let names: Vec<String> =
+                left.iter().map(|object| fault(object, &node.name).unwrap_or_else(|| object.key.to_string())).collect();
             return Err(without(&node.name, done, &names));
         }
     }
@@ -257,7 +255,7 @@ fn is_retried_soon(object: &Object, me: &MemberName) -> bool {
     object.placements.get(me).is_some_and(|own| own.condition.state == ConditionState::Reconciling)
 }
 
-fn trouble(object: &Object, me: &MemberName) -> Option<String> {
+fn fault(object: &Object, me: &MemberName) -> Option<String> {
     let own = object.placements.get(me).filter(|own| own.observed == object.generation)?;
     Some(format!("{} on {me}: {}", object.key, own.condition.message))
 }

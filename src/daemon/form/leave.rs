@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use super::{failed, removal_notice};
 use crate::api::ApiError;
 use crate::daemon::context::DaemonContext;
-use crate::host::{ContainerAsk, ContainerStep, Containers, Power};
+use crate::host::{ContainerStep, Containers, DesiredContainer, Power};
 use crate::kinds;
 use crate::model::{Config, Key, LivenessReport, Object, PlacementPolicy, ReadSet};
 use crate::service::{HeardReport, LeaveReason, Server, cluster_disabled, store_failed};
@@ -68,7 +68,7 @@ async fn stand_alone(daemon: &DaemonContext, server: &Arc<Server>, why: LeaveRea
 
 /// Stops the containers of a removed member: the cluster may run them elsewhere by now. Their files stay.
 pub async fn stop_all(containers: &dyn Containers) {
-    let stop = |container: ContainerAsk| async move {
+    let stop = |container: DesiredContainer| async move {
         tracing::warn!(container = container.name, "it is stopped, because its member was removed; its files stay");
         if containers.act(&container, &ContainerStep::Stop { within: STOP_MAX }).await.is_err()
             && let Err(error) = containers.act(&container, &ContainerStep::Kill).await
@@ -79,7 +79,7 @@ pub async fn stop_all(containers: &dyn Containers) {
     let all = containers.list().await;
     let all = all.inspect_err(|error| tracing::error!(%error, "containers may run twice: switch this machine off"));
     let running = all.into_iter().flatten().filter(|entry| entry.power != Power::Stopped);
-    join_all(running.map(|entry| stop(ContainerAsk::bare(entry.name, entry.uid.unwrap_or_default())))).await;
+    join_all(running.map(|entry| stop(DesiredContainer::bare(entry.name, entry.uid.unwrap_or_default())))).await;
 }
 
 /// Refuses to leave when other members have to remove this one, or when the last member has objects that would be lost.

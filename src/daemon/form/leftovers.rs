@@ -4,7 +4,7 @@
 use super::leave::stop_all;
 use super::preflight::{is_pool, local};
 use crate::api::joining::JoinPlacement;
-use crate::host::{ContainerAsk, ContainerStep, Host, HostError};
+use crate::host::{ContainerStep, DesiredContainer, Host, HostError};
 use crate::kinds::storage_pool::joining::set_volumes_aside;
 use crate::model::{MemberId, MemberName};
 
@@ -24,7 +24,7 @@ pub async fn set_aside(
         }
     }
     for entry in host.containers.list().await? {
-        let container = ContainerAsk::bare(entry.name, entry.uid.unwrap_or_default());
+        let container = DesiredContainer::bare(entry.name, entry.uid.unwrap_or_default());
         host.network.reserve(&container.name, &[]).await?;
         host.containers.act(&container, &ContainerStep::Remove).await?;
     }

@@ -33,7 +33,7 @@ async fn lacking(host: &Host, local: &Local<Spec>, disks: &mut Vec<String>) -> V
         errors = joining::lacking(host, local, disks).await.unwrap_or_else(|error| vec![error]);
     }
     match actuator.preflight(host, local, None).await {
-        Ok(unfit) => errors.extend(unfit.map(HostError::from)),
+        Ok(rejected) => errors.extend(rejected.map(HostError::from)),
         Err(error) if errors.iter().any(|known| known.reason == error.reason) => {}
         Err(error) => errors.push(error),
     }

@@ -33,7 +33,7 @@ pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::R
 
 /// Whether everything was removed that was to be.
 async fn tidy(server: &Server, node: &LocalMember) -> bool {
-    if !matches!(timeout(CURRENT_MAX, node.store.barrier()).await, Ok(Ok(_))) {
+    if !matches!(timeout(CURRENT_MAX, node.store.read_index()).await, Ok(Ok(_))) {
         return false;
     }
     let removed = match kept_images(server).await {

@@ -15,7 +15,7 @@ use crate::host::ByteStream;
 use crate::model::MemberName;
 use crate::service::recovery::control::{RecoveryControl, RunMode};
 use crate::service::{LifecycleFuture, Server, store_failed};
-use crate::store::apart;
+use crate::store::block_in_place;
 
 /// What a daemon does before it opens its ports and acts on its host.
 pub async fn begin(daemon: &DaemonContext, server: &Arc<Server>) -> Result<(), DaemonError> {
@@ -67,11 +67,11 @@ impl RecoveryControl for Control {
             let (server, dir) = (self.server()?, &self.daemon.dir);
             // Without a leader the answer says how old it is. Such a backup may be the last one to be had.
             if server.replica.outdated().is_none() {
-                server.replica.store().barrier().await.map_err(store_failed)?;
+                server.replica.store().read_index().await.map_err(store_failed)?;
             }
             let scratch = Scratch::beside(dir)?;
             let file = scratch.path().join("backup.tar");
-            apart(|| {
+            block_in_place(|| {
                 let copy = scratch.copy_applied(&dir.database())?;
                 archive::pack(&copy, &file, server.replica.now())
             })?;

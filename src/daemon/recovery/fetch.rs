@@ -14,7 +14,7 @@ use crate::daemon::state_dir::StateDir;
 use crate::model::MemberName;
 use crate::service::recovery::rewrite::members;
 use crate::service::{Pair, unreachable};
-use crate::store::{DatabaseCopy, apart};
+use crate::store::{DatabaseCopy, block_in_place};
 
 const FETCH_LIMIT: Duration = Duration::from_secs(300);
 
@@ -28,7 +28,7 @@ pub async fn fetch(
     let (packed, scratch) = (Scratch::beside(dir)?, Scratch::beside(dir)?);
     let file = timeout(FETCH_LIMIT, download(client, &packed)).await;
     let file = file.map_err(|_| ApiError::unavailable(format!("{member} does not send its database")))??;
-    apart(|| {
+    block_in_place(|| {
         let (_, copy) = archive::unpack(&file, &scratch)?;
         let me = members(copy.state()).into_iter().find(|it| it.spec.text("certificate") == own.certificate);
         let me =

@@ -19,7 +19,7 @@ use crate::service::recovery::present::with_present;
 use crate::service::recovery::report::differences;
 use crate::service::recovery::rewrite::{cancel_open_requests, changed, members, name_of};
 use crate::service::{CLUSTER_CERTIFICATE, CLUSTER_ID, Pair, store_failed};
-use crate::store::{DatabaseCopy, Epoch, Peer, apart};
+use crate::store::{DatabaseCopy, Epoch, Peer, block_in_place};
 
 const ASK_LIMIT: Duration = Duration::from_secs(5);
 /// The least number of revisions that are skipped: the lost history may have used them.
@@ -91,7 +91,7 @@ impl Preparer<'_> {
 
     /// Goes on from a backup.
     pub async fn restore(&self, file: &Path, options: &RestoreOptions) -> Result<PreparedRecovery, ApiError> {
-        let mut draft = apart(|| self.read(file))?;
+        let mut draft = block_in_place(|| self.read(file))?;
         let answers = self.ask_others(&mut draft).await?;
         match self.me(&draft.state).map(name_of) {
             None => self.take_place(&mut draft, options)?,
@@ -102,7 +102,7 @@ impl Preparer<'_> {
             }
             Some(_) => draft.effects.extend(self.outlook(&draft.state, &answers)),
         }
-        apart(|| self.finish(draft))
+        block_in_place(|| self.finish(draft))
     }
 
     /// Reads a backup, and compares it with the present database.

@@ -15,7 +15,7 @@ use crate::daemon::state_dir::StateDir;
 use crate::kinds::tables::cron::Cron;
 use crate::model::{Key, Timestamp};
 use crate::service::{Server, store_failed};
-use crate::store::apart;
+use crate::store::block_in_place;
 
 const SCHEDULE: &str = "backups.database.schedule";
 const KEEP: &str = "backups.database.keep";
@@ -54,10 +54,10 @@ async fn back_up_if_due(daemon: &DaemonContext, server: &Server) -> Result<(), A
         return Ok(());
     };
     // Without a leader, copies of one old state would push out all earlier backups.
-    node.store.barrier().await.map_err(store_failed)?;
+    node.store.read_index().await.map_err(store_failed)?;
     let keep = config.value(KEEP).and_then(|text| text.parse().ok()).unwrap_or(KEEP_DEFAULT);
     let _the_database_stays = daemon.busy.lock().await;
-    apart(|| {
+    block_in_place(|| {
         let scratch = Scratch::beside(dir)?;
         let copy = scratch.copy_applied(&dir.database())?;
         archive::keep(dir, &copy, &file, now)?;

@@ -7,7 +7,7 @@ use crate::api::ApiError;
 use crate::daemon::context::{DaemonContext, api_error};
 use crate::model::LivenessReport;
 use crate::service::{Failpoint, HeardReport, Server, configuration};
-use crate::store::apart;
+use crate::store::block_in_place;
 
 /// Stops to answer clients and to act on the host, because the state is about to be replaced.
 pub async fn pause(daemon: &DaemonContext, server: &Server) {
@@ -21,7 +21,7 @@ pub async fn pause(daemon: &DaemonContext, server: &Server) {
 pub async fn replace(daemon: &DaemonContext, server: &Server, staged: Staged) -> Result<(), ApiError> {
     server.crash.at(Failpoint::RestoreStaged);
     server.replica.store().shutdown().await;
-    let installed = apart(|| staged.install(&daemon.dir, server.replica.machine_time()));
+    let installed = block_in_place(|| staged.install(&daemon.dir, server.replica.machine_time()));
     server.crash.at(Failpoint::RestoreInstalled);
     // Without any database an empty one would be made.
     daemon.dir.finish_recovery().map_err(|error| api_error(&error))?;

@@ -28,8 +28,8 @@ use super::super::error::DaemonError;
 use super::super::options::SourceReading;
 use super::unread::{Unread, Why};
 use crate::host::linux::{Bounds, User};
+use crate::watch::child_protocol::{Header, LoadedSet, ReplyLine};
 use crate::watch::git::{is_open_to_all, needs_no_files};
-use crate::watch::handed::{Header, LoadedSet, ReplyLine};
 use crate::watch::{RawSource, Recipe, RunAs, Tree, load};
 
 /// The running program, even if its file was replaced, and readable for every user.
@@ -54,16 +54,16 @@ pub enum Loader {
     /// In this process.
     Here,
     /// In a process for each set.
-    Apart {
+    ChildProcess {
         /// How the process is started.
-        apart: Box<Apart>,
+        process: Box<ChildProcess>,
         /// The user that git runs as when it needs no files of root.
         git: Option<RunAs>,
     },
 }
 
 /// How a process that reads a set is started.
-pub struct Apart {
+pub struct ChildProcess {
     program: PathBuf,
     /// `None` for the user of this process.
     user: Option<User>,
@@ -78,18 +78,18 @@ impl Loader {
     /// # Errors
     /// When the user that is named does not exist.
     pub fn new(reading: &SourceReading, state_dir: &Path) -> Result<Self, DaemonError> {
-        let SourceReading::Apart { user, memory_bytes } = reading else { return Ok(Self::Here) };
+        let SourceReading::ChildProcess { user, memory_bytes } = reading else { return Ok(Self::Here) };
         let (user, bounds) =
             (find_user(user.as_deref())?, Bounds { memory_bytes: *memory_bytes, processor_s: PROCESSOR_S });
         let git = user.as_ref().and_then(|user| git_user(user, state_dir));
-        Ok(Self::Apart { apart: Box::new(Apart::new(THIS_PROGRAM.into(), user, bounds, LIMIT)), git })
+        Ok(Self::ChildProcess { process: Box::new(ChildProcess::new(THIS_PROGRAM.into(), user, bounds, LIMIT)), git })
     }
 
     /// The user that git runs as to fetch from an address; `None` for the user of this process.
     pub fn git_user(&self, url: &str) -> Option<RunAs> {
         match self {
             Self::Here => None,
-            Self::Apart { git, .. } => git.filter(|_| needs_no_files(url)),
+            Self::ChildProcess { git, .. } => git.filter(|_| needs_no_files(url)),
         }
     }
 
@@ -103,7 +103,7 @@ impl Loader {
                 let work = tokio::task::spawn_blocking(move || LoadedSet::from(load(tree, &recipe)));
                 work.await.map_err(|cause| Unread::at_all(Why::Crashed(cause.to_string())))
             }
-            Self::Apart { apart, .. } => apart.load(tree.roots, &recipe).await,
+            Self::ChildProcess { process, .. } => process.load(tree.roots, &recipe).await,
         }
     }
 }
@@ -144,7 +144,7 @@ fn git_user(user: &User, state_dir: &Path) -> Option<RunAs> {
     Some(RunAs { uid: user.uid, gid: user.gid })
 }
 
-impl Apart {
+impl ChildProcess {
     fn new(program: PathBuf, user: Option<User>, bounds: Bounds, limit: Duration) -> Self {
         Self { program, user, bounds, limit, places: Semaphore::new(PLACES) }
     }
@@ -264,7 +264,7 @@ mod tests {
     const BOUNDS: Bounds = Bounds { memory_bytes: 64 << 20, processor_s: 7 };
 
     /// A program that reads its input, and then does what a script says.
-    fn apart(script: &str, limit: Duration) -> (TempDir, Apart) {
+    fn process(script: &str, limit: Duration) -> (TempDir, ChildProcess) {
         let dir = tempfile::tempdir().expect("a directory");
         let program = dir.path().join("program");
         let script = format!("#!/bin/sh\necho $$ > {}\ncat >/dev/null\n{script}\n", dir.path().join("pid").display());
@@ -273,13 +273,13 @@ mod tests {
         fs::write(&fresh, script).expect("a script");
         fs::set_permissions(&fresh, fs::Permissions::from_mode(0o755)).expect("a mode");
         fs::copy(&fresh, &program).expect("a copy");
-        (dir, Apart::new(program, None, BOUNDS, limit))
+        (dir, ChildProcess::new(program, None, BOUNDS, limit))
     }
 
     async fn read(script: &str, limit: Duration) -> Result<LoadedSet, Unread> {
-        let (_dir, apart) = apart(script, limit);
+        let (_dir, process) = process(script, limit);
         let file = |path: &str| RawSource { path: path.to_owned(), bytes: vec![b'#'; 300_000] };
-        apart.load(vec![vec![file("a.yaml")], vec![file("b.yaml")]], &Recipe::default()).await
+        process.load(vec![vec![file("a.yaml")], vec![file("b.yaml")]], &Recipe::default()).await
     }
 
     const LONG: Duration = Duration::from_secs(60);
@@ -309,8 +309,8 @@ mod tests {
         let begun = Instant::now();
         let unread = read("exec sleep 1000", Duration::from_millis(500)).await.expect_err("late");
         assert!(unread.is_passing() && begun.elapsed() < LONG, "{unread}");
-        let (dir, apart) = apart("exec sleep 1000", LONG);
-        let waited = timeout(Duration::from_secs(1), apart.load(Vec::new(), &Recipe::default())).await;
+        let (dir, process) = process("exec sleep 1000", LONG);
+        let waited = timeout(Duration::from_secs(1), process.load(Vec::new(), &Recipe::default())).await;
         assert!(waited.is_err(), "{waited:?}");
         let pid = fs::read_to_string(dir.path().join("pid")).expect("it has begun").trim().to_owned();
         let is_gone = || {
@@ -325,8 +325,8 @@ mod tests {
 
     #[tokio::test]
     async fn without_a_program_another_try_may_find_one() {
-        let apart = Apart::new("/nowhere/seedbed".into(), None, BOUNDS, LONG);
-        let unread = apart.load(Vec::new(), &Recipe::default()).await.expect_err("no program");
+        let process = ChildProcess::new("/nowhere/seedbed".into(), None, BOUNDS, LONG);
+        let unread = process.load(Vec::new(), &Recipe::default()).await.expect_err("no program");
         assert!(unread.is_passing() && unread.to_string().contains("cannot begin"), "{unread}");
     }
 }

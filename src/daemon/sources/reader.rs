@@ -59,7 +59,7 @@ impl Reader {
         self.status = source_status(&self.server.replica.store(), &self.name).unwrap_or_default();
         self.suspended().await;
         // A set that an earlier reader has applied needs no second round; an unfinished one does.
-        let is_known = self.status.observed == self.generation && self.status.standing == SourceState::Ready;
+        let is_known = self.status.observed == self.generation && self.status.state == SourceState::Ready;
         if is_known {
             self.evaluated = self.status.clone();
         }
@@ -85,12 +85,8 @@ impl Reader {
         if left > 0 {
             let mut status = self.status.clone();
             status.observed = self.generation;
-            let status = status.standing(
-                SourceState::Suspended,
-                Reason::Suspended,
-                "nobody reads it",
-                self.server.replica.now(),
-            );
+            let status =
+                status.state(SourceState::Suspended, Reason::Suspended, "nobody reads it", self.server.replica.now());
             self.write(status).await;
             sleep(Duration::from_millis(left)).await;
         }
@@ -212,13 +208,13 @@ impl Reader {
     }
 
     async fn fetch_failed(&mut self, error: &GitError) {
-        let (standing, reason) = match error {
+        let (state, reason) = match error {
             GitError::Fetch { .. } => (SourceState::Reconciling, Reason::FetchFailed),
             GitError::Unsigned { .. } => (SourceState::Stalled, Reason::VerifyFailed),
             GitError::Unusable { .. } => (SourceState::Stalled, Reason::Invalid),
             GitError::Disk { .. } => (SourceState::Reconciling, Reason::FetchFailed),
         };
-        self.stand(self.status.clone(), standing, reason, &error.to_string()).await;
+        self.stand(self.status.clone(), state, reason, &error.to_string()).await;
     }
 
     async fn evaluate(&mut self, tree: Tree, commit: &str, top: &Path) -> Verdict {
@@ -251,7 +247,7 @@ impl Reader {
         if is_open(&self.status) {
             return true;
         }
-        if self.status.standing != SourceState::Ready || self.spec.heal() == Heal::Off {
+        if self.status.state != SourceState::Ready || self.spec.heal() == Heal::Off {
             return false;
         }
         match self.healing.look(&self.server, &self.name) {
@@ -277,16 +273,16 @@ impl Reader {
 
     /// Restores the status of the set that was evaluated last, because that set is back.
     async fn restore(&mut self) {
-        if self.status.standing == self.evaluated.standing && self.status.reason == self.evaluated.reason {
+        if self.status.state == self.evaluated.state && self.status.reason == self.evaluated.reason {
             return;
         }
-        let SourceStatus { standing, reason, message, findings, .. } = self.evaluated.clone();
+        let SourceStatus { state, reason, message, findings, .. } = self.evaluated.clone();
         let status = SourceStatus { findings, ..self.status.clone() };
-        self.stand(status, standing, reason, &message).await;
+        self.stand(status, state, reason, &message).await;
     }
 
     /// Writes a new status. Findings of an earlier set are dropped when the reason is not about a set.
-    async fn stand(&mut self, status: SourceStatus, standing: SourceState, reason: Reason, message: &str) {
+    async fn stand(&mut self, status: SourceStatus, state: SourceState, reason: Reason, message: &str) {
         let is_of_set = matches!(
             reason,
             Reason::Applied | Reason::Invalid | Reason::Unread | Reason::Refused | Reason::ApplyFailed
@@ -294,11 +290,11 @@ impl Reader {
         let findings = if is_of_set { status.findings } else { Vec::new() };
         let status = SourceStatus { findings, ..status };
         if self.status.message != message {
-            tracing::info!(source = %self.name, ?standing, message, "source status");
+            tracing::info!(source = %self.name, ?state, message, "source status");
         }
         let handled = *self.asked.borrow();
         let status = SourceStatus { observed: self.generation, handled, ..status };
-        self.write(status.standing(standing, reason, message, self.server.replica.now())).await;
+        self.write(status.state(state, reason, message, self.server.replica.now())).await;
     }
 
     /// Writes the status, and repeats that until it is stored: no other member reports on this source.

@@ -11,7 +11,7 @@ use crate::model::{Claim, Desired, Finding, Generation, MemberName, Origin, Time
 use crate::plan::{HELD, NOT_PRUNED};
 use crate::service::peers::request_origin;
 use crate::service::{Server, hand_over, rfc3339};
-use crate::watch::handed::LoadedSet;
+use crate::watch::child_protocol::LoadedSet;
 use crate::watch::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, Tree, Verdict, resolve_secrets};
 
 /// The most findings in a status, which people read.
@@ -47,17 +47,17 @@ impl Round<'_> {
         if errors > 0 {
             let message =
                 format!("{} has {errors} error{}", shown(&digest, commit), if errors == 1 { "" } else { "s" });
-            let status = status.standing(SourceState::Stalled, Reason::Invalid, &message, now);
+            let status = status.state(SourceState::Stalled, Reason::Invalid, &message, now);
             return (Verdict::Bad, with_findings(status, found));
         }
         if let Err(findings) = self.place(&mut desired) {
             let message = format!("{} has keys that name no member", shown(&digest, commit));
-            let status = status.standing(SourceState::Stalled, Reason::Invalid, &message, now);
+            let status = status.state(SourceState::Stalled, Reason::Invalid, &message, now);
             return (Verdict::Bad, with_findings(status, findings));
         }
         if let Some(opening) = self.spec.closed_until(now) {
             let message = format!("{} waits for the window at {}", shown(&digest, commit), rfc3339(opening));
-            let status = status.standing(SourceState::Suspended, Reason::OutsideWindow, &message, now);
+            let status = status.state(SourceState::Suspended, Reason::OutsideWindow, &message, now);
             // Not `Later`, which would parse it again and again: the reader asks for a round when the window opens.
             return (Verdict::Bad, with_findings(status, found));
         }
@@ -83,7 +83,7 @@ impl Round<'_> {
                     commit: commit.to_owned(),
                     applied,
                     last_success: last_success.or(Some(now)),
-                    ..status.standing(SourceState::Ready, Reason::Applied, &message, now)
+                    ..status.state(SourceState::Ready, Reason::Applied, &message, now)
                 };
                 let findings = reply.notes.into_iter().chain(found).collect();
                 (Verdict::Good, with_findings(status, findings))
@@ -153,11 +153,11 @@ fn environment(name: &str) -> Option<String> {
 
 /// The status of a set that was not parsed. A failure of the process may pass; one that the set has caused comes again.
 fn not_read(unread: &Unread, what: &str, status: SourceStatus, now: Timestamp) -> (Verdict, SourceStatus) {
-    let (verdict, standing) = match unread.is_passing() {
+    let (verdict, state) = match unread.is_passing() {
         true => (Verdict::Later, SourceState::Reconciling),
         false => (Verdict::Bad, SourceState::Stalled),
     };
-    let status = status.standing(standing, Reason::Unread, &format!("{what} was not read: {unread}"), now);
+    let status = status.state(state, Reason::Unread, &format!("{what} was not read: {unread}"), now);
     (verdict, with_findings(status, vec![unread.finding()]))
 }
 
@@ -181,14 +181,14 @@ fn refused(status: SourceStatus, error: ApiError, now: Timestamp) -> (Verdict, S
     // An object that is being removed can be created again when it is gone.
     let mut errors = error.findings.iter().filter(|finding| finding.is_error()).peekable();
     let is_passing = errors.peek().is_some() && errors.all(|finding| finding.code == "SB066");
-    let (verdict, standing, reason) = match error.status {
+    let (verdict, state, reason) = match error.status {
         400 if is_passing => (Verdict::Later, SourceState::Reconciling, Reason::ApplyFailed),
         // 423: an apply waits to be confirmed.
         412 | 423 | 429 => (Verdict::Later, SourceState::Reconciling, Reason::ApplyFailed),
         400..=499 => (Verdict::Bad, SourceState::Stalled, Reason::Refused),
         _ => (Verdict::Later, SourceState::Reconciling, Reason::ApplyFailed),
     };
-    let status = status.standing(standing, reason, &error.message, now);
+    let status = status.state(state, reason, &error.message, now);
     (verdict, with_findings(status, error.findings))
 }
 
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn only_an_error_in_the_set_itself_stalls_the_source() {
-        for (code, verdict, standing) in [
+        for (code, verdict, state) in [
             (400, Verdict::Bad, SourceState::Stalled),
             (412, Verdict::Later, SourceState::Reconciling),
             (423, Verdict::Later, SourceState::Reconciling),
@@ -206,7 +206,7 @@ mod tests {
             (503, Verdict::Later, SourceState::Reconciling),
         ] {
             let (got, status) = refused(SourceStatus::default(), ApiError::new(code, "no"), Timestamp(1));
-            assert_eq!((got, status.standing, status.message.as_str()), (verdict, standing, "no"), "{code}");
+            assert_eq!((got, status.state, status.message.as_str()), (verdict, state, "no"), "{code}");
         }
     }
 }

@@ -23,7 +23,7 @@ async fn put(client: &Client, path: &str, body: Value, tag: Option<&str>) -> Res
 /// Waits until every member has applied all acknowledged writes.
 async fn level(machines: &[Machine]) {
     for machine in machines {
-        machine.daemon.server().replica.store().barrier().await.expect("a leader");
+        machine.daemon.server().replica.store().read_index().await.expect("a leader");
     }
 }
 
@@ -156,7 +156,7 @@ async fn a_laggard_decides_nothing_on_its_old_copy() {
 async fn without_a_leader_nothing_is_acknowledged() {
     let [first, second, third] = three().await;
     first.client.post::<Value>("/1.0/profiles", &json!({"name": "web"})).await.expect("created");
-    third.daemon.server().replica.store().barrier().await.expect("a leader");
+    third.daemon.server().replica.store().read_index().await.expect("a leader");
     first.daemon.stop().await;
     second.daemon.stop().await;
     // A change of an existing object.

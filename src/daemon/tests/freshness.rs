@@ -154,7 +154,7 @@ async fn what_current_reads_cost() {
         (0..READS).for_each(|_| assert!(server.replica.outdated().is_none()));
         let header = begun.elapsed() / u32::try_from(READS).expect("a few");
         println!(
-            "{role}: a read after a barrier {:?}, without {:?}; whether it is old {header:?}",
+            "{role}: a read after a read index {:?}, without {:?}; whether it is old {header:?}",
             median(asking),
             median(plain)
         );

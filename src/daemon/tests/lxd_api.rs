@@ -156,7 +156,7 @@ async fn a_vote_is_handed_over_before_a_voter_has_stopped() {
     assert!(before.contains(&first.daemon.server().replica.node().id.0), "{before:?}");
     let id = first.daemon.server().replica.node().id.0;
     first.daemon.stop().await;
-    second.daemon.server().replica.store().barrier().await.expect("a leader");
+    second.daemon.server().replica.store().read_index().await.expect("a leader");
     let after = voters(&second);
     assert!(after.len() == 3 && !after.contains(&id), "{before:?} became {after:?}");
     let restarted = Daemon::start(options(first.dir.path())).await.expect("a daemon");

@@ -19,7 +19,7 @@ async fn the_address_of_a_client_is_in_the_audit_log_whichever_member_it_asks() 
     let who = fingerprint(&pair.certificate).expect("a fingerprint");
     for (number, machine) in machines.iter().enumerate() {
         // The certificate that was trusted through another member is known here, too.
-        machine.daemon.server().replica.store().barrier().await.expect("a leader");
+        machine.daemon.server().replica.store().read_index().await.expect("a leader");
         let pinned = machine.file("cluster.crt");
         let client = Client::https(&machine.address, &pinned, Some(&identity)).expect("a client");
         let body = json!({ "yaml": format!("profiles:\n- name: applied{number}\n") });
@@ -27,7 +27,7 @@ async fn the_address_of_a_client_is_in_the_audit_log_whichever_member_it_asks() 
         client.post::<Value>("/1.0/profiles", &json!({"name": format!("made{number}")})).await.expect("made");
         for name in ["applied", "made"] {
             let path = format!("/1.0/seedbed/audit?object=profile/{name}{number}");
-            machine.daemon.server().replica.store().barrier().await.expect("a leader");
+            machine.daemon.server().replica.store().read_index().await.expect("a leader");
             let entries: Value = machine.client.get(&path).await.expect("entries");
             let address: Option<SocketAddr> = entries[0]["address"].as_str().and_then(|text| text.parse().ok());
             assert!(address.is_some_and(|it| it.ip().is_loopback() && it.port() != 8443), "{entries}");

@@ -13,7 +13,7 @@ const THREADS: usize = 2;
 const BLOCKED: Duration = Duration::from_secs(4);
 
 /// A machine with threads of its own for clients.
-async fn apart() -> (Runtime, Machine) {
+async fn with_own_runtime() -> (Runtime, Machine) {
     let runtime = Builder::new_multi_thread().worker_threads(THREADS).enable_all().build().expect("a runtime");
     let machine = runtime.spawn(Machine::start()).await.expect("a machine");
     (runtime, machine)
@@ -43,7 +43,7 @@ fn term(machine: &Machine) -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_whose_threads_are_all_at_work_for_clients_goes_on_to_lead() {
     assert!(Duration::from_millis(Timing::default().election_ms_max * 4) < BLOCKED, "it would lose the lead");
-    let (runtime, first) = apart().await;
+    let (runtime, first) = with_own_runtime().await;
     let machines = clustered([first, Machine::start().await, Machine::start().await]).await;
     machines[1].wait_online(3).await;
     assert!(leads(&machines[0]), "who has formed the cluster leads");
@@ -61,13 +61,13 @@ async fn a_leader_whose_threads_are_all_at_work_for_clients_goes_on_to_lead() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_whose_threads_are_all_at_work_for_clients_confirms_what_is_written() {
-    let (runtime, second) = apart().await;
+    let (runtime, second) = with_own_runtime().await;
     let [first, second, third] = clustered([Machine::start().await, second, Machine::start().await]).await;
     first.wait_online(3).await;
     let third = third.stop().await;
     block(&runtime);
     let begun = Instant::now();
-    first.daemon.server().replica.store().barrier().await.expect("most voters answer");
+    first.daemon.server().replica.store().read_index().await.expect("most voters answer");
     let put = serde_json::json!({"name": "written"});
     first.client.post::<serde_json::Value>("/1.0/profiles", &put).await.expect("it is written");
     assert!(begun.elapsed() < BLOCKED / 2, "after {:?}", begun.elapsed());

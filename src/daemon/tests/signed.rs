@@ -27,7 +27,7 @@ async fn save(client: &Client, name: &str, desired: Desired) -> Value {
     client.post("/1.0/seedbed/plans", &request).await.expect("kept")
 }
 
-async fn carry_out(client: &Client, name: &str, file: &Value) -> Result<(), ClientError> {
+async fn execute(client: &Client, name: &str, file: &Value) -> Result<(), ClientError> {
     for what in ["check", "apply"] {
         let path = format!("/1.0/seedbed/plans/{name}/{what}");
         client.send(Method::POST, &path, Bytes::from(file.to_string())).await?;
@@ -46,28 +46,28 @@ async fn a_plan_file_carries_out_the_plan_that_it_shows_and_no_other() {
     let seen = save(client, "pa", profile(1)).await;
     save(client, "pb", profile(2)).await;
 
-    let refused = carry_out(client, "pb", &seen).await.expect_err("the file of another plan");
+    let refused = execute(client, "pb", &seen).await.expect_err("the file of another plan");
     assert_eq!(refused.status(), Some(409));
     assert!(refused.to_string().contains("the file of the saved plan pa, not of pb"), "{refused}");
 
     client.delete::<Value>("/1.0/seedbed/plans/pa").await.expect("deleted");
     let other = save(client, "pa", profile(64)).await;
-    let refused = carry_out(client, "pa", &seen).await.expect_err("the file of an earlier plan");
+    let refused = execute(client, "pa", &seen).await.expect_err("the file of an earlier plan");
     assert_eq!(refused.status(), Some(412));
     assert!(format!("{refused:?}").contains("another plan was saved as pa since"), "{refused:?}");
 
     // The same plan, saved again, is another record, too.
     client.delete::<Value>("/1.0/seedbed/plans/pa").await.expect("deleted");
     let again = save(client, "pa", profile(64)).await;
-    assert_eq!(carry_out(client, "pa", &other).await.expect_err("stale").status(), Some(412));
+    assert_eq!(execute(client, "pa", &other).await.expect_err("stale").status(), Some(412));
     let mut forged = again.clone();
     forged["saved"]["uid"] = json!(1);
-    let refused = carry_out(client, "pa", &forged).await.expect_err("forged");
+    let refused = execute(client, "pa", &forged).await.expect_err("forged");
     assert!(refused.to_string().contains("was changed after the cluster had signed it"), "{refused}");
     assert_eq!(cpus(client).await, Value::Null, "nothing of all that was done");
 
     assert_eq!(client.get::<Value>("/1.0/seedbed/plans/pa").await.expect("shown"), again, "one plan has one file");
-    carry_out(client, "pa", &again).await.expect("carried out");
+    execute(client, "pa", &again).await.expect("carried out");
     assert_eq!(cpus(client).await, "64");
 }
 

@@ -26,7 +26,7 @@ const OPEN: [(&str, &str); 10] = [
     ("GET", "/1.0"),
     ("POST", "/1.0/certificates"),
     ("GET", "/internal/cluster/challenge"),
-    ("GET", "/internal/cluster/standing/x"),
+    ("GET", "/internal/cluster/membership/x"),
     ("POST", "/internal/cluster/join/hello"),
     ("POST", "/internal/cluster/join/preview"),
     ("POST", "/internal/cluster/join"),
@@ -159,9 +159,9 @@ async fn clients_without_access_are_refused_on_every_route() {
         let server = client.server().await.expect("the server");
         assert_eq!((server.auth.as_str(), server.environment), ("untrusted", None), "{kind}");
         // Strangers do not learn which ids are members.
-        let standing = |id: u64| format!("/internal/cluster/standing/{id}");
+        let membership = |id: u64| format!("/internal/cluster/membership/{id}");
         for id in 1..4 {
-            let shown: Value = client.get(&standing(id)).await.expect("an answer");
+            let shown: Value = client.get(&membership(id)).await.expect("an answer");
             assert_eq!(shown["is_member"], json!(false), "{kind}: {id}");
         }
     }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::SETTLE;
 use super::outbox::{Outbox, record_of};
 use super::retry::{News, hold_ms, wait_ms};
-use super::watched_status::standings;
+use super::watched_status::statuses;
 use crate::api::ApiError;
 use crate::client::ExternalServer;
 use crate::kinds::records::history::ApplyRecord;
@@ -32,7 +32,7 @@ pub struct Delivery {
     key: Key,
     uid: Revision,
     stop: watch::Receiver<bool>,
-    ledger: Outbox,
+    outbox: Outbox,
     status: WebhookStatus,
     kept: Kept,
     way: Option<Way>,
@@ -78,9 +78,9 @@ impl Delivery {
         let status = status.filter(|status| status.of == webhook.uid);
         let status = status.unwrap_or_else(|| WebhookStatus { of: webhook.uid, ..WebhookStatus::default() });
         let kept = Kept { version: stored.as_ref().map(Object::version), status: status.clone(), at: None };
-        let (key, uid, ledger) = (webhook.key.clone(), webhook.uid, Outbox::after(&status));
+        let (key, uid, outbox) = (webhook.key.clone(), webhook.uid, Outbox::after(&status));
         let due = Instant::now();
-        Ok(Self { server, node, key, uid, stop, ledger, status, kept, way: None, failures: 0, due })
+        Ok(Self { server, node, key, uid, stop, outbox, status, kept, way: None, failures: 0, due })
     }
 
     /// Delivers messages until it is stopped or the webhook is gone.
@@ -123,20 +123,20 @@ impl Delivery {
         let store = &self.node.store;
         loop {
             let applied = *store.applied().borrow();
-            let entries = store.audit_next(self.ledger.read(), BATCH).map_err(store_failed)?;
+            let entries = store.audit_next(self.outbox.read(), BATCH).map_err(store_failed)?;
             for audited in &entries {
                 let record = self.record(audited)?;
-                self.ledger.take_entry(audited, record.as_ref(), spec);
-                self.ledger.shorten(&mut self.status);
+                self.outbox.take_entry(audited, record.as_ref(), spec);
+                self.outbox.shorten(&mut self.status);
             }
             if entries.len() < BATCH {
-                self.ledger.skip_to(applied);
+                self.outbox.skip_to(applied);
                 break;
             }
         }
-        self.ledger.take_standings(&standings(&self.server, &self.node)?, spec, self.server.replica.now());
-        self.ledger.shorten(&mut self.status);
-        self.ledger.forget(&mut self.status);
+        self.outbox.take_statuses(&statuses(&self.server, &self.node)?, spec, self.server.replica.now());
+        self.outbox.shorten(&mut self.status);
+        self.outbox.forget(&mut self.status);
         Ok(())
     }
 
@@ -152,10 +152,10 @@ impl Delivery {
             (self.failures, self.due) = (0, Instant::now());
             self.way = Some(Way { generation: webhook.generation, to: way(spec) });
         }
-        let Some(letter) = self.ledger.first().filter(|_| self.due <= Instant::now()) else { return Sent::Nothing };
+        let Some(message) = self.outbox.first().filter(|_| self.due <= Instant::now()) else { return Sent::Nothing };
         let sent = match self.way.as_ref().map(|way| &way.to) {
             Some(Ok((to, key))) => tokio::select! {
-                sent = letter.send(&self.server, to, key, self.status.dropped) => sent,
+                sent = message.send(&self.server, to, key, self.status.dropped) => sent,
                 _ = self.stop.changed() => return Sent::Stopped,
             },
             Some(Err(why)) => Err(why.clone()),
@@ -168,7 +168,7 @@ impl Delivery {
     }
 
     fn taken(&mut self) -> Sent {
-        self.ledger.done(&mut self.status);
+        self.outbox.done(&mut self.status);
         self.status.last_delivery = Some(self.server.replica.now());
         self.failures = 0;
         if self.status.failing_since.take().is_some() {
@@ -206,7 +206,7 @@ impl Delivery {
     }
 
     fn wait(&self) -> Duration {
-        let attempt = self.ledger.first().map(|_| self.due.saturating_duration_since(Instant::now()));
+        let attempt = self.outbox.first().map(|_| self.due.saturating_duration_since(Instant::now()));
         [Some(LOOK), attempt, self.pause()].into_iter().flatten().min().unwrap_or(LOOK)
     }
 

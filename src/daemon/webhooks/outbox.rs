@@ -35,7 +35,7 @@ pub struct WatchedStatus {
 /// A message, and what is finished when it was accepted.
 #[derive(Clone, Debug, PartialEq)]
 struct Waiting {
-    letter: WebhookMessage,
+    message: WebhookMessage,
     mark: Mark,
 }
 
@@ -76,7 +76,7 @@ impl Outbox {
 
     /// The next message.
     pub fn first(&self) -> Option<&WebhookMessage> {
-        self.waiting.front().map(|waiting| &waiting.letter)
+        self.waiting.front().map(|waiting| &waiting.message)
     }
 
     /// Removes the next message, which was accepted or is dropped.
@@ -92,28 +92,28 @@ impl Outbox {
     /// record still exists.
     pub fn take_entry(&mut self, audited: &ChainedEntry, applied: Option<&ApplyRecord>, wanted: &WebhookSpec) {
         self.read = audited.revision;
-        let mut letters = letters(audited, applied);
-        letters.retain(|letter| wanted.wants(letter.kind));
-        let last = letters.len();
-        for (number, letter) in letters.into_iter().enumerate() {
+        let mut messages = messages(audited, applied);
+        messages.retain(|message| wanted.wants(message.kind));
+        let last = messages.len();
+        for (number, message) in messages.into_iter().enumerate() {
             let mark = if number + 1 == last { Mark::Entry(audited.revision) } else { Mark::Part };
-            self.waiting.push_back(Waiting { letter, mark });
+            self.waiting.push_back(Waiting { message, mark });
         }
     }
 
     /// Adds a message for each member and source whose status has changed.
-    pub fn take_standings(&mut self, standings: &[WatchedStatus], wanted: &WebhookSpec, now: Timestamp) {
-        let known: BTreeSet<&String> = standings.iter().map(|standing| &standing.subject).collect();
+    pub fn take_statuses(&mut self, statuses: &[WatchedStatus], wanted: &WebhookSpec, now: Timestamp) {
+        let known: BTreeSet<&String> = statuses.iter().map(|status| &status.subject).collect();
         self.turns.retain(|subject, _| known.contains(subject));
-        for standing in standings.iter().filter(|standing| wanted.wants(standing.kind)) {
-            let count = self.turns.get(&standing.subject).copied().unwrap_or(0);
-            if standing.is_bad.is_none_or(|is_bad| is_bad == (count % 2 == 1)) {
+        for status in statuses.iter().filter(|status| wanted.wants(status.kind)) {
+            let count = self.turns.get(&status.subject).copied().unwrap_or(0);
+            if status.is_bad.is_none_or(|is_bad| is_bad == (count % 2 == 1)) {
                 continue;
             }
-            self.turns.insert(standing.subject.clone(), count + 1);
-            let id = format!("{}-{}", standing.subject.replace(['/', '#'], "-"), count + 1);
-            let letter = WebhookMessage { id, kind: standing.kind, at: now, data: standing.data.clone() };
-            self.waiting.push_back(Waiting { letter, mark: Mark::Turn(standing.subject.clone(), count + 1) });
+            self.turns.insert(status.subject.clone(), count + 1);
+            let id = format!("{}-{}", status.subject.replace(['/', '#'], "-"), count + 1);
+            let message = WebhookMessage { id, kind: status.kind, at: now, data: status.data.clone() };
+            self.waiting.push_back(Waiting { message, mark: Mark::Turn(status.subject.clone(), count + 1) });
         }
     }
 
@@ -133,62 +133,63 @@ impl Outbox {
 
 /// The record of the apply, if the entry is one.
 pub fn record_of(entry: &AuditEntry) -> Option<Key> {
-    let records = entry.what.iter().filter(|deed| deed.did == AuditedAction::Create);
-    let mut keys = records.filter_map(|deed| deed.key.parse::<Key>().ok());
+    let records = entry.what.iter().filter(|change| change.did == AuditedAction::Create);
+    let mut keys = records.filter_map(|change| change.key.parse::<Key>().ok());
     keys.find(|key| key.kind.as_str() == ApplyRecord::KIND)
 }
 
-fn letters(audited: &ChainedEntry, applied: Option<&ApplyRecord>) -> Vec<WebhookMessage> {
+fn messages(audited: &ChainedEntry, applied: Option<&ApplyRecord>) -> Vec<WebhookMessage> {
     let ChainedEntry { revision, entry, hash: _ } = audited;
-    let letter = |kind: EventKind, data: Value| {
+    let message = |kind: EventKind, data: Value| {
         let id = format!("{revision}-{kind}");
         WebhookMessage { id, kind, at: entry.at, data }
     };
     if record_of(entry).is_some() {
-        return vec![letter(EventKind::Apply, committed(*revision, entry, applied))];
+        return vec![message(EventKind::Apply, committed(*revision, entry, applied))];
     }
-    let of = |dids: &[AuditedAction]| entry.what.iter().filter(|deed| dids.contains(&deed.did)).collect::<Vec<_>>();
+    let of = |dids: &[AuditedAction]| entry.what.iter().filter(|change| dids.contains(&change.did)).collect::<Vec<_>>();
     let found = [
         (EventKind::Drift, of(&[AuditedAction::Drifted])),
         (EventKind::Heal, of(&[AuditedAction::Healed, AuditedAction::Cleared])),
     ];
-    let found = found.into_iter().filter(|(_, deeds)| !deeds.is_empty());
-    found.map(|(kind, deeds)| letter(kind, seen(*revision, &deeds))).collect()
+    let found = found.into_iter().filter(|(_, changes)| !changes.is_empty());
+    found.map(|(kind, changes)| message(kind, seen(*revision, &changes))).collect()
 }
 
 fn committed(revision: Revision, entry: &AuditEntry, applied: Option<&ApplyRecord>) -> Value {
     let Origin { address, via: _, source, revision: set } = entry.from.clone().unwrap_or_default();
-    let is_own =
-        |deed: &&AuditedChange| !records::is_aside(&deed.key) && deed.key.split('/').next() != Some(SavedPlan::KIND);
-    let deeds: Vec<&AuditedChange> = entry.what.iter().filter(is_own).collect();
+    let is_own = |change: &&AuditedChange| {
+        !records::is_auxiliary(&change.key) && change.key.split('/').next() != Some(SavedPlan::KIND)
+    };
+    let changes: Vec<&AuditedChange> = entry.what.iter().filter(is_own).collect();
     json!({
         "revision": revision,
         "by": entry.by,
         "from": {"address": address, "source": source, "revision": set},
         "why": applied.map(|applied| applied.why.clone()).unwrap_or_default(),
         "counts": applied.map(|applied| applied.counts.clone()).unwrap_or_default(),
-        "changes": deeds.len(),
-        "objects": named(&deeds),
+        "changes": changes.len(),
+        "objects": named(&changes),
     })
 }
 
-fn seen(revision: Revision, deeds: &[&AuditedChange]) -> Value {
-    json!({ "revision": revision, "changes": deeds.len(), "objects": named(deeds) })
+fn seen(revision: Revision, changes: &[&AuditedChange]) -> Value {
+    json!({ "revision": revision, "changes": changes.len(), "objects": named(changes) })
 }
 
-fn named(deeds: &[&AuditedChange]) -> Vec<Value> {
-    let one = |deed: &&AuditedChange| match deed.member.as_str() {
-        "" => json!({"object": deed.key, "did": deed.did}),
-        member => json!({"object": deed.key, "did": deed.did, "member": member}),
+fn named(changes: &[&AuditedChange]) -> Vec<Value> {
+    let one = |change: &&AuditedChange| match change.member.as_str() {
+        "" => json!({"object": change.key, "did": change.did}),
+        member => json!({"object": change.key, "did": change.did, "member": member}),
     };
-    deeds.iter().take(NAMED_MAX).map(one).collect()
+    changes.iter().take(NAMED_MAX).map(one).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn deed(did: AuditedAction, key: &str, member: &str) -> AuditedChange {
+    fn change(did: AuditedAction, key: &str, member: &str) -> AuditedChange {
         AuditedChange {
             did,
             key: key.to_owned(),
@@ -206,12 +207,12 @@ mod tests {
     fn apply(revision: u64) -> ChainedEntry {
         entry(
             revision,
-            vec![deed(AuditedAction::Create, "history/1-a", ""), deed(AuditedAction::Change, "profile/web", "")],
+            vec![change(AuditedAction::Create, "history/1-a", ""), change(AuditedAction::Change, "profile/web", "")],
         )
     }
 
-    fn ids(ledger: &Outbox) -> Vec<&str> {
-        ledger.waiting.iter().map(|waiting| waiting.letter.id.as_str()).collect()
+    fn ids(outbox: &Outbox) -> Vec<&str> {
+        outbox.waiting.iter().map(|waiting| waiting.message.id.as_str()).collect()
     }
 
     fn all() -> WebhookSpec {
@@ -227,7 +228,7 @@ mod tests {
     fn an_apply_says_who_from_where_and_how_much() {
         let counts = BTreeMap::from([("update".to_owned(), 1)]);
         let applied = ApplyRecord { counts, why: "back to revision 3".to_owned(), ..ApplyRecord::default() };
-        let found = letters(&apply(7), Some(&applied));
+        let found = messages(&apply(7), Some(&applied));
         assert_eq!(found.len(), 1);
         assert_eq!((found[0].id.as_str(), found[0].kind), ("7-apply", EventKind::Apply));
         assert_eq!(
@@ -243,62 +244,62 @@ mod tests {
     #[test]
     fn one_entry_may_be_two_messages_and_is_told_with_the_last() {
         let both =
-            vec![deed(AuditedAction::Healed, "network/a", "n1"), deed(AuditedAction::Drifted, "network/b", "n1")];
-        let mut ledger = Outbox::default();
-        ledger.take_entry(&entry(4, both), None, &all());
-        assert_eq!(ids(&ledger), ["4-drift", "4-heal"]);
+            vec![change(AuditedAction::Healed, "network/a", "n1"), change(AuditedAction::Drifted, "network/b", "n1")];
+        let mut outbox = Outbox::default();
+        outbox.take_entry(&entry(4, both), None, &all());
+        assert_eq!(ids(&outbox), ["4-drift", "4-heal"]);
         let mut status = WebhookStatus::default();
-        ledger.done(&mut status);
+        outbox.done(&mut status);
         assert_eq!(status.told, Revision(0));
-        ledger.done(&mut status);
+        outbox.done(&mut status);
         assert_eq!(status.told, Revision(4));
     }
 
     #[test]
     fn what_is_no_apply_and_what_nobody_asked_for_is_not_told() {
-        let mut ledger = Outbox::default();
-        ledger.take_entry(&entry(4, vec![deed(AuditedAction::Change, "webhook-status/ci", "")]), None, &all());
+        let mut outbox = Outbox::default();
+        outbox.take_entry(&entry(4, vec![change(AuditedAction::Change, "webhook-status/ci", "")]), None, &all());
         let drift = WebhookSpec { events: vec!["drift".to_owned()], ..all() };
-        ledger.take_entry(&apply(5), None, &drift);
-        ledger.take_standings(&[node3(true)], &drift, Timestamp(0));
-        assert_eq!(ids(&ledger), [""; 0]);
-        assert_eq!(ledger.read(), Revision(5));
+        outbox.take_entry(&apply(5), None, &drift);
+        outbox.take_statuses(&[node3(true)], &drift, Timestamp(0));
+        assert_eq!(ids(&outbox), [""; 0]);
+        assert_eq!(outbox.read(), Revision(5));
     }
 
     #[test]
     fn a_turn_is_told_once_and_under_the_same_id_by_whoever_leads_next() {
-        let mut ledger = Outbox::default();
+        let mut outbox = Outbox::default();
         let mut status = WebhookStatus::default();
-        ledger.take_standings(&[node3(false)], &all(), Timestamp(0));
-        assert_eq!(ids(&ledger), [""; 0]);
-        ledger.take_standings(&[node3(true)], &all(), Timestamp(0));
-        ledger.take_standings(&[node3(true)], &all(), Timestamp(0));
-        assert_eq!(ids(&ledger), ["member-node3-9-1"]);
+        outbox.take_statuses(&[node3(false)], &all(), Timestamp(0));
+        assert_eq!(ids(&outbox), [""; 0]);
+        outbox.take_statuses(&[node3(true)], &all(), Timestamp(0));
+        outbox.take_statuses(&[node3(true)], &all(), Timestamp(0));
+        assert_eq!(ids(&outbox), ["member-node3-9-1"]);
         let mut next = Outbox::after(&status);
-        next.take_standings(&[node3(true)], &all(), Timestamp(0));
-        assert_eq!(ids(&next), ids(&ledger));
-        ledger.done(&mut status);
+        next.take_statuses(&[node3(true)], &all(), Timestamp(0));
+        assert_eq!(ids(&next), ids(&outbox));
+        outbox.done(&mut status);
         let mut next = Outbox::after(&status);
-        next.take_standings(&[node3(true)], &all(), Timestamp(0));
+        next.take_statuses(&[node3(true)], &all(), Timestamp(0));
         assert_eq!(ids(&next), [""; 0]);
-        next.take_standings(&[node3(false)], &all(), Timestamp(0));
+        next.take_statuses(&[node3(false)], &all(), Timestamp(0));
         assert_eq!(ids(&next), ["member-node3-9-2"]);
         let unknown = WatchedStatus { is_bad: None, ..node3(false) };
-        next.take_standings(&[unknown], &all(), Timestamp(0));
+        next.take_statuses(&[unknown], &all(), Timestamp(0));
         assert_eq!(ids(&next), ["member-node3-9-2"]);
-        next.take_standings(&[], &all(), Timestamp(0));
+        next.take_statuses(&[], &all(), Timestamp(0));
         next.forget(&mut status);
         assert!(status.turns.is_empty(), "a member that is gone is remembered");
     }
 
     #[test]
     fn when_too_many_wait_the_oldest_are_given_up_and_counted() {
-        let mut ledger = Outbox::default();
+        let mut outbox = Outbox::default();
         let mut status = WebhookStatus::default();
         let count = u64::try_from(WAITING_MAX).expect("a small number") + 2;
-        (1..=count).for_each(|revision| ledger.take_entry(&apply(revision), None, &all()));
-        ledger.shorten(&mut status);
+        (1..=count).for_each(|revision| outbox.take_entry(&apply(revision), None, &all()));
+        outbox.shorten(&mut status);
         assert_eq!((status.dropped, status.told), (2, Revision(2)));
-        assert_eq!(ledger.first().map(|letter| letter.id.as_str()), Some("3-apply"));
+        assert_eq!(outbox.first().map(|message| message.id.as_str()), Some("3-apply"));
     }
 }

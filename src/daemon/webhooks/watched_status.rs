@@ -13,25 +13,25 @@ use crate::model::{LastSeen, MemberName, Object, Timestamp};
 use crate::service::{LocalMember, Server, offline_after_ms, rfc3339, store_failed, typed};
 
 /// The status of all members and sources.
-pub fn standings(server: &Server, node: &LocalMember) -> Result<Vec<WatchedStatus>, ApiError> {
+pub fn statuses(server: &Server, node: &LocalMember) -> Result<Vec<WatchedStatus>, ApiError> {
     let offline_after_ms = offline_after_ms(&server.replica)?;
     let liveness = server.replica.liveness();
     let of_member = |member: &Object| {
         let name = MemberName(member.key.name.clone());
         let seen = liveness.members.get(&name);
-        member_standing(member, seen.copied(), liveness.at, offline_after_ms)
+        member_status(member, seen.copied(), liveness.at, offline_after_ms)
     };
     let members = server.replica.members()?;
-    let mut standings: Vec<WatchedStatus> = members.iter().map(of_member).collect();
+    let mut watched: Vec<WatchedStatus> = members.iter().map(of_member).collect();
     let members: Vec<MemberName> = members.into_iter().map(|member| MemberName(member.key.name)).collect();
     let statuses = node.store.list(SourceStatus::KIND).map_err(store_failed)?;
     let statuses: BTreeMap<&String, &Object> = statuses.iter().map(|status| (&status.key.name, status)).collect();
     for source in node.store.list(SourceKind::KIND).map_err(store_failed)? {
         let status = statuses.get(&source.key.name).map(|status| typed::<SourceStatus>(status)).transpose()?;
         let status = status.unwrap_or_default().seen(&typed(&source)?, &members, &liveness.members);
-        standings.push(source_standing(&source, &status));
+        watched.push(source_status(&source, &status));
     }
-    Ok(standings)
+    Ok(watched)
 }
 
 fn subject(object: &Object) -> String {
@@ -39,7 +39,7 @@ fn subject(object: &Object) -> String {
 }
 
 /// A member that has just gone silent may be back at once. It is offline when `cluster list` says so.
-fn member_standing(member: &Object, seen: Option<LastSeen>, now: Timestamp, offline_after_ms: u64) -> WatchedStatus {
+fn member_status(member: &Object, seen: Option<LastSeen>, now: Timestamp, offline_after_ms: u64) -> WatchedStatus {
     let is_bad = seen.and_then(|seen| match (seen.reachable, now.since_ms(seen.heard) >= offline_after_ms) {
         (true, _) => Some(false),
         (false, true) => Some(true),
@@ -51,14 +51,14 @@ fn member_standing(member: &Object, seen: Option<LastSeen>, now: Timestamp, offl
     WatchedStatus { subject: subject(member), kind: EventKind::Member, is_bad, data }
 }
 
-fn source_standing(source: &Object, status: &SourceStatus) -> WatchedStatus {
-    let is_bad = match status.standing {
+fn source_status(source: &Object, status: &SourceStatus) -> WatchedStatus {
+    let is_bad = match status.state {
         source::SourceState::Stalled => Some(true),
         source::SourceState::Ready => Some(false),
         source::SourceState::Reconciling | source::SourceState::Suspended => None,
     };
     let data = json!({
-        "source": source.key.name, "state": status.standing, "reason": status.reason, "message": status.message,
+        "source": source.key.name, "state": status.state, "reason": status.reason, "message": status.message,
         "commit": status.commit, "digest": status.digest,
     });
     WatchedStatus { subject: subject(source), kind: EventKind::Source, is_bad, data }
@@ -77,21 +77,21 @@ mod tests {
     fn a_member_is_offline_after_the_threshold_and_back_when_it_is_heard() {
         let member = object(Key::new(Key::MEMBER, "node3"));
         let seen = |heard, reachable| Some(LastSeen { heard: Timestamp(heard), reachable });
-        let is_bad = |seen| member_standing(&member, seen, Timestamp(60_000), 20_000).is_bad;
+        let is_bad = |seen| member_status(&member, seen, Timestamp(60_000), 20_000).is_bad;
         assert_eq!(is_bad(None), None);
         assert_eq!(is_bad(seen(59_900, true)), Some(false));
         assert_eq!(is_bad(seen(50_000, false)), None);
         assert_eq!(is_bad(seen(40_000, false)), Some(true));
-        let told = member_standing(&member, seen(40_000, false), Timestamp(60_000), 20_000);
+        let told = member_status(&member, seen(40_000, false), Timestamp(60_000), 20_000);
         assert_eq!((told.subject.as_str(), told.data["state"].as_str()), ("member/node3#9", Some("offline")));
     }
 
     #[test]
     fn a_source_that_is_read_again_has_not_turned_yet() {
         let site = object(Key::new("source", "site"));
-        let is_bad = |standing| {
-            let status = SourceStatus { standing, ..SourceStatus::default() };
-            source_standing(&site, &status).is_bad
+        let is_bad = |state| {
+            let status = SourceStatus { state, ..SourceStatus::default() };
+            source_status(&site, &status).is_bad
         };
         assert_eq!(is_bad(source::SourceState::Stalled), Some(true));
         assert_eq!(is_bad(source::SourceState::Reconciling), None);

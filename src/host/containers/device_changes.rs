@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::ask::Device;
+use super::desired::Device;
 
 /// Devices with their names, each list in the order in which it is to be done.
 #[derive(Debug, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use crate::host::{ByteStream, HostError, HostFuture};
 
 /// A program to run in a container.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ExecAsk {
+pub struct ExecRequest {
     /// The program, looked up as the container does, and its arguments.
     pub command: Vec<String>,
     /// Variables that it begins with, beside those of the container.

@@ -15,7 +15,7 @@ pub struct FileAttributes {
     pub modified: i64,
 }
 
-/// What stands at a path of a container.
+/// What is at a path of a container.
 pub struct FoundFile {
     /// Whose it is.
     pub attributes: FileAttributes,
@@ -38,7 +38,7 @@ pub enum FoundContent {
     Symlink(String),
 }
 
-/// What is to stand at a path of a container. Attributes that are `None` stay as they are; of what is new they are root's, and
+/// What is to be at a path of a container. Attributes that are `None` stay as they are; of what is new they are root's, and
 /// `0644` or, for directories, `0755`.
 pub struct NewFile {
     /// The number of its owner in the container.

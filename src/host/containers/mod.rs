@@ -1,28 +1,28 @@
 //! What one machine can do with containers. The kind of instances decides what is done; clients ask for the rest.
 
-mod ask;
+mod desired;
 mod device_changes;
 mod execution;
 mod files;
 mod id_range;
 mod limits;
+mod observed;
 mod proxy;
 mod proxy_address;
-mod seen;
 
 use super::{Disturbance, HostFuture};
 
-pub use ask::{Bandwidth, ContainerAsk, ContainerStep, Device, Disk, DiskSource, Nic};
+pub use desired::{Bandwidth, ContainerStep, DesiredContainer, Device, Disk, DiskSource, Nic};
 pub use device_changes::DeviceChanges;
-pub use execution::{ExecAsk, Execution, ExecutionControl, TerminalSize};
+pub use execution::{ExecRequest, Execution, ExecutionControl, TerminalSize};
 pub use files::{FileAttributes, FoundContent, FoundFile, NewContent, NewFile};
 pub use id_range::IdRange;
 pub use limits::{Cpus, LimitError, Limits, Memory};
+pub use observed::{
+    ContainerEntry, ContainerLog, ContainerMedium, ContainerState, Ending, Engine, MemoryUse, ObservedContainer, Power,
+};
 pub use proxy::{Account, Proxy, ProxyMode};
 pub use proxy_address::{NoProxyAddress, Protocol, ProxyAddress, ProxySocket};
-pub use seen::{
-    ContainerEntry, ContainerLog, ContainerMedium, ContainerSeen, ContainerState, Ending, Engine, MemoryUse, Power,
-};
 
 /// The containers of one machine. Their roots are [volumes](super::Volumes), which are made before and removed after them.
 ///
@@ -31,20 +31,20 @@ pub trait Containers: Send + Sync {
     /// What runs containers here, or what is missing for it.
     fn engine(&self) -> HostFuture<'_, Engine>;
 
-    /// Every container that stands here or runs, whoever it was made for, in the order of names.
+    /// Every container that exists here, whoever it was made for, in the order of names.
     fn list(&self) -> HostFuture<'_, Vec<ContainerEntry>>;
 
-    /// What stands under the container's name, compared with what is asked for; `None` when there is nothing.
-    fn look<'a>(&'a self, container: &'a ContainerAsk) -> HostFuture<'a, Option<ContainerSeen>>;
+    /// What exists under the container's name, compared with what is asked for; `None` when there is nothing.
+    fn look<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>>;
 
     /// Does one step. Doing it again after a crash is harmless.
-    fn act<'a>(&'a self, container: &'a ContainerAsk, step: &'a ContainerStep) -> HostFuture<'a, ()>;
+    fn act<'a>(&'a self, container: &'a DesiredContainer, step: &'a ContainerStep) -> HostFuture<'a, ()>;
 
     /// What the container uses and where it can be reached. One that does not run uses nothing.
     fn state<'a>(&'a self, name: &'a str) -> HostFuture<'a, ContainerState>;
 
     /// Runs a program in a running container.
-    fn exec<'a>(&'a self, name: &'a str, program: &'a ExecAsk) -> HostFuture<'a, Execution>;
+    fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution>;
 
     /// Attaches to the console of a running container. It ends when the container does, or with a signal.
     fn console<'a>(&'a self, name: &'a str, size: TerminalSize) -> HostFuture<'a, Execution>;
@@ -55,11 +55,11 @@ pub trait Containers: Send + Sync {
     /// Empties a log.
     fn clear_log<'a>(&'a self, name: &'a str, log: ContainerLog) -> HostFuture<'a, ()>;
 
-    /// What stands at a path of the container, running or not. No link on the way leads out of the container; one at the
+    /// What is at a path of the container, running or not. No link on the way leads out of the container; one at the
     /// end is told, not followed.
     fn read_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, FoundFile>;
 
-    /// Makes or overwrites what stands at a path of the container, running or not. Directories on the way must be there. No
+    /// Makes or overwrites what is at a path of the container, running or not. Directories on the way must be there. No
     /// link leads out of the container; one at the end is followed for a file, and replaced by a link.
     fn write_file<'a>(&'a self, name: &'a str, path: &'a str, file: NewFile) -> HostFuture<'a, ()>;
 

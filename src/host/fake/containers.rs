@@ -8,12 +8,12 @@ use tokio::sync::Notify;
 
 use super::Faults;
 use super::files::FakeFiles;
-use super::kept::Kept;
+use super::persisted::Persisted;
 use super::programs::{self, ProgramContext};
 use crate::host::{
-    ContainerAsk, ContainerEntry, ContainerLog, ContainerMedium, ContainerSeen, ContainerState, ContainerStep,
-    Containers, Disturbance, Ending, Engine, ExecAsk, Execution, FoundFile, HostError, HostFuture, IdRange, Link, Mac,
-    MemoryUse, NewFile, Power, TerminalSize,
+    ContainerEntry, ContainerLog, ContainerMedium, ContainerState, ContainerStep, Containers, DesiredContainer,
+    Disturbance, Ending, Engine, ExecRequest, Execution, FoundFile, HostError, HostFuture, IdRange, Link, Mac,
+    MemoryUse, NewFile, ObservedContainer, Power, TerminalSize,
 };
 
 /// The numbers that the users of containers may have.
@@ -22,14 +22,14 @@ const IDS: IdRange = IdRange { first: 1_000_000, count: 1_000_000_000 };
 /// The containers of a fake machine.
 pub struct FakeContainers {
     faults: Faults,
-    containers: Kept<BTreeMap<String, FakeContainer>>,
+    containers: Persisted<BTreeMap<String, FakeContainer>>,
     disturbance: Notify,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct FakeContainer {
-    asked: ContainerAsk,
-    started: Option<ContainerAsk>,
+    asked: DesiredContainer,
+    started: Option<DesiredContainer>,
     power: Power,
     ended: Option<Ending>,
     files: FakeFiles,
@@ -37,9 +37,9 @@ struct FakeContainer {
 }
 
 impl FakeContainers {
-    /// No containers, or those that are kept below `kept`.
-    pub fn new(faults: Faults, kept: Option<&Path>) -> Self {
-        Self { faults, containers: Kept::new(kept, "fake-containers.json"), disturbance: Notify::new() }
+    /// No containers, or those that are kept below `persisted`.
+    pub fn new(faults: Faults, persisted: Option<&Path>) -> Self {
+        Self { faults, containers: Persisted::new(persisted, "fake-containers.json"), disturbance: Notify::new() }
     }
 
     /// Whether a container runs.
@@ -63,43 +63,43 @@ impl FakeContainers {
         }
     }
 
-    fn look_now(&self, ask: &ContainerAsk) -> Result<Option<ContainerSeen>, HostError> {
-        self.faults.check("containers.look", &ask.name)?;
-        Ok(self.containers.get().get(&ask.name).map(|container| {
-            let ask = &ask.with_ids_of(Some(&container.asked));
-            let needs = container.started.as_ref().map(|started| ask.needs_restart(started)).unwrap_or_default();
-            ContainerSeen {
-                medium: container.medium(ask),
+    fn look_now(&self, desired: &DesiredContainer) -> Result<Option<ObservedContainer>, HostError> {
+        self.faults.check("containers.look", &desired.name)?;
+        Ok(self.containers.get().get(&desired.name).map(|container| {
+            let desired = &desired.with_ids_of(Some(&container.asked));
+            let needs = container.started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
+            ObservedContainer {
+                medium: container.medium(desired),
                 root: Some(container.asked.root.clone()),
                 power: container.power,
-                is_configured: container.asked == *ask,
-                is_limited: container.started.as_ref().is_none_or(|started| started.limits == ask.limits),
-                has_devices: container.started.as_ref().is_none_or(|started| started.devices == ask.devices),
+                is_configured: container.asked == *desired,
+                is_limited: container.started.as_ref().is_none_or(|started| started.limits == desired.limits),
+                has_devices: container.started.as_ref().is_none_or(|started| started.devices == desired.devices),
                 needs_restart: needs.into_iter().map(str::to_owned).collect(),
                 ended: container.ended,
             }
         }))
     }
 
-    fn act_now(&self, ask: &ContainerAsk, step: &ContainerStep) -> Result<(), HostError> {
-        let doing = format!("{step} (container `{}`)", ask.name);
+    fn act_now(&self, desired: &DesiredContainer, step: &ContainerStep) -> Result<(), HostError> {
+        let doing = format!("{step} (container `{}`)", desired.name);
         self.containers.change(|all| {
-            let there = all.get(&ask.name);
+            let there = all.get(&desired.name);
             if let Some(container) = there {
-                container.medium(ask).refuse(&doing)?;
+                container.medium(desired).refuse(&doing)?;
             }
-            let ask = &ask.with_ids_of(there.map(|container| &container.asked));
+            let desired = &desired.with_ids_of(there.map(|container| &container.asked));
             match step {
-                ContainerStep::Configure => configure(all, ask, &doing),
-                ContainerStep::Remove if all.get(&ask.name).is_some_and(|it| it.power != Power::Stopped) => {
+                ContainerStep::Configure => configure(all, desired, &doing),
+                ContainerStep::Remove if all.get(&desired.name).is_some_and(|it| it.power != Power::Stopped) => {
                     Err(HostError::lasting(doing, "StillRunning", "it runs").hinting("stop it first"))
                 }
                 ContainerStep::Remove => {
-                    all.remove(&ask.name);
+                    all.remove(&desired.name);
                     Ok(())
                 }
-                step => match all.get_mut(&ask.name) {
-                    Some(container) => container.change(ask, step, &doing),
+                step => match all.get_mut(&desired.name) {
+                    Some(container) => container.change(desired, step, &doing),
                     None if matches!(step, ContainerStep::Stop { .. } | ContainerStep::Kill) => Ok(()),
                     None => Err(HostError::passing(doing, "OutOfOrder", "it is not configured")),
                 },
@@ -130,15 +130,20 @@ impl FakeContainers {
     }
 }
 
-fn configure(all: &mut BTreeMap<String, FakeContainer>, ask: &ContainerAsk, doing: &str) -> Result<(), HostError> {
-    let others: Vec<&ContainerAsk> = all.values().map(|it| &it.asked).filter(|it| it.name != ask.name).collect();
+fn configure(
+    all: &mut BTreeMap<String, FakeContainer>,
+    desired: &DesiredContainer,
+    doing: &str,
+) -> Result<(), HostError> {
+    let others: Vec<&DesiredContainer> =
+        all.values().map(|it| &it.asked).filter(|it| it.name != desired.name).collect();
     let taken: Vec<IdRange> = others.iter().map(|other| other.ids).collect();
-    let Some(ids) = ask.ids.chosen(IDS, &taken) else { return Err(IdRange::exhausted(doing)) };
+    let Some(ids) = desired.ids.chosen(IDS, &taken) else { return Err(IdRange::exhausted(doing)) };
     if let Some(other) = others.iter().find(|other| other.ids.overlaps(ids)) {
         let cause = format!("the container `{}` has the numbers {} for its users", other.name, other.ids);
         return Err(HostError::lasting(doing, "IdsInUse", cause).hinting("give it other numbers"));
     }
-    let asked = ContainerAsk { ids, ..ask.clone() };
+    let asked = DesiredContainer { ids, ..desired.clone() };
     let new = || FakeContainer {
         asked: asked.clone(),
         started: None,
@@ -147,16 +152,16 @@ fn configure(all: &mut BTreeMap<String, FakeContainer>, ask: &ContainerAsk, doin
         files: FakeFiles::default(),
         console: String::new(),
     };
-    all.entry(ask.name.clone()).or_insert_with(new).asked = asked.clone();
+    all.entry(desired.name.clone()).or_insert_with(new).asked = asked.clone();
     Ok(())
 }
 
 impl FakeContainer {
-    fn medium(&self, ask: &ContainerAsk) -> ContainerMedium {
-        match self.asked.uid == ask.uid {
+    fn medium(&self, desired: &DesiredContainer) -> ContainerMedium {
+        match self.asked.uid == desired.uid {
             true => ContainerMedium::Ours,
             false => ContainerMedium::Foreign {
-                what: format!("an earlier container `{}` is still there", ask.name),
+                what: format!("an earlier container `{}` is still there", desired.name),
                 hint: "remove it once nobody needs it".to_owned(),
             },
         }
@@ -168,15 +173,15 @@ impl FakeContainer {
         }
     }
 
-    fn change(&mut self, ask: &ContainerAsk, step: &ContainerStep, doing: &str) -> Result<(), HostError> {
+    fn change(&mut self, desired: &DesiredContainer, step: &ContainerStep, doing: &str) -> Result<(), HostError> {
         match (step, self.power) {
-            (ContainerStep::Start, Power::Stopped) if self.asked != *ask => {
+            (ContainerStep::Start, Power::Stopped) if self.asked != *desired => {
                 let cause = "it is not configured as it is to be started";
                 return Err(HostError::passing(doing, "OutOfOrder", cause));
             }
             (ContainerStep::Start, Power::Stopped) => {
-                (self.power, self.started, self.ended) = (Power::Running, Some(ask.clone()), None);
-                self.console = format!("{} has started\r\n", ask.hostname);
+                (self.power, self.started, self.ended) = (Power::Running, Some(desired.clone()), None);
+                self.console = format!("{} has started\r\n", desired.hostname);
             }
             (ContainerStep::Stop { .. } | ContainerStep::Kill, _) => self.stop(Some(Ending::Halt)),
             (ContainerStep::Freeze, Power::Stopped) => {
@@ -186,12 +191,12 @@ impl FakeContainer {
             (ContainerStep::Unfreeze, Power::Frozen) => self.power = Power::Running,
             (ContainerStep::Plug, _) => {
                 if let Some(started) = &mut self.started {
-                    started.devices.clone_from(&ask.devices);
+                    started.devices.clone_from(&desired.devices);
                 }
             }
             (ContainerStep::Limit, _) => {
                 if let Some(started) = &mut self.started {
-                    started.limits.clone_from(&ask.limits);
+                    started.limits.clone_from(&desired.limits);
                 }
             }
             (ContainerStep::Start | ContainerStep::Unfreeze | ContainerStep::Configure | ContainerStep::Remove, _) => {}
@@ -207,7 +212,7 @@ impl FakeContainer {
             let (name, kind) = (name.to_owned(), kind.to_owned());
             Link { name, kind, hwaddr, mtu: 1500, up: true, ..Link::default() }
         };
-        let nics = self.started.iter().flat_map(ContainerAsk::nics);
+        let nics = self.started.iter().flat_map(DesiredContainer::nics);
         let nics = nics.map(|nic| link(&nic.name, "unknown", Some(nic.hwaddr)));
         ContainerState {
             power: self.power,
@@ -253,11 +258,11 @@ impl Containers for FakeContainers {
         })
     }
 
-    fn look<'a>(&'a self, container: &'a ContainerAsk) -> HostFuture<'a, Option<ContainerSeen>> {
+    fn look<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
         Box::pin(async { self.look_now(container) })
     }
 
-    fn act<'a>(&'a self, container: &'a ContainerAsk, step: &'a ContainerStep) -> HostFuture<'a, ()> {
+    fn act<'a>(&'a self, container: &'a DesiredContainer, step: &'a ContainerStep) -> HostFuture<'a, ()> {
         Box::pin(async {
             self.faults.meet(&format!("containers.{}", operation(step)), &container.name).await?;
             self.act_now(container, step)
@@ -271,7 +276,7 @@ impl Containers for FakeContainers {
         })
     }
 
-    fn exec<'a>(&'a self, name: &'a str, program: &'a ExecAsk) -> HostFuture<'a, Execution> {
+    fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution> {
         Box::pin(async {
             let FakeContainer { asked, .. } = self.running("exec", name)?;
             let (hostname, mut environment) = (asked.hostname, asked.environment);
@@ -283,7 +288,7 @@ impl Containers for FakeContainers {
     fn console<'a>(&'a self, name: &'a str, size: TerminalSize) -> HostFuture<'a, Execution> {
         Box::pin(async move {
             let FakeContainer { asked, .. } = self.running("console", name)?;
-            let echo = ExecAsk { command: vec!["cat".to_owned()], terminal: Some(size), ..ExecAsk::default() };
+            let echo = ExecRequest { command: vec!["cat".to_owned()], terminal: Some(size), ..ExecRequest::default() };
             Ok(programs::run(&echo, ProgramContext { hostname: asked.hostname, environment: BTreeMap::new() }))
         })
     }

@@ -6,7 +6,7 @@ use std::io::Cursor;
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt;
 
-use super::kept::bytes;
+use super::persisted::bytes;
 use crate::host::{FileAttributes, FoundContent, FoundFile, HostError, NewContent, NewFile};
 
 /// The files of one container, by their absolute paths.
@@ -21,7 +21,7 @@ struct FakeFile {
     content: Content,
 }
 
-/// What stands at a path.
+/// What is at a path.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum Content {
     File {
@@ -64,7 +64,7 @@ pub async fn collected(file: NewFile) -> Result<Collected, HostError> {
 }
 
 impl FakeFiles {
-    /// What stands at a path.
+    /// What is at a path.
     pub fn read(&self, path: &str) -> Result<FoundFile, Refusal> {
         let path = normal(path);
         let root = FakeFile { uid: 0, gid: 0, mode: 0o755, content: Content::Directory };
@@ -80,7 +80,7 @@ impl FakeFiles {
         Ok(FoundFile { attributes, content })
     }
 
-    /// Makes or overwrites what stands at a path.
+    /// Makes or overwrites what is at a path.
     pub fn write(&mut self, path: &str, file: Collected) -> Result<(), Refusal> {
         let path = normal(path);
         let Some((parent, _)) = path.rsplit_once('/') else { return Err(("InvalidPath", "it is the root")) };

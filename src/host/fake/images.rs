@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::Faults;
-use super::kept::{Kept, bytes};
+use super::persisted::{Persisted, bytes};
 use crate::host::archive::{self, ArchiveError};
 use crate::host::{
     ByteStream, ExpectedImage, Fingerprint, HostError, HostFuture, ImageFile, ImageFiles, ImageMetadata, ImagePart,
@@ -19,7 +19,7 @@ use crate::host::{
 /// The image files of a fake machine.
 pub struct FakeImages {
     faults: Faults,
-    images: Arc<Kept<BTreeMap<Fingerprint, FakeImage>>>,
+    images: Arc<Persisted<BTreeMap<Fingerprint, FakeImage>>>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -33,9 +33,9 @@ struct FakeImage {
 }
 
 impl FakeImages {
-    /// No images, or those that are kept below `kept`.
-    pub fn new(faults: Faults, kept: Option<&Path>) -> Self {
-        Self { faults, images: Arc::new(Kept::new(kept, "fake-images.json")) }
+    /// No images, or those that are kept below `persisted`.
+    pub fn new(faults: Faults, persisted: Option<&Path>) -> Self {
+        Self { faults, images: Arc::new(Persisted::new(persisted, "fake-images.json")) }
     }
 
     /// Puts an image there that says this of itself, and has nothing in it.
@@ -62,7 +62,7 @@ impl FakeImages {
 /// An image on its way to a fake machine.
 struct FakeUpload {
     faults: Faults,
-    images: Arc<Kept<BTreeMap<Fingerprint, FakeImage>>>,
+    images: Arc<Persisted<BTreeMap<Fingerprint, FakeImage>>>,
     metadata: Vec<u8>,
     root: Option<Vec<u8>>,
 }

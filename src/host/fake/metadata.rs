@@ -5,7 +5,7 @@ use std::io::{Cursor, Read as _};
 use std::path::Path;
 
 use super::FakeImages;
-use super::kept::Kept;
+use super::persisted::Persisted;
 use crate::host::archive::{self, ArchiveError, EntryKind};
 use crate::host::{HostError, HostFuture, MetadataFile, MetadataFiles, VolumeId, VolumeSource, VolumeStep};
 
@@ -13,12 +13,12 @@ use crate::host::{HostError, HostFuture, MetadataFile, MetadataFiles, VolumeId, 
 type Files = BTreeMap<String, Vec<u8>>;
 
 /// The files beside the roots of a fake machine.
-pub struct FakeMetadata(Kept<BTreeMap<String, Files>>);
+pub struct FakeMetadata(Persisted<BTreeMap<String, Files>>);
 
 impl FakeMetadata {
-    /// None, or those that are kept below `kept`.
-    pub fn new(kept: Option<&Path>) -> Self {
-        Self(Kept::new(kept, "fake-metadata.json"))
+    /// None, or those that are kept below `persisted`.
+    pub fn new(persisted: Option<&Path>) -> Self {
+        Self(Persisted::new(persisted, "fake-metadata.json"))
     }
 
     /// Lets the files go along with a step of their volume.

@@ -8,9 +8,9 @@ mod faults;
 mod files;
 mod hardware;
 mod images;
-mod kept;
 mod metadata;
 mod network;
+mod persisted;
 mod programs;
 mod storage;
 mod volumes;
@@ -68,22 +68,24 @@ impl FakeHost {
         Self::with(Some(state_dir.to_owned()))
     }
 
-    fn with(kept: Option<PathBuf>) -> Self {
-        let faults = kept.as_deref().map(Faults::kept_in).unwrap_or_default();
-        let (storage, images) =
-            (FakeStorage::new(faults.clone(), kept.as_deref()), FakeImages::new(faults.clone(), kept.as_deref()));
+    fn with(persisted: Option<PathBuf>) -> Self {
+        let faults = persisted.as_deref().map(Faults::kept_in).unwrap_or_default();
+        let (storage, images) = (
+            FakeStorage::new(faults.clone(), persisted.as_deref()),
+            FakeImages::new(faults.clone(), persisted.as_deref()),
+        );
         let (storage, images) = (Arc::new(storage), Arc::new(images));
-        let volumes = FakeVolumes::new(faults.clone(), Arc::clone(&storage), Arc::clone(&images), kept.as_deref());
+        let volumes = FakeVolumes::new(faults.clone(), Arc::clone(&storage), Arc::clone(&images), persisted.as_deref());
         Self {
             storage,
             volumes: Arc::new(volumes),
             images,
-            containers: Arc::new(FakeContainers::new(faults.clone(), kept.as_deref())),
-            network: Arc::new(FakeNetwork::new(faults.clone(), kept.as_deref())),
+            containers: Arc::new(FakeContainers::new(faults.clone(), persisted.as_deref())),
+            network: Arc::new(FakeNetwork::new(faults.clone(), persisted.as_deref())),
             clock: Arc::new(FakeClock::default()),
             faults,
             image_locks: Arc::default(),
-            dirs: Dirs::below(kept.unwrap_or_else(|| PathBuf::from("/nowhere"))),
+            dirs: Dirs::below(persisted.unwrap_or_else(|| PathBuf::from("/nowhere"))),
         }
     }
 

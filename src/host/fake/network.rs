@@ -9,8 +9,9 @@ use tokio::sync::Notify;
 
 use super::Faults;
 use crate::host::{
-    BridgeAsk, BridgeFacts, BridgeMedium, BridgeSeen, BridgeStep, Counters, Disturbance, Family, HostError, HostFuture,
-    HostNetwork, Lease, Link, LinkAddress, Mac, Reach, Reservation, Rules, Service, ServiceState, Unfit,
+    BridgeFacts, BridgeMedium, BridgeStep, Counters, DesiredBridge, Disturbance, Family, HostError, HostFuture,
+    HostNetwork, Lease, Link, LinkAddress, Mac, ObservedBridge, Reach, RejectedSetting, Reservation, Rules, Service,
+    ServiceState,
 };
 use crate::model::Revision;
 
@@ -60,9 +61,9 @@ impl Default for Machine {
 }
 
 impl FakeNetwork {
-    /// A machine without networks, or with those of a file below `kept`.
-    pub fn new(faults: Faults, kept: Option<&Path>) -> Self {
-        let file = kept.map(|dir| dir.join("fake-network.json"));
+    /// A machine without networks, or with those of a file below `persisted`.
+    pub fn new(faults: Faults, persisted: Option<&Path>) -> Self {
+        let file = persisted.map(|dir| dir.join("fake-network.json"));
         let text = file.as_deref().and_then(|file| std::fs::read_to_string(file).ok());
         let machine = text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
         Self { faults, file, machine: Mutex::new(machine), disturbance: Notify::new() }
@@ -117,37 +118,42 @@ impl FakeNetwork {
         self.machine.lock()
     }
 
-    fn look_now(&self, ask: &BridgeAsk) -> Result<Option<BridgeSeen>, HostError> {
-        self.faults.check("network.look", &ask.name)?;
+    fn look_now(&self, desired: &DesiredBridge) -> Result<Option<ObservedBridge>, HostError> {
+        self.faults.check("network.look", &desired.name)?;
         let machine = self.machine();
         let none = FakeBridge::default();
-        let bridge = machine.bridges.get(&ask.name).unwrap_or(&none);
-        let seen = BridgeSeen {
-            medium: medium(ask, bridge, machine.links.get(&ask.name)),
-            rules: compare(bridge.rules.as_ref(), ask.rules.as_ref()),
-            service: compare(bridge.service.as_ref(), ask.service.as_ref()),
-            not_forwarded: ask.forward.iter().copied().filter(|family| !machine.forwarded.contains(family)).collect(),
+        let bridge = machine.bridges.get(&desired.name).unwrap_or(&none);
+        let observed = ObservedBridge {
+            medium: medium(desired, bridge, machine.links.get(&desired.name)),
+            rules: compare(bridge.rules.as_ref(), desired.rules.as_ref()),
+            service: compare(bridge.service.as_ref(), desired.service.as_ref()),
+            not_forwarded: desired
+                .forward
+                .iter()
+                .copied()
+                .filter(|family| !machine.forwarded.contains(family))
+                .collect(),
             files: bridge.files,
         };
         let is_empty =
-            matches!(seen.medium, BridgeMedium::Absent) && bridge.rules.is_none() && bridge.service.is_none();
-        Ok((!is_empty || seen.files).then_some(seen))
+            matches!(observed.medium, BridgeMedium::Absent) && bridge.rules.is_none() && bridge.service.is_none();
+        Ok((!is_empty || observed.files).then_some(observed))
     }
 
-    fn act_now(&self, ask: &BridgeAsk, step: &BridgeStep) -> Result<(), HostError> {
-        self.faults.check(&format!("network.{}", operation(step)), &ask.name)?;
+    fn act_now(&self, desired: &DesiredBridge, step: &BridgeStep) -> Result<(), HostError> {
+        self.faults.check(&format!("network.{}", operation(step)), &desired.name)?;
         let mut machine = self.machine();
         if let BridgeStep::Attach(port) = step {
-            attachable(&machine, ask, port)?;
+            attachable(&machine, desired, port)?;
         }
         if let BridgeStep::Forward(family) = step {
             machine.forwarded.insert(*family);
         }
-        let bridge = machine.bridges.entry(ask.name.clone()).or_default();
-        change(bridge, ask, step);
+        let bridge = machine.bridges.entry(desired.name.clone()).or_default();
+        change(bridge, desired, step);
         if *step == BridgeStep::Forget {
-            machine.bridges.remove(&ask.name);
-            machine.reserved.values_mut().for_each(|all| all.retain(|it| it.bridge != ask.name));
+            machine.bridges.remove(&desired.name);
+            machine.reserved.values_mut().for_each(|all| all.retain(|it| it.bridge != desired.name));
         }
         self.keep(&machine)
     }
@@ -177,11 +183,11 @@ impl Machine {
     }
 }
 
-fn medium(ask: &BridgeAsk, bridge: &FakeBridge, foreign: Option<&Link>) -> BridgeMedium {
+fn medium(desired: &DesiredBridge, bridge: &FakeBridge, foreign: Option<&Link>) -> BridgeMedium {
     match (&bridge.interface, foreign) {
         (_, Some(link)) => BridgeMedium::Foreign { what: format!("an interface of kind {}", link.kind) },
-        (Some((uid, facts)), None) if *uid == ask.uid => BridgeMedium::Ours(facts.clone()),
-        (Some(_), None) => BridgeMedium::Foreign { what: format!("a bridge of an earlier network `{}`", ask.name) },
+        (Some((uid, facts)), None) if *uid == desired.uid => BridgeMedium::Ours(facts.clone()),
+        (Some(_), None) => BridgeMedium::Foreign { what: format!("a bridge of an earlier network `{}`", desired.name) },
         (None, None) => BridgeMedium::Absent,
     }
 }
@@ -189,13 +195,13 @@ fn medium(ask: &BridgeAsk, bridge: &FakeBridge, foreign: Option<&Link>) -> Bridg
 fn compare<T: PartialEq>(have: Option<&T>, want: Option<&T>) -> ServiceState {
     match have {
         None => ServiceState::Absent,
-        Some(_) if have == want => ServiceState::AsAsked,
+        Some(_) if have == want => ServiceState::AsDesired,
         Some(_) => ServiceState::Otherwise,
     }
 }
 
-fn attachable(machine: &Machine, ask: &BridgeAsk, port: &str) -> Result<(), HostError> {
-    let doing = format!("attach the interface `{port}` to the bridge `{}`", ask.name);
+fn attachable(machine: &Machine, desired: &DesiredBridge, port: &str) -> Result<(), HostError> {
+    let doing = format!("attach the interface `{port}` to the bridge `{}`", desired.name);
     match machine.links.get(port) {
         None => Err(HostError::lasting(doing, "InterfaceMissing", format!("there is no interface `{port}`"))),
         Some(link) if link.addresses.iter().any(|address| address.scope == Reach::Global) => {
@@ -205,16 +211,16 @@ fn attachable(machine: &Machine, ask: &BridgeAsk, port: &str) -> Result<(), Host
     }
 }
 
-fn change(bridge: &mut FakeBridge, ask: &BridgeAsk, step: &BridgeStep) {
+fn change(bridge: &mut FakeBridge, desired: &DesiredBridge, step: &BridgeStep) {
     bridge.files = true;
     if let BridgeStep::Make = step {
-        let facts = BridgeFacts { mtu: ask.mtu, hwaddr: ask.hwaddr, ipv6: true, ..BridgeFacts::default() };
-        bridge.interface.get_or_insert((ask.uid, facts));
+        let facts = BridgeFacts { mtu: desired.mtu, hwaddr: desired.hwaddr, ipv6: true, ..BridgeFacts::default() };
+        bridge.interface.get_or_insert((desired.uid, facts));
     }
     match step {
-        BridgeStep::LoadRules => bridge.rules.clone_from(&ask.rules),
+        BridgeStep::LoadRules => bridge.rules.clone_from(&desired.rules),
         BridgeStep::DropRules => bridge.rules = None,
-        BridgeStep::StartService => bridge.service.clone_from(&ask.service),
+        BridgeStep::StartService => bridge.service.clone_from(&desired.service),
         BridgeStep::StopService => bridge.service = None,
         BridgeStep::Remove => bridge.interface = None,
         _ => {
@@ -295,30 +301,30 @@ fn operation(step: &BridgeStep) -> &'static str {
 }
 
 impl HostNetwork for FakeNetwork {
-    fn look<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<BridgeSeen>> {
+    fn look<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>> {
         Box::pin(async move { self.look_now(bridge) })
     }
 
-    fn act<'a>(&'a self, bridge: &'a BridgeAsk, step: &'a BridgeStep) -> HostFuture<'a, ()> {
+    fn act<'a>(&'a self, bridge: &'a DesiredBridge, step: &'a BridgeStep) -> HostFuture<'a, ()> {
         Box::pin(async move {
             self.faults.pause(&format!("network.{}", operation(step)), &bridge.name).await;
             self.act_now(bridge, step)
         })
     }
 
-    fn judge<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<Unfit>> {
+    fn judge<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<RejectedSetting>> {
         let why = self.faults.check("network.judge", &bridge.name).err().map(|error| error.cause);
-        let unfit = why.map(|why| Unfit {
+        let rejected = why.map(|why| RejectedSetting {
             doing: format!("start the DHCP and DNS server of the bridge `{}`", bridge.name),
             setting: "raw.dnsmasq".to_owned(),
             program: Some("dnsmasq".to_owned()),
             why,
             hint: None,
         });
-        Box::pin(std::future::ready(Ok(unfit)))
+        Box::pin(std::future::ready(Ok(rejected)))
     }
 
-    fn attachable<'a>(&'a self, bridge: &'a BridgeAsk, port: &'a str) -> HostFuture<'a, ()> {
+    fn attachable<'a>(&'a self, bridge: &'a DesiredBridge, port: &'a str) -> HostFuture<'a, ()> {
         Box::pin(async move { attachable(&self.machine(), bridge, port) })
     }
 
@@ -344,7 +350,7 @@ impl HostNetwork for FakeNetwork {
             Ok(match held == wanted {
                 false => ServiceState::Otherwise,
                 true if held.is_empty() => ServiceState::Absent,
-                true => ServiceState::AsAsked,
+                true => ServiceState::AsDesired,
             })
         })
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio::io::{AsyncWriteExt, DuplexStream, duplex};
 use tokio::sync::watch;
 
-use crate::host::{ByteStream, ExecAsk, Execution, ExecutionControl, HostError, HostFuture, TerminalSize};
+use crate::host::{ByteStream, ExecRequest, Execution, ExecutionControl, HostError, HostFuture, TerminalSize};
 
 /// What a program finds around it.
 pub struct ProgramContext {
@@ -21,14 +21,14 @@ const BUFFER: usize = 1 << 16;
 
 /// Runs one of `true`, `false`, `echo`, `env`, `hostname`, `pwd`, `id`, `cat` and `sleep`, which waits for a signal. There are no
 /// others.
-pub fn run(ask: &ExecAsk, around: ProgramContext) -> Execution {
+pub fn run(desired: &ExecRequest, around: ProgramContext) -> Execution {
     let (input, stdin) = duplex(BUFFER);
     let (stdout, output) = duplex(BUFFER);
     let (stderr, errors) = duplex(BUFFER);
     let (sender, ended) = watch::channel(None);
-    let has_terminal = ask.terminal.is_some();
-    let control = Arc::new(Control { ended: sender.clone(), seen: ended });
-    let program = Program { ask: ask.clone(), around, stdin, stdout, stderr };
+    let has_terminal = desired.terminal.is_some();
+    let control = Arc::new(Control { ended: sender.clone(), observed: ended });
+    let program = Program { desired: desired.clone(), around, stdin, stdout, stderr };
     tokio::spawn(async move {
         let mut signalled = sender.subscribe();
         let code = tokio::select! {
@@ -42,7 +42,7 @@ pub fn run(ask: &ExecAsk, around: ProgramContext) -> Execution {
 }
 
 struct Program {
-    ask: ExecAsk,
+    desired: ExecRequest,
     around: ProgramContext,
     stdin: DuplexStream,
     stdout: DuplexStream,
@@ -51,15 +51,15 @@ struct Program {
 
 impl Program {
     async fn run(mut self) -> i32 {
-        let Some((name, arguments)) = self.ask.command.split_first() else { return 127 };
+        let Some((name, arguments)) = self.desired.command.split_first() else { return 127 };
         let text = match name.rsplit('/').next().unwrap_or_default() {
             "true" => String::new(),
             "false" => return 1,
             "echo" => arguments.join(" ") + "\n",
             "env" => self.around.environment.iter().map(|(name, value)| format!("{name}={value}\n")).collect(),
             "hostname" => format!("{}\n", self.around.hostname),
-            "pwd" => format!("{}\n", self.ask.directory.as_deref().unwrap_or("/root")),
-            "id" => format!("uid={} gid={}\n", self.ask.user, self.ask.group),
+            "pwd" => format!("{}\n", self.desired.directory.as_deref().unwrap_or("/root")),
+            "id" => format!("uid={} gid={}\n", self.desired.user, self.desired.group),
             "sleep" => return std::future::pending().await,
             "cat" => {
                 let copied = tokio::io::copy(&mut self.stdin, &mut self.stdout).await;
@@ -76,14 +76,14 @@ impl Program {
 
 struct Control {
     ended: watch::Sender<Option<i32>>,
-    seen: watch::Receiver<Option<i32>>,
+    observed: watch::Receiver<Option<i32>>,
 }
 
 impl ExecutionControl for Control {
     fn ended(&self) -> HostFuture<'_, i32> {
-        let mut seen = self.seen.clone();
+        let mut observed = self.observed.clone();
         Box::pin(async move {
-            let code = seen.wait_for(Option::is_some).await.map(|code| code.unwrap_or_default());
+            let code = observed.wait_for(Option::is_some).await.map(|code| code.unwrap_or_default());
             code.map_err(|cause| HostError::passing("run a program", "Unknown", cause))
         })
     }

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::kept::Kept;
 use super::metadata::FakeMetadata;
+use super::persisted::Persisted;
 use super::{FakeImages, FakeStorage, Faults, archives};
 use crate::host::transfer::{VolumeExport, VolumeImport, bad_archive};
 use crate::host::{
-    ByteStream, HostError, HostFuture, Images, StepContext, VolumeAbilities, VolumeAsk, VolumeId, VolumeKind,
-    VolumeMedium, VolumeSeen, VolumeSource, VolumeStep, Volumes, no_quota, no_volumes,
+    ByteStream, DesiredVolume, HostError, HostFuture, Images, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
+    VolumeKind, VolumeMedium, VolumeSource, VolumeStep, Volumes, no_quota, no_volumes,
 };
 use crate::model::Revision;
 
@@ -21,7 +21,7 @@ pub struct FakeVolumes {
     faults: Faults,
     storage: Arc<FakeStorage>,
     images: Arc<FakeImages>,
-    volumes: Kept<Table>,
+    volumes: Persisted<Table>,
     pub(super) metadata: Arc<FakeMetadata>,
 }
 
@@ -38,15 +38,15 @@ struct FakeVolume {
 }
 
 impl FakeVolumes {
-    /// No volumes, or those that are kept below `kept`, in the pools of `storage`.
-    pub fn new(faults: Faults, storage: Arc<FakeStorage>, images: Arc<FakeImages>, kept: Option<&Path>) -> Self {
-        let metadata = Arc::new(FakeMetadata::new(kept));
-        Self { faults, storage, images, metadata, volumes: Kept::new(kept, "fake-volumes.json") }
+    /// No volumes, or those that are kept below `persisted`, in the pools of `storage`.
+    pub fn new(faults: Faults, storage: Arc<FakeStorage>, images: Arc<FakeImages>, persisted: Option<&Path>) -> Self {
+        let metadata = Arc::new(FakeMetadata::new(persisted));
+        Self { faults, storage, images, metadata, volumes: Persisted::new(persisted, "fake-volumes.json") }
     }
 
     /// Whether a volume is on the disks, also while its pool is not mounted.
-    pub fn has(&self, ask: &VolumeAsk) -> bool {
-        self.volumes.get().get(&ask.id.to_string()).is_some_and(|volume| volume.uid == ask.uid)
+    pub fn has(&self, desired: &DesiredVolume) -> bool {
+        self.volumes.get().get(&desired.id.to_string()).is_some_and(|volume| volume.uid == desired.uid)
     }
 
     fn abilities_now(&self, pool: &str) -> Result<VolumeAbilities, HostError> {
@@ -59,12 +59,12 @@ impl FakeVolumes {
         }
     }
 
-    fn look_now(&self, ask: &VolumeAsk) -> Result<Option<VolumeSeen>, HostError> {
-        self.faults.check("volumes.look", &ask.id.name)?;
-        self.abilities_now(&ask.id.pool)?;
-        Ok(self.volumes.get().get(&ask.id.to_string()).map(|volume| {
-            let medium = if volume.uid == ask.uid { VolumeMedium::Ours } else { foreign(&ask.id) };
-            VolumeSeen {
+    fn look_now(&self, desired: &DesiredVolume) -> Result<Option<ObservedVolume>, HostError> {
+        self.faults.check("volumes.look", &desired.id.name)?;
+        self.abilities_now(&desired.id.pool)?;
+        Ok(self.volumes.get().get(&desired.id.to_string()).map(|volume| {
+            let medium = if volume.uid == desired.uid { VolumeMedium::Ours } else { foreign(&desired.id) };
+            ObservedVolume {
                 is_made: true,
                 medium,
                 size: volume.size,
@@ -74,44 +74,51 @@ impl FakeVolumes {
         }))
     }
 
-    fn import_now(&self, ask: &VolumeAsk, import: VolumeImport) -> Result<(), HostError> {
-        let doing = format!("receive the volume `{}`", ask.id);
-        if let Some(there) = self.look_now(ask)? {
+    fn import_now(&self, desired: &DesiredVolume, import: VolumeImport) -> Result<(), HostError> {
+        let doing = format!("receive the volume `{}`", desired.id);
+        if let Some(there) = self.look_now(desired)? {
             return there.medium.refuse(doing);
         }
-        if let Some(size) = ask.size
-            && !self.abilities_now(&ask.id.pool)?.has_quotas
+        if let Some(size) = desired.size
+            && !self.abilities_now(&desired.id.pool)?.has_quotas
         {
             return Err(no_quota(doing, "dir", size));
         }
         let snapshots = import.sections.into_iter().filter_map(|section| section.snapshot).collect();
-        let volume =
-            FakeVolume { id: ask.id.clone(), uid: ask.uid, size: ask.size, snapshots, fulfilled: import.fulfilled };
-        self.volumes.change(|volumes| Ok(volumes.insert(ask.id.to_string(), volume)))?;
-        self.storage.hold(&ask.id, true)
+        let volume = FakeVolume {
+            id: desired.id.clone(),
+            uid: desired.uid,
+            size: desired.size,
+            snapshots,
+            fulfilled: import.fulfilled,
+        };
+        self.volumes.change(|volumes| Ok(volumes.insert(desired.id.to_string(), volume)))?;
+        self.storage.hold(&desired.id, true)
     }
 
-    fn act_now(&self, ask: &VolumeAsk, step: &VolumeStep) -> Result<(), HostError> {
-        let doing = format!("{step} (volume `{}`)", ask.id);
+    fn act_now(&self, desired: &DesiredVolume, step: &VolumeStep) -> Result<(), HostError> {
+        let doing = format!("{step} (volume `{}`)", desired.id);
         if matches!(step, VolumeStep::Make(_) | VolumeStep::Resize)
-            && !self.abilities_now(&ask.id.pool)?.has_quotas
-            && let Some(size) = ask.size
+            && !self.abilities_now(&desired.id.pool)?.has_quotas
+            && let Some(size) = desired.size
         {
             return Err(no_quota(doing, "dir", size));
         }
         self.volumes.change(|volumes| {
-            if let Some(there) = volumes.get(&ask.id.to_string()).filter(|volume| volume.uid != ask.uid) {
+            if let Some(there) = volumes.get(&desired.id.to_string()).filter(|volume| volume.uid != desired.uid) {
                 foreign(&there.id).refuse(&doing)?;
             }
-            change(volumes, ask, step, &doing)
+            change(volumes, desired, step, &doing)
         })?;
-        self.metadata.follow(&ask.id, step, &self.images)?;
-        if ask.id.kind != VolumeKind::Image {
-            let is_there = self.volumes.get().contains_key(&ask.id.to_string());
-            self.storage.hold(&ask.id, is_there)?;
+        self.metadata.follow(&desired.id, step, &self.images)?;
+        if desired.id.kind != VolumeKind::Image {
+            let is_there = self.volumes.get().contains_key(&desired.id.to_string());
+            self.storage.hold(&desired.id, is_there)?;
         }
         match step {
-            VolumeStep::Rename { from } => self.storage.hold(&VolumeId { name: from.clone(), ..ask.id.clone() }, false),
+            VolumeStep::Rename { from } => {
+                self.storage.hold(&VolumeId { name: from.clone(), ..desired.id.clone() }, false)
+            }
             _ => Ok(()),
         }
     }
@@ -122,20 +129,22 @@ fn foreign(id: &VolumeId) -> VolumeMedium {
     VolumeMedium::Foreign { what, hint: "remove it once nobody needs what is in it".to_owned() }
 }
 
-fn change(volumes: &mut Table, ask: &VolumeAsk, step: &VolumeStep, doing: &str) -> Result<(), HostError> {
-    let place = ask.id.to_string();
+fn change(volumes: &mut Table, desired: &DesiredVolume, step: &VolumeStep, doing: &str) -> Result<(), HostError> {
+    let place = desired.id.to_string();
     let missing = |what: &str| HostError::lasting(doing, "VolumeMissing", format!("there is no {what}"));
     match step {
         VolumeStep::Make(_) if volumes.contains_key(&place) => {}
         VolumeStep::Make(source) => {
             let (snapshots, fulfilled) = brought_along(volumes, source).map_err(|what| missing(&what))?;
-            let (id, uid, size) = (ask.id.clone(), ask.uid, ask.size);
+            let (id, uid, size) = (desired.id.clone(), desired.uid, desired.size);
             volumes.insert(place, FakeVolume { id, uid, size, snapshots, fulfilled });
         }
         VolumeStep::Rename { from } => {
-            let earlier = VolumeId { name: from.clone(), ..ask.id.clone() }.to_string();
+            let earlier = VolumeId { name: from.clone(), ..desired.id.clone() }.to_string();
             match volumes.remove(&earlier) {
-                Some(volume) => drop(volumes.insert(place, FakeVolume { id: ask.id.clone(), uid: ask.uid, ..volume })),
+                Some(volume) => {
+                    drop(volumes.insert(place, FakeVolume { id: desired.id.clone(), uid: desired.uid, ..volume }))
+                }
                 None if volumes.contains_key(&place) => {}
                 None => return Err(missing(&format!("volume `{earlier}`"))),
             }
@@ -143,16 +152,16 @@ fn change(volumes: &mut Table, ask: &VolumeAsk, step: &VolumeStep, doing: &str) 
         VolumeStep::Remove => drop(volumes.remove(&place)),
         step => {
             let volume = volumes.get_mut(&place).ok_or_else(|| missing(&format!("volume `{place}`")))?;
-            change_one(volume, ask, step).map_err(|name| missing(&format!("snapshot `{name}`")))?;
+            change_one(volume, desired, step).map_err(|name| missing(&format!("snapshot `{name}`")))?;
         }
     }
     Ok(())
 }
 
 /// Fails with the name of a snapshot that is missing.
-fn change_one(volume: &mut FakeVolume, ask: &VolumeAsk, step: &VolumeStep) -> Result<(), String> {
+fn change_one(volume: &mut FakeVolume, desired: &DesiredVolume, step: &VolumeStep) -> Result<(), String> {
     match step {
-        VolumeStep::Resize => volume.size = ask.size,
+        VolumeStep::Resize => volume.size = desired.size,
         VolumeStep::Snapshot { name, request } => {
             volume.snapshots.insert(name.clone());
             volume.fulfilled = *request;
@@ -216,11 +225,16 @@ impl Volumes for FakeVolumes {
         })
     }
 
-    fn look<'a>(&'a self, volume: &'a VolumeAsk) -> HostFuture<'a, Option<VolumeSeen>> {
+    fn look<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
         Box::pin(async move { self.look_now(volume) })
     }
 
-    fn act<'a>(&'a self, volume: &'a VolumeAsk, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()> {
+    fn act<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        step: &'a VolumeStep,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
         Box::pin(async move {
             context.tell("imagining", 0, None);
             self.faults.meet(&format!("volumes.{}", operation(step)), &volume.id.name).await?;
@@ -231,21 +245,23 @@ impl Volumes for FakeVolumes {
         })
     }
 
-    fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream> {
+    fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream> {
         Box::pin(async move {
             self.faults.meet("volumes.export", &volume.id.name).await?;
             let doing = format!("pack the volume `{}`", volume.id);
             let mut snapshots = export.sections.iter().filter_map(|section| section.snapshot.as_ref());
-            let seen = self.look_now(volume)?.filter(|seen| snapshots.all(|name| seen.snapshots.contains(name)));
-            let seen = seen.ok_or_else(|| HostError::lasting(&doing, "VolumeMissing", "not all of it is there"))?;
-            seen.medium.refuse(&doing)?;
+            let observed =
+                self.look_now(volume)?.filter(|observed| snapshots.all(|name| observed.snapshots.contains(name)));
+            let observed =
+                observed.ok_or_else(|| HostError::lasting(&doing, "VolumeMissing", "not all of it is there"))?;
+            observed.medium.refuse(&doing)?;
             archives::write(&export, volume.id.kind).map_err(|cause| HostError::passing(doing, "IoFailed", cause))
         })
     }
 
     fn import<'a>(
         &'a self,
-        volume: &'a VolumeAsk,
+        volume: &'a DesiredVolume,
         import: VolumeImport,
         archive: ByteStream,
         context: &'a StepContext,

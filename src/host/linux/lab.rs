@@ -12,8 +12,8 @@ use tokio::sync::OnceCell;
 
 use super::{RunFuture, Runner, ToolCommand, Tools, host_with};
 use crate::host::{
-    ContainerAsk, ContainerStep, ExecAsk, ExpectedImage, Fingerprint, Host, HostError, IdRange, ImagePart, Limits,
-    PoolAsk, PoolStep, StepContext, VolumeAsk, VolumeId, VolumeKind, VolumeSource, VolumeStep, skip,
+    ContainerStep, DesiredContainer, DesiredPool, DesiredVolume, ExecRequest, ExpectedImage, Fingerprint, Host,
+    HostError, IdRange, ImagePart, Limits, PoolStep, StepContext, VolumeId, VolumeKind, VolumeSource, VolumeStep, skip,
 };
 use crate::model::{Config, Revision};
 
@@ -84,9 +84,9 @@ impl Lab {
     }
 
     /// Makes a storage pool.
-    pub async fn pool(&self, name: &str, driver: &str) -> PoolAsk {
+    pub async fn pool(&self, name: &str, driver: &str) -> DesiredPool {
         let config = if driver == "btrfs" { Config::from([("size", "128MiB")]) } else { Config::default() };
-        let pool = PoolAsk { name: name.to_owned(), uid: Revision(1), driver: driver.to_owned(), config };
+        let pool = DesiredPool { name: name.to_owned(), uid: Revision(1), driver: driver.to_owned(), config };
         for step in [PoolStep::Make, PoolStep::Furnish] {
             self.host.storage.act(&pool, &step).await.expect("a pool");
         }
@@ -105,28 +105,28 @@ impl Lab {
     }
 
     /// Makes a container of busybox in the pool `data`, and starts it.
-    pub async fn launch(&self, name: &str) -> ContainerAsk {
+    pub async fn launch(&self, name: &str) -> DesiredContainer {
         if self.host.storage.look(&pool("data", "dir")).await.expect("looked").is_none() {
             self.pool("data", "dir").await;
         }
-        let ask = ask(name);
-        self.make(&ask).await;
-        self.act(&ask, ContainerStep::Start).await;
-        ask
+        let desired = desired(name);
+        self.make(&desired).await;
+        self.act(&desired, ContainerStep::Start).await;
+        desired
     }
 
     /// Makes the root of a container, and configures it.
-    pub async fn make(&self, ask: &ContainerAsk) {
+    pub async fn make(&self, desired: &DesiredContainer) {
         let make = VolumeStep::Make(VolumeSource::Image(self.image().await));
-        self.host.volumes.act(&root(ask), &make, &StepContext::detached()).await.expect("a root");
-        self.act(ask, ContainerStep::Configure).await;
+        self.host.volumes.act(&root(desired), &make, &StepContext::detached()).await.expect("a root");
+        self.act(desired, ContainerStep::Configure).await;
     }
 
     /// Does a step that must succeed.
-    pub async fn act(&self, ask: &ContainerAsk, step: ContainerStep) {
-        let done = self.host.containers.act(ask, &step).await;
+    pub async fn act(&self, desired: &DesiredContainer, step: ContainerStep) {
+        let done = self.host.containers.act(desired, &step).await;
         if done.is_err() {
-            let log = std::fs::read_to_string(self.state().join("containers").join(&ask.name).join("lxc.log"));
+            let log = std::fs::read_to_string(self.state().join("containers").join(&desired.name).join("lxc.log"));
             println!("{}", log.unwrap_or_default());
         }
         done.unwrap_or_else(|error| panic!("{error}"));
@@ -135,12 +135,12 @@ impl Lab {
     /// Runs a script in a container: what it has written, and its exit code.
     pub async fn sh(&self, name: &str, script: &str) -> (String, i32) {
         let command = ["/bin/sh", "-c", script].map(str::to_owned).to_vec();
-        self.exec(name, ExecAsk { command, ..ExecAsk::default() }).await
+        self.exec(name, ExecRequest { command, ..ExecRequest::default() }).await
     }
 
     /// Runs a program in a container: what it has written, and its exit code.
-    pub async fn exec(&self, name: &str, ask: ExecAsk) -> (String, i32) {
-        let mut run = self.host.containers.exec(name, &ask).await.expect("it runs");
+    pub async fn exec(&self, name: &str, desired: ExecRequest) -> (String, i32) {
+        let mut run = self.host.containers.exec(name, &desired).await.expect("it runs");
         let (mut text, mut errors) = (Vec::new(), Vec::new());
         let (output, complaints) = (run.output.read_to_end(&mut text), async {
             if let Some(stream) = &mut run.errors {
@@ -202,15 +202,15 @@ impl Drop for Namespace {
     }
 }
 
-fn pool(name: &str, driver: &str) -> PoolAsk {
-    PoolAsk { name: name.to_owned(), uid: Revision(1), driver: driver.to_owned(), config: Config::default() }
+fn pool(name: &str, driver: &str) -> DesiredPool {
+    DesiredPool { name: name.to_owned(), uid: Revision(1), driver: driver.to_owned(), config: Config::default() }
 }
 
 /// A container as most tests want it. Each has numbers of its own for its users, also beside other tests.
-pub fn ask(name: &str) -> ContainerAsk {
+pub fn desired(name: &str) -> DesiredContainer {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let first = 1_000_000 + IdRange::COUNT * COUNT.fetch_add(1, Ordering::Relaxed);
-    ContainerAsk {
+    DesiredContainer {
         name: name.to_owned(),
         uid: Revision(7),
         hostname: format!("host-{name}"),
@@ -225,8 +225,8 @@ pub fn ask(name: &str) -> ContainerAsk {
 }
 
 /// The volume of a container's root.
-pub fn root(ask: &ContainerAsk) -> VolumeAsk {
-    VolumeAsk { id: ask.root.clone(), uid: ask.uid, size: None }
+pub fn root(desired: &DesiredContainer) -> DesiredVolume {
+    DesiredVolume { id: desired.root.clone(), uid: desired.uid, size: None }
 }
 
 /// An image of busybox, as LXD's unified tarballs are.

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::{BackupFiles, RemoteVolume, Transfer, VolumeExport, VolumeImport, VolumePart};
 use crate::host::archive::Section;
-use crate::host::{ByteStream, Host, HostError, StepContext, VolumeAsk};
+use crate::host::{ByteStream, DesiredVolume, Host, HostError, StepContext};
 use crate::model::{Key, Revision};
 
 const VOLUME: &str = "volume";
@@ -27,14 +27,14 @@ struct Head {
 ///
 /// # Errors
 /// When it is not here, and when a container runs with it.
-pub async fn send_volume(host: &Host, volume: &VolumeAsk, part: VolumePart) -> Result<ByteStream, HostError> {
+pub async fn send_volume(host: &Host, volume: &DesiredVolume, part: VolumePart) -> Result<ByteStream, HostError> {
     let doing = format!("send the volume `{}`", volume.id);
-    let Some(seen) = host.volumes.look(volume).await?.filter(|seen| seen.is_made) else {
+    let Some(observed) = host.volumes.look(volume).await?.filter(|observed| observed.is_made) else {
         return Err(HostError::lasting(doing, "VolumeMissing", "it is not on this member"));
     };
-    let snapshots = seen.snapshots.iter().filter(|_| part == VolumePart::WithSnapshots);
+    let snapshots = observed.snapshots.iter().filter(|_| part == VolumePart::WithSnapshots);
     let snapshots = snapshots.map(|name| Section::snapshot(format!("snapshots/{name}"), name));
-    let head = Head { sections: snapshots.chain([Section::volume(VOLUME)]).collect(), fulfilled: seen.fulfilled };
+    let head = Head { sections: snapshots.chain([Section::volume(VOLUME)]).collect(), fulfilled: observed.fulfilled };
     let (sections, must_be_unused) = match part {
         VolumePart::Snapshot(request) => (vec![Section::snapshot(VOLUME, request.to_string())], false),
         VolumePart::Alone | VolumePart::WithSnapshots => (head.sections.clone(), true),
@@ -51,7 +51,7 @@ pub async fn send_volume(host: &Host, volume: &VolumeAsk, part: VolumePart) -> R
 /// When they cannot be had, or not all of them. Nothing is left of the attempt.
 pub async fn receive_volume(
     host: &Host,
-    (key, volume): (&Key, &VolumeAsk),
+    (key, volume): (&Key, &DesiredVolume),
     transfer: &Transfer,
     context: &StepContext,
 ) -> Result<(), HostError> {

@@ -82,7 +82,7 @@ pub struct VolumeExport {
 pub struct VolumeImport {
     /// What it must have: the volume once, and any snapshots.
     pub sections: Vec<Section>,
-    /// See [`VolumeSeen::fulfilled`](crate::host::VolumeSeen::fulfilled).
+    /// See [`ObservedVolume::fulfilled`](crate::host::ObservedVolume::fulfilled).
     pub fulfilled: Revision,
     /// How large it may be when it is unpacked.
     pub bytes_max: u64,

@@ -9,7 +9,7 @@ use axum::{Extension, Router};
 use crate::api::internal;
 use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::service::instances::now::{self, Detail};
+use crate::service::instances::runtime::{self, Detail};
 use crate::service::server::Server;
 
 /// The routes.
@@ -21,5 +21,5 @@ pub fn routes() -> Router<Arc<Server>> {
 async fn containers((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.member()?;
     let detail = if query.wants_objects() { Detail::State } else { Detail::Power };
-    ApiResponse::of(&now::here(&server, detail).await?)
+    ApiResponse::of(&runtime::here(&server, detail).await?)
 }

@@ -7,7 +7,7 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use tokio::time::timeout;
 
-use crate::api::{ApiError, MemberStanding, Reset};
+use crate::api::{ApiError, MembershipStatus, Reset};
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::member::id_of;
 use crate::model::{Key, LivenessReport, MemberId};
@@ -62,24 +62,24 @@ pub async fn reset(State(server): State<Arc<Server>>, Extension(caller): Extensi
     }
     // Every member holds at least its configuration, and a forced removal has nothing taken down.
     let why = if held.is_empty() { LeaveReason::RemovedWhileOffline } else { LeaveReason::Removed };
-    let troubles = take_down(&server, held).await;
+    let faults = take_down(&server, held).await;
     if let Err(error) = server.lifecycle.leave(why, &caller.audit()).await {
         tracing::error!(error = %error.message, "cannot run without a cluster after the removal; restart the daemon");
         return Err(error);
     }
-    if troubles.is_empty() { ApiResponse::done() } else { Err(ApiError::failed(troubles.join("; "))) }
+    if faults.is_empty() { ApiResponse::done() } else { Err(ApiError::failed(faults.join("; "))) }
 }
 
-/// `GET /internal/cluster/standing/ID`: whether the caller is a member of the cluster. The route is public because
+/// `GET /internal/cluster/membership/ID`: whether the caller is a member of the cluster. The route is public because
 /// removed members are not trusted; callers learn nothing about other members.
-pub async fn standing(
+pub async fn membership(
     State(server): State<Arc<Server>>,
     Extension(caller): Extension<Caller>,
     Path(id): Path<u64>,
 ) -> ApiResult {
     let node = server.replica.node();
     // The read must be linearizable: this member may have missed a join, and would make a member leave.
-    let is_current = timeout(CURRENT_LIMIT, node.store.barrier()).await.is_ok_and(|current| current.is_ok());
+    let is_current = timeout(CURRENT_LIMIT, node.store.read_index()).await.is_ok_and(|current| current.is_ok());
     // The caller may have joined since the request was authenticated.
     let caller = match caller {
         Caller::Stranger { certificate: Some(used) } => server.trust.caller(&used, &node.store, server.replica.now()),
@@ -91,5 +91,5 @@ pub async fn standing(
     // A member that is still joining does not have the cluster's records yet.
     let is_certain = is_current && server.replica.is_clustered()?;
     let is_member = caller.member().is_ok() && (is_known || is_recorded);
-    ApiResponse::of(&MemberStanding { is_certain, is_member })
+    ApiResponse::of(&MembershipStatus { is_certain, is_member })
 }

@@ -8,7 +8,7 @@ use axum::response::{IntoResponse as _, Response};
 use serde_json::{Value, json};
 
 use crate::api::ApiError;
-use crate::host::{Link, PoolAsk};
+use crate::host::{DesiredPool, Link};
 use crate::http::server::forwarding;
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
@@ -36,13 +36,13 @@ async fn usage(server: Arc<Server>, name: String) -> ApiResult {
 pub async fn usage_of(server: &Server, pool: &Object) -> Result<Value, ApiError> {
     let me = server.replica.node().name.clone();
     let own = pool.placements.get(&me).map(|placement| placement.config.clone()).unwrap_or_default();
-    let ask = PoolAsk {
+    let desired = DesiredPool {
         name: pool.key.name.clone(),
         uid: pool.uid,
         driver: pool.spec.text("driver").to_owned(),
         config: pool.spec.config().overlaid(&own),
     };
-    let usage = server.host.storage.usage(&ask).await.map_err(failed)?;
+    let usage = server.host.storage.usage(&desired).await.map_err(failed)?;
     Ok(json!({
         "space": {"used": usage.used, "total": usage.total},
         "inodes": {"used": usage.inodes_used, "total": usage.inodes_total},

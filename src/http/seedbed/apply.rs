@@ -52,7 +52,7 @@ async fn objects_reply(server: &Server, query: &RequestQuery, keys: &BTreeSet<Ke
     if let Some(after) = after {
         wait_for_news(server, query, after).await;
     }
-    blocking::apart(|| {
+    blocking::block_in_place(|| {
         let store = server.replica.store();
         let news = after.map(|after| store.changes_since(after)).transpose().map_err(store_failed)?.flatten();
         let reply = match news {
@@ -114,8 +114,8 @@ fn completed(server: &Server, reply: ObjectsReply) -> Result<ObjectsReply, ApiEr
     let is_member = |name: &MemberName| members.iter().any(|member| member.key.name == name.as_str());
     let mut liveness = server.replica.liveness().members;
     liveness.retain(|name, _| is_member(name));
-    let mut log_troubles = server.replica.log_troubles();
-    log_troubles.retain(|name, _| is_member(name));
+    let mut log_faults = server.replica.log_faults();
+    log_faults.retain(|name, _| is_member(name));
     let mut conditions = server.replica.machine_conditions();
     conditions.retain(|name, _| is_member(name));
     let hidden = reply.objects.iter().map(|object| (object.key.to_string(), secrets(object)));
@@ -126,7 +126,7 @@ fn completed(server: &Server, reply: ObjectsReply) -> Result<ObjectsReply, ApiEr
         liveness,
         offline: server.replica.offline_members().into_iter().filter(is_member).collect(),
         outdated: server.replica.outdated(),
-        log_troubles,
+        log_faults,
         conditions,
         hidden,
         ..reply
@@ -169,7 +169,7 @@ fn secrets(object: &Object) -> Vec<String> {
 /// The object without secrets, and without hashes of passwords and tokens.
 fn without_secrets(mut object: Object) -> Object {
     let kind = object.key.kind.clone();
-    if kinds::records::is_sealed(kind.as_str()) {
+    if kinds::records::is_secret(kind.as_str()) {
         object.spec = Default::default();
     }
     // The content that members keep until their wave may hold secrets, and clients do not need it.

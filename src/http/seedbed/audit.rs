@@ -15,7 +15,7 @@ use crate::service::access::caller::Caller;
 use crate::service::audit::{check_chain, check_current, check_members, common_range, verdict};
 use crate::service::error::store_failed;
 use crate::service::server::Server;
-use crate::store::AuditAsk;
+use crate::store::AuditQuery;
 
 /// The routes of the audit log.
 pub fn routes() -> Router<Arc<Server>> {
@@ -28,15 +28,15 @@ pub fn routes() -> Router<Arc<Server>> {
 /// `GET /1.0/seedbed/audit`.
 async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
-    let ask = AuditAsk {
+    let query = AuditQuery {
         key: query.value("object").map(str::to_owned),
         since_ms: query.number("since"),
         limit: query.number("limit").unwrap_or(0),
     };
-    let entries = server.replica.store().audit(&ask).map_err(store_failed)?;
+    let entries = server.replica.store().audit(&query).map_err(store_failed)?;
     let mut records: Vec<AuditRecord> = entries.into_iter().map(AuditRecord::from).collect();
     // Records about an apply are left out: its own changes say the same.
-    records.iter_mut().for_each(|record| record.what.retain(|deed| !records::is_aside(&deed.key)));
+    records.iter_mut().for_each(|record| record.what.retain(|change| !records::is_auxiliary(&change.key)));
     ApiResponse::of(&records)
 }
 

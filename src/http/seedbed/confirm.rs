@@ -23,7 +23,7 @@ pub fn routes() -> Router<Arc<Server>> {
 /// `GET /1.0/seedbed/confirm`.
 async fn show(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
     caller.trusted()?;
-    server.replica.store().barrier().await.map_err(store_failed)?;
+    server.replica.store().read_index().await.map_err(store_failed)?;
     ApiResponse::of(&state(&server.replica)?)
 }
 

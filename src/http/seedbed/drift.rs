@@ -22,7 +22,7 @@ use crate::service::plans::resolve_drift;
 use crate::service::server::Server;
 use crate::service::sources;
 use crate::service::wire::parse;
-use crate::store::AuditAsk;
+use crate::store::AuditQuery;
 
 /// The routes for drift.
 pub fn routes() -> Router<Arc<Server>> {
@@ -44,15 +44,15 @@ async fn host_drift((State(server), Extension(caller), query): CollectionRequest
 async fn drift(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let request: DriftRequest = parse(&body)?;
-    server.replica.store().barrier().await.map_err(store_failed)?;
+    server.replica.store().read_index().await.map_err(store_failed)?;
     if let Some(name) = &request.source {
         sources::find(&server.replica.store(), name)?;
     }
     let only = request.desired.as_ref().filter(|it| it.objects.len() == 1).and_then(|it| it.objects.keys().next());
     let path = format!("{}?key={}", internal::DRIFT, paths::escape(&only.map(Key::to_string).unwrap_or_default()));
     let hosts = fanout::get(&server, &path, LIMIT, inspect_host(&server, only)).await?;
-    let state = blocking::apart(|| server.replica.store().state()).map_err(store_failed)?;
-    let history = server.replica.store().audit(&AuditAsk::default()).map_err(store_failed)?;
+    let state = blocking::block_in_place(|| server.replica.store().state()).map_err(store_failed)?;
+    let history = server.replica.store().audit(&AuditQuery::default()).map_err(store_failed)?;
     let scope = DriftScope { request: &request };
     let mut report =
         DriftReport { format_version: DRIFT_FORMAT.to_owned(), revision: state.revision, ..DriftReport::default() };

@@ -43,7 +43,7 @@ async fn list(State(server): State<Arc<Server>>, Extension(caller): Extension<Ca
             "by": plan.by,
             "created_at": rfc3339(plan.created_at),
             "expires_at": rfc3339(plan.expires_at),
-            "standing": plan.standing(now),
+            "state": plan.state(now),
             "summary": plan.plan["summary"],
         }))
     };

@@ -52,7 +52,7 @@ async fn test(
         return Ok(relayed(answer));
     }
     // The webhook may have been added through another member just now.
-    server.replica.store().barrier().await.map_err(store_failed)?;
+    server.replica.store().read_index().await.map_err(store_failed)?;
     let spec: WebhookSpec = records::typed(&find(&server.replica.store(), &name)?)?;
     let key = spec.key().ok_or_else(|| ApiError::bad_request("the webhook has no usable secret"))?;
     let to = message::receiver(&spec.url, &spec.ca)?;

@@ -41,8 +41,8 @@ pub async fn catch_up(State(server): State<Arc<Server>>, request: Request, next:
     }
     if reads && server.replica.store().leadership().borrow().leader.is_some() {
         let store = server.replica.store();
-        let barrier = tokio::time::timeout(patience(&store.freshness()), store.barrier()).await;
-        if !matches!(barrier, Ok(Ok(_))) {
+        let read_index = tokio::time::timeout(patience(&store.freshness()), store.read_index()).await;
+        if !matches!(read_index, Ok(Ok(_))) {
             tracing::debug!(path = request.uri().path(), "read without the leader");
         }
     }
@@ -54,7 +54,7 @@ async fn wait_for_missed_entries(server: &Server) -> Result<(), ApiError> {
     let store = server.replica.store();
     let mut copy = store.freshness();
     if copy.age.is_none() && copy.open_for < FIRST_CONTACT {
-        let _no_leader = tokio::time::timeout(FIRST_CONTACT - copy.open_for, store.barrier()).await;
+        let _no_leader = tokio::time::timeout(FIRST_CONTACT - copy.open_for, store.read_index()).await;
         copy = store.freshness();
     }
     if copy.lack == Some(Lack::Entries) { server.replica.require_current().await } else { Ok(()) }

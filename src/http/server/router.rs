@@ -140,7 +140,7 @@ fn internal_routes() -> Router<Arc<Server>> {
         .route(api::internal::JOIN_COMMIT, post(join::commit))
         .route(api::internal::JOIN_UNDO, post(join::undo))
         .route(api::internal::SHARED_CERTIFICATE, get(cluster_certificate::show))
-        .route(&format!("{}{{id}}", api::internal::MEMBER_STANDING), get(liveness::standing))
+        .route(&format!("{}{{id}}", api::internal::MEMBERSHIP), get(liveness::membership))
         .route(api::internal::RESET, post(liveness::reset))
         .route(api::internal::EVENTS, get(events_of_member::stream))
         .route(api::internal::REMOVAL_CHECK, post(undelete::removal_check))

@@ -53,7 +53,7 @@ impl Backend for RouterBackend {
             // Any read makes the API check the caller and the state of this member, and catch up with the leader.
             let probe = if scope.is_restricted() { "/1.0/projects" } else { paths::CLUSTER };
             self.call(Method::GET, probe.to_owned(), Value::Null).await?;
-            blocking::apart(|| readable(&self.server, scope, keys))
+            blocking::block_in_place(|| readable(&self.server, scope, keys))
         })
     }
 }

@@ -36,7 +36,7 @@ pub fn version(replica: &Replica) -> String {
     let (store, mut hasher) = (replica.store(), DefaultHasher::new());
     let revision = store.applied().borrow().0;
     let term = store.leadership().borrow().term.0;
-    (revision, term, replica.outdated().is_some(), replica.log_troubles().len()).hash(&mut hasher);
+    (revision, term, replica.outdated().is_some(), replica.log_faults().len()).hash(&mut hasher);
     replica.offline_members().hash(&mut hasher);
     for (member, seen) in replica.liveness().members {
         (member, seen.reachable).hash(&mut hasher);

@@ -1,20 +1,20 @@
-//! The actuator of instances: it finds what stands of one, and does the steps.
+//! The actuator of instances: it finds the observed state of one, and does the steps.
 
 use std::time::Duration;
 
 use super::InstanceSpec;
-use super::ask::{ask, bare, bare_other, reservations, root};
 use super::autostart::Autostart;
+use super::desired::{bare, bare_other, desired, reservations, root};
 use super::expand::expand;
 use super::names::machine_name;
 use super::origin::RootOrigin;
 use super::power::LAST_POWER;
-use super::steps::{ObservedInstance, Step, absent, present, wish};
+use super::steps::{ObservedInstance, Step, absent, desired_power, present};
 use super::{host_paths, templates, volumes, without_effect};
 use crate::host::transfer::receive_volume;
 use crate::host::{
-    ContainerAsk, ContainerMedium, ContainerSeen, ContainerStep, ExpectedImage, Fingerprint, Host, HostError,
-    ServiceState, StepContext, VolumeAsk, VolumeId, VolumeStep, fetch_image,
+    ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
+    ObservedContainer, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image,
 };
 use crate::kinds::registry::actuator::typed;
 use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
@@ -48,11 +48,11 @@ impl Actuator for InstanceActuator {
         }
         let written = container.as_ref().and_then(|container| container.root.clone());
         let volume = match (written, root(local)) {
-            (Some(id), Ok(wanted)) => VolumeAsk { id, ..wanted },
-            (Some(id), Err(_)) => VolumeAsk { id, uid: local.uid, size: None },
+            (Some(id), Ok(wanted)) => DesiredVolume { id, ..wanted },
+            (Some(id), Err(_)) => DesiredVolume { id, uid: local.uid, size: None },
             (None, Ok(wanted)) => wanted,
             (None, Err(_)) if container.is_none() && other.is_none() => return Ok(None),
-            (None, Err(_)) if container.is_none() => VolumeAsk { id: bare(local).root, uid: local.uid, size: None },
+            (None, Err(_)) if container.is_none() => DesiredVolume { id: bare(local).root, uid: local.uid, size: None },
             (None, Err(error)) => return Err(error),
         };
         let root = match host.volumes.look(&volume).await {
@@ -107,7 +107,7 @@ impl Actuator for InstanceActuator {
             Step::Root(volume, step) => host.volumes.act(volume, step, context).await,
             Step::StillRoot(volume, step) => {
                 let container = findable(local);
-                // It is not to stand still for as long as a backup takes.
+                // It must not be frozen for as long as a backup takes.
                 host.volumes.wait_until_idle(&volume.id).await?;
                 host.containers.act(&container, &ContainerStep::Freeze).await?;
                 let done = host.volumes.act(volume, step, context).await;
@@ -154,7 +154,7 @@ impl Actuator for InstanceActuator {
     }
 
     fn learned(&self, local: &Local<InstanceSpec>, have: &ObservedInstance) -> Config {
-        Config::from([(LAST_POWER, wish(local).followed(have.power()))])
+        Config::from([(LAST_POWER, desired_power(local).followed(have.power()))])
     }
 
     fn notice(&self, local: &Local<InstanceSpec>, have: &ObservedInstance) -> Option<Notice> {
@@ -194,7 +194,7 @@ pub async fn written_root(host: &Host, instance: &Object, member: &MemberName) -
 }
 
 /// The container of the instance that the root comes from. That of a copy does not matter once the copy is made.
-async fn other(host: &Host, local: &Local<InstanceSpec>) -> Result<Option<ContainerSeen>, HostError> {
+async fn other(host: &Host, local: &Local<InstanceSpec>) -> Result<Option<ObservedContainer>, HostError> {
     let Some(origin) = &local.spec.origin else { return Ok(None) };
     if local.known && matches!(origin, RootOrigin::Copy { .. }) {
         return Ok(None);
@@ -210,6 +210,6 @@ async fn reserved(host: &Host, local: &Local<InstanceSpec>) -> Result<ServiceSta
 }
 
 /// The container of an instance. One with unreadable settings can still be found and removed.
-fn findable(local: &Local<InstanceSpec>) -> ContainerAsk {
-    ask(local).unwrap_or_else(|_| bare(local))
+fn findable(local: &Local<InstanceSpec>) -> DesiredContainer {
+    desired(local).unwrap_or_else(|_| bare(local))
 }

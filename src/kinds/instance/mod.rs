@@ -24,10 +24,10 @@
 //! [`snapshots`].
 
 mod actuator;
-mod ask;
 mod autostart;
 mod check;
 mod complete;
+mod desired;
 mod evacuation;
 mod expand;
 mod host_paths;
@@ -114,7 +114,7 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub snapshots: BTreeMap<String, Snapshot>,
-    /// The latest wish to bring back one of them.
+    /// The latest request to restore one of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub restore: Option<RestoreRequest>,

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::InstanceSpec;
-use crate::host::{ContainerSeen, HostError, Power, VolumeAsk, VolumeId, VolumeSource, VolumeStep};
+use crate::host::{DesiredVolume, HostError, ObservedContainer, Power, VolumeId, VolumeSource, VolumeStep};
 use crate::model::Revision;
 
 /// Where the root of an instance comes from, when it is neither an image nor empty. It matters until the root is made.
@@ -48,15 +48,15 @@ impl RootOrigin {
         }
     }
 
-    /// How the root is made of what stands of the other instance. `doing` is what is done, for errors.
+    /// How the root is made of the observed state of the other instance. `doing` is what is done, for errors.
     ///
     /// # Errors
     /// When the other one is gone, and when its files are being written.
     pub fn root_step(
         &self,
         spec: &InstanceSpec,
-        wanted: &VolumeAsk,
-        (other, is_copy_on_write): (Option<&ContainerSeen>, bool),
+        wanted: &DesiredVolume,
+        (other, is_copy_on_write): (Option<&ObservedContainer>, bool),
         doing: String,
     ) -> Result<VolumeStep, HostError> {
         let name = &self.other().name;

@@ -33,7 +33,7 @@ pub enum PowerState {
     Running,
     /// It does not.
     Stopped,
-    /// It does, and its programs stand still.
+    /// It does, and its programs are frozen.
     Frozen,
 }
 
@@ -201,14 +201,14 @@ mod tests {
         last: None,
     };
 
-    fn words(wish: DesiredPower<'_>, power: Power, ended: Option<Ending>) -> String {
-        wish.steps(power, ended).iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+    fn words(desired_power: DesiredPower<'_>, power: Power, ended: Option<Ending>) -> String {
+        desired_power.steps(power, ended).iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
     }
 
     #[test]
     fn what_is_asked_for_is_done_once() {
         let (running, frozen) = (Some(PowerState::Running), Some(PowerState::Frozen));
-        for (wish, power, ended, expected) in [
+        for (desired_power, power, ended, expected) in [
             (DesiredPower { state: running, ..WISH }, Power::Stopped, None, "start it"),
             (DesiredPower { state: running, last: Some(OFF), ..WISH }, Power::Stopped, Some(Ending::Halt), "start it"),
             (DesiredPower { state: running, ..WISH }, Power::Frozen, None, "let it go on"),
@@ -218,7 +218,7 @@ mod tests {
             (WISH, Power::Stopped, None, ""),
             (WISH, Power::Running, None, ""),
         ] {
-            assert_eq!(words(wish, power, ended), expected, "{wish:?} {power:?} {ended:?}");
+            assert_eq!(words(desired_power, power, ended), expected, "{desired_power:?} {power:?} {ended:?}");
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::InstanceSpec;
-use crate::host::{HostError, VolumeSeen, VolumeStep};
+use crate::host::{HostError, ObservedVolume, VolumeStep};
 use crate::kinds::snapshots::{self, RestoreRequest, is_lost};
 use crate::model::{Config, Revision, Timestamp};
 
@@ -38,7 +38,7 @@ impl InstanceSpec {
         }
     }
 
-    /// The instance with the configuration of a snapshot, and with the wish for its files.
+    /// The instance with the configuration of a snapshot, and with the request to restore its files.
     #[must_use]
     pub fn restored(&self, snapshot: &Snapshot, request: Revision) -> Self {
         Self {
@@ -68,7 +68,7 @@ impl InstanceSpec {
     }
 
     /// The names of the snapshots whose files are gone from the root.
-    pub fn lost_snapshots(&self, root: &VolumeSeen) -> Vec<&str> {
+    pub fn lost_snapshots(&self, root: &ObservedVolume) -> Vec<&str> {
         let lost = self.snapshots.iter().filter(|(_, snapshot)| is_lost(snapshot.request, root));
         lost.map(|(name, _)| name.as_str()).collect()
     }
@@ -78,7 +78,7 @@ impl InstanceSpec {
 ///
 /// # Errors
 /// When the files are gone that are to come back.
-pub fn steps(spec: &InstanceSpec, root: &VolumeSeen, doing: &str) -> Result<Vec<VolumeStep>, HostError> {
+pub fn steps(spec: &InstanceSpec, root: &ObservedVolume, doing: &str) -> Result<Vec<VolumeStep>, HostError> {
     let wanted: BTreeSet<Revision> = spec.snapshots.values().map(|snapshot| snapshot.request).collect();
     let is_open_rebuild = |it: &RestoreRequest| it.snapshot == RestoreRequest::IMAGE && it.request > root.fulfilled;
     let Some(RestoreRequest { request, .. }) = spec.restore.filter(is_open_rebuild) else {
@@ -109,12 +109,12 @@ mod tests {
         InstanceSpec { snapshots, restore, ..plain.clone() }
     }
 
-    fn root(snapshots: &[&str], fulfilled: u64) -> VolumeSeen {
+    fn root(snapshots: &[&str], fulfilled: u64) -> ObservedVolume {
         let snapshots = snapshots.iter().map(|name| (*name).to_owned()).collect();
-        VolumeSeen { is_made: true, snapshots, fulfilled: Revision(fulfilled), ..VolumeSeen::default() }
+        ObservedVolume { is_made: true, snapshots, fulfilled: Revision(fulfilled), ..ObservedVolume::default() }
     }
 
-    fn shown(spec: &InstanceSpec, root: &VolumeSeen) -> String {
+    fn shown(spec: &InstanceSpec, root: &ObservedVolume) -> String {
         let steps = steps(spec, root, "test").expect("steps");
         steps.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
     }

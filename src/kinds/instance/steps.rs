@@ -1,4 +1,4 @@
-//! The steps from what stands of an instance to what is wanted. Pure.
+//! The steps from the observed state of an instance to what is wanted. Pure.
 //!
 //! The configuration is written down before anything else, and removed last. So whatever a crash leaves half-made is found
 //! again, with the pool that it is in, even when a profile has changed since.
@@ -7,33 +7,33 @@ use std::fmt;
 use std::time::Duration;
 
 use super::InstanceSpec;
-use super::ask::{ask, doing, reservations, root};
 use super::autostart::Autostart;
 use super::check::is_on;
+use super::desired::{desired, doing, reservations, root};
 use super::expand::expand;
 use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
 use super::snapshots;
 use crate::host::transfer::Transfer;
 use crate::host::{
-    ContainerMedium, ContainerSeen, ContainerStep, Ending, Fingerprint, HostError, Power, Reservation, ServiceState,
-    VolumeAsk, VolumeMedium, VolumeSeen, VolumeSource, VolumeStep,
+    ContainerMedium, ContainerStep, DesiredVolume, Ending, Fingerprint, HostError, ObservedContainer, ObservedVolume,
+    Power, Reservation, ServiceState, VolumeMedium, VolumeSource, VolumeStep,
 };
 use crate::kinds::registry::Local;
 
-/// What stands of an instance.
+/// The observed state of an instance.
 #[derive(Clone, Debug)]
 pub struct ObservedInstance {
     /// Its container; `None` when nothing is written down.
-    pub container: Option<ContainerSeen>,
+    pub container: Option<ObservedContainer>,
     /// The volume that its root is in, or is to be in.
-    pub volume: VolumeAsk,
-    /// What stands of that volume.
-    pub root: Option<VolumeSeen>,
+    pub volume: DesiredVolume,
+    /// The observed state of that volume.
+    pub root: Option<ObservedVolume>,
     /// Whether a snapshot of it takes no time. Programs would write in the middle of a longer one.
     pub is_copy_on_write: bool,
     /// The container of the instance that its root comes from, as long as that matters.
-    pub other: Option<ContainerSeen>,
+    pub other: Option<ObservedContainer>,
     /// What the DHCP servers of the machine keep for it.
     pub reserved: ServiceState,
 }
@@ -46,11 +46,11 @@ pub enum Step {
     /// Gets the image, unless its files are on the machine.
     Fetch(Fingerprint),
     /// Makes the root of files that are in no pool of the machine.
-    Receive(VolumeAsk, Transfer),
+    Receive(DesiredVolume, Transfer),
     /// Changes the root.
-    Root(VolumeAsk, VolumeStep),
-    /// The same while the container stands still.
-    StillRoot(VolumeAsk, VolumeStep),
+    Root(DesiredVolume, VolumeStep),
+    /// The same while the container is frozen.
+    StillRoot(DesiredVolume, VolumeStep),
     /// Lets the DHCP servers of the machine keep exactly this for it.
     Reserve(Vec<Reservation>),
     /// Changes the container.
@@ -95,13 +95,13 @@ impl ObservedInstance {
     }
 
     /// The container that the instance had under its earlier name.
-    fn earlier(&self, spec: &InstanceSpec) -> Option<&ContainerSeen> {
+    fn earlier(&self, spec: &InstanceSpec) -> Option<&ObservedContainer> {
         self.other.as_ref().filter(|_| matches!(spec.origin, Some(RootOrigin::Renamed { .. })))
     }
 }
 
 /// What is wanted of the power of an instance, and what is known of it.
-pub fn wish(local: &Local<InstanceSpec>) -> DesiredPower<'_> {
+pub fn desired_power(local: &Local<InstanceSpec>) -> DesiredPower<'_> {
     let declared = local.declared.as_ref().map(|declared| declared.text("state")).unwrap_or_default();
     let is_up = |state: PowerState| state != PowerState::Stopped && state.word() == declared;
     DesiredPower {
@@ -121,11 +121,11 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
         |have: &&ObservedInstance| have.container.as_ref().is_some_and(|it| it.medium == ContainerMedium::Ours);
     if let Some(have) = have.filter(is_ours).filter(|have| have.power() != Power::Stopped)
         && local.spec.state == Some(PowerState::Stopped)
-        && ask(local).is_err()
+        && desired(local).is_err()
     {
-        return Ok(wish(local).steps(have.power(), have.ended()).into_iter().map(Step::Container).collect());
+        return Ok(desired_power(local).steps(have.power(), have.ended()).into_iter().map(Step::Container).collect());
     }
-    ask(local)?;
+    desired(local)?;
     let wanted = root(local)?;
     let container = have.and_then(|have| have.container.as_ref());
     let mut steps = Vec::new();
@@ -156,7 +156,7 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     let reserve = is_otherwise.then_some(Step::Reserve(addresses));
     // An address or a limit that cannot be had does not keep it running.
     if power != Power::Stopped && local.spec.state == Some(PowerState::Stopped) && !local.inputs.is_moving() {
-        steps.extend(wish(local).steps(power, ended).into_iter().map(Step::Container).chain(reserve));
+        steps.extend(desired_power(local).steps(power, ended).into_iter().map(Step::Container).chain(reserve));
         return Ok(steps);
     }
     steps.extend(reserve);
@@ -166,9 +166,9 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     if local.inputs.is_moving() {
         return Ok(steps);
     }
-    let wish = wish(local);
-    steps.extend(wish.steps(power, ended).into_iter().map(Step::Container));
-    if wish.was_up_before_boot(ended) && steps.contains(&Step::Container(ContainerStep::Start)) {
+    let desired_power = desired_power(local);
+    steps.extend(desired_power.steps(power, ended).into_iter().map(Step::Container));
+    if desired_power.was_up_before_boot(ended) && steps.contains(&Step::Container(ContainerStep::Start)) {
         steps.extend(Autostart::of(local).delay.map(Step::Delay));
     }
     // Last, so that a device that cannot be had does not keep it from being stopped. A start and an end see to devices themselves.
@@ -181,7 +181,7 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
 /// Adds the steps for snapshots. Returns whether the container runs after them, and how it ended if not.
 fn snapshot_steps(
     local: &Local<InstanceSpec>,
-    wanted: &VolumeAsk,
+    wanted: &DesiredVolume,
     have: &ObservedInstance,
     steps: &mut Vec<Step>,
 ) -> Result<(Power, Option<Ending>), HostError> {
@@ -212,7 +212,7 @@ fn snapshot_steps(
 
 fn root_steps(
     local: &Local<InstanceSpec>,
-    wanted: VolumeAsk,
+    wanted: DesiredVolume,
     have: Option<&ObservedInstance>,
 ) -> Result<Vec<Step>, HostError> {
     if let Some(have) = have.and_then(|have| have.root.as_ref()).filter(|root| root.is_made) {
@@ -269,7 +269,7 @@ pub fn absent(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> R
     steps.extend(container.filter(|_| is_reserved).map(|_| Step::Reserve(Vec::new())));
     steps.extend(container.map(|_| Step::Container(ContainerStep::Remove)));
     if let (Some(earlier), Some(origin)) = (earlier, &local.spec.origin) {
-        let volume = earlier.root.clone().map(|id| VolumeAsk { id, uid: origin.other().uid, size: None });
+        let volume = earlier.root.clone().map(|id| DesiredVolume { id, uid: origin.other().uid, size: None });
         steps.extend(volume.map(|volume| Step::Root(volume, VolumeStep::Remove)));
         steps.push(Step::RemoveEarlier);
     }

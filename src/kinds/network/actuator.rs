@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::ask::{ask, bare};
+use super::desired::{bare, desired};
 use super::steps::steps;
 use super::{NetworkSpec, NetworkType};
-use crate::host::{BridgeAsk, BridgeSeen, BridgeStep, Host, HostError, Lasting, Link, StepContext, Unfit};
+use crate::host::{
+    BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, ObservedBridge, RejectedSetting, StepContext,
+};
 use crate::kinds::registry::{Actuator, Intent, Local};
 
 /// Creates, changes and removes networks on one member.
@@ -16,7 +18,7 @@ pub struct NetworkActuator;
 /// The observed state of a network on a member.
 pub enum ObservedNetwork {
     /// A bridge or parts of one.
-    Bridge(BridgeSeen),
+    Bridge(ObservedBridge),
     /// The parent interface of a network of another type.
     Parent,
 }
@@ -43,8 +45,8 @@ impl Actuator for NetworkActuator {
         have: Option<&ObservedNetwork>,
     ) -> Result<Vec<BridgeStep>, HostError> {
         match (local.spec.kind, intent, have) {
-            (NetworkType::Bridge, _, Some(ObservedNetwork::Bridge(seen))) => {
-                steps(&wanted(local, intent)?, intent, Some(seen))
+            (NetworkType::Bridge, _, Some(ObservedNetwork::Bridge(observed))) => {
+                steps(&wanted(local, intent)?, intent, Some(observed))
             }
             (NetworkType::Bridge, _, _) => steps(&wanted(local, intent)?, intent, None),
             (NetworkType::Ovn, Intent::Present, _) => Err(HostError::lasting(
@@ -57,12 +59,12 @@ impl Actuator for NetworkActuator {
         }
     }
 
-    async fn unfit(
+    async fn rejected_setting(
         &self,
         host: &Host,
         local: &Local<NetworkSpec>,
         steps: &[BridgeStep],
-    ) -> Result<Option<Unfit>, HostError> {
+    ) -> Result<Option<RejectedSetting>, HostError> {
         match steps.contains(&BridgeStep::StartService) {
             true => host.network.judge(&findable(local)).await,
             false => Ok(None),
@@ -74,13 +76,13 @@ impl Actuator for NetworkActuator {
         host: &Host,
         local: &Local<NetworkSpec>,
         before: Option<&Local<NetworkSpec>>,
-    ) -> Result<Option<Unfit>, HostError> {
+    ) -> Result<Option<RejectedSetting>, HostError> {
         let had = before.map(|before| findable(before).ports).unwrap_or_default();
         let bridge = findable(local);
         for port in bridge.ports.iter().filter(|port| !had.contains(port)) {
             if let Err(error) = host.network.attachable(&bridge, port).await {
                 return match error.lasting {
-                    Lasting::UntilMended => Ok(Some(Unfit::in_the_way("bridge.external_interfaces", error))),
+                    Lasting::UntilMended => Ok(Some(RejectedSetting::in_the_way("bridge.external_interfaces", error))),
                     Lasting::Passing => Err(error),
                 };
             }
@@ -124,16 +126,16 @@ fn unmanaged(link: &Link) -> Value {
     })
 }
 
-fn wanted(local: &Local<NetworkSpec>, intent: Intent) -> Result<BridgeAsk, HostError> {
+fn wanted(local: &Local<NetworkSpec>, intent: Intent) -> Result<DesiredBridge, HostError> {
     match intent {
-        Intent::Present => ask(local),
+        Intent::Present => desired(local),
         Intent::Absent => Ok(findable(local)),
     }
 }
 
 // A bridge with unreadable settings can still be observed and removed.
-fn findable(local: &Local<NetworkSpec>) -> BridgeAsk {
-    ask(local).unwrap_or_else(|_| bare(&local.key.name, local.uid))
+fn findable(local: &Local<NetworkSpec>) -> DesiredBridge {
+    desired(local).unwrap_or_else(|_| bare(&local.key.name, local.uid))
 }
 
 fn parent(local: &Local<NetworkSpec>) -> Option<String> {

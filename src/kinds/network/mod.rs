@@ -2,9 +2,9 @@
 //! `macvlan`, `sriov` and `physical` only refer to an interface of each member.
 
 mod actuator;
-mod ask;
 mod check;
 mod choose;
+mod desired;
 mod lint;
 mod lockout;
 mod raw;

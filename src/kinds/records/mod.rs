@@ -24,29 +24,29 @@ pub struct SystemRecord {
     /// The name of the kind in keys.
     pub kind: &'static str,
     /// Whether the content is hidden from the API, because it may contain secrets.
-    pub is_sealed: bool,
+    pub is_secret: bool,
     /// Whether the record is left out of change lists, because it is written together with the change that it
     /// describes.
-    pub is_aside: bool,
+    pub is_auxiliary: bool,
 }
 
 /// All kinds of system records.
 pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     // The member list, see `Key::membership`.
-    SystemRecord { kind: "cluster", is_sealed: false, is_aside: false },
-    SystemRecord { kind: SourceStatus::KIND, is_sealed: false, is_aside: false },
-    SystemRecord { kind: Evacuation::KIND, is_sealed: false, is_aside: false },
-    SystemRecord { kind: RollingRestart::KIND, is_sealed: false, is_aside: false },
-    SystemRecord { kind: Finalization::KIND, is_sealed: false, is_aside: false },
-    SystemRecord { kind: WebhookStatus::KIND, is_sealed: false, is_aside: false },
-    SystemRecord { kind: RECOVERY, is_sealed: false, is_aside: false },
-    SystemRecord { kind: WarningMarks::KIND, is_sealed: false, is_aside: false },
-    SystemRecord { kind: vacancy::Vacancy::KIND, is_sealed: false, is_aside: false },
-    SystemRecord { kind: SavedPlan::KIND, is_sealed: true, is_aside: false },
-    SystemRecord { kind: PendingConfirmation::KIND, is_sealed: false, is_aside: false },
-    SystemRecord { kind: AppliedObjects::KIND, is_sealed: true, is_aside: true },
-    SystemRecord { kind: ApplyRecord::KIND, is_sealed: false, is_aside: true },
-    SystemRecord { kind: PriorObjects::KIND, is_sealed: true, is_aside: true },
+    SystemRecord { kind: "cluster", is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: SourceStatus::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: Evacuation::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: RollingRestart::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: Finalization::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: WebhookStatus::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: RECOVERY, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: WarningMarks::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: vacancy::Vacancy::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: SavedPlan::KIND, is_secret: true, is_auxiliary: false },
+    SystemRecord { kind: PendingConfirmation::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: AppliedObjects::KIND, is_secret: true, is_auxiliary: true },
+    SystemRecord { kind: ApplyRecord::KIND, is_secret: false, is_auxiliary: true },
+    SystemRecord { kind: PriorObjects::KIND, is_secret: true, is_auxiliary: true },
 ];
 
 /// The kind of system record with this name.
@@ -55,13 +55,13 @@ pub fn find(kind: &str) -> Option<&'static SystemRecord> {
 }
 
 /// Whether the content of records of this kind is hidden from the API.
-pub fn is_sealed(kind: &str) -> bool {
-    find(kind).is_some_and(|record| record.is_sealed)
+pub fn is_secret(kind: &str) -> bool {
+    find(kind).is_some_and(|record| record.is_secret)
 }
 
 /// Whether a text such as `history/NAME` names a record that is left out of change lists.
-pub fn is_aside(key: &str) -> bool {
-    key.split('/').next().and_then(find).is_some_and(|record| record.is_aside)
+pub fn is_auxiliary(key: &str) -> bool {
+    key.split('/').next().and_then(find).is_some_and(|record| record.is_auxiliary)
 }
 
 #[cfg(test)]
@@ -77,7 +77,9 @@ mod tests {
 
     #[test]
     fn what_may_hold_secrets_is_sealed_and_what_goes_along_is_told_by_its_apply() {
-        assert!(is_sealed("history-before") && is_sealed("saved-plan") && !is_sealed("history"));
-        assert!(is_aside("history/1-a") && is_aside("confirmation-written/pending") && !is_aside("profile/web"));
+        assert!(is_secret("history-before") && is_secret("saved-plan") && !is_secret("history"));
+        assert!(
+            is_auxiliary("history/1-a") && is_auxiliary("confirmation-written/pending") && !is_auxiliary("profile/web")
+        );
     }
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::inputs::Inputs;
 use super::start_order::StartOrder;
-use crate::host::{Host, HostError, Lasting, StepContext, Unfit};
+use crate::host::{Host, HostError, Lasting, RejectedSetting, StepContext};
 use crate::model::{Config, Generation, Key, MemberName, Object, Revision, Spec};
 
 /// The actuator of a kind, with the kind's spec as a type.
@@ -50,12 +50,12 @@ pub trait Actuator: Send + Sync + 'static {
     ) -> Result<Vec<Self::Step>, HostError>;
 
     /// Validates these steps on the host without changing anything, and returns a setting that the host would refuse.
-    fn unfit(
+    fn rejected_setting(
         &self,
         host: &Host,
         local: &Local<Self::Spec>,
         steps: &[Self::Step],
-    ) -> impl Future<Output = Result<Option<Unfit>, HostError>> + Send {
+    ) -> impl Future<Output = Result<Option<RejectedSetting>, HostError>> + Send {
         let _ = (host, local, steps);
         std::future::ready(Ok(None))
     }
@@ -67,7 +67,7 @@ pub trait Actuator: Send + Sync + 'static {
         host: &Host,
         local: &Local<Self::Spec>,
         before: Option<&Local<Self::Spec>>,
-    ) -> impl Future<Output = Result<Option<Unfit>, HostError>> + Send {
+    ) -> impl Future<Output = Result<Option<RejectedSetting>, HostError>> + Send {
         let _ = (host, local, before);
         std::future::ready(Ok(None))
     }
@@ -219,7 +219,7 @@ pub enum ActOutcome {
 pub type OutcomeFuture<'a> = Pin<Box<dyn Future<Output = ActOutcome> + Send + 'a>>;
 
 /// The future of [`AnyActuator::preflight`].
-pub type PreflightFuture<'a> = Pin<Box<dyn Future<Output = Result<Option<Unfit>, HostError>> + Send + 'a>>;
+pub type PreflightFuture<'a> = Pin<Box<dyn Future<Output = Result<Option<RejectedSetting>, HostError>> + Send + 'a>>;
 
 /// The future of [`AnyActuator::unmanaged`].
 pub type UnmanagedFuture<'a> = Pin<Box<dyn Future<Output = Result<BTreeMap<String, Value>, HostError>> + Send + 'a>>;
@@ -289,12 +289,12 @@ impl<A: Actuator> AnyActuator for A {
                 Err(error)
                     if error.lasting == Lasting::UntilMended && before.as_ref().is_none_or(|before| !before.known) =>
                 {
-                    return Ok(Some(Unfit::in_the_way("its name or source", error)));
+                    return Ok(Some(RejectedSetting::in_the_way("its name or source", error)));
                 }
                 Err(error) => return Err(error),
             };
-            match self.unfit(host, &local, &steps).await? {
-                Some(unfit) => Ok(Some(unfit)),
+            match self.rejected_setting(host, &local, &steps).await? {
+                Some(rejected_setting) => Ok(Some(rejected_setting)),
                 None => self.conflict(host, &local, before.as_ref()).await,
             }
         })
@@ -336,8 +336,8 @@ async fn drive<A: Actuator>(
     let mut have = actuator.observe(host, &local).await?;
     let steps = actuator.steps(&local, work.intent, have.as_ref())?;
     // The existing configuration stays in use while the new one is invalid.
-    if let Some(unfit) = actuator.unfit(host, &local, &steps).await? {
-        return Err(unfit.into());
+    if let Some(rejected_setting) = actuator.rejected_setting(host, &local, &steps).await? {
+        return Err(rejected_setting.into());
     }
     for step in &steps {
         tracing::info!(object = %local.key, member = %local.member, %step, "acting");

@@ -69,7 +69,7 @@ pub fn examine(
     };
     let of_table = shared.chain(here_only).chain(members.iter().flat_map(of_member));
     let mut problems: Vec<Problem> = of_table.take(PROBLEMS_MAX).collect();
-    problems.extend(unfit_name(kind, key));
+    problems.extend(invalid_name(kind, key));
     let found = by_kind(&*read, key, members, here);
     // The error of the kind is more specific than the one of the table, except for the rules in `OF_THIS_VERSION`.
     let is_said = |problem: &Problem| {
@@ -84,7 +84,7 @@ pub fn examine(
 
 // Names must not make the text of a key ambiguous, and the path of an object must fit into a request line. The names of
 // holds are exempt, because they are built from another key.
-fn unfit_name(kind: &dyn Kind, key: &Key) -> Option<Problem> {
+fn invalid_name(kind: &dyn Kind, key: &Key) -> Option<Problem> {
     if key.name.contains(Key::SEPARATORS) {
         let text = format!("`{}` cannot name a {}: names cannot contain `:` or `@`", key.name, kind.words().spoken);
         return Some(Problem::at_value("SB018", &["name"], text));

@@ -16,7 +16,7 @@ pub struct SourceStatus {
     /// The generation of the source that the status is about.
     pub observed: Generation,
     /// The state.
-    pub standing: SourceState,
+    pub state: SourceState,
     /// The reason, for programs.
     pub reason: Reason,
     /// The reason as a sentence.
@@ -118,9 +118,9 @@ impl SourceStatus {
 
     /// The three conditions.
     pub fn conditions(&self) -> Vec<SourceCondition> {
-        let condition = |standing: SourceState| SourceCondition {
-            name: format!("{standing:?}"),
-            status: self.standing == standing,
+        let condition = |state: SourceState| SourceCondition {
+            name: format!("{state:?}"),
+            status: self.state == state,
             reason: self.reason,
             message: self.message.clone(),
             observed_generation: self.observed,
@@ -157,16 +157,16 @@ impl SourceStatus {
             false => format!("{why} (last: {})", self.message),
         };
         let since = since.unwrap_or(self.since);
-        Self { standing: SourceState::Stalled, reason: Reason::ReaderLost, message, since, ..self }
+        Self { state: SourceState::Stalled, reason: Reason::ReaderLost, message, since, ..self }
     }
 
     /// Changes the state. The time of the last transition changes only if the state or the reason does.
     #[must_use]
-    pub fn standing(mut self, standing: SourceState, reason: Reason, message: &str, now: Timestamp) -> Self {
-        if self.standing != standing || self.reason != reason {
+    pub fn state(mut self, state: SourceState, reason: Reason, message: &str, now: Timestamp) -> Self {
+        if self.state != state || self.reason != reason {
             self.since = now;
         }
-        (self.standing, self.reason) = (standing, reason);
+        (self.state, self.reason) = (state, reason);
         message.clone_into(&mut self.message);
         self
     }
@@ -178,39 +178,35 @@ mod tests {
 
     #[test]
     fn exactly_one_condition_holds_and_the_moment_moves_only_with_it() {
-        let status = SourceStatus::default().standing(SourceState::Stalled, Reason::Invalid, "1 error", Timestamp(5));
+        let status = SourceStatus::default().state(SourceState::Stalled, Reason::Invalid, "1 error", Timestamp(5));
         let holding: Vec<_> = status.conditions().into_iter().filter(|it| it.status).map(|it| it.name).collect();
         assert_eq!(holding, ["Stalled"]);
-        let later = status.standing(SourceState::Stalled, Reason::Invalid, "2 errors", Timestamp(9));
+        let later = status.state(SourceState::Stalled, Reason::Invalid, "2 errors", Timestamp(9));
         assert_eq!((later.since, later.message.as_str()), (Timestamp(5), "2 errors"));
     }
 
     #[test]
     fn what_a_reader_wrote_who_is_gone_or_silent_is_not_ready() {
         let ready =
-            || SourceStatus::default().standing(SourceState::Ready, Reason::Applied, "set x is in force", Timestamp(5));
+            || SourceStatus::default().state(SourceState::Ready, Reason::Applied, "set x is in force", Timestamp(5));
         let spec = SourceSpec { path: "/srv".to_owned(), member: "node3".to_owned(), ..SourceSpec::default() };
         let members = ["node1", "node3"].map(MemberName::from);
         let heard = |reachable| [(MemberName::from("node3"), LastSeen { heard: Timestamp(10_000), reachable })].into();
         assert_eq!(ready().seen(&spec, &members, &heard(true)), ready());
         let silent = ready().seen(&spec, &members, &heard(false));
-        assert_eq!((silent.standing, silent.reason), (SourceState::Stalled, Reason::ReaderLost));
+        assert_eq!((silent.state, silent.reason), (SourceState::Stalled, Reason::ReaderLost));
         assert!(silent.message.starts_with("node3, which reads it, does not answer"), "{}", silent.message);
         assert_eq!(silent.since, Timestamp(10_000), "since it was heard last");
         let gone = ready().seen(&spec, &members[..1], &heard(true));
-        assert!(
-            gone.standing == SourceState::Stalled && gone.message.contains("no member any more"),
-            "{}",
-            gone.message
-        );
+        assert!(gone.state == SourceState::Stalled && gone.message.contains("no member any more"), "{}", gone.message);
         let git = SourceSpec { git: "file:///x".to_owned(), ..SourceSpec::default() };
         assert_eq!(ready().seen(&git, &members, &heard(false)), ready());
     }
 
     #[test]
     fn a_status_of_a_later_version_is_still_read() {
-        let text = r#"{"standing": "Ready", "reason": "Applied", "colour": "blue"}"#;
+        let text = r#"{"state": "Ready", "reason": "Applied", "colour": "blue"}"#;
         let status: SourceStatus = serde_json::from_str(text).expect("a status");
-        assert_eq!((status.standing, status.handled), (SourceState::Ready, 0));
+        assert_eq!((status.state, status.handled), (SourceState::Ready, 0));
     }
 }

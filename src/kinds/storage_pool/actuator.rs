@@ -2,7 +2,9 @@
 
 use super::disk_filter::filter_in;
 use super::{StoragePoolSpec, find_disk};
-use crate::host::{BTRFS_MOUNT_OPTIONS, Host, HostError, PoolAsk, PoolMedium, PoolSeen, PoolStep, StepContext, Unfit};
+use crate::host::{
+    BTRFS_MOUNT_OPTIONS, DesiredPool, Host, HostError, ObservedPool, PoolMedium, PoolStep, RejectedSetting, StepContext,
+};
 use crate::kinds::registry::{Actuator, Intent, Local};
 use crate::model::{ByteSize, Config};
 
@@ -14,23 +16,23 @@ pub struct PoolActuator;
 
 impl Actuator for PoolActuator {
     type Spec = StoragePoolSpec;
-    type Observed = PoolSeen;
+    type Observed = ObservedPool;
     type Step = PoolStep;
 
-    async fn observe(&self, host: &Host, local: &Local<StoragePoolSpec>) -> Result<Option<PoolSeen>, HostError> {
-        host.storage.look(&ask(local)).await
+    async fn observe(&self, host: &Host, local: &Local<StoragePoolSpec>) -> Result<Option<ObservedPool>, HostError> {
+        host.storage.look(&desired(local)).await
     }
 
     fn steps(
         &self,
         local: &Local<StoragePoolSpec>,
         intent: Intent,
-        have: Option<&PoolSeen>,
+        have: Option<&ObservedPool>,
     ) -> Result<Vec<PoolStep>, HostError> {
-        let ask = ask(local);
+        let desired = desired(local);
         match intent {
-            Intent::Present => present(&ask, have),
-            Intent::Absent => absent(&ask, have),
+            Intent::Present => present(&desired, have),
+            Intent::Absent => absent(&desired, have),
         }
     }
 
@@ -39,13 +41,13 @@ impl Actuator for PoolActuator {
         host: &Host,
         local: &Local<StoragePoolSpec>,
         before: Option<&Local<StoragePoolSpec>>,
-    ) -> Result<Option<Unfit>, HostError> {
+    ) -> Result<Option<RejectedSetting>, HostError> {
         if before.is_some_and(|before| before.known) {
             return Ok(None);
         }
-        match host.storage.judge(&ask(local)).await {
+        match host.storage.judge(&desired(local)).await {
             Ok(()) => Ok(None),
-            Err(error) if OCCUPIED.contains(&error.reason) => Ok(Some(Unfit::in_the_way("source", error))),
+            Err(error) if OCCUPIED.contains(&error.reason) => Ok(Some(RejectedSetting::in_the_way("source", error))),
             Err(error) => Err(error),
         }
     }
@@ -58,13 +60,13 @@ impl Actuator for PoolActuator {
         _: &StepContext,
     ) -> Result<(), HostError> {
         match (step, open_filter(local)) {
-            (PoolStep::Make, Some(filter)) => find_disk::make(host, &ask(local), filter).await,
-            _ => host.storage.act(&ask(local), step).await,
+            (PoolStep::Make, Some(filter)) => find_disk::make(host, &desired(local), filter).await,
+            _ => host.storage.act(&desired(local), step).await,
         }
     }
 
     fn occupies(&self, local: &Local<StoragePoolSpec>) -> Vec<String> {
-        let config = ask(local).config;
+        let config = desired(local).config;
         ["source", "zfs.pool_name", "lvm.vg_name"]
             .iter()
             .filter_map(|key| config.value(key))
@@ -72,7 +74,7 @@ impl Actuator for PoolActuator {
             .collect()
     }
 
-    fn learned(&self, local: &Local<StoragePoolSpec>, have: &PoolSeen) -> Config {
+    fn learned(&self, local: &Local<StoragePoolSpec>, have: &ObservedPool) -> Config {
         let mut learned = have.keys.clone();
         if let Some(size) = have.size {
             learned.insert("size".to_owned(), ByteSize(size).to_string());
@@ -84,13 +86,13 @@ impl Actuator for PoolActuator {
 }
 
 /// The pool on the machine. The source of one with a filter is the disk that was found, and none before that.
-pub(super) fn ask(local: &Local<StoragePoolSpec>) -> PoolAsk {
+pub(super) fn desired(local: &Local<StoragePoolSpec>) -> DesiredPool {
     let mut config = local.spec.config.overlaid(&local.config);
     if filter_in(&local.config).is_some() {
         let found = local.config.value("volatile.initial_source").unwrap_or_default();
         config.insert("source".to_owned(), found.to_owned());
     }
-    PoolAsk { name: local.key.name.clone(), uid: local.uid, driver: local.spec.driver.clone(), config }
+    DesiredPool { name: local.key.name.clone(), uid: local.uid, driver: local.spec.driver.clone(), config }
 }
 
 /// The filter of a pool for which the member has not reported a disk yet.
@@ -98,76 +100,76 @@ pub(super) fn open_filter(local: &Local<StoragePoolSpec>) -> Option<&str> {
     filter_in(&local.config).filter(|_| local.config.value("volatile.initial_source").is_none())
 }
 
-fn present(ask: &PoolAsk, have: Option<&PoolSeen>) -> Result<Vec<PoolStep>, HostError> {
+fn present(desired: &DesiredPool, have: Option<&ObservedPool>) -> Result<Vec<PoolStep>, HostError> {
     let Some(have) = have else { return Ok(vec![PoolStep::Make, PoolStep::Furnish]) };
-    have.medium.refuse(format!("make storage pool `{}`", ask.name))?;
+    have.medium.refuse(format!("make storage pool `{}`", desired.name))?;
     match have.medium {
         PoolMedium::Unmade => Ok(vec![PoolStep::Make, PoolStep::Furnish]),
         PoolMedium::Leftover => {
             if let Some(volume) = have.volumes.first() {
-                return Err(earlier(ask, volume));
+                return Err(earlier(desired, volume));
             }
-            kept(ask, have, Some(PoolStep::Adopt))
+            kept(desired, have, Some(PoolStep::Adopt))
         }
-        PoolMedium::Ours | PoolMedium::Foreign { .. } | PoolMedium::Lost { .. } => kept(ask, have, None),
+        PoolMedium::Ours | PoolMedium::Foreign { .. } | PoolMedium::Lost { .. } => kept(desired, have, None),
     }
 }
 
 /// The steps for an existing pool.
-fn kept(ask: &PoolAsk, have: &PoolSeen, adopt: Option<PoolStep>) -> Result<Vec<PoolStep>, HostError> {
-    must_be_unchanged(ask, have)?;
+fn kept(desired: &DesiredPool, have: &ObservedPool, adopt: Option<PoolStep>) -> Result<Vec<PoolStep>, HostError> {
+    must_be_unchanged(desired, have)?;
     let mut steps = Vec::new();
     if !have.mounted {
         steps.push(PoolStep::Mount);
     }
     steps.extend(adopt);
-    steps.extend(remount(ask, have));
-    steps.extend(grow(ask, have)?);
+    steps.extend(remount(desired, have));
+    steps.extend(grow(desired, have)?);
     if have.mounted && !have.missing.is_empty() {
         steps.push(PoolStep::Furnish);
     }
     Ok(steps)
 }
 
-fn absent(ask: &PoolAsk, have: Option<&PoolSeen>) -> Result<Vec<PoolStep>, HostError> {
+fn absent(desired: &DesiredPool, have: Option<&ObservedPool>) -> Result<Vec<PoolStep>, HostError> {
     // A pool removes only its own data, not what an earlier object has left behind.
-    let is_ours = |have: &&PoolSeen| have.recorded && have.medium != PoolMedium::Leftover;
+    let is_ours = |have: &&ObservedPool| have.recorded && have.medium != PoolMedium::Leftover;
     let Some(have) = have.filter(is_ours) else { return Ok(Vec::new()) };
     if let Some(volume) = have.volumes.first() {
         let cause = format!("it still holds `{volume}`");
-        return Err(HostError::lasting(format!("remove storage pool `{}`", ask.name), "PoolInUse", cause)
+        return Err(HostError::lasting(format!("remove storage pool `{}`", desired.name), "PoolInUse", cause)
             .hinting("remove or move what is in it first"));
     }
     let mount = (have.medium == PoolMedium::Ours && !have.mounted).then_some(PoolStep::Mount);
     Ok(mount.into_iter().chain([PoolStep::Remove]).collect())
 }
 
-fn earlier(ask: &PoolAsk, volume: &str) -> HostError {
+fn earlier(desired: &DesiredPool, volume: &str) -> HostError {
     let cause = format!("an earlier storage pool of this name is still there and holds `{volume}`");
-    HostError::lasting(format!("make storage pool `{}`", ask.name), "SourceNotEmpty", cause)
+    HostError::lasting(format!("make storage pool `{}`", desired.name), "SourceNotEmpty", cause)
         .hinting("choose another name; or remove or move what is in it")
 }
 
-fn must_be_unchanged(ask: &PoolAsk, have: &PoolSeen) -> Result<(), HostError> {
+fn must_be_unchanged(desired: &DesiredPool, have: &ObservedPool) -> Result<(), HostError> {
     for (key, stands) in have.keys.iter().filter(|(key, _)| *key != "volatile.initial_source") {
-        let Some(wanted) = ask.config.value(key).filter(|wanted| wanted != stands) else { continue };
+        let Some(wanted) = desired.config.value(key).filter(|wanted| wanted != stands) else { continue };
         let cause = format!("`{key}` cannot be changed from `{stands}` to `{wanted}` once the pool is made");
-        return Err(HostError::lasting(format!("change storage pool `{}`", ask.name), "CannotChange", cause)
+        return Err(HostError::lasting(format!("change storage pool `{}`", desired.name), "CannotChange", cause)
             .hinting(format!("set {key} back to `{stands}`, or make another pool")));
     }
     Ok(())
 }
 
-fn remount(ask: &PoolAsk, have: &PoolSeen) -> Option<PoolStep> {
+fn remount(desired: &DesiredPool, have: &ObservedPool) -> Option<PoolStep> {
     let now = have.mount_options.as_deref().filter(|_| have.mounted)?;
-    let wanted = ask.config.value("btrfs.mount_options").unwrap_or(BTRFS_MOUNT_OPTIONS);
+    let wanted = desired.config.value("btrfs.mount_options").unwrap_or(BTRFS_MOUNT_OPTIONS);
     (now != wanted).then(|| PoolStep::Remount { options: wanted.to_owned() })
 }
 
-fn grow(ask: &PoolAsk, have: &PoolSeen) -> Result<Option<PoolStep>, HostError> {
-    let (Some(from), Some(text)) = (have.size, ask.config.value("size")) else { return Ok(None) };
+fn grow(desired: &DesiredPool, have: &ObservedPool) -> Result<Option<PoolStep>, HostError> {
+    let (Some(from), Some(text)) = (have.size, desired.config.value("size")) else { return Ok(None) };
     let failed =
-        |reason, cause: String| HostError::lasting(format!("resize storage pool `{}`", ask.name), reason, cause);
+        |reason, cause: String| HostError::lasting(format!("resize storage pool `{}`", desired.name), reason, cause);
     let to: ByteSize = text.parse().map_err(|cause| failed("InvalidSize", format!("{cause}")))?;
     if to.0 < from {
         let cause = format!("a storage pool can only grow: it has {} and {to} is requested", ByteSize(from));

@@ -3,17 +3,17 @@
 use tokio::sync::Mutex;
 
 use super::disk_filter::DiskFilter;
-use crate::host::{Host, HostError, PoolAsk, PoolMedium, PoolStep};
+use crate::host::{DesiredPool, Host, HostError, PoolMedium, PoolStep};
 
 /// Held from the choice of a disk until it has a signature, so that two pools do not choose the same.
 static CHOOSING: Mutex<()> = Mutex::const_new(());
 
 /// Makes the pool on the smallest empty disk that matches.
-pub async fn make(host: &Host, pool: &PoolAsk, filter: &str) -> Result<(), HostError> {
+pub async fn make(host: &Host, pool: &DesiredPool, filter: &str) -> Result<(), HostError> {
     let _turn = CHOOSING.lock().await;
     // An interrupted attempt frees its disk first. It has never held a volume.
-    let seen = host.storage.look(pool).await?;
-    if seen.is_some_and(|seen| seen.recorded && seen.medium == PoolMedium::Unmade) {
+    let observed = host.storage.look(pool).await?;
+    if observed.is_some_and(|observed| observed.recorded && observed.medium == PoolMedium::Unmade) {
         host.storage.act(pool, &PoolStep::Remove).await?;
     }
     let path = find(host, pool, filter, &[]).await?;
@@ -21,7 +21,7 @@ pub async fn make(host: &Host, pool: &PoolAsk, filter: &str) -> Result<(), HostE
 }
 
 /// The path of the smallest empty disk that matches and is not `taken`. Nothing is changed.
-pub async fn find(host: &Host, pool: &PoolAsk, filter: &str, taken: &[String]) -> Result<String, HostError> {
+pub async fn find(host: &Host, pool: &DesiredPool, filter: &str, taken: &[String]) -> Result<String, HostError> {
     let doing = format!("find a disk for storage pool `{}`", pool.name);
     let parsed = filter.parse::<DiskFilter>().map_err(|cause| HostError::lasting(&doing, "InvalidSource", cause))?;
     let disks = host.hardware.resources().await?.storage.disks;
@@ -37,7 +37,7 @@ pub async fn find(host: &Host, pool: &PoolAsk, filter: &str, taken: &[String]) -
     Err(HostError::lasting(doing, "NoDiskFound", causes.join("; ")).hinting("attach one, or give this member a source"))
 }
 
-fn on_disk(pool: &PoolAsk, path: &str) -> PoolAsk {
+fn on_disk(pool: &DesiredPool, path: &str) -> DesiredPool {
     let mut pool = pool.clone();
     pool.config.insert("source".to_owned(), path.to_owned());
     // Whatever another member has stored: only empty disks are taken.

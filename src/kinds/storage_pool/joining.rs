@@ -1,9 +1,9 @@
 //! Storage pools on a machine that is about to join a cluster.
 
-use super::actuator::{PoolActuator, ask, open_filter};
+use super::actuator::{PoolActuator, desired, open_filter};
 use super::find_disk;
 use crate::host::{
-    Host, HostError, PoolMedium, PoolStep, StepContext, VolumeAsk, VolumeId, VolumeKind, VolumeMedium, VolumeStep,
+    DesiredVolume, Host, HostError, PoolMedium, PoolStep, StepContext, VolumeId, VolumeKind, VolumeMedium, VolumeStep,
 };
 use crate::kinds::registry::Local;
 use crate::kinds::registry::actuator::typed;
@@ -19,7 +19,7 @@ const ASIDE: &str = ".removed-";
 /// When the machine cannot be asked.
 pub async fn lacking(host: &Host, pool: &Local<Spec>, taken: &mut Vec<String>) -> Result<Vec<HostError>, HostError> {
     let local = typed::<PoolActuator>(pool)?;
-    let (pool, mut lacks) = (ask(&local), Vec::new());
+    let (pool, mut lacks) = (desired(&local), Vec::new());
     // Asking for the drivers runs their tools, and directories need none.
     if pool.driver == "dir" {
         return Ok(lacks);
@@ -47,15 +47,15 @@ pub async fn lacking(host: &Host, pool: &Local<Spec>, taken: &mut Vec<String>) -
 /// # Errors
 /// When the pool cannot be mounted, or a volume cannot be renamed.
 pub async fn set_volumes_aside(host: &Host, pool: &Local<Spec>, id: MemberId) -> Result<(), HostError> {
-    let pool = ask(&typed::<PoolActuator>(pool)?);
-    let Some(seen) = host.storage.look(&pool).await?.filter(|seen| seen.medium == PoolMedium::Ours) else {
+    let pool = desired(&typed::<PoolActuator>(pool)?);
+    let Some(observed) = host.storage.look(&pool).await?.filter(|observed| observed.medium == PoolMedium::Ours) else {
         return Ok(());
     };
-    if !seen.mounted {
+    if !observed.mounted {
         host.storage.act(&pool, &PoolStep::Mount).await?;
     }
     for volume in host.volumes.list(&pool.name).await? {
-        if volume.kind == VolumeKind::Image || is_aside(host, &volume).await? {
+        if volume.kind == VolumeKind::Image || is_auxiliary(host, &volume).await? {
             continue;
         }
         let aside = of_nobody(VolumeId { name: format!("{}{ASIDE}{id}", volume.name), ..volume.clone() });
@@ -65,12 +65,12 @@ pub async fn set_volumes_aside(host: &Host, pool: &Local<Spec>, id: MemberId) ->
     Ok(())
 }
 
-async fn is_aside(host: &Host, volume: &VolumeId) -> Result<bool, HostError> {
-    let seen = host.volumes.look(&of_nobody(volume.clone())).await?;
-    Ok(volume.name.contains(ASIDE) && seen.is_some_and(|seen| seen.medium == VolumeMedium::Ours))
+async fn is_auxiliary(host: &Host, volume: &VolumeId) -> Result<bool, HostError> {
+    let observed = host.volumes.look(&of_nobody(volume.clone())).await?;
+    Ok(volume.name.contains(ASIDE) && observed.is_some_and(|observed| observed.medium == VolumeMedium::Ours))
 }
 
 /// No object has the uid 0.
-fn of_nobody(id: VolumeId) -> VolumeAsk {
-    VolumeAsk { id, uid: Revision(0), size: None }
+fn of_nobody(id: VolumeId) -> DesiredVolume {
+    DesiredVolume { id, uid: Revision(0), size: None }
 }

@@ -5,7 +5,8 @@ use std::fmt;
 use super::{StorageVolumeSpec, VolumeOrigin};
 use crate::host::transfer::{Transfer, receive_volume};
 use crate::host::{
-    Host, HostError, StepContext, Unfit, VolumeAsk, VolumeMedium, VolumeSeen, VolumeSource, VolumeStep, no_quota,
+    DesiredVolume, Host, HostError, ObservedVolume, RejectedSetting, StepContext, VolumeMedium, VolumeSource,
+    VolumeStep, no_quota,
 };
 use crate::kinds::custom_volume::VolumeName;
 use crate::kinds::registry::{Actuator, Intent, Local, Notice};
@@ -15,22 +16,22 @@ use crate::kinds::tables::value::read_size;
 /// Creates, changes and removes volumes on one member.
 pub struct VolumeActuator;
 
-/// What stands of a volume.
+/// The observed state of a volume.
 #[derive(Clone, Debug, Default)]
-pub struct ObservedVolume {
-    /// What stands under its name.
-    own: Option<VolumeSeen>,
+pub struct ObservedCustomVolume {
+    /// What exists under its name.
+    own: Option<ObservedVolume>,
     /// The volume that its files come from, while it is there and that matters.
-    other: Option<VolumeAsk>,
+    other: Option<DesiredVolume>,
 }
 
 /// A step, and the volume that it is done with.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StepOn {
     /// One within the pools of the machine.
-    Local(VolumeAsk, VolumeStep),
+    Local(DesiredVolume, VolumeStep),
     /// Makes it of files that are in none of them.
-    Receive(VolumeAsk, Transfer),
+    Receive(DesiredVolume, Transfer),
 }
 
 impl fmt::Display for StepOn {
@@ -44,31 +45,31 @@ impl fmt::Display for StepOn {
 
 impl Actuator for VolumeActuator {
     type Spec = StorageVolumeSpec;
-    type Observed = ObservedVolume;
+    type Observed = ObservedCustomVolume;
     type Step = StepOn;
 
     async fn observe(
         &self,
         host: &Host,
         local: &Local<StorageVolumeSpec>,
-    ) -> Result<Option<ObservedVolume>, HostError> {
-        let own = match host.volumes.look(&ask(local)?).await {
+    ) -> Result<Option<ObservedCustomVolume>, HostError> {
+        let own = match host.volumes.look(&desired(local)?).await {
             // Such a pool has nothing of it: making it fails by name, and deleting it has to work.
             Err(error) if error.reason == "VolumesUnsupported" => None,
             found => found?,
         };
         let is_made = own.as_ref().is_some_and(|own| own.is_made && own.medium == VolumeMedium::Ours);
         let other = if is_made { None } else { other(host, local).await? };
-        Ok((own.is_some() || other.is_some()).then_some(ObservedVolume { own, other }))
+        Ok((own.is_some() || other.is_some()).then_some(ObservedCustomVolume { own, other }))
     }
 
     fn steps(
         &self,
         local: &Local<StorageVolumeSpec>,
         intent: Intent,
-        have: Option<&ObservedVolume>,
+        have: Option<&ObservedCustomVolume>,
     ) -> Result<Vec<StepOn>, HostError> {
-        let (wanted, have) = (ask(local)?, have.cloned().unwrap_or_default());
+        let (wanted, have) = (desired(local)?, have.cloned().unwrap_or_default());
         let is_new = intent == Intent::Present && !local.known && have.own.as_ref().is_none_or(|own| !own.is_made);
         if let Some(transfer) = local.spec.transfer.clone().filter(|_| is_new) {
             return Ok(vec![StepOn::Receive(wanted, transfer)]);
@@ -91,11 +92,11 @@ impl Actuator for VolumeActuator {
         host: &Host,
         local: &Local<StorageVolumeSpec>,
         _: Option<&Local<StorageVolumeSpec>>,
-    ) -> Result<Option<Unfit>, HostError> {
-        let VolumeAsk { id, size: Some(size), .. } = ask(local)? else { return Ok(None) };
+    ) -> Result<Option<RejectedSetting>, HostError> {
+        let DesiredVolume { id, size: Some(size), .. } = desired(local)? else { return Ok(None) };
         let abilities = host.volumes.abilities(&id.pool).await?;
         // Of the drivers that keep volumes, only directories cannot limit them.
-        Ok((!abilities.has_quotas).then(|| Unfit::in_the_way("size", no_quota(doing(local), "dir", size))))
+        Ok((!abilities.has_quotas).then(|| RejectedSetting::in_the_way("size", no_quota(doing(local), "dir", size))))
     }
 
     async fn act(
@@ -119,7 +120,7 @@ impl Actuator for VolumeActuator {
         }
     }
 
-    fn notice(&self, local: &Local<StorageVolumeSpec>, have: &ObservedVolume) -> Option<Notice> {
+    fn notice(&self, local: &Local<StorageVolumeSpec>, have: &ObservedCustomVolume) -> Option<Notice> {
         let own = have.own.as_ref()?;
         let lost = local.spec.snapshots.iter().filter(|(_, snapshot)| snapshots::is_lost(snapshot.request, own));
         snapshots::lost_notice(&lost.map(|(name, _)| name.as_str()).collect::<Vec<_>>())
@@ -127,20 +128,25 @@ impl Actuator for VolumeActuator {
 }
 
 /// The volume that the files come from. A later volume may have its name by now, and is never taken for it.
-async fn other(host: &Host, local: &Local<StorageVolumeSpec>) -> Result<Option<VolumeAsk>, HostError> {
+async fn other(host: &Host, local: &Local<StorageVolumeSpec>) -> Result<Option<DesiredVolume>, HostError> {
     let origin = local.spec.origin.as_ref().filter(|_| !local.known);
-    let Some(other) = origin.and_then(|origin| origin.other().ask()) else { return Ok(None) };
+    let Some(other) = origin.and_then(|origin| origin.other().desired()) else { return Ok(None) };
     // A rename that a crash has interrupted has marked it as this one already.
-    for volume in [other.clone(), VolumeAsk { uid: local.uid, ..other }] {
-        if host.volumes.look(&volume).await?.is_some_and(|seen| seen.is_made && seen.medium == VolumeMedium::Ours) {
+    for volume in [other.clone(), DesiredVolume { uid: local.uid, ..other }] {
+        if host
+            .volumes
+            .look(&volume)
+            .await?
+            .is_some_and(|observed| observed.is_made && observed.medium == VolumeMedium::Ours)
+        {
             return Ok(Some(volume));
         }
     }
     Ok(None)
 }
 
-fn present(local: &Local<StorageVolumeSpec>, have: ObservedVolume) -> Result<Vec<VolumeStep>, HostError> {
-    let (wanted, spec) = (ask(local)?, &local.spec);
+fn present(local: &Local<StorageVolumeSpec>, have: ObservedCustomVolume) -> Result<Vec<VolumeStep>, HostError> {
+    let (wanted, spec) = (desired(local)?, &local.spec);
     if let Some(own) = have.own.filter(|own| own.is_made) {
         own.medium.refuse(doing(local))?;
         let resize = (own.size != wanted.size).then_some(VolumeStep::Resize);
@@ -163,14 +169,14 @@ fn present(local: &Local<StorageVolumeSpec>, have: ObservedVolume) -> Result<Vec
 }
 
 /// The volume on the machine. A size of 0 is no limit, as in LXD.
-fn ask(local: &Local<StorageVolumeSpec>) -> Result<VolumeAsk, HostError> {
+fn desired(local: &Local<StorageVolumeSpec>) -> Result<DesiredVolume, HostError> {
     let invalid = |cause: String| HostError::lasting(doing(local), "InvalidConfig", cause);
     let Some(volume) = VolumeName::of(&local.key) else {
         return Err(invalid(format!("`{}` names no volume of a storage pool", local.key.name)));
     };
     let size = local.spec.config.value("size");
     let size = size.map(|size| read_size(size).ok_or_else(|| invalid(format!("`{size}` is no size")))).transpose()?;
-    Ok(VolumeAsk { id: volume.id(&local.key.project), uid: local.uid, size: size.filter(|size| *size > 0) })
+    Ok(DesiredVolume { id: volume.id(&local.key.project), uid: local.uid, size: size.filter(|size| *size > 0) })
 }
 
 fn doing(local: &Local<StorageVolumeSpec>) -> String {
@@ -183,7 +189,7 @@ mod tests {
 
     use super::*;
     use crate::host::fake::FakeHost;
-    use crate::host::{PoolAsk, PoolStep};
+    use crate::host::{DesiredPool, PoolStep};
     use crate::kinds::registry::{ActOutcome, AnyActuator, Inputs, Work};
     use crate::model::{Config, MemberName, Revision, Spec};
 
@@ -192,7 +198,7 @@ mod tests {
         let fake = FakeHost::new();
         for driver in ["dir", "btrfs"] {
             let (name, driver) = (driver.to_owned(), driver.to_owned());
-            let pool = PoolAsk { name, uid: Revision(1), driver, config: Config::default() };
+            let pool = DesiredPool { name, uid: Revision(1), driver, config: Config::default() };
             fake.host().storage.act(&pool, &PoolStep::Make).await.expect("a pool");
         }
         fake
@@ -284,8 +290,12 @@ mod tests {
     #[tokio::test]
     async fn one_in_a_pool_that_keeps_no_volumes_can_be_deleted_again() {
         let (fake, work) = (FakeHost::new(), volume("zfs", json!({})));
-        let pool =
-            PoolAsk { name: "zfs".to_owned(), uid: Revision(1), driver: "zfs".to_owned(), config: Config::default() };
+        let pool = DesiredPool {
+            name: "zfs".to_owned(),
+            uid: Revision(1),
+            driver: "zfs".to_owned(),
+            config: Config::default(),
+        };
         fake.host().storage.act(&pool, &PoolStep::Make).await.expect("a pool");
         assert_eq!(reason(converge(&fake, &work).await), "VolumesUnsupported");
         assert!(matches!(converge(&fake, &absent(&work)).await, ActOutcome::Gone));

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::host::{VolumeAsk, VolumeId, VolumeSource, VolumeStep};
+use crate::host::{DesiredVolume, VolumeId, VolumeSource, VolumeStep};
 use crate::kinds::custom_volume::VolumeName;
 use crate::model::{Key, Object, Revision};
 
@@ -62,7 +62,7 @@ impl OtherVolume {
     }
 
     /// How its member finds it; `None` when the key is that of no volume.
-    pub fn ask(&self) -> Option<VolumeAsk> {
-        Some(VolumeAsk { id: VolumeName::of(&self.key)?.id(&self.key.project), uid: self.uid, size: None })
+    pub fn desired(&self) -> Option<DesiredVolume> {
+        Some(DesiredVolume { id: VolumeName::of(&self.key)?.id(&self.key.project), uid: self.uid, size: None })
     }
 }

@@ -75,7 +75,7 @@ pub fn at_its_member<'a>(request: &ApiRequest<'a>) -> Result<(&'static dyn Kind,
     if stored.phase == Phase::Deleting {
         return Err(messages.being_removed());
     }
-    if let Some(text) = stored.way_back() {
+    if let Some(text) = stored.recovery_hint() {
         return Err(Refusal::new(409, text));
     }
     if stored.is_lost() {

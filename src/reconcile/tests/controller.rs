@@ -186,10 +186,10 @@ async fn with_healing_off_drift_is_only_reported_until_the_next_change() {
     assert!(words[0].starts_with(start), "{words:?}");
     let mut object = stored(object, &reports);
     assert_eq!(bench.look(&object, Trigger::Resync).await, [], "stored once");
-    assert!(bench.machine.storage.seen("data").is_some_and(|seen| !seen.mounted), "it was touched");
+    assert!(bench.machine.storage.observed("data").is_some_and(|seen| !seen.mounted), "it was touched");
     object.generation = Generation(2);
     assert_eq!(statuses(&bench.change(&object).await), ["Some(Created) ready Ready: "]);
-    assert!(bench.machine.storage.seen("data").is_some_and(|seen| seen.mounted));
+    assert!(bench.machine.storage.observed("data").is_some_and(|seen| seen.mounted));
 }
 
 #[tokio::test]
@@ -225,7 +225,7 @@ async fn a_deleted_object_is_removed_and_then_reported_gone() {
     object.generation = Generation(2);
     let reports = bench.change(&object).await;
     assert_eq!(reports.iter().map(|report| report.phase).collect::<Vec<_>>(), [None]);
-    assert_eq!(bench.machine.storage.seen("data"), None);
+    assert_eq!(bench.machine.storage.observed("data"), None);
 }
 
 #[tokio::test]
@@ -233,7 +233,7 @@ async fn definitions_leave_the_host_alone() {
     let (mut bench, mut object) = (Bench::new(), pool());
     object.phase = Phase::Pending;
     assert_eq!(bench.look(&object, Trigger::Resync).await, []);
-    assert_eq!(bench.machine.storage.seen("data"), None);
+    assert_eq!(bench.machine.storage.observed("data"), None);
 }
 
 #[tokio::test]

@@ -150,10 +150,10 @@ async fn a_pool_is_made_kept_and_removed() {
     let alone = Alone::new().await;
     alone.put_pool().await;
     alone.until(|pool| pool.is_some_and(Object::is_converged)).await;
-    assert!(alone.machine.storage.seen("data").is_some());
+    assert!(alone.machine.storage.observed("data").is_some());
     alone.write(Change::Delete { key: data() }).await;
     alone.until(|pool| pool.is_none()).await;
-    assert_eq!(alone.machine.storage.seen("data"), None);
+    assert_eq!(alone.machine.storage.observed("data"), None);
     alone.end().await;
 }
 
@@ -164,7 +164,7 @@ async fn a_loss_on_the_host_is_repaired_at_once_and_not_at_the_next_resync() {
     alone.until(|pool| pool.is_some_and(Object::is_converged)).await;
     alone.machine.storage.disturb("data", |seen| seen.mounted = false);
     let is_back = async {
-        while !alone.machine.storage.seen("data").expect("a pool").mounted {
+        while !alone.machine.storage.observed("data").expect("a pool").mounted {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };

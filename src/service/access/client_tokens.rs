@@ -88,7 +88,7 @@ pub async fn redeem(server: &Server, request: &mut CertificateAdd) -> Result<Opt
     let Ok(given) = serde_json::from_slice::<CertificateToken>(&decoded) else { return Ok(None) };
     server.strangers.count_attempt()?;
     // Another member may have just made it. Why that cannot be found out is not for strangers.
-    server.replica.store().barrier().await.map_err(|_| ApiError::unavailable("try again later"))?;
+    server.replica.store().read_index().await.map_err(|_| ApiError::unavailable("try again later"))?;
     let Some((key, InvitedClient { name, restricted, projects })) = find(server, given.secret.reveal())? else {
         server.strangers.attempt_failed();
         return Err(ApiError::forbidden_because("the token was used or revoked, or has expired: ask for a new one"));

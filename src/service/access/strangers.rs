@@ -56,7 +56,7 @@ pub fn is_open(method: &Method, path: &str) -> bool {
     match *method {
         Method::GET | Method::HEAD => {
             matches!(path, "/" | paths::SERVER | internal::JOIN_CHALLENGE)
-                || path.starts_with(internal::MEMBER_STANDING)
+                || path.starts_with(internal::MEMBERSHIP)
                 || path.starts_with(internal::EPOCH)
         }
         Method::POST => path == paths::CERTIFICATES || JOIN.contains(&path),

@@ -14,7 +14,7 @@ pub async fn take_down(server: &Server, mut held: Vec<Object>) -> Vec<String> {
     let me = server.replica.node().name.clone();
     // Objects are removed before those that they need.
     held.sort_by_key(|object| std::cmp::Reverse(kinds::rank(object.key.kind.as_str())));
-    let mut troubles = Vec::new();
+    let mut faults = Vec::new();
     for object in held {
         let Some(kind) = kinds::of(&object.key).and_then(|kind| kind.actuator()) else { continue };
         let whole = kinds::local_of(&object, &me, |key| server.replica.store().get(key));
@@ -24,8 +24,8 @@ pub async fn take_down(server: &Server, mut held: Vec<Object>) -> Vec<String> {
             kind.converge(&server.host, &Work { local, intent: Intent::Absent }, &StepContext::detached()).await
         {
             tracing::warn!(object = %object.key, %error, "stays on this machine");
-            troubles.push(format!("{} stays on {me}: {error}", object.key));
+            faults.push(format!("{} stays on {me}: {error}", object.key));
         }
     }
-    troubles
+    faults
 }

@@ -7,7 +7,7 @@ use super::configuration::offline_after_ms;
 use crate::api::ApiError;
 use crate::kinds::member::id_of;
 use crate::model::{
-    Key, Lack, LastSeen, Liveness, LivenessReport, LogTrouble, MemberConditions, MemberId, MemberName, Outdated,
+    Key, Lack, LastSeen, Liveness, LivenessReport, LogFault, MemberConditions, MemberId, MemberName, Outdated,
     SILENT_MS_MAX, Timestamp, millis,
 };
 use crate::service::replica::{HeardReport, Replica};
@@ -52,14 +52,14 @@ impl Replica {
     }
 
     /// The members with log troubles, from the report of the leader. Empty without a leader.
-    pub fn log_troubles(&self) -> BTreeMap<MemberName, LogTrouble> {
+    pub fn log_faults(&self) -> BTreeMap<MemberName, LogFault> {
         if self.outdated().is_some() {
             return BTreeMap::new();
         }
         let last = self.liveness_report.borrow().clone();
         let age_ms = millis(last.at.elapsed());
-        let now = |(name, trouble): (&MemberName, &LogTrouble)| Some((name.clone(), trouble.later(age_ms)?));
-        last.report.troubles.iter().filter_map(now).collect()
+        let now = |(name, fault): (&MemberName, &LogFault)| Some((name.clone(), fault.later(age_ms)?));
+        last.report.faults.iter().filter_map(now).collect()
     }
 
     /// The conditions of the machines, from the report of the leader. Empty without a leader.
@@ -125,7 +125,7 @@ impl Replica {
 
     /// Refuses requests that need current data when there is none: nothing is decided on an outdated replica.
     pub async fn require_current(&self) -> Result<(), ApiError> {
-        if self.outdated().is_none() || self.store().barrier().await.is_ok() {
+        if self.outdated().is_none() || self.store().read_index().await.is_ok() {
             return Ok(());
         }
         Err(self

@@ -55,7 +55,7 @@ pub async fn rename(server: &Server, caller: &Caller, name: &str, new: &str) -> 
 /// When it is missing, or has members.
 pub async fn remove(server: &Server, caller: &Caller, name: &str) -> Result<(), ApiError> {
     // Another member may have just added one to the group.
-    server.replica.store().barrier().await.map_err(store_failed)?;
+    server.replica.store().read_index().await.map_err(store_failed)?;
     Groups::read(&server.replica)?.must_be_empty(name)?;
     let path = ObjectPath::new(&cluster_group::ClusterGroup, ProjectName::default(), name);
     change::delete(server, caller, &path).await?;

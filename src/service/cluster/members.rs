@@ -8,7 +8,7 @@ use crate::api::{ApiError, ClusterMember, ClusterMemberPut};
 use crate::kinds::member::Member;
 use crate::kinds::member::roles::{CLIENT, CONTROL_PLANE, LEADER, STANDBY, VOTER, is_automatic};
 use crate::model::{
-    Liveness, LogTrouble, MemberCondition, MemberConditions, MemberId, MemberName, Object, Outdated, Spec, Timestamp,
+    Liveness, LogFault, MemberCondition, MemberConditions, MemberId, MemberName, Object, Outdated, Spec, Timestamp,
 };
 use crate::service::events::rfc3339;
 use crate::service::maintenance::status::Maintenance;
@@ -67,7 +67,7 @@ pub struct MembersView {
     leader: Option<MemberId>,
     liveness: Liveness,
     outdated: Option<Outdated>,
-    troubles: BTreeMap<MemberName, LogTrouble>,
+    faults: BTreeMap<MemberName, LogFault>,
     conditions: MemberConditions,
     silent_since: BTreeMap<MemberName, Timestamp>,
     groups: Groups,
@@ -92,7 +92,7 @@ impl MembersView {
             leader: leader.filter(|_| outdated.is_none()),
             liveness: replica.liveness(),
             outdated,
-            troubles: replica.log_troubles(),
+            faults: replica.log_faults(),
             conditions: replica.machine_conditions(),
             silent_since,
             groups: Groups::read(replica)?,
@@ -135,7 +135,7 @@ impl MembersView {
     }
 
     fn conditions(&self, name: &MemberName) -> Vec<MemberCondition> {
-        let of_log = self.troubles.get(name).map(|trouble| trouble.condition(name));
+        let of_log = self.faults.get(name).map(|fault| fault.condition(name));
         of_log.into_iter().chain(self.conditions.get(name).cloned().unwrap_or_default()).collect()
     }
 
@@ -153,7 +153,7 @@ impl MembersView {
     fn status(&self, name: &MemberName) -> (&'static str, String) {
         let messages: Vec<String> = self.conditions(name).into_iter().map(|condition| condition.message).collect();
         let online = (
-            if self.troubles.contains_key(name) { DEGRADED } else { "Online" },
+            if self.faults.contains_key(name) { DEGRADED } else { "Online" },
             if messages.is_empty() { "Fully operational".to_owned() } else { messages.join("; ") },
         );
         if *name == self.me {

@@ -92,7 +92,7 @@ pub async fn commit<D: Decide>(
             }
             Decision::Answer(answer) if is_current => return answer.map(|result| (None, result)),
             Decision::Answer(_) => {
-                server.replica.store().barrier().await.map_err(store_failed)?;
+                server.replica.store().read_index().await.map_err(store_failed)?;
                 is_current = true;
             }
         }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::api::{ApiError, internal};
-use crate::host::Unfit;
+use crate::host::RejectedSetting;
 use crate::kinds::{self, Local};
 use crate::model::{Change, Config, Key, MemberName, Phase, PlacementPolicy, Put, Revision, Spec, Stage};
 use crate::service::peers::fanout;
@@ -30,7 +30,7 @@ pub struct ProposedObject {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Rejection {
     key: Key,
-    unfit: Unfit,
+    rejected: RejectedSetting,
 }
 
 /// Lets all members that are online try these changes out on their hosts.
@@ -44,15 +44,15 @@ pub async fn check(server: &Server, changes: &[Change]) -> Result<(), ApiError> 
     }
     let here = async { Ok(check_here(server, &candidates).await) };
     let answers = fanout::post(server, internal::HOST_CHECK, json!(candidates), LIMIT, here).await?;
-    let mut refused: BTreeMap<(Key, String), (Unfit, Vec<MemberName>)> = BTreeMap::new();
+    let mut refused: BTreeMap<(Key, String), (RejectedSetting, Vec<MemberName>)> = BTreeMap::new();
     for (member, rejections) in answers {
-        for Rejection { key, unfit } in rejections.unwrap_or_default() {
-            let entry = refused.entry((key, unfit.to_string())).or_insert_with(|| (unfit, Vec::new()));
+        for Rejection { key, rejected } in rejections.unwrap_or_default() {
+            let entry = refused.entry((key, rejected.to_string())).or_insert_with(|| (rejected, Vec::new()));
             entry.1.push(member.clone());
         }
     }
     let texts: Vec<String> =
-        refused.iter().map(|((key, _), (unfit, members))| text_of(server, key, unfit, members)).collect();
+        refused.iter().map(|((key, _), (rejected, members))| text_of(server, key, rejected, members)).collect();
     if texts.is_empty() { Ok(()) } else { Err(ApiError::bad_request(texts.join("; "))) }
 }
 
@@ -71,9 +71,9 @@ fn candidate(server: &Server, change: &Change) -> Option<ProposedObject> {
 
 /// `raw.dnsmasq was not taken: dnsmasq on node1: bad option …. Nothing was changed; br1 serves as before on all
 /// members.`
-fn text_of(server: &Server, key: &Key, unfit: &Unfit, members: &[MemberName]) -> String {
+fn text_of(server: &Server, key: &Key, rejected: &RejectedSetting, members: &[MemberName]) -> String {
     let names: Vec<&str> = members.iter().map(MemberName::as_str).collect();
-    let Unfit { setting, program, why, hint, .. } = unfit;
+    let RejectedSetting { setting, program, why, hint, .. } = rejected;
     let stored = server.replica.store().get(key).ok().flatten();
     let is_there = stored.is_some_and(|stored| stored.phase != Phase::Pending);
     let rest = if is_there { format!("; {} serves as before on all members", key.name) } else { String::new() };
@@ -101,7 +101,7 @@ pub async fn check_here(server: &Server, candidates: &[ProposedObject]) -> Vec<R
         let stored = store.get(&key).ok().flatten().filter(|stored| stored.uid == uid);
         let before = stored.filter(|stored| stored.phase != Phase::Pending).and_then(|stored| Local::of(&stored, me));
         match actuator.preflight(&server.host, &wanted, before.as_ref()).await {
-            Ok(Some(unfit)) => rejections.push(Rejection { key, unfit }),
+            Ok(Some(rejected)) => rejections.push(Rejection { key, rejected }),
             Ok(None) => {}
             // The check itself failed, not the change: the member reports it when it acts.
             Err(error) => tracing::debug!(%key, %error, "a change cannot be checked on this host"),

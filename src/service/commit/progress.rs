@@ -32,7 +32,7 @@ pub fn progress(object: &Object) -> Progress {
     if object.placement_policy == PlacementPolicy::Record || object.phase == Phase::Pending || object.is_converged() {
         return Progress::Done;
     }
-    if let Some(text) = object.way_back() {
+    if let Some(text) = object.recovery_hint() {
         return Progress::Failed(text);
     }
     if object.is_lost() {

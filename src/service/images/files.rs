@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::api::ApiError;
 use crate::host::{
-    ByteStream, Fingerprint, Host, HostError, ImagePart, StepContext, VolumeAsk, VolumeId, VolumeKind, VolumeStep,
+    ByteStream, DesiredVolume, Fingerprint, Host, HostError, ImagePart, StepContext, VolumeId, VolumeKind, VolumeStep,
 };
 use crate::kinds::Resource as _;
 use crate::kinds::image::Image;
@@ -63,7 +63,7 @@ pub async fn remove_unused(host: &Host, store: &Store, me: &MemberName, image: &
     }
     let volumes = unpacked(host, store, me).await?;
     for id in volumes.into_iter().filter(|volume| volume.name == image.as_str()) {
-        let volume = VolumeAsk { id, uid: Revision::default(), size: None };
+        let volume = DesiredVolume { id, uid: Revision::default(), size: None };
         host.volumes.act(&volume, &VolumeStep::Remove, &StepContext::detached()).await.map_err(failed)?;
     }
     host.images.remove(image).await.map_err(failed)

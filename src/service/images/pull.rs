@@ -78,7 +78,7 @@ impl<'a> Pull<'a> {
         let remote = self.settings.completed(remote);
         // Of many launches at once, only the first asks the server.
         let _turn = self.server.host.image_locks.hold(&format!("cache {} {remote}", self.project)).await;
-        self.server.replica.store().barrier().await.map_err(store_failed)?;
+        self.server.replica.store().read_index().await.map_err(store_failed)?;
         let image = match self.catalog()?.pulled_from(&remote) {
             Some((image, spec)) if spec.auto_update && self.settings.update_interval_ms().is_some() => image,
             Some((image, _)) => self.newest(&remote).await.unwrap_or_else(|error| {
@@ -210,7 +210,7 @@ impl<'a> Pull<'a> {
     /// The image as the project has it, once a removal of it has ended.
     async fn stored(&self, key: &Key) -> Result<Option<Object>, ApiError> {
         let store = self.server.replica.store();
-        store.barrier().await.map_err(store_failed)?;
+        store.read_index().await.map_err(store_failed)?;
         let is_settled = |image: Option<&Object>| image.is_none_or(|it| it.phase != Phase::Deleting).then_some(Ok(()));
         commit::wait(&store, std::slice::from_ref(key), REMOVAL_WAIT_MAX, is_settled).await.map_err(|_| {
             ApiError::conflict(format!("The image is being removed: try again after that, or: seedbed undelete {key}"))

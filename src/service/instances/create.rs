@@ -30,7 +30,7 @@ pub async fn create(
 ) -> Result<Key, ApiError> {
     server.replica.require_current().await?;
     // An image that was imported through another member is known here, too.
-    server.replica.store().barrier().await.map_err(store_failed)?;
+    server.replica.store().read_index().await.map_err(store_failed)?;
     let name = if post.name.is_empty() { free_name(server, &project)? } else { post.name.clone() };
     if post.source.kind == SourceType::Copy {
         return copy::copy(server, caller, project, target, (&name, post)).await;

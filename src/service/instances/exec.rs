@@ -16,7 +16,7 @@ use tokio::sync::Notify;
 
 use super::sockets::{End, gone, receive, send, send_all};
 use crate::api::{ApiError, ControlMessage, InstanceExecPost, Operation, Socket, SocketMessage};
-use crate::host::{ByteStream, ExecAsk, Execution, ExecutionControl, TerminalSize};
+use crate::host::{ByteStream, ExecRequest, Execution, ExecutionControl, TerminalSize};
 use crate::model::Config;
 use crate::service::machine::failed;
 use crate::service::operations::Subject;
@@ -34,8 +34,8 @@ const KILLED_MAX: Duration = Duration::from_secs(10);
 const USUAL_SIZE: TerminalSize = TerminalSize { columns: 80, rows: 24 };
 
 /// The request of a client as one for the machine. `expanded` are the keys of the instance and its profiles.
-pub fn ask_of(post: &InstanceExecPost, expanded: &Config) -> ExecAsk {
-    ExecAsk {
+pub fn ask_of(post: &InstanceExecPost, expanded: &Config) -> ExecRequest {
+    ExecRequest {
         command: post.command.clone(),
         environment: environment(post, expanded),
         user: post.user,
@@ -64,7 +64,7 @@ pub fn size(width: u16, height: u16) -> TerminalSize {
 ///
 /// # Errors
 /// When the system gives no random numbers for the secrets of the streams.
-pub fn connect(server: &Arc<Server>, subject: Subject, name: String, ask: ExecAsk) -> Result<Operation, ApiError> {
+pub fn connect(server: &Arc<Server>, subject: Subject, name: String, ask: ExecRequest) -> Result<Operation, ApiError> {
     let streams: &[&'static str] = if ask.terminal.is_some() { &["0", "control"] } else { &["0", "1", "2", "control"] };
     let (here, subject) = (Arc::clone(server), Subject { cancel: Cancel::Within(KILLED_MAX), ..subject });
     server.operations.connect(subject, streams, async move |handle, clients| {
@@ -116,7 +116,12 @@ pub struct RecordedOutput {
 ///
 /// # Errors
 /// When it cannot be run.
-pub async fn record(server: &Server, name: &str, ask: &ExecAsk, bytes_max: u64) -> Result<RecordedOutput, ApiError> {
+pub async fn record(
+    server: &Server,
+    name: &str,
+    ask: &ExecRequest,
+    bytes_max: u64,
+) -> Result<RecordedOutput, ApiError> {
     let Execution { input, output, errors, control } = server.host.containers.exec(name, ask).await.map_err(failed)?;
     drop(input);
     let complaints = async {

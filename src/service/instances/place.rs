@@ -45,11 +45,11 @@ pub async fn find(server: &Server, caller: &Caller, path: &ObjectPath) -> Result
     };
     if is_forwarded && !is_here(&found) {
         // The forwarding member has seen an entry that has not arrived here.
-        let _an_old_copy_may_do = timeout(CATCH_UP_MAX, node.store.barrier()).await;
+        let _an_old_copy_may_do = timeout(CATCH_UP_MAX, node.store.read_index()).await;
         found = path.object(&node.store);
     }
     let object = found?;
-    if let Some(text) = object.way_back() {
+    if let Some(text) = object.recovery_hint() {
         return Err(ApiError::conflict(text));
     }
     match member_of(&object).cloned() {

@@ -25,7 +25,7 @@ pub enum PowerAction {
     Stop(StopRequest),
     /// It is to end, and to run again.
     Restart(StopRequest),
-    /// Its programs are to stand still.
+    /// Its programs are to be frozen.
     Freeze,
     /// Its programs are to go on.
     Unfreeze,

@@ -20,7 +20,7 @@ const WAIT_MAX: Duration = Duration::from_secs(3600);
 const ASK_EVERY: Duration = Duration::from_millis(300);
 /// The time limit for one answer.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
-/// LXD's clients show what stands under a name with this ending.
+/// LXD's clients show what is under a name with this ending.
 pub const SHOWN_AS: &str = "create_instance_from_image_unpack_progress";
 
 /// Waits until the member has made what was committed of an instance.

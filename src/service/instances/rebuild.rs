@@ -1,6 +1,6 @@
 //! Rebuilds: an instance keeps its configuration, addresses, volumes and snapshots, and gets a new root.
 
-use super::now::{self, RuntimeState};
+use super::runtime::{self, RuntimeState};
 use super::view::View;
 use super::{base_image, create, progress};
 use crate::api::{ApiError, InstanceSource, SourceType};
@@ -25,7 +25,7 @@ pub async fn check(server: &Server, instance: &Object) -> Result<(), ApiError> {
     if View::new(&server.replica)?.is_protected(instance)? {
         return Err(ApiError::new(403, "Instance is protected: set security.protection.delete to false first"));
     }
-    match now::one(server, instance).await {
+    match runtime::one(server, instance).await {
         RuntimeState::Now(now) if now.power == Power::Stopped => Ok(()),
         RuntimeState::Now(_) | RuntimeState::Unknown => {
             Err(ApiError::bad_request("Instance must be stopped to be rebuilt"))
@@ -91,7 +91,7 @@ async fn image_of(
     handle: &OperationHandle,
 ) -> Result<String, ApiError> {
     let (project, architecture) = (&instance.key.project, instance.spec.text("architecture"));
-    server.replica.store().barrier().await.map_err(store_failed)?;
+    server.replica.store().read_index().await.map_err(store_failed)?;
     let name = match source.kind {
         SourceType::None => return Ok(String::new()),
         SourceType::Image if source.server.is_empty() => create::image_name(source)?.unwrap_or_default().to_owned(),

@@ -3,8 +3,8 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use super::now::{ContainerNow, RuntimeState};
 use super::place::member_of;
+use super::runtime::{ContainerRuntime, RuntimeState};
 use crate::api::{
     ApiError, CpuUsage, Instance, InstanceInterface, InstancePut, InstanceSnapshot, InstanceState, InstanceStatus,
     InterfaceAddress, InterfaceCounters, MemoryUsage,
@@ -170,7 +170,7 @@ fn given(object: &Object, spec: &InstanceSpec) -> Config {
 }
 
 fn status_of(object: &Object, known: &RuntimeState) -> InstanceStatus {
-    let RuntimeState::Now(ContainerNow { uid, power, .. }) = known else { return InstanceStatus::Error };
+    let RuntimeState::Now(ContainerRuntime { uid, power, .. }) = known else { return InstanceStatus::Error };
     let member: Option<&MemberName> = member_of(object);
     let placement = member.and_then(|member| object.placements.get(member));
     let has_failed = placement.is_none_or(|placement| placement.phase == PlacementPhase::Errored);
@@ -185,7 +185,7 @@ fn status_of(object: &Object, known: &RuntimeState) -> InstanceStatus {
 /// What an instance uses, in the form of LXD's API.
 pub fn state_of(status: InstanceStatus, known: &RuntimeState) -> InstanceState {
     let now = match known {
-        RuntimeState::Now(ContainerNow { state: Some(state), .. }) => state.clone(),
+        RuntimeState::Now(ContainerRuntime { state: Some(state), .. }) => state.clone(),
         RuntimeState::Now(_) | RuntimeState::Unknown => ContainerState::default(),
     };
     let (usage, usage_peak, swap_usage) = (now.memory.used, now.memory.peak, now.memory.swap);

@@ -177,7 +177,7 @@ pub async fn begin_update(
     commit(server, caller, path, &extent, decide).await
 }
 
-/// Asks for an instance to run, to stop or to stand still, without waiting for its member. Returns its key.
+/// Asks for an instance to run, to stop or to freeze, without waiting for its member. Returns its key.
 pub async fn begin_power(
     server: &Server,
     caller: &Caller,
@@ -280,7 +280,7 @@ pub async fn wait_until_gone(server: &Server, (key, uid): &Removed) -> Result<()
 /// The objects of a removal that the rules allow. Only these are checked on the hosts.
 async fn removal_candidates(server: &Server, path: &ObjectPath) -> Result<Vec<Object>, ApiError> {
     let node = server.replica.node();
-    node.store.barrier().await.map_err(store_failed)?;
+    node.store.read_index().await.map_err(store_failed)?;
     let key = path.key(&node.store)?;
     let state = node.store.part(&|known| read_set::of_removal(&key, known)).map_err(store_failed)?;
     let stamp = stamp(&server.replica, "");

@@ -29,7 +29,7 @@ pub enum Channel {
     Append,
     /// Raft's elections.
     Raft,
-    /// Proposals and read barriers of followers for the leader.
+    /// Proposals and read-index requests of followers for the leader.
     Store,
     /// Snapshots.
     Snapshot,

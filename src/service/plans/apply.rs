@@ -126,7 +126,7 @@ pub async fn plan_entry(
     removal_check::check_plan(server, plan, state).await?;
     let stamp = stamp(&server.replica, options.by);
     let records = server.replica.store().list(history::ApplyRecord::KIND).map_err(store_failed)?;
-    let mut write = blocking::apart(|| plan.write_remembered(stamp, why, state, &records));
+    let mut write = blocking::block_in_place(|| plan.write_remembered(stamp, why, state, &records));
     let confirm_until = confirm::add(plan, &mut write, options.confirm, (state, &records))?;
     Ok((write, confirm_until))
 }

@@ -65,7 +65,7 @@ pub fn add(
 }
 
 pub async fn require_pending(replica: &Replica) -> Result<(Object, PendingConfirmation), ApiError> {
-    replica.store().barrier().await.map_err(store_failed)?;
+    replica.store().read_index().await.map_err(store_failed)?;
     if let Some(found) = pending(replica)? {
         return Ok(found);
     }

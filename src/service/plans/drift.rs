@@ -96,7 +96,7 @@ pub fn since_source(server: &Server, source: &str, known: &BTreeSet<Key>) -> Res
         extent.keys.extend(known.iter().cloned());
         extent
     };
-    let state = blocking::apart(|| server.replica.store().part(&extent))?;
+    let state = blocking::block_in_place(|| server.replica.store().part(&extent))?;
     let owned = |object: &&Object| object.management.source.as_deref() == Some(source);
     let objects = state.objects.values().filter(owned).filter(|object| object.phase != Phase::Deleting);
     let owned = objects.clone().map(|object| object.key.clone()).collect();
@@ -135,7 +135,7 @@ fn changed(key: &Key, field: FieldChange, history: &[ChainedEntry]) -> DriftItem
     let FieldChange { path, before, after, secret, .. } = field;
     let touches = |names: &[String]| names.iter().any(|name| *name == path || path.starts_with(&format!("{name}.")));
     let text = key.to_string();
-    let of_field = |it: &&ChainedEntry| it.entry.what.iter().any(|deed| deed.key == text && touches(&deed.names));
+    let of_field = |it: &&ChainedEntry| it.entry.what.iter().any(|change| change.key == text && touches(&change.names));
     attributed(item(key, path.clone(), after, before, secret), history.iter().find(of_field))
 }
 
@@ -166,9 +166,10 @@ pub fn add_missing(state: &ClusterState, scope: &DriftScope<'_>, history: &[Chai
     let declared = scope.request.desired.iter().flat_map(|desired| desired.objects.keys());
     for key in declared.filter(|key| plan::meant(key, state).is_empty()) {
         let text = key.to_string();
-        let last = history.iter().find(|it| it.entry.what.iter().any(|deed| deed.key == text));
-        let is_removed =
-            |it: &&ChainedEntry| it.entry.what.iter().any(|deed| deed.key == text && deed.did == AuditedAction::Delete);
+        let last = history.iter().find(|it| it.entry.what.iter().any(|change| change.key == text));
+        let is_removed = |it: &&ChainedEntry| {
+            it.entry.what.iter().any(|change| change.key == text && change.did == AuditedAction::Delete)
+        };
         match last.filter(is_removed) {
             Some(record) => {
                 let item = item(key, "object".to_owned(), Some("there".to_owned()), None, false);

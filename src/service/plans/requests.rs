@@ -86,7 +86,7 @@ pub async fn apply(
 
 /// A plan on an outdated replica may wrongly find nothing to do, so the replica catches up first.
 async fn catch_up(replica: &Replica) -> Result<(), ApiError> {
-    replica.store().barrier().await.map(drop).map_err(store_failed)
+    replica.store().read_index().await.map(drop).map_err(store_failed)
 }
 
 // Objects outside of the selection are declared nevertheless, so nothing is pruned.

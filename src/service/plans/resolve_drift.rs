@@ -17,7 +17,7 @@ use crate::service::server::Server;
 /// # Errors
 /// 409 without drift or when a member could be cut off, 412 for another generation, and the refusals of an apply.
 pub async fn revert(server: &Server, request: &DriftResolution, by: &str) -> Result<(), ApiError> {
-    server.replica.store().barrier().await.map_err(store_failed)?;
+    server.replica.store().read_index().await.map_err(store_failed)?;
     let safe = || -> Result<(Plan, ClusterState), ApiError> {
         let (_, plan, state) = planned(&server.replica, request)?;
         // Nobody has read this plan, so its warning is a refusal.

@@ -50,7 +50,7 @@ pub fn make_room(replica: &Replica, name: &str, now: Timestamp) -> Result<Change
 }
 
 pub async fn usable(server: &Server, name: &str, body: &Bytes) -> Result<(Object, SavedPlan, Plan), ApiError> {
-    server.replica.store().barrier().await.map_err(store_failed)?;
+    server.replica.store().read_index().await.map_err(store_failed)?;
     let given: Option<Value> = if body.is_empty() { None } else { Some(parse(body)?) };
     if let Some(given) = &given {
         check_signature(server, given.clone())?;

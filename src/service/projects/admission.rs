@@ -30,7 +30,7 @@ impl ProjectAdmission {
         }
         let turn = self.turn.lock().await;
         // What was deleted through another member has made room.
-        store.barrier().await.map_err(store_failed)?;
+        store.read_index().await.map_err(store_failed)?;
         let state = read()?;
         let violations = projects::violations(&changes, &state);
         if !violations.is_empty() {

@@ -6,8 +6,8 @@ use std::sync::{Arc, Weak};
 use super::lost_revisions::LostRevisions;
 use crate::host::transfer::{VolumeExport, VolumeImport};
 use crate::host::{
-    ByteStream, HostError, HostFuture, StepContext, VolumeAbilities, VolumeAsk, VolumeId, VolumeSeen, VolumeStep,
-    Volumes,
+    ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
+    VolumeStep, Volumes,
 };
 use crate::model::Revision;
 use crate::service::server::Server;
@@ -30,7 +30,7 @@ impl KeptSnapshots {
 }
 
 impl Volumes for KeptSnapshots {
-    fn look<'a>(&'a self, volume: &'a VolumeAsk) -> HostFuture<'a, Option<VolumeSeen>> {
+    fn look<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
         Box::pin(async move {
             let mut seen = self.volumes.look(volume).await?;
             if let Some(seen) = seen.as_mut().filter(|seen| !seen.snapshots.is_empty()) {
@@ -50,7 +50,12 @@ impl Volumes for KeptSnapshots {
         self.volumes.list(pool)
     }
 
-    fn act<'a>(&'a self, volume: &'a VolumeAsk, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()> {
+    fn act<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        step: &'a VolumeStep,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
         self.volumes.act(volume, step, context)
     }
 
@@ -58,13 +63,13 @@ impl Volumes for KeptSnapshots {
         self.volumes.wait_until_idle(volume)
     }
 
-    fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream> {
+    fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream> {
         self.volumes.export(volume, export)
     }
 
     fn import<'a>(
         &'a self,
-        volume: &'a VolumeAsk,
+        volume: &'a DesiredVolume,
         import: VolumeImport,
         archive: ByteStream,
         context: &'a StepContext,

@@ -61,7 +61,7 @@ async fn hand_over_if_needed(server: &Server, answers: &Answers) -> Result<(), A
     let staying: BTreeSet<MemberId> = answers.iter().filter(|(_, stops)| !**stops).map(|(id, _)| *id).collect();
     if !staying.is_subset(&before) {
         step_down(server).await?;
-        node.store.barrier().await.map_err(store_failed)?;
+        node.store.read_index().await.map_err(store_failed)?;
     }
     let now = voters(&node.store);
     if !is_needed(node.id, &now, answers) {

@@ -4,7 +4,7 @@ pub mod expiry;
 pub mod schedule;
 
 use crate::api::{ApiError, InstanceSnapshotsPost};
-use crate::host::{VolumeAsk, VolumeId, VolumeKind};
+use crate::host::{DesiredVolume, VolumeId, VolumeKind};
 use crate::kinds::Resource as _;
 use crate::kinds::instance::{Instance, InstanceSpec, machine_name};
 use crate::kinds::tables::value::read_expiry_ms;
@@ -76,7 +76,7 @@ impl NewSnapshot {
             let all = View::new(&server.replica).ok()?.expanded(&object).ok()?;
             let pool = all.roots().find_map(|root| root.value("pool"))?.to_owned();
             let id = VolumeId { pool, kind: VolumeKind::Container, name: machine_name(&object.key) };
-            Some((VolumeAsk { id, uid: object.uid, size: None }, request))
+            Some((DesiredVolume { id, uid: object.uid, size: None }, request))
         };
         let Some((root, request)) = wanted() else { return false };
         server.host.volumes.look(&root).await.ok().flatten().is_some_and(|root| root.fulfilled >= request)

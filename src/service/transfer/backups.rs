@@ -11,7 +11,7 @@ use super::export::{backup_of, compressor};
 use super::volume::volume_of;
 use crate::api::{ApiError, Backup, BackupsPost};
 use crate::host::transfer::{BackupFiles, VolumeExport};
-use crate::host::{Held, VolumeAsk};
+use crate::host::{DesiredVolume, Held};
 use crate::model::{Key, Object, Revision, Timestamp};
 use crate::service::events::rfc3339;
 use crate::service::instances::view::NEVER;
@@ -43,7 +43,7 @@ pub struct BackupRecord {
 pub struct NewBackup {
     /// What it will be.
     pub record: BackupRecord,
-    volume: VolumeAsk,
+    volume: DesiredVolume,
     export: VolumeExport,
     /// Keeps others from taking its name.
     _name: Held,

@@ -48,7 +48,7 @@ async fn remove_unused(server: &Server) -> Result<(), ApiError> {
         return Ok(());
     }
     let store = server.replica.store();
-    store.barrier().await.map_err(store_failed)?;
+    store.read_index().await.map_err(store_failed)?;
     let lost = LostRevisions::read(&store).map_err(store_failed)?;
     for record in backups::all(server).await? {
         // The key of a volume changes when its member is renamed, which may happen at this moment.

@@ -15,7 +15,7 @@ use crate::kinds::storage_pool::StoragePool;
 use crate::model::{Object, ProjectName};
 use crate::service::cluster::configuration::configuration;
 use crate::service::error::store_failed;
-use crate::service::instances::now;
+use crate::service::instances::runtime;
 use crate::service::instances::view::{NEVER, View};
 use crate::service::machine::stored;
 use crate::service::objects::records::{spec_of, typed};
@@ -85,7 +85,7 @@ fn describe_volume(volume: &Object) -> Result<Value, ApiError> {
 
 /// LXD also wants to hear of the pool, and of the volumes that the files were in.
 async fn describe_instance(server: &Server, instance: &Object, pool: &Object) -> Result<Value, ApiError> {
-    let known = now::one(server, instance).await;
+    let known = runtime::one(server, instance).await;
     let view = View::new(&server.replica)?;
     let (mut shown, mut snapshots) = (view.show(instance, &known, false)?, view.snapshots(instance)?);
     // An instance without an image has no architecture, which LXD refuses.

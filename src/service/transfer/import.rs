@@ -188,7 +188,7 @@ impl ImportRequest {
 /// had fewer entries than a backup has snapshots: it gets empty ones.
 async fn advance_log(server: &Server, beyond: Revision) -> Result<(), ApiError> {
     let store = server.replica.store();
-    while store.barrier().await.map_err(store_failed)? <= beyond {
+    while store.read_index().await.map_err(store_failed)? <= beyond {
         let nothing = Report { at: server.replica.now(), entries: Vec::new() };
         store.submit(Command::Report(nothing)).await.map_err(store_failed)?;
     }

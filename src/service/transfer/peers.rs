@@ -53,7 +53,7 @@ impl VolumePeers for MemberVolumes {
 /// When this member does not have it, and when a container runs with it.
 pub async fn send(server: &Server, volume: &RemoteVolume) -> Result<ByteStream, ApiError> {
     // From here on this member knows of the move, and passes requests for the instance on.
-    server.replica.store().barrier().await.map_err(store_failed)?;
+    server.replica.store().read_index().await.map_err(store_failed)?;
     let object = find(server, volume)?.ok_or_else(|| ApiError::not_found(format!("{} is gone", volume.of)))?;
     send_volume(&server.host, &volume_of(server, &object).await?, volume.part).await.map_err(failed)
 }

@@ -7,7 +7,7 @@ use super::volume::volume_of;
 use crate::api::{ApiError, PublishPost};
 use crate::host::archive::Section;
 use crate::host::transfer::VolumeExport;
-use crate::host::{ImageMetadata, ImagePart, VolumeAsk};
+use crate::host::{DesiredVolume, ImageMetadata, ImagePart};
 use crate::kinds::instance::InstanceSpec;
 use crate::model::{ByteSize, Object, ProjectName};
 use crate::service::images::add::{ImageRequest, add};
@@ -26,7 +26,7 @@ const SHOWN_BYTES: u64 = 16 << 20;
 /// An image that is still to be made.
 pub struct Publication {
     project: ProjectName,
-    volume: VolumeAsk,
+    volume: DesiredVolume,
     export: VolumeExport,
     request: ImageRequest,
 }

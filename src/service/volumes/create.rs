@@ -23,7 +23,7 @@ pub async fn create(
     refuse_others(post)?;
     server.replica.require_current().await?;
     let store = server.replica.store();
-    store.barrier().await.map_err(store_failed)?;
+    store.read_index().await.map_err(store_failed)?;
     let member = match &request.target {
         Some(target) => {
             server.replica.member(target)?;

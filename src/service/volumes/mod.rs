@@ -67,7 +67,7 @@ impl VolumeRequest {
     pub async fn current(&self, server: &Server) -> Result<ObjectPath, ApiError> {
         server.replica.require_current().await?;
         let store = server.replica.store();
-        store.barrier().await.map_err(store_failed)?;
+        store.read_index().await.map_err(store_failed)?;
         self.find(&store)
     }
 

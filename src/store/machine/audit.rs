@@ -23,7 +23,7 @@ pub fn entry(before: &dyn StateView, command: &Command, changed: &Changed) -> Op
 }
 
 fn written(before: &dyn StateView, write: &Write, changed: &Changed) -> AuditEntry {
-    let deed = |(key, new): (&Key, &Option<Object>)| {
+    let change = |(key, new): (&Key, &Option<Object>)| {
         let old = before.object(key);
         let (did, names) = match (&old, new) {
             (None, None) => return None,
@@ -43,7 +43,7 @@ fn written(before: &dyn StateView, write: &Write, changed: &Changed) -> AuditEnt
         };
         Some(AuditedChange { did, key: key.to_string(), member: String::new(), names })
     };
-    let what = changed.iter().filter_map(deed).collect();
+    let what = changed.iter().filter_map(change).collect();
     AuditEntry { at: write.at, by: write.by.clone(), from: write.origin.clone(), what }
 }
 
@@ -101,14 +101,14 @@ where
 }
 
 fn reported(before: &dyn StateView, report: &Report, changed: &Changed) -> AuditEntry {
-    let deed = |entry: &PlacementReport| {
+    let change = |entry: &PlacementReport| {
         let condition = |object: &Object| object.placements.get(&entry.member).map(|it| it.condition.clone());
         let was = before.object(&entry.key).as_ref().and_then(condition)?;
         let is = changed.get(&entry.key)?.as_ref().and_then(condition)?;
         let (key, member) = (entry.key.to_string(), entry.member.0.clone());
         Some(AuditedChange { did: turned(&was, &is)?, key, member, names: Vec::new() })
     };
-    let what = report.entries.iter().filter_map(deed).collect();
+    let what = report.entries.iter().filter_map(change).collect();
     AuditEntry { at: report.at, by: "reconciler".to_owned(), from: None, what }
 }
 

@@ -15,7 +15,7 @@ pub(super) type ChainEntry = (String, Hash);
 
 /// A query of the audit log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct AuditAsk {
+pub struct AuditQuery {
     /// Only entries that touch this object, as a [`Key`](crate::model::Key) is written.
     pub key: Option<String>,
     /// Only entries that were made at this moment or later, in milliseconds since 1970.
@@ -58,7 +58,7 @@ pub(super) fn drop_before(connection: &Connection, index: u64) -> rusqlite::Resu
 }
 
 /// The entries that match the query, the newest first.
-pub(super) fn list(connection: &Connection, ask: &AuditAsk) -> rusqlite::Result<Vec<ChainedEntry>> {
+pub(super) fn list(connection: &Connection, query: &AuditQuery) -> rusqlite::Result<Vec<ChainedEntry>> {
     let mut found = Vec::new();
     let sql = "SELECT idx, audit, hash FROM entries WHERE audit IS NOT NULL ORDER BY idx DESC";
     let mut statement = connection.prepare_cached(sql)?;
@@ -67,12 +67,12 @@ pub(super) fn list(connection: &Connection, ask: &AuditAsk) -> rusqlite::Result<
         let (revision, text, hash) = stored(row)?;
         // An entry that cannot be parsed was tampered with; the check reports it.
         let Ok(entry) = serde_json::from_str::<AuditEntry>(&text) else { continue };
-        let is_of = |key: &String| entry.what.iter().any(|deed| deed.key == *key);
+        let is_of = |key: &String| entry.what.iter().any(|change| change.key == *key);
         let is_new = |since: i64| entry.at.0 >= since;
-        if ask.key.as_ref().is_none_or(is_of) && ask.since_ms.is_none_or(is_new) {
+        if query.key.as_ref().is_none_or(is_of) && query.since_ms.is_none_or(is_new) {
             found.push(ChainedEntry { revision, entry, hash: HEXLOWER.encode(&hash) });
         }
-        if found.len() == ask.limit && ask.limit > 0 {
+        if found.len() == query.limit && query.limit > 0 {
             break;
         }
     }

@@ -7,7 +7,7 @@ use rusqlite::Connection;
 
 use super::{receipts, rows};
 use crate::model::{Key, Object, Revision};
-use crate::store::apart::{FEW, apart_if};
+use crate::store::block_in_place::{FEW, block_in_place_if};
 
 /// The changes of the state since an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub(super) fn since(connection: &Connection, after: Revision) -> rusqlite::Resul
     }
     let keys = keys(connection, after)?;
     let read = |key: Key| rows::get(connection, &key).map(|object| (key, object));
-    let objects = apart_if(keys.len() >= FEW, || keys.into_iter().map(read).collect::<rusqlite::Result<_>>())?;
+    let objects = block_in_place_if(keys.len() >= FEW, || keys.into_iter().map(read).collect::<rusqlite::Result<_>>())?;
     Ok(Some(ChangesSince { revision, objects }))
 }
 

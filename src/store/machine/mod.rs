@@ -30,7 +30,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
 
 use self::applier::{Applier, Job};
-pub use self::chain::AuditAsk;
+pub use self::chain::AuditQuery;
 pub use self::changes::ChangesSince;
 pub(super) use self::reads::Reads;
 pub use self::snapshot::Incoming;

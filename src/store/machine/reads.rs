@@ -6,14 +6,14 @@ use std::path::PathBuf;
 use parking_lot::Mutex;
 use rusqlite::Connection;
 
-use super::chain::{self, AuditAsk};
+use super::chain::{self, AuditQuery};
 use super::changes::{self, ChangesSince};
 use super::rows;
 use crate::model::{
     AuditCheck, ChainedEntry, ClusterState, Key, KindName, MemberName, Object, PartialState, ProjectName, ReadSet,
     Revision,
 };
-use crate::store::apart;
+use crate::store::block_in_place;
 use crate::store::disk;
 use crate::store::error::StoreError;
 use crate::store::failure::FatalFailure;
@@ -74,10 +74,13 @@ impl Reads {
         })
     }
 
-    pub(in crate::store) fn part(&self, ask: &dyn Fn(&PartialState) -> ReadSet) -> Result<ClusterState, StoreError> {
+    pub(in crate::store) fn part(
+        &self,
+        read_set: &dyn Fn(&PartialState) -> ReadSet,
+    ) -> Result<ClusterState, StoreError> {
         self.query(|connection| {
             let (_, revision) = rows::applied(connection)?;
-            let known = PartialState::gather(ask, |extent| rows::within(connection, extent))?;
+            let known = PartialState::gather(read_set, |extent| rows::within(connection, extent))?;
             Ok(ClusterState { revision, ..known.state })
         })
     }
@@ -106,8 +109,8 @@ impl Reads {
         self.query(|connection| rows::due_on(connection, member.as_str()))
     }
 
-    pub(in crate::store) fn audit(&self, ask: &AuditAsk) -> Result<Vec<ChainedEntry>, StoreError> {
-        apart(|| self.query(|connection| chain::list(connection, ask)))
+    pub(in crate::store) fn audit(&self, query: &AuditQuery) -> Result<Vec<ChainedEntry>, StoreError> {
+        block_in_place(|| self.query(|connection| chain::list(connection, query)))
     }
 
     pub(in crate::store) fn audit_next(&self, after: Revision, limit: usize) -> Result<Vec<ChainedEntry>, StoreError> {
@@ -115,6 +118,6 @@ impl Reads {
     }
 
     pub(in crate::store) fn audit_check(&self, from: Revision, to: Revision) -> Result<AuditCheck, StoreError> {
-        apart(|| self.query(|connection| chain::check(connection, from, to)))
+        block_in_place(|| self.query(|connection| chain::check(connection, from, to)))
     }
 }

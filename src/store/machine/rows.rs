@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::apply::needs_action;
 use super::record::{Record, RecordRef};
 use crate::model::{Key, KindName, MemberName, Object, Phase, Placement, ProjectName, ReadSet, Revision};
-use crate::store::apart::{FEW, apart_if};
+use crate::store::block_in_place::{FEW, block_in_place_if};
 use crate::store::raft::codec;
 use crate::store::raft::types::{LogId, StoredMembership};
 
@@ -42,7 +42,7 @@ fn objects(connection: &Connection, filter: &str, params: impl Params + Clone) -
         Ok((row.get::<_, i64>(5)?, from_json::<Record>(row, 4)?.into_object(key_of(row)?)))
     })?;
     let mut found = rows.by_ref().take(FEW).collect::<rusqlite::Result<Vec<_>>>()?;
-    apart_if(found.len() == FEW, || {
+    block_in_place_if(found.len() == FEW, || {
         for row in rows {
             found.push(row?);
         }

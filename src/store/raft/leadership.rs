@@ -5,7 +5,7 @@ use openraft::metrics::RaftServerMetrics;
 use tokio::time::Instant;
 
 use super::types::{Config, peer};
-use crate::model::{Level, LogTrouble, Term};
+use crate::model::{Level, LogFault, Term};
 use crate::store::options::Peer;
 
 /// Who leads, as this member knows it.
@@ -35,7 +35,7 @@ pub struct PeerStatus {
     /// On the leader: the index of the last committed entry that the peer has confirmed.
     pub confirmed: Option<u64>,
     /// On the leader: what is wrong with the peer's log.
-    pub trouble: Option<LogTrouble>,
+    pub fault: Option<LogFault>,
 }
 
 /// Whether a member votes.

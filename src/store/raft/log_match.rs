@@ -20,7 +20,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use super::types::{Config, Vote};
-use crate::model::{LogTrouble, MemberId, millis};
+use crate::model::{LogFault, MemberId, millis};
 
 /// A member that answers, but stores no entries for this time, is stuck.
 const STUCK_AFTER: Duration = Duration::from_secs(10);
@@ -116,15 +116,15 @@ impl Replicas {
     }
 
     /// The problem with the log of this member, which was last heard `silent_ms` milliseconds ago.
-    pub fn trouble(&self, id: u64, silent_ms: Option<u64>) -> Option<LogTrouble> {
+    pub fn fault(&self, id: u64, silent_ms: Option<u64>) -> Option<LogFault> {
         let logs = self.lock();
         let replica = logs.replicas.get(&id)?;
         if let Some(why) = &replica.refusal {
-            return Some(LogTrouble::Refused { why: why.clone() });
+            return Some(LogFault::Refused { why: why.clone() });
         }
         let put_back = replica.put_back.and_then(|(at, lost)| {
             let is_healed = replica.confirmed >= lost;
-            LogTrouble::PutBack { age_ms: 0, is_healed }.later(millis(at.elapsed()))
+            LogFault::PutBack { age_ms: 0, is_healed }.later(millis(at.elapsed()))
         });
         if put_back.is_some() {
             return put_back;
@@ -133,7 +133,7 @@ impl Replicas {
         let is_away = silent_ms.is_none_or(|silent_ms| u128::from(silent_ms) > STUCK_AFTER.as_millis() / 2);
         let waited = replica.behind_since.map(|since| since.elapsed());
         let stuck = waited.filter(|waited| *waited > STUCK_AFTER && !is_away)?;
-        Some(LogTrouble::Stuck { age_ms: millis(stuck) })
+        Some(LogFault::Stuck { age_ms: millis(stuck) })
     }
 
     fn lock(&self) -> MutexGuard<'_, Logs> {

@@ -65,7 +65,7 @@ pub fn peers(store: &Inner) -> Vec<PeerStatus> {
         role: if voters.contains(id) { Role::Voter } else { Role::Learner },
         silent_ms: silent_ms(id),
         confirmed: confirmed(id).filter(|_| leads),
-        trouble: store.network.replicas.trouble(*id, silent_ms(id)).filter(|_| leads),
+        fault: store.network.replicas.fault(*id, silent_ms(id)).filter(|_| leads),
     };
     membership.nodes().map(status).collect()
 }

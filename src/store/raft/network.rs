@@ -111,7 +111,7 @@ impl PeerClient {
             Rpc::Vote | Rpc::PreVote => RPCTypes::Vote,
             Rpc::Snapshot => RPCTypes::InstallSnapshot,
             Rpc::TransferLeader => RPCTypes::TransferLeader,
-            Rpc::Append | Rpc::Submit | Rpc::Barrier => RPCTypes::AppendEntries,
+            Rpc::Append | Rpc::Submit | Rpc::ReadIndex => RPCTypes::AppendEntries,
         };
         Timeout { action, id: self.network.me.0, target: self.peer.id.0, timeout: limit }
     }

@@ -43,7 +43,7 @@ pub async fn answer(store: &Inner, rpc: Rpc, body: &Bytes) -> Result<Bytes, Stor
             wire::answer(&answer.map_err(|error| store.failure.error(error))?)
         }
         Rpc::Submit => wire::answer(&submit::propose(store, wire::read_submit(rest, store.level())?).await),
-        Rpc::Barrier => wire::answer(&read_index::lead(store).await),
+        Rpc::ReadIndex => wire::answer(&read_index::lead(store).await),
         Rpc::Snapshot => Err(wire::message("a snapshot comes with a file")),
     }
 }
@@ -79,7 +79,7 @@ async fn check_applied(store: &Inner, request: &AppendEntriesRequest<Config>) ->
     for theirs in told {
         let own = contradicted(&store.log, applied, theirs).await.map_err(|error| store.failure.error(error))?;
         if let Some(own) = own {
-            store.failure.stop_because(apart(own, theirs, request.vote));
+            store.failure.stop_because(divergence_message(own, theirs, request.vote));
             return store.failure.check();
         }
     }
@@ -102,7 +102,7 @@ async fn contradicted(log: &LogStore, applied: LogId, theirs: LogId) -> io::Resu
     }
 }
 
-fn apart(own: LogId, theirs: LogId, vote: Vote) -> String {
+fn divergence_message(own: LogId, theirs: LogId, vote: Vote) -> String {
     let leader = vote.leader_id.node_id;
     format!(
         "this member has applied entry {} of term {}, and the leader, member {leader}, has another one of term {} there: \

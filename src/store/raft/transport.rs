@@ -44,13 +44,13 @@ pub enum Rpc {
     /// Commands to be appended to the log.
     Submit,
     /// The index of the entry that a reader must have applied for a linearizable read.
-    Barrier,
+    ReadIndex,
 }
 
 impl Rpc {
     /// All of them, for the routes of the server.
     pub const ALL: [Self; 7] =
-        [Self::Append, Self::Vote, Self::PreVote, Self::Snapshot, Self::TransferLeader, Self::Submit, Self::Barrier];
+        [Self::Append, Self::Vote, Self::PreVote, Self::Snapshot, Self::TransferLeader, Self::Submit, Self::ReadIndex];
 
     /// Its name in a URL.
     pub fn as_path(self) -> &'static str {
@@ -61,7 +61,7 @@ impl Rpc {
             Self::Snapshot => "snapshot",
             Self::TransferLeader => "transfer-leader",
             Self::Submit => "submit",
-            Self::Barrier => "barrier",
+            Self::ReadIndex => "read-index",
         }
     }
 

@@ -15,7 +15,7 @@ use crate::model::{
 };
 use crate::store::BlockingIo;
 use crate::store::failure::FatalFailure;
-use crate::store::machine::{AuditAsk, StateMachine};
+use crate::store::machine::{AuditQuery, StateMachine};
 use crate::store::raft::codec;
 
 /// A member's state, fed with commands as its log would.
@@ -43,8 +43,8 @@ impl Member {
         self.machine.apply(stream::iter(entries)).await.expect("it applies");
     }
 
-    fn list(&self, ask: &AuditAsk) -> Vec<ChainedEntry> {
-        self.machine.reads().audit(ask).expect("it reads")
+    fn list(&self, query: &AuditQuery) -> Vec<ChainedEntry> {
+        self.machine.reads().audit(query).expect("it reads")
     }
 
     fn check(&self) -> AuditCheck {
@@ -90,7 +90,7 @@ fn reported(state: ConditionState, reason: &str, since: i64) -> Command {
 }
 
 fn texts(member: &Member) -> Vec<String> {
-    let mut entries = member.list(&AuditAsk::default());
+    let mut entries = member.list(&AuditQuery::default());
     entries.reverse();
     entries.iter().map(|it| serde_json::to_string(&it.entry).expect("JSON")).collect()
 }
@@ -124,11 +124,11 @@ async fn each_write_tells_who_did_what_to_which_keys_and_no_value() {
         "a149d6173e546f2d520eadf078e91f51ea3a2e3f6fa7d05717e33b2c8a2feb27",
         "the chain of version one"
     );
-    let of_profile = AuditAsk { key: Some("profile/p".to_owned()), ..AuditAsk::default() };
+    let of_profile = AuditQuery { key: Some("profile/p".to_owned()), ..AuditQuery::default() };
     assert_eq!(member.list(&of_profile).iter().map(|it| it.revision.0).collect::<Vec<_>>(), [5, 2]);
-    let newest = AuditAsk { limit: 1, ..AuditAsk::default() };
+    let newest = AuditQuery { limit: 1, ..AuditQuery::default() };
     assert_eq!(member.list(&newest)[0].revision, Revision(6));
-    let later = AuditAsk { since_ms: Some(2), ..AuditAsk::default() };
+    let later = AuditQuery { since_ms: Some(2), ..AuditQuery::default() };
     assert_eq!(member.list(&later).len(), 3);
     member.machine.close();
 }
@@ -138,7 +138,7 @@ async fn what_is_only_defined_is_created_later() {
     let mut member = Member::new();
     let defined = |source| written(source, vec![Change::Put(Put { stage: Stage::Define, ..pool("a", source) })]);
     member.apply(vec![defined("x"), defined("y"), written("3", vec![Change::Put(pool("a", "y"))])]).await;
-    let did: Vec<_> = member.list(&AuditAsk::default()).iter().map(|it| it.entry.what[0].did.word()).collect();
+    let did: Vec<_> = member.list(&AuditQuery::default()).iter().map(|it| it.entry.what[0].did.word()).collect();
     assert_eq!(did, ["create", "define", "define"]);
     member.machine.close();
 }
@@ -154,7 +154,8 @@ async fn drift_and_its_repair_are_audited_each_time_and_no_other_report() {
     member
         .apply(vec![ready(), healed(11), healed(11), healed(12), drifted("Otherwise"), drifted("Gone"), ready()])
         .await;
-    let did: Vec<_> = member.list(&AuditAsk::default()).into_iter().map(|it| (it.revision.0, it.entry.what)).collect();
+    let did: Vec<_> =
+        member.list(&AuditQuery::default()).into_iter().map(|it| (it.revision.0, it.entry.what)).collect();
     let did: Vec<_> = did.into_iter().rev().skip(2).map(|(at, what)| (at, what[0].did.word())).collect();
     assert_eq!(did, [(4, "healed"), (6, "healed"), (7, "drifted"), (9, "cleared")]);
     member.machine.close();

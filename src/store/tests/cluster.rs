@@ -29,12 +29,12 @@ async fn a_member_that_was_never_formed_refuses_writes_and_answers_reads() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_write_through_a_follower_is_read_there_at_once_and_everywhere_after_a_barrier() {
+async fn a_write_through_a_follower_is_read_there_at_once_and_everywhere_after_a_read_index() {
     let cluster = Cluster::of_three().await;
     create(cluster.store(2), "one").await;
     assert_eq!(names(cluster.store(2)), ["one"]);
     for id in [1, 3] {
-        cluster.store(id).barrier().await.expect("it catches up");
+        cluster.store(id).read_index().await.expect("it catches up");
         assert_eq!(names(cluster.store(id)), ["one"], "member {id}");
     }
 }
@@ -80,7 +80,7 @@ async fn when_the_leader_dies_the_others_go_on_and_it_catches_up_later() {
     create(cluster.store(2), "while").await;
     assert_ne!(cluster.leader().await, 1);
     cluster.start(1).await;
-    cluster.store(1).barrier().await.expect("it catches up");
+    cluster.store(1).read_index().await.expect("it catches up");
     assert_eq!(names(cluster.store(1)), ["before", "while"]);
 }
 
@@ -107,7 +107,7 @@ async fn without_a_majority_a_write_ends_with_a_clear_error() {
     cluster.stop(1).await;
     cluster.stop(3).await;
     let store = cluster.store(2);
-    let (refused, unread) = tokio::join!(store.submit(write("r", profile("one"), "", None)), store.barrier());
+    let (refused, unread) = tokio::join!(store.submit(write("r", profile("one"), "", None)), store.read_index());
     assert!(matches!(refused, Err(StoreError::NoLeader { .. } | StoreError::Unknown { .. })), "{refused:?}");
     let Err(StoreError::NoLeader { age }) = unread else { panic!("a read needs a leader") };
     let now = store.freshness();
@@ -124,7 +124,7 @@ async fn after_all_members_were_stopped_every_write_is_there() {
     for id in 1..=3 {
         cluster.start(id).await;
     }
-    cluster.store(2).barrier().await.expect("they elect again");
+    cluster.store(2).read_index().await.expect("they elect again");
     assert_eq!(names(cluster.store(2)).len(), 20);
     let again = cluster.store(1).submit(write("create p00", profile("p00"), "new", None)).await.expect("a reply");
     assert!(matches!(again, Reply::Applied { .. }), "receipts outlive a restart: {again:?}");
@@ -146,7 +146,7 @@ async fn a_late_joiner_gets_the_state_as_a_snapshot() {
     assert_eq!(received, 1, "it came as a snapshot, not as a log");
     cluster.stop(2).await;
     cluster.start(2).await;
-    cluster.store(2).barrier().await.expect("it goes on after a restart");
+    cluster.store(2).read_index().await.expect("it goes on after a restart");
     assert_eq!(cluster.store(1).state().expect("here"), cluster.store(2).state().expect("there"));
 }
 
@@ -161,7 +161,7 @@ async fn a_snapshot_is_found_again_after_a_restart() {
     cluster.stop(1).await;
     cluster.start(1).await;
     cluster.start(2).await;
-    cluster.store(1).barrier().await.expect("it leads");
+    cluster.store(1).read_index().await.expect("it leads");
     cluster.store(1).add_learner(peer(2), Level::NEWEST).await.expect("it follows");
     create(cluster.store(2), "q").await;
     assert_eq!(names(cluster.store(2)).len(), 31);
@@ -242,7 +242,7 @@ async fn an_idle_cluster_writes_nothing() {
     let cluster = Cluster::of_three().await;
     create(cluster.store(1), "one").await;
     for id in [2, 3] {
-        cluster.store(id).barrier().await.expect("it catches up");
+        cluster.store(id).read_index().await.expect("it catches up");
     }
     let look = || [1, 2, 3].map(|id| (cluster.store(id).last_log_index(), bytes_of(&cluster.dir(id))));
     // A machine that is too busy for heartbeats has an election, which writes to the log: then the check is repeated.
@@ -277,6 +277,6 @@ async fn a_call_for_another_member_is_refused() {
     let cluster = Cluster::alone().await;
     let mut body = vec![1];
     body.extend(7u64.to_le_bytes());
-    let refused = cluster.store(1).answer(crate::store::Rpc::Barrier, body.into()).await.expect_err("not ours");
+    let refused = cluster.store(1).answer(crate::store::Rpc::ReadIndex, body.into()).await.expect_err("not ours");
     assert!(refused.to_string().contains("for member 7"), "{refused}");
 }

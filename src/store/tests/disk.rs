@@ -173,7 +173,7 @@ async fn after_a_crash_every_acknowledged_write_is_there() {
     let copy = crash_copy(&cluster.dir(1));
     let store = open(copy.path(), 1).await.expect("it opens");
     assert!(store.is_formed());
-    store.barrier().await.expect("it leads");
+    store.read_index().await.expect("it leads");
     assert_eq!(names(&store).len(), 50);
     store.shutdown().await;
 }
@@ -191,7 +191,7 @@ async fn a_state_that_a_power_cut_rolled_back_is_replayed_from_the_log() {
         std::fs::copy(old.path().join(file), copy.path().join(file)).expect("it is rolled back");
     }
     let store = open(copy.path(), 1).await.expect("it opens");
-    store.barrier().await.expect("it leads");
+    store.read_index().await.expect("it leads");
     assert_eq!(names(&store).len(), 51);
     store.shutdown().await;
 }
@@ -221,7 +221,7 @@ async fn a_state_that_a_crash_has_torn_is_made_again_from_the_snapshot_and_the_l
     let recovered = DatabaseCopy::of_whole_log(copy.path(), scratch.path(), Level::NEWEST).expect("also while stopped");
     assert_eq!(recovered.state().objects.len(), 40);
     let store = open(copy.path(), 1).await.expect("it opens");
-    store.barrier().await.expect("it leads");
+    store.read_index().await.expect("it leads");
     assert_eq!(names(&store).len(), 40);
     store.shutdown().await;
 }
@@ -273,7 +273,7 @@ async fn when_the_log_cannot_be_written_the_member_stops_with_one_clear_error_an
     let dir = cluster.dir(1);
     store.shutdown().await;
     let store = open(&dir, 1).await.expect("it opens");
-    store.barrier().await.expect("it leads");
+    store.read_index().await.expect("it leads");
     assert_eq!(names(&store), ["before"]);
     create(&store, "after").await;
     store.shutdown().await;

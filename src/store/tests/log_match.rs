@@ -7,7 +7,7 @@ use std::time::Duration;
 use openraft::raft::AppendEntriesRequest;
 
 use super::kit::{Cluster, create, eventually, names, timing};
-use crate::model::{Level, LogTrouble, MemberId};
+use crate::model::{Level, LogFault, MemberId};
 use crate::store::raft::types::Vote;
 use crate::store::raft::{codec, wire};
 use crate::store::{DatabaseCopy, Rpc, StoreError, Timing};
@@ -54,16 +54,16 @@ async fn a_follower_that_was_put_back_is_named_and_gets_everything_again() {
             cluster.store(1).snapshot().await.expect("it is taken");
         }
         assert!(cluster.store(1).leadership().borrow().is_me, "the first one still leads");
-        cluster.store(3).barrier().await.expect("it catches up");
+        cluster.store(3).read_index().await.expect("it catches up");
         assert_eq!(names(cluster.store(3)).len(), 31);
         create(cluster.store(3), "after").await;
-        let trouble = |id: u64| {
+        let fault = |id: u64| {
             let peers = cluster.store(1).peers();
-            peers.into_iter().find(|status| status.peer.id == MemberId(id)).and_then(|status| status.trouble)
+            peers.into_iter().find(|status| status.peer.id == MemberId(id)).and_then(|status| status.fault)
         };
-        let named = |trouble: LogTrouble| matches!(trouble, LogTrouble::PutBack { is_healed: true, .. });
-        eventually("it is named, and has everything again", || trouble(3).is_some_and(named)).await;
-        assert_eq!(trouble(2), None);
+        let named = |fault: LogFault| matches!(fault, LogFault::PutBack { is_healed: true, .. });
+        eventually("it is named, and has everything again", || fault(3).is_some_and(named)).await;
+        assert_eq!(fault(2), None);
     }
 }
 
@@ -93,13 +93,13 @@ async fn a_follower_that_was_put_back_is_named_by_a_new_leader_that_knows_what_i
     std::fs::remove_dir_all(&dir).expect("it goes");
     copy(&image, &dir);
     cluster.start(3).await;
-    let trouble = |id: u64| {
+    let fault = |id: u64| {
         let peers = cluster.store(2).peers();
-        peers.into_iter().find(|status| status.peer.id == MemberId(id)).and_then(|status| status.trouble)
+        peers.into_iter().find(|status| status.peer.id == MemberId(id)).and_then(|status| status.fault)
     };
-    let named = |trouble: LogTrouble| matches!(trouble, LogTrouble::PutBack { is_healed: true, .. });
-    eventually("it is named, and has everything again", || trouble(3).is_some_and(named)).await;
-    assert_eq!(trouble(1), None);
+    let named = |fault: LogFault| matches!(fault, LogFault::PutBack { is_healed: true, .. });
+    eventually("it is named, and has everything again", || fault(3).is_some_and(named)).await;
+    assert_eq!(fault(1), None);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -20,7 +20,7 @@ pub struct Concern {
 impl Concern {
     /// All of them. Those with advice are about members and whole changes, and come before those of single objects.
     pub fn all(view: &StatusView, moment: &Moment) -> Vec<Self> {
-        let mut lines = view.troubles(moment);
+        let mut lines = view.faults(moment);
         for notice in view.notices_at(moment) {
             if view.outdated.is_none() && !matches!(notice, StatusNotice::Hold { .. } | StatusNotice::Pending(_)) {
                 lines.extend(notice.lines(moment));

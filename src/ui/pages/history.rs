@@ -109,7 +109,7 @@ impl Entry {
                         h2 { (apply) }
                         p class="actions" {
                             a href=(format!("/ui/history/{}", self.revision)) { "Differences" }
-                            (way_back(visit, self.revision))
+                            (rollback_link(visit, self.revision))
                         }
                     }
                 }
@@ -126,7 +126,7 @@ impl Entry {
     }
 }
 
-fn way_back(visit: &Visit, revision: u64) -> Markup {
+fn rollback_link(visit: &Visit, revision: u64) -> Markup {
     html! { @if visit.may_act() { a href=(format!("/ui/back/{revision}")) { "Back to this" } } }
 }
 
@@ -138,7 +138,7 @@ pub async fn apply(visit: &Visit, revision: u64) -> Result<Page, ApiError> {
     let (title, at) = (format!("Revision {revision}"), visit.moment.when(timestamp(text(&apply, "at"))));
     let lead = format!("{}, at {at} by {}", told(&apply), who(text(&apply, "by")));
     let body = html! {
-        div class="bar" { (heading(&title, &lead)) (way_back(visit, revision)) }
+        div class="bar" { (heading(&title, &lead)) (rollback_link(visit, revision)) }
         section {
             @for change in &changes.items {
                 article class="card" {

@@ -19,14 +19,14 @@ const LINES_MAX: usize = 500;
 
 pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
     let mut plans: Vec<Value> = visit.get(paths::PLANS).await?;
-    plans.sort_by_key(|plan| text(plan, "standing") != "good");
+    plans.sort_by_key(|plan| text(plan, "state") != "good");
     let view = StatusView::of(&visit.backend.objects(vec![PendingConfirmation::key()]).await?, &[]);
     let pending = confirmation::pending(&view);
     let rows = html! {
         @for plan in &plans {
             tr {
                 th scope="row" { a href=(links::item("plans", text(plan, "name"))) { (text(plan, "name")) } }
-                td { (badge(&known(visit, text(plan, "standing")))) }
+                td { (badge(&known(visit, text(plan, "state")))) }
                 td { (text(plan, "title")) }
                 td { (who(text(plan, "by"))) }
                 td { (time(&visit.moment, timestamp(text(plan, "expires_at")))) }
@@ -37,7 +37,7 @@ pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
         (heading("Plans", "A saved plan is applied once, and exactly as it reads."))
         section { @if let Some(pending) = pending { (confirmation::card(visit, pending)) } }
         @if plans.is_empty() { (empty(visit, "No plan is saved.", "seedbed plan PATH --save NAME")) }
-        @else { (table("Saved plans", &["Plan", "Standing", "Of", "By", "Expires"], &rows)) }
+        @else { (table("Saved plans", &["Plan", "State", "Of", "By", "Expires"], &rows)) }
     };
     Ok(Page::new("Plans", json!({"plans": plans, "pending": pending}), body))
 }

@@ -51,7 +51,7 @@ async fn read(visit: &Visit, listed: Value) -> Result<Shown, ApiError> {
     Ok(Shown {
         name,
         origin: spec.shown(),
-        state: known(visit, &format!("{:?}", status.standing)),
+        state: known(visit, &format!("{:?}", status.state)),
         suspended_until: spec.suspended_until.filter(|until| !visit.moment.is_past(*until)),
         findings: Excerpt::first(std::mem::take(&mut status.findings), FINDINGS_MAX),
         status,

@@ -1,11 +1,11 @@
-//! Who runs what, and how a rolling restart stands.
+//! Who runs what, and the state of a rolling restart.
 
 use maud::{Markup, html};
 use serde_json::json;
 
 use crate::api::maintenance::{RestartStatus, UpgradeStatus};
 use crate::api::{ApiError, paths};
-use crate::status::upgrade::{rank, state, way_back};
+use crate::status::upgrade::{downgrade_hint, rank, state};
 use crate::ui::budget::{Excerpt, ROWS_MAX};
 use crate::ui::layout::Page;
 use crate::ui::links;
@@ -18,7 +18,7 @@ pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
     members.sort_by_key(rank);
     let newest = members.last().cloned().ok_or_else(|| ApiError::unavailable("no member is known yet"))?;
     let members = Excerpt::paged(members, &visit.fields, ROWS_MAX);
-    let advice = way_back(&status).filter(|_| newest.level > status.level);
+    let advice = downgrade_hint(&status).filter(|_| newest.level > status.level);
     let rows = html! {
         @for member in &members.items {
             tr {

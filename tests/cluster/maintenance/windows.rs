@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::{PATIENCE, refused};
 use crate::book::Page;
 use crate::lab::{wait_for, with};
-use crate::sources::{status, wait_standing};
+use crate::sources::{status, wait_state};
 
 /// A daily window of an hour that opens in so many seconds, and when that is, in milliseconds.
 fn window_in(seconds: i64) -> (String, i64) {
@@ -21,7 +21,7 @@ fn a_change_is_checked_at_once_and_applied_when_the_window_opens() {
         let (one, later) = (&lab.nodes[0], window_in(7200).0);
         let site = lab.write("site.yaml", "profiles: [{name: site, colour: red}]");
         one.run_ok(&["source", "add", "site", "--path", &site, "--interval", "1s", "--window", &later]);
-        wait_standing(one, "site", "Stalled");
+        wait_state(one, "site", "Stalled");
         lab.write("site.yaml", "profiles: [{name: site}]");
         let repository = lab.dir.path().join("repo").display().to_string();
         one.shell(&format!(
@@ -42,7 +42,7 @@ fn a_change_is_checked_at_once_and_applied_when_the_window_opens() {
             one.run_ok(&["source", "set", name, "--window", &later, "--window", &soon]);
         }
         for name in ["site", "repo"] {
-            assert!(wait_standing(one, name, "Ready")["last_success"].as_i64() >= Some(opening_ms));
+            assert!(wait_state(one, name, "Ready")["last_success"].as_i64() >= Some(opening_ms));
             assert!(one.get(&format!("/1.0/profiles/{name}")).is_some());
         }
         Page::section("docs/operating/maintenance.md", "Maintenance windows for sources").run_rest(lab);

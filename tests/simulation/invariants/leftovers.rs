@@ -18,12 +18,12 @@ pub fn check(moment: &Moment<'_>) -> Result<(), String> {
 
 fn stands(machine: &Machine, key: &Key) -> bool {
     match key.kind.as_str() {
-        "storage-pool" => machine.fake.storage.seen(&key.name).is_some_and(|seen| seen.recorded),
+        "storage-pool" => machine.fake.storage.observed(&key.name).is_some_and(|seen| seen.recorded),
         "network" => machine.fake.network.facts(&key.name).is_some(),
         "instance" => {
             let host = machine.fake.host();
-            let standing = machine.now(host.containers.list()).expect("a fake machine does as it is told");
-            standing.iter().any(|container| container.name == key.name)
+            let containers = machine.now(host.containers.list()).expect("a fake machine does as it is told");
+            containers.iter().any(|container| container.name == key.name)
         }
         _ => false,
     }

@@ -60,14 +60,14 @@ pub fn flaw(name: &str) -> Flaw {
 /// What somebody is said to answer who is not asked at all.
 pub fn answer_instead(world: &World, to: u64, rpc: Rpc) -> Option<Bytes> {
     match (world.flaw(), rpc) {
-        (Flaw::ReadIndexIsOld, Rpc::Barrier) => world.with(|state| state.read_indexes.get(&to).cloned()),
+        (Flaw::ReadIndexIsOld, Rpc::ReadIndex) => world.with(|state| state.read_indexes.get(&to).cloned()),
         _ => None,
     }
 }
 
 /// Keeps the first read index that each member has given.
 pub fn remember_answer(world: &World, of: u64, rpc: Rpc, body: &Bytes) {
-    if world.flaw() == Flaw::ReadIndexIsOld && rpc == Rpc::Barrier {
+    if world.flaw() == Flaw::ReadIndexIsOld && rpc == Rpc::ReadIndex {
         world.with(|state| {
             state.read_indexes.entry(of).or_insert_with(|| body.clone());
         });

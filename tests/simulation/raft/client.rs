@@ -103,7 +103,7 @@ impl Client {
             let is_current = tokio::select! {
                 biased;
                 () = life.ended() => false,
-                revision = life.store.barrier() => revision.is_ok(),
+                revision = life.store.read_index() => revision.is_ok(),
             };
             if !is_current {
                 return;

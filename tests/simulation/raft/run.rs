@@ -92,7 +92,7 @@ fn end_in_time(world: &Arc<World>) {
 async fn recover(world: &Arc<World>, clients: Vec<JoinHandle<()>>) -> Vec<Arc<Life>> {
     let lives = loop {
         if let Some(leader) = world.leader()
-            && leader.store.barrier().await.is_ok()
+            && leader.store.read_index().await.is_ok()
         {
             let group: Vec<u64> = leader.store.peers().iter().map(|status| status.peer.id.0).collect();
             let (lives, strangers): (Vec<_>, Vec<_>) = world.lives().into_iter().partition(|it| group.contains(&it.id));
@@ -111,7 +111,7 @@ async fn recover(world: &Arc<World>, clients: Vec<JoinHandle<()>>) -> Vec<Arc<Li
     }
     Client::new(world, CLIENTS).write_through(&lives).await;
     for life in &lives {
-        if let Err(error) = life.store.barrier().await {
+        if let Err(error) = life.store.read_index().await {
             world.broken("recovery", format!("member {} is not up to date: {}", life.id, chain(&error)));
         }
     }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::api::{MemberAddressPut, paths};
-use crate::cli::command::database::consent::{ask, carry_out, local_dir, refused, show_under};
+use crate::cli::command::database::consent::{ask, execute, local_dir, refused, show_under};
 use crate::cli::editor::edited;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
@@ -73,7 +73,7 @@ pub async fn run(verb: &RecoveryVerb, session: &Session) -> Result<Exit, Failure
         RecoveryVerb::RecoverFromQuorumLoss { yes } => {
             let member = StoppedMember::open(local_dir(session)?).map_err(refused)?;
             let prepared = member.prepare_recovery().await.map_err(refused)?;
-            carry_out(&member, prepared, *yes, session)?;
+            execute(&member, prepared, *yes, session)?;
         }
     }
     Ok(Exit::Done)

@@ -13,7 +13,7 @@ use crate::cli::failure::Failure;
 use crate::cli::screen::{Format, Screen, Table};
 use crate::cli::session::{Session, failure};
 use crate::kinds::instance::EvacuationPolicy;
-use crate::status::upgrade::{rank, state, way_back};
+use crate::status::upgrade::{downgrade_hint, rank, state};
 
 /// How often the progress is read.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -131,7 +131,7 @@ fn show(status: &UpgradeStatus, session: &Session) -> Result<(), Failure> {
         }
         Some(RestartStatus::Cancelled | RestartStatus::Done) | None => {}
     }
-    if let Some(advice) = way_back(status).filter(|_| newest.level > status.level) {
+    if let Some(advice) = downgrade_hint(status).filter(|_| newest.level > status.level) {
         session.screen.say(&format!("Going back is open until the level is raised ({advice})."));
     }
     Ok(())

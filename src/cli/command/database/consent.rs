@@ -76,7 +76,7 @@ pub fn ask(yes: bool, session: &Session) -> Result<(), Failure> {
 ///
 /// # Errors
 /// When it is not confirmed, and those of the disk.
-pub fn carry_out(
+pub fn execute(
     member: &StoppedMember,
     prepared: PreparedRecovery,
     yes: bool,

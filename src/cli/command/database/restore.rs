@@ -8,7 +8,7 @@ use clap::Args;
 use hyper::Request;
 use hyper::header::CONTENT_TYPE;
 
-use super::consent::{ask, carry_out, local_dir, refused, show};
+use super::consent::{ask, execute, local_dir, refused, show};
 use crate::api::{RecoveryReport, RestoreOptions, paths};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
@@ -59,7 +59,7 @@ impl DatabaseRestore {
             let options =
                 RestoreOptions { member: self.place_of.clone().map(MemberName), address: self.address.clone() };
             let prepared = member.prepare_restore(file, &options).await.map_err(refused)?;
-            carry_out(&member, prepared, self.yes, session)?;
+            execute(&member, prepared, self.yes, session)?;
         } else {
             show(&self.send(file, "confirm=false", session).await?, session)?;
             ask(self.yes, session)?;

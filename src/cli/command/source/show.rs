@@ -24,8 +24,8 @@ pub async fn list(session: &Session) -> Result<(), Failure> {
         let name = object["name"].as_str().unwrap_or_default();
         let spec = spec(object);
         let status = status(name, session).await?;
-        let state = format!("{:?}", status.standing);
-        let state = match status.standing {
+        let state = format!("{:?}", status.state);
+        let state = match status.state {
             SourceState::Ready => screen.data.good(&state),
             SourceState::Reconciling | SourceState::Suspended => screen.data.warning(&state),
             SourceState::Stalled => screen.data.error(&state),
@@ -50,7 +50,7 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
     }
     let spec = spec(&object);
     let moment = Moment::here();
-    let mut lines = vec![format!("{name}  {}", spec.shown()), format!("  {:?}: {}", status.standing, status.message)];
+    let mut lines = vec![format!("{name}  {}", spec.shown()), format!("  {:?}: {}", status.state, status.message)];
     if status.since.0 != 0 {
         lines.push(format!("  for {}", moment.since(status.since)));
     }

@@ -1,4 +1,4 @@
-//! Control groups, in both versions and in the mixture of both: limits, what is used, and whether a container stands still.
+//! Control groups, in both versions and in the mixture of both: limits, what is used, and whether a container is frozen.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -126,7 +126,7 @@ impl Cgroups {
         }
     }
 
-    /// Whether the programs of a container stand still.
+    /// Whether the programs of a container are frozen.
     pub fn is_frozen(&self, pid: i32) -> bool {
         let Some(group) = self.group(pid, "freezer") else { return false };
         let read = |file: &str| std::fs::read_to_string(group.join(file)).unwrap_or_default();

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use super::cgroups::Setting;
-use crate::host::{ContainerAsk, Device, Disk, HostError, Nic};
+use crate::host::{DesiredContainer, Device, Disk, HostError, Nic};
 
 /// What the machine decides about a container.
 #[derive(Clone, Debug, Default)]
@@ -52,16 +52,16 @@ pub const SECCOMP_FILE: &str = "seccomp";
 ///
 /// # Errors
 /// When a value would end its line: what follows would be another setting.
-pub fn text(ask: &ContainerAsk, around: &Surroundings) -> Result<String, HostError> {
+pub fn text(desired: &DesiredContainer, around: &Surroundings) -> Result<String, HostError> {
     let mut lines = Lines::default();
     let file = |name: &str| around.folder.join(name).to_string_lossy().into_owned();
-    lines.set("lxc.uts.name", &ask.hostname)?;
-    lines.set("lxc.arch", &ask.architecture)?;
+    lines.set("lxc.uts.name", &desired.hostname)?;
+    lines.set("lxc.arch", &desired.architecture)?;
     lines.set("lxc.rootfs.path", &format!("dir:{}", around.root.display()))?;
     // A device in its root would be one of the machine's.
     lines.set("lxc.rootfs.options", if around.is_translated { "idmap=container,nodev" } else { "nodev" })?;
     for kind in ["u", "g"] {
-        lines.set("lxc.idmap", &format!("{kind} 0 {} {}", ask.ids.first, ask.ids.count))?;
+        lines.set("lxc.idmap", &format!("{kind} 0 {} {}", desired.ids.first, desired.ids.count))?;
     }
     for (key, value) in [
         ("lxc.mount.auto", "proc:rw sys:rw cgroup:mixed"),
@@ -85,24 +85,24 @@ pub fn text(ask: &ContainerAsk, around: &Surroundings) -> Result<String, HostErr
         lines.set("lxc.monitor.unshare", "1")?;
         lines.set("lxc.hook.pre-start", &hook)?;
     }
-    guards(&mut lines, ask, around)?;
+    guards(&mut lines, desired, around)?;
     for Setting { is_v2, file, value, .. } in &around.limits {
         lines.set(&format!("lxc.cgroup{}.{file}", if *is_v2 { "2" } else { "" }), value)?;
     }
-    for (name, value) in &ask.environment {
+    for (name, value) in &desired.environment {
         if name.is_empty() || name.contains('=') {
             return Err(refused(&format!("environment.{name}"), "the name of a variable is not empty and has no `=`"));
         }
         lines.set("lxc.environment", &format!("{name}={value}"))?;
     }
-    mounts(&mut lines, ask, around)?;
-    nics(&mut lines, ask)?;
+    mounts(&mut lines, desired, around)?;
+    nics(&mut lines, desired)?;
     Ok(lines.0)
 }
 
-fn guards(lines: &mut Lines, ask: &ContainerAsk, around: &Surroundings) -> Result<(), HostError> {
+fn guards(lines: &mut Lines, desired: &DesiredContainer, around: &Surroundings) -> Result<(), HostError> {
     lines.set("lxc.apparmor.profile", if around.has_apparmor { "generated" } else { "unconfined" })?;
-    if around.has_apparmor && ask.nesting {
+    if around.has_apparmor && desired.nesting {
         lines.set("lxc.apparmor.allow_nesting", "1")?;
     }
     match around.has_seccomp {
@@ -111,18 +111,18 @@ fn guards(lines: &mut Lines, ask: &ContainerAsk, around: &Surroundings) -> Resul
     }
 }
 
-fn mounts(lines: &mut Lines, ask: &ContainerAsk, around: &Surroundings) -> Result<(), HostError> {
+fn mounts(lines: &mut Lines, desired: &DesiredContainer, around: &Surroundings) -> Result<(), HostError> {
     for device in ["fuse", "net/tun"] {
         lines.set("lxc.mount.entry", &format!("/dev/{device} dev/{device} none bind,create=file,optional 0 0"))?;
     }
     lines.set("lxc.mount.entry", "mqueue dev/mqueue mqueue rw,relatime,create=dir,optional 0 0")?;
-    if ask.nesting {
+    if desired.nesting {
         // The kernel lets a container mount its own only where others of the kind can be seen whole.
         lines.set("lxc.mount.entry", "proc dev/.lxc/proc proc create=dir,optional 0 0")?;
         lines.set("lxc.mount.entry", "sys dev/.lxc/sys sysfs create=dir,optional 0 0")?;
     }
     for (name, source) in &around.disks {
-        if let Some(Device::Disk(disk)) = ask.devices.get(name) {
+        if let Some(Device::Disk(disk)) = desired.devices.get(name) {
             lines.set("lxc.mount.entry", &disk_entry(name, disk, source)?)?;
         }
     }
@@ -155,11 +155,11 @@ fn disk_entry(name: &str, disk: &Disk, source: &MountSource) -> Result<String, H
     Ok(format!("{} {} none {} 0 0", field(&source.path), field(inner), options.join(",")))
 }
 
-fn nics(lines: &mut Lines, ask: &ContainerAsk) -> Result<(), HostError> {
-    if ask.nics().next().is_none() {
+fn nics(lines: &mut Lines, desired: &DesiredContainer) -> Result<(), HostError> {
+    if desired.nics().next().is_none() {
         return lines.set("lxc.net.0.type", "empty");
     }
-    for (number, nic) in ask.nics().enumerate() {
+    for (number, nic) in desired.nics().enumerate() {
         let Nic { name, bridge, host_name, hwaddr, mtu } = nic;
         let mut set = |key: &str, value: &str| lines.set(&format!("lxc.net.{number}.{key}"), value);
         set("type", "veth")?;

@@ -22,7 +22,7 @@ pub async fn engine(runner: &dyn Runner, cgroups: &Cgroups) -> Engine {
         }
         Ok(output) => {
             let version = output.stdout.trim().to_owned();
-            let missing = unfit(&version, cgroups.is_pure_v2());
+            let missing = incompatibility(&version, cgroups.is_pure_v2());
             Engine { version, missing, ids }
         }
     }
@@ -48,7 +48,7 @@ pub fn has_seccomp() -> bool {
 }
 
 /// lxc#4671: what does not fit together is told before half of a container stands.
-fn unfit(version: &str, is_pure_v2: bool) -> Option<String> {
+fn incompatibility(version: &str, is_pure_v2: bool) -> Option<String> {
     let major: u32 = version.split('.').next()?.parse().ok()?;
     (major >= V2_ONLY && !is_pure_v2).then(|| {
         format!("liblxc {version} needs control groups of version 2 only: start the machine with systemd.unified_cgroup_hierarchy=1")
@@ -86,8 +86,11 @@ mod tests {
 
     #[test]
     fn an_engine_of_version_7_needs_control_groups_of_version_2() {
-        assert_eq!((unfit("5.0.2", false), unfit("7.0.0", true), unfit("", false)), (None, None, None));
-        assert!(unfit("7.0.0", false).expect("unfit").contains("systemd.unified_cgroup_hierarchy=1"));
+        assert_eq!(
+            (incompatibility("5.0.2", false), incompatibility("7.0.0", true), incompatibility("", false)),
+            (None, None, None)
+        );
+        assert!(incompatibility("7.0.0", false).expect("unfit").contains("systemd.unified_cgroup_hierarchy=1"));
     }
 
     #[test]

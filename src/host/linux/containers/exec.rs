@@ -19,15 +19,19 @@ use super::tail::Tail;
 use super::terminal::{Terminal, TerminalStream};
 use crate::host::linux::process::{Process, numbered};
 use crate::host::linux::run::{program, start_failure};
-use crate::host::{ByteStream, ExecAsk, Execution, ExecutionControl, HostError, HostFuture, TerminalSize};
+use crate::host::{ByteStream, ExecRequest, Execution, ExecutionControl, HostError, HostFuture, TerminalSize};
 
 const STEP: Duration = Duration::from_millis(2);
 const STEPS_MAX: u32 = 1000;
 
 /// Runs a program in a container that runs. `environment` is that of the container.
-pub fn exec(folder: &Folder, ask: &ExecAsk, environment: &BTreeMap<String, String>) -> Result<Execution, HostError> {
+pub fn exec(
+    folder: &Folder,
+    desired: &ExecRequest,
+    environment: &BTreeMap<String, String>,
+) -> Result<Execution, HostError> {
     let doing = format!("run a program in the container `{}`", folder.name);
-    if ask.command.is_empty() {
+    if desired.command.is_empty() {
         return Err(HostError::lasting(doing, "NoCommand", "no program was named"));
     }
     let mut command = program("lxc-attach");
@@ -35,18 +39,18 @@ pub fn exec(folder: &Folder, ask: &ExecAsk, environment: &BTreeMap<String, Strin
     // The engine's log is for the container's own start.
     command.args(["--quiet", "--logfile", "/dev/null", "--clear-env"]);
     for (name, value) in
-        environment.iter().filter(|(name, _)| !ask.environment.contains_key(*name)).chain(&ask.environment)
+        environment.iter().filter(|(name, _)| !desired.environment.contains_key(*name)).chain(&desired.environment)
     {
         command.arg("--set-var").arg(format!("{name}={value}"));
     }
-    command.args(["--uid", &ask.user.to_string(), "--gid", &ask.group.to_string(), "--"]);
-    if let Some(directory) = &ask.directory {
+    command.args(["--uid", &desired.user.to_string(), "--gid", &desired.group.to_string(), "--"]);
+    if let Some(directory) = &desired.directory {
         // The engine itself begins where the daemon is, and ignores that there is no such directory.
         command.args(["/bin/sh", "-c", "cd -- \"$0\" && exec \"$@\"", directory]);
     }
-    command.args(&ask.command);
-    command.current_dir(if ask.user == 0 && Path::new("/root").is_dir() { "/root" } else { "/" });
-    run(("lxc-attach", attached), command, ask.terminal, &doing)
+    command.args(&desired.command);
+    command.current_dir(if desired.user == 0 && Path::new("/root").is_dir() { "/root" } else { "/" });
+    run(("lxc-attach", attached), command, desired.terminal, &doing)
 }
 
 /// Attaches to the console of a container that runs.

@@ -27,7 +27,7 @@ pub struct Inside {
     has_mounts: bool,
 }
 
-/// What stands at a path.
+/// What is at a path.
 pub enum Found {
     /// A file, open for reading.
     File(File, u64),
@@ -84,7 +84,7 @@ impl Inside {
         result.map_err(|cause| failure(doing, cause))
     }
 
-    /// What stands at a path. A link there is not followed.
+    /// What is at a path. A link there is not followed.
     pub fn read(&self, path: &Path) -> rustix::io::Result<(FileAttributes, Found)> {
         let found = self.open(path, OFlags::PATH | OFlags::NOFOLLOW, Mode::empty())?;
         let stat = fstat(&found)?;

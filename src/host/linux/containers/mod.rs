@@ -1,15 +1,15 @@
 //! Containers of this machine, on the command-line tools of liblxc.
 //!
-//! How a container is to stand is written down in its folder; the engine's configuration is made from that each time it is
+//! The desired state of a container is written down in its folder; the engine's configuration is made from that each time it is
 //! started. The engine's own process keeps it from then on, and two hooks write down who runs and how it ended, so that a daemon
 //! that comes later knows as much as the one that started it.
 
 mod cgroups;
 mod config;
 mod devices;
-mod endings;
 mod engine;
 mod exec;
+mod exit_watch;
 mod inside;
 mod interfaces;
 mod logs;
@@ -30,12 +30,12 @@ use super::locks::Locks;
 use super::network::Kernel;
 use super::{Doing, Runner};
 use crate::host::{
-    ByteStream, ContainerAsk, ContainerEntry, ContainerLog, ContainerMedium, ContainerSeen, ContainerState,
-    ContainerStep, Containers, Disturbance, Engine, ExecAsk, Execution, FoundContent, FoundFile, HostError, HostFuture,
-    IdRange, NewContent, NewFile, Power, TerminalSize,
+    ByteStream, ContainerEntry, ContainerLog, ContainerMedium, ContainerState, ContainerStep, Containers,
+    DesiredContainer, Disturbance, Engine, ExecRequest, Execution, FoundContent, FoundFile, HostError, HostFuture,
+    IdRange, NewContent, NewFile, ObservedContainer, Power, TerminalSize,
 };
 use cgroups::Cgroups;
-use endings::Endings;
+use exit_watch::ExitWatch;
 use inside::{Belongings, Found, Inside};
 use logs::{clear_log, read_log};
 use record::{Folder, Running};
@@ -49,7 +49,7 @@ pub struct LinuxContainers {
     kernel: Arc<Kernel>,
     cgroups: Cgroups,
     locks: Locks,
-    endings: Arc<Endings>,
+    exit_watch: Arc<ExitWatch>,
     /// What the engine has said of itself, once it has nothing missing.
     engine: OnceCell<Engine>,
     /// The numbers of every container by its name, once they were read. Two are never given the same ones, however many are
@@ -68,7 +68,7 @@ impl LinuxContainers {
             kernel,
             cgroups: Cgroups::new(Path::new("/")),
             locks: Locks::default(),
-            endings: Arc::default(),
+            exit_watch: Arc::default(),
             engine: OnceCell::new(),
             ids: Mutex::default(),
             translates: Mutex::default(),
@@ -100,46 +100,46 @@ impl LinuxContainers {
         }
     }
 
-    async fn look_now(&self, ask: &ContainerAsk) -> Result<Option<ContainerSeen>, HostError> {
-        let folder = Folder::of(&self.state, &ask.name)?;
+    async fn look_now(&self, desired: &DesiredContainer) -> Result<Option<ObservedContainer>, HostError> {
+        let folder = Folder::of(&self.state, &desired.name)?;
         if !folder.exists() {
             return Ok(None);
         }
         let running = folder.running();
         if let Some(running) = running {
-            self.endings.look_after(running.monitor);
+            self.exit_watch.look_after(running.monitor);
         }
-        let (asked, started) = (folder.asked(), folder.started().filter(|_| running.is_some()));
-        let ask = &ask.with_ids_of(asked.as_ref());
-        let needs_restart = started.as_ref().map(|started| ask.needs_restart(started)).unwrap_or_default();
-        Ok(Some(ContainerSeen {
-            medium: medium(ask, asked.as_ref(), &folder),
+        let (asked, started) = (folder.desired(), folder.started().filter(|_| running.is_some()));
+        let desired = &desired.with_ids_of(asked.as_ref());
+        let needs_restart = started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
+        Ok(Some(ObservedContainer {
+            medium: medium(desired, asked.as_ref(), &folder),
             root: asked.as_ref().map(|asked| asked.root.clone()),
             power: self.power(running),
-            is_configured: asked.as_ref() == Some(ask),
-            is_limited: started.is_none_or(|started| started.limits == ask.limits),
-            has_devices: self.has_devices(&folder, ask, running.is_some()).await,
+            is_configured: asked.as_ref() == Some(desired),
+            is_limited: started.is_none_or(|started| started.limits == desired.limits),
+            has_devices: self.has_devices(&folder, desired, running.is_some()).await,
             needs_restart: needs_restart.into_iter().map(str::to_owned).collect(),
             ended: if running.is_none() { folder.ended() } else { None },
         }))
     }
 
-    async fn act_now(&self, ask: &ContainerAsk, step: &ContainerStep) -> Result<(), HostError> {
-        let folder = Folder::of(&self.state, &ask.name)?;
-        let doing = format!("{step} (container `{}`)", ask.name);
-        let _held = self.locks.hold(&ask.name).await;
-        let (asked, running) = (folder.asked(), folder.running());
-        medium(ask, asked.as_ref(), &folder).refuse(&doing)?;
-        let ask = &ask.with_ids_of(asked.as_ref());
+    async fn act_now(&self, desired: &DesiredContainer, step: &ContainerStep) -> Result<(), HostError> {
+        let folder = Folder::of(&self.state, &desired.name)?;
+        let doing = format!("{step} (container `{}`)", desired.name);
+        let _held = self.locks.hold(&desired.name).await;
+        let (asked, running) = (folder.desired(), folder.running());
+        medium(desired, asked.as_ref(), &folder).refuse(&doing)?;
+        let desired = &desired.with_ids_of(asked.as_ref());
         match (step, running) {
-            (ContainerStep::Configure, _) => self.configure(&folder, ask, &doing),
-            (ContainerStep::Start | ContainerStep::Plug, Some(running)) => self.plug(&folder, ask, running).await,
-            (ContainerStep::Start, None) => self.start(&folder, ask, &doing).await,
+            (ContainerStep::Configure, _) => self.configure(&folder, desired, &doing),
+            (ContainerStep::Start | ContainerStep::Plug, Some(running)) => self.plug(&folder, desired, running).await,
+            (ContainerStep::Start, None) => self.start(&folder, desired, &doing).await,
             (ContainerStep::Remove, None) => self.unplug(&folder).await.and_then(|()| self.remove(&folder)),
             (ContainerStep::Remove, Some(_)) => {
                 Err(HostError::lasting(doing, "StillRunning", "it runs").hinting("stop it first"))
             }
-            (ContainerStep::Limit, Some(running)) => self.limit(&folder, ask, running, &doing),
+            (ContainerStep::Limit, Some(running)) => self.limit(&folder, desired, running, &doing),
             (ContainerStep::Stop { within }, Some(running)) => {
                 self.unfreeze(&folder, running, &doing).await?;
                 self.expecting_the_end(running, power::stop(running, *within, &doing)).await?;
@@ -163,32 +163,34 @@ impl LinuxContainers {
         running: Running,
         ending: impl Future<Output = Result<(), HostError>>,
     ) -> Result<(), HostError> {
-        self.endings.forget(running.monitor);
+        self.exit_watch.forget(running.monitor);
         let ended = ending.await;
         if ended.is_err() {
-            self.endings.look_after(running.monitor);
+            self.exit_watch.look_after(running.monitor);
         }
         ended
     }
 
-    fn configure(&self, folder: &Folder, ask: &ContainerAsk, doing: &str) -> Result<(), HostError> {
+    fn configure(&self, folder: &Folder, desired: &DesiredContainer, doing: &str) -> Result<(), HostError> {
         let mut ids = self.ids.lock().unwrap_or_else(PoisonError::into_inner);
         let ids = match &mut *ids {
             Some(ids) => ids,
             unread => {
-                let asked = record::all(&self.state)?.into_iter().filter_map(|folder| folder.asked());
+                let asked = record::all(&self.state)?.into_iter().filter_map(|folder| folder.desired());
                 unread.insert(asked.map(|asked| (asked.name, asked.ids)).collect())
             }
         };
-        let others = || ids.iter().filter(|(name, _)| **name != ask.name);
+        let others = || ids.iter().filter(|(name, _)| **name != desired.name);
         let taken: Vec<IdRange> = others().map(|(_, taken)| *taken).collect();
-        let Some(own) = ask.ids.chosen(engine::machine_ids(), &taken) else { return Err(IdRange::exhausted(doing)) };
+        let Some(own) = desired.ids.chosen(engine::machine_ids(), &taken) else {
+            return Err(IdRange::exhausted(doing));
+        };
         if let Some((name, taken)) = others().find(|(_, taken)| taken.overlaps(own)) {
             let cause = format!("the container `{name}` has the numbers {taken} for its users");
             return Err(HostError::lasting(doing, "IdsInUse", cause).hinting("give it other numbers"));
         }
-        folder.ask(&ContainerAsk { ids: own, ..ask.clone() })?;
-        ids.insert(ask.name.clone(), own);
+        folder.set_desired(&DesiredContainer { ids: own, ..desired.clone() })?;
+        ids.insert(desired.name.clone(), own);
         Ok(())
     }
 
@@ -199,20 +201,20 @@ impl LinuxContainers {
         Ok(())
     }
 
-    async fn start(&self, folder: &Folder, ask: &ContainerAsk, doing: &str) -> Result<(), HostError> {
-        if folder.asked().as_ref() != Some(ask) {
+    async fn start(&self, folder: &Folder, desired: &DesiredContainer, doing: &str) -> Result<(), HostError> {
+        if folder.desired().as_ref() != Some(desired) {
             return Err(HostError::passing(doing, "OutOfOrder", "it is not configured as it is to be started"));
         }
         let running = match power::settle(folder).await? {
             Some(running) => running,
             None => {
                 self.unplug(folder).await?;
-                self.prepare(folder, ask, doing).await?;
+                self.prepare(folder, desired, doing).await?;
                 power::start(self.runner.as_ref(), folder, doing).await?
             }
         };
-        self.endings.look_after(running.monitor);
-        self.plug(folder, ask, running).await
+        self.exit_watch.look_after(running.monitor);
+        self.plug(folder, desired, running).await
     }
 
     async fn unfreeze(&self, folder: &Folder, running: Running, doing: &str) -> Result<(), HostError> {
@@ -249,19 +251,19 @@ impl LinuxContainers {
     /// The files of a container: as it sees them while it runs, and as they are on disk while it does not.
     fn inside(&self, name: &str, doing: &str) -> Result<Inside, HostError> {
         let folder = Folder::of(&self.state, name)?;
-        let Some(ask) = folder.asked() else {
+        let Some(desired) = folder.desired() else {
             return Err(HostError::lasting(doing, "ContainerMissing", format!("there is no container `{name}`")));
         };
         if let Some(running) = folder.running().filter(|running| running.init.runs()) {
             let root = PathBuf::from(format!("/proc/{}/root", running.init.pid));
-            let ids = folder.started().map_or(ask.ids, |started| started.ids);
+            let ids = folder.started().map_or(desired.ids, |started| started.ids);
             let inside = Inside::running(&root, ids).doing("open", &root)?;
             // Another process may have the number by now, and the machine's root.
             let ended = || HostError::passing(doing, "NotRunning", "it has just ended");
             return running.init.runs().then_some(inside).ok_or_else(ended);
         }
-        let root = super::volumes::files_of(&self.state, &ask.root)?;
-        Inside::new(&root, super::volumes::shifted(&self.state, &ask.root)).doing("open", &root)
+        let root = super::volumes::files_of(&self.state, &desired.root)?;
+        Inside::new(&root, super::volumes::shifted(&self.state, &desired.root)).doing("open", &root)
     }
 
     async fn write_now(&self, name: &str, path: &str, file: NewFile) -> Result<(), HostError> {
@@ -290,10 +292,10 @@ impl LinuxContainers {
     }
 }
 
-fn medium(ask: &ContainerAsk, asked: Option<&ContainerAsk>, folder: &Folder) -> ContainerMedium {
+fn medium(desired: &DesiredContainer, asked: Option<&DesiredContainer>, folder: &Folder) -> ContainerMedium {
     match asked {
-        Some(asked) if asked.uid != ask.uid => ContainerMedium::Foreign {
-            what: format!("an earlier container `{}` is still there", ask.name),
+        Some(asked) if asked.uid != desired.uid => ContainerMedium::Foreign {
+            what: format!("an earlier container `{}` is still there", desired.name),
             hint: format!("once nobody needs it, stop it and remove `{}`", folder.path("").display()),
         },
         // Without a record, something was only begun.
@@ -314,17 +316,17 @@ impl Containers for LinuxContainers {
         Box::pin(async {
             let entry = |folder: Folder| {
                 let power = self.power(folder.running());
-                ContainerEntry { uid: folder.asked().map(|asked| asked.uid), name: folder.name, power }
+                ContainerEntry { uid: folder.desired().map(|asked| asked.uid), name: folder.name, power }
             };
             Ok(record::all(&self.state)?.into_iter().map(entry).collect())
         })
     }
 
-    fn look<'a>(&'a self, container: &'a ContainerAsk) -> HostFuture<'a, Option<ContainerSeen>> {
+    fn look<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
         Box::pin(self.look_now(container))
     }
 
-    fn act<'a>(&'a self, container: &'a ContainerAsk, step: &'a ContainerStep) -> HostFuture<'a, ()> {
+    fn act<'a>(&'a self, container: &'a DesiredContainer, step: &'a ContainerStep) -> HostFuture<'a, ()> {
         Box::pin(self.act_now(container, step))
     }
 
@@ -332,10 +334,10 @@ impl Containers for LinuxContainers {
         Box::pin(self.state_now(name))
     }
 
-    fn exec<'a>(&'a self, name: &'a str, program: &'a ExecAsk) -> HostFuture<'a, Execution> {
+    fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution> {
         Box::pin(async move {
             let (folder, _) = self.running(name, "run a program in")?;
-            let environment = folder.asked().map(|asked| asked.environment).unwrap_or_default();
+            let environment = folder.desired().map(|asked| asked.environment).unwrap_or_default();
             exec::exec(&folder, program, &environment)
         })
     }
@@ -379,7 +381,7 @@ impl Containers for LinuxContainers {
     }
 
     fn disturbed(&self) -> Disturbance<'_> {
-        Box::pin(self.endings.next())
+        Box::pin(self.exit_watch.next())
     }
 }
 

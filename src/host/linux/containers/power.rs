@@ -87,19 +87,19 @@ async fn ended(running: Running) {
     }
 }
 
-/// Lets the programs of a container stand still, or go on.
+/// Freezes or thaws the programs of a container.
 pub async fn freeze(runner: &dyn Runner, folder: &Folder, still: bool, doing: &str) -> Result<(), HostError> {
     let program = if still { "lxc-freeze" } else { "lxc-unfreeze" };
     let command = ToolCommand::new(program, ["-P", &*folder.home.to_string_lossy(), "-n", &folder.name]);
     runner.run(command).await?.checked(doing).map(|_| ())
 }
 
-/// Whether a container that runs stands still.
+/// Whether a container that runs is frozen.
 pub fn is_frozen(cgroups: &Cgroups, running: Running) -> bool {
     cgroups.is_frozen(running.init.pid)
 }
 
-/// What a container's first program takes for the wish to switch off.
+/// What a container's first program takes for a request to shut down.
 fn halt_signal(pid: i32) -> Signal {
     let program = std::fs::read_link(format!("/proc/{pid}/exe")).unwrap_or_default();
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();

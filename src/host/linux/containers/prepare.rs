@@ -17,7 +17,7 @@ use crate::host::linux::files::gone;
 use crate::host::linux::mounts::must_hold_none;
 use crate::host::linux::storage::make_directory;
 use crate::host::linux::{Doing, volumes};
-use crate::host::{ContainerAsk, Cpus, Device, Disk, DiskSource, HostError, Nic, VolumeId};
+use crate::host::{Cpus, DesiredContainer, Device, Disk, DiskSource, HostError, Nic, VolumeId};
 
 /// Written into the container's folder, so that it is the same for as long as the container runs.
 const HOOK_TEXT: &str = include_str!("hook.sh");
@@ -28,19 +28,24 @@ const STEP: Duration = Duration::from_millis(10);
 
 impl LinuxContainers {
     /// Writes the files that the engine starts a container from.
-    pub(super) async fn prepare(&self, folder: &Folder, ask: &ContainerAsk, doing: &str) -> Result<(), HostError> {
+    pub(super) async fn prepare(
+        &self,
+        folder: &Folder,
+        desired: &DesiredContainer,
+        doing: &str,
+    ) -> Result<(), HostError> {
         engine::must_fit(&self.engine_now().await, doing)?;
         self.cgroups.must_be_there()?;
-        for nic in ask.nics() {
+        for nic in desired.nics() {
             self.must_be_free(nic, doing).await?;
         }
-        let is_translated = self.give(&ask.root, ask, doing).await?;
-        let mut started = ask.clone();
+        let is_translated = self.give(&desired.root, desired, doing).await?;
+        let mut started = desired.clone();
         started.devices.retain(|_, device| device.is_of_engine());
         let mut disks: Vec<(String, &Disk, MountSource)> = Vec::new();
-        for (name, device) in Device::in_order(&ask.devices) {
+        for (name, device) in Device::in_order(&desired.devices) {
             if let Device::Disk(disk) = device
-                && let Some(source) = self.source(disk, ask, doing).await?
+                && let Some(source) = self.source(disk, desired, doing).await?
             {
                 // The engine mounts translated disks last, over the others. What they would hide is added right after the start.
                 let at = Path::new(&disk.path);
@@ -55,20 +60,20 @@ impl LinuxContainers {
             }
         }
         let disks = stage(folder, disks, doing)?;
-        let cpus = self.chosen_cpus(ask)?;
+        let cpus = self.chosen_cpus(desired)?;
         let around = Surroundings {
             folder: folder.path(""),
-            root: volumes::files_of(&self.state, &ask.root)?,
+            root: volumes::files_of(&self.state, &desired.root)?,
             is_translated,
             disks,
-            limits: self.cgroups.settings(&ask.limits, cpus.as_ref(), false),
+            limits: self.cgroups.settings(&desired.limits, cpus.as_ref(), false),
             has_apparmor: has_apparmor(),
             has_seccomp: has_seccomp(),
         };
         folder.begin()?;
         folder.write(HOOK, HOOK_TEXT)?;
         folder.write(SECCOMP_FILE, SECCOMP)?;
-        folder.write("config", &config::text(ask, &around)?)?;
+        folder.write("config", &config::text(desired, &around)?)?;
         folder.start(&started)
     }
 
@@ -76,33 +81,33 @@ impl LinuxContainers {
     pub(super) fn limit(
         &self,
         folder: &Folder,
-        ask: &ContainerAsk,
+        desired: &DesiredContainer,
         running: Running,
         doing: &str,
     ) -> Result<(), HostError> {
-        let cpus = self.chosen_cpus(ask)?;
-        for setting in self.cgroups.settings(&ask.limits, cpus.as_ref(), true) {
+        let cpus = self.chosen_cpus(desired)?;
+        for setting in self.cgroups.settings(&desired.limits, cpus.as_ref(), true) {
             self.cgroups.set(running.init.pid, &setting, doing)?;
         }
         let Some(started) = folder.started() else { return Ok(()) };
-        folder.start(&ContainerAsk { limits: ask.limits.clone(), ..started })
+        folder.start(&DesiredContainer { limits: desired.limits.clone(), ..started })
     }
 
     /// The processors of a container; those that are only counted are those that other running ones have least.
-    fn chosen_cpus(&self, ask: &ContainerAsk) -> Result<Option<BTreeSet<u32>>, HostError> {
-        let Some(cpus) = &ask.limits.cpus else { return Ok(None) };
-        let others = record::all(&self.state)?.into_iter().filter(|other| other.name != ask.name);
+    fn chosen_cpus(&self, desired: &DesiredContainer) -> Result<Option<BTreeSet<u32>>, HostError> {
+        let Some(cpus) = &desired.limits.cpus else { return Ok(None) };
+        let others = record::all(&self.state)?.into_iter().filter(|other| other.name != desired.name);
         let others = others.filter_map(|other| self.cgroups.cpus_of(other.running()?.init.pid));
         let others: Vec<BTreeSet<u32>> = others.collect();
         Ok(Some(Cpus::choose(cpus, &self.cgroups.cpus(), &others)))
     }
 
     /// Gives the files of a volume to the container. Returns whether the kernel translates their owners.
-    async fn give(&self, id: &VolumeId, ask: &ContainerAsk, doing: &str) -> Result<bool, HostError> {
+    async fn give(&self, id: &VolumeId, desired: &DesiredContainer, doing: &str) -> Result<bool, HostError> {
         let lock = || self.translates.lock().unwrap_or_else(PoisonError::into_inner);
         let known = lock().get(&id.pool).copied();
         if known != Some(true)
-            && volumes::shifted(&self.state, id).is_some_and(|ids| ids != ask.ids)
+            && volumes::shifted(&self.state, id).is_some_and(|ids| ids != desired.ids)
             && let Some(other) = user_of(&self.state, id)
         {
             let cause =
@@ -110,7 +115,7 @@ impl LinuxContainers {
             return Err(HostError::lasting(doing, "VolumeInUse", cause)
                 .hinting("keep it in a pool whose file system can translate owners"));
         }
-        let translates = volumes::give(&self.state, id, ask.ids, known).await?;
+        let translates = volumes::give(&self.state, id, desired.ids, known).await?;
         lock().insert(id.pool.clone(), translates);
         Ok(translates)
     }
@@ -119,11 +124,11 @@ impl LinuxContainers {
     pub(super) async fn source(
         &self,
         disk: &Disk,
-        ask: &ContainerAsk,
+        desired: &DesiredContainer,
         doing: &str,
     ) -> Result<Option<MountSource>, HostError> {
         let (path, is_translated): (PathBuf, bool) = match &disk.source {
-            DiskSource::Volume(id) => match self.give(id, ask, doing).await {
+            DiskSource::Volume(id) => match self.give(id, desired, doing).await {
                 Err(error) if error.reason == "VolumeMissing" && !disk.required => return Ok(None),
                 given => (volumes::files_of(&self.state, id)?, given?),
             },

@@ -1,4 +1,4 @@
-//! What is kept of containers, below `containers` of the state directory: how each is to stand, how it was started, and what the
+//! What is kept of containers, below `containers` of the state directory: the desired state of each, how it was started, and what the
 //! engine's hooks have written of who runs.
 
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use crate::host::linux::Doing;
 use crate::host::linux::files::Files;
 use crate::host::linux::process::Process;
-use crate::host::{ContainerAsk, Device, Disk, DiskSource, Ending, HostError, VolumeId};
+use crate::host::{DesiredContainer, Device, Disk, DiskSource, Ending, HostError, VolumeId};
 
 const ASKED: &str = "asked.json";
 const STARTED: &str = "started.json";
@@ -64,9 +64,10 @@ pub fn all(state: &Path) -> Result<Vec<Folder>, HostError> {
 
 /// A running container that uses a volume.
 pub fn user_of(state: &Path, volume: &VolumeId) -> Option<String> {
-    let uses = |ask: &ContainerAsk| {
+    let uses = |desired: &DesiredContainer| {
         let is_it = |disk: &Disk| matches!(&disk.source, DiskSource::Volume(id) if id == volume);
-        ask.root == *volume || ask.devices.values().any(|device| matches!(device, Device::Disk(disk) if is_it(disk)))
+        desired.root == *volume
+            || desired.devices.values().any(|device| matches!(device, Device::Disk(disk) if is_it(disk)))
     };
     let folders = all(state).unwrap_or_default().into_iter();
     let mut users = folders.filter(|folder| folder.running().is_some() && folder.started().as_ref().is_some_and(uses));
@@ -99,24 +100,24 @@ impl Folder {
         self.files.exist()
     }
 
-    /// How the container is to stand.
-    pub fn asked(&self) -> Option<ContainerAsk> {
+    /// The desired state of the container.
+    pub fn desired(&self) -> Option<DesiredContainer> {
         self.files.read(ASKED)
     }
 
-    /// Writes down how it is to stand.
-    pub fn ask(&self, ask: &ContainerAsk) -> Result<(), HostError> {
-        self.files.write(ASKED, ask)
+    /// Writes down its desired state.
+    pub fn set_desired(&self, desired: &DesiredContainer) -> Result<(), HostError> {
+        self.files.write(ASKED, desired)
     }
 
     /// How it was started; its limits and devices are those that it has now.
-    pub fn started(&self) -> Option<ContainerAsk> {
+    pub fn started(&self) -> Option<DesiredContainer> {
         self.files.read(STARTED)
     }
 
     /// Writes down what it runs with.
-    pub fn start(&self, ask: &ContainerAsk) -> Result<(), HostError> {
-        self.files.write(STARTED, ask)
+    pub fn start(&self, desired: &DesiredContainer) -> Result<(), HostError> {
+        self.files.write(STARTED, desired)
     }
 
     /// The devices that somebody has begun to attach or detach.

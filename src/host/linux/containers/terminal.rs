@@ -178,9 +178,9 @@ mod tests {
         settings.input_modes |= InputModes::IGNPAR;
         tcsetattr(&far, OptionalActions::Flush, &settings).expect("as the engine does");
         near.write_all(b"\x03a\r\n").await.expect("written");
-        let (mut far, mut seen) = (std::fs::File::from(far), [0; 4]);
-        far.read_exact(&mut seen).expect("read");
-        assert_eq!(&seen, b"\x03a\r\n");
+        let (mut far, mut observed) = (std::fs::File::from(far), [0; 4]);
+        far.read_exact(&mut observed).expect("read");
+        assert_eq!(&observed, b"\x03a\r\n");
         let text = b"one\r\ntwo\n\rthree\r\r\n50%\r";
         far.write_all(text).expect("written");
         drop(far);

@@ -7,13 +7,13 @@ mod survival;
 use std::time::Duration;
 
 use super::*;
-use crate::host::linux::lab::{Lab, ask};
+use crate::host::linux::lab::{Lab, desired};
 use crate::host::{Cpus, Ending, Limits, Memory, NewContent};
 
 const STOP: ContainerStep = ContainerStep::Stop { within: Duration::from_secs(10) };
 
-async fn seen(lab: &Lab, ask: &ContainerAsk) -> ContainerSeen {
-    lab.host.containers.look(ask).await.expect("looked").expect("there")
+async fn observed(lab: &Lab, desired: &DesiredContainer) -> ObservedContainer {
+    lab.host.containers.look(desired).await.expect("looked").expect("there")
 }
 
 #[tokio::test]
@@ -21,8 +21,8 @@ async fn a_container_starts_stops_starts_again_and_leaves_nothing() {
     let Some(lab) = Lab::with_engine() else { return };
     let engine = lab.host.containers.engine().await.expect("asked");
     assert!(engine.missing.is_none() && engine.version.contains('.'), "{engine:?}");
-    let ask = lab.launch("c1").await;
-    let now = seen(&lab, &ask).await;
+    let desired = lab.launch("c1").await;
+    let now = observed(&lab, &desired).await;
     assert!(
         now.power == Power::Running && now.is_configured && now.is_limited && now.needs_restart.is_empty(),
         "{now:?}"
@@ -34,19 +34,19 @@ async fn a_container_starts_stops_starts_again_and_leaves_nothing() {
     assert_eq!(lab.sh("c1", "id -u; cat /proc/sys/kernel/hostname").await, ("0\nhost-c1\n".to_owned(), 0));
     let owner =
         std::fs::metadata(format!("/proc/{}", state.pid)).map(|found| std::os::unix::fs::MetadataExt::uid(&found));
-    assert_eq!(owner.expect("it runs"), ask.ids.first, "its root is nobody on the machine");
+    assert_eq!(owner.expect("it runs"), desired.ids.first, "its root is nobody on the machine");
 
-    lab.act(&ask, STOP).await;
-    let stopped = seen(&lab, &ask).await;
+    lab.act(&desired, STOP).await;
+    let stopped = observed(&lab, &desired).await;
     assert_eq!((stopped.power, stopped.ended), (Power::Stopped, Some(Ending::Halt)));
     assert_eq!(lab.host.containers.state("c1").await.expect("asked"), ContainerState::default());
-    let refused = lab.host.containers.exec("c1", &ExecAsk::default()).await.err().expect("it does not run");
+    let refused = lab.host.containers.exec("c1", &ExecRequest::default()).await.err().expect("it does not run");
     assert_eq!(refused.reason, "NotRunning");
     for step in [ContainerStep::Start, ContainerStep::Start, ContainerStep::Kill, STOP, ContainerStep::Kill] {
-        lab.act(&ask, step).await;
+        lab.act(&desired, step).await;
     }
-    lab.act(&ask, ContainerStep::Remove).await;
-    assert_eq!(lab.host.containers.look(&ask).await.expect("looked"), None);
+    lab.act(&desired, ContainerStep::Remove).await;
+    assert_eq!(lab.host.containers.look(&desired).await.expect("looked"), None);
     assert!(lab.host.containers.list().await.expect("listed").is_empty());
 }
 
@@ -54,17 +54,17 @@ async fn a_container_starts_stops_starts_again_and_leaves_nothing() {
 #[tokio::test]
 async fn a_restart_from_inside_takes_what_is_written_down_now() {
     let Some(lab) = Lab::with_engine() else { return };
-    let ask = lab.launch("c1").await;
-    let changed = ContainerAsk { hostname: "new".to_owned(), ..ask.clone() };
+    let desired = lab.launch("c1").await;
+    let changed = DesiredContainer { hostname: "new".to_owned(), ..desired.clone() };
     lab.act(&changed, ContainerStep::Configure).await;
-    assert_eq!(seen(&lab, &changed).await.needs_restart, ["hostname"]);
+    assert_eq!(observed(&lab, &changed).await.needs_restart, ["hostname"]);
     lab.sh("c1", "reboot -f").await;
     lab.host.containers.disturbed().await;
-    let stopped = seen(&lab, &changed).await;
+    let stopped = observed(&lab, &changed).await;
     assert_eq!((stopped.power, stopped.ended), (Power::Stopped, Some(Ending::Reboot)));
     lab.act(&changed, ContainerStep::Start).await;
     assert_eq!(
-        (lab.sh("c1", "cat /proc/sys/kernel/hostname").await.0.as_str(), seen(&lab, &changed).await.ended),
+        (lab.sh("c1", "cat /proc/sys/kernel/hostname").await.0.as_str(), observed(&lab, &changed).await.ended),
         ("new\n", None)
     );
 }
@@ -72,21 +72,21 @@ async fn a_restart_from_inside_takes_what_is_written_down_now() {
 #[tokio::test]
 async fn one_that_does_not_end_in_time_goes_on_and_a_frozen_one_ends_too() {
     let Some(lab) = Lab::with_engine() else { return };
-    let ask = lab.launch("c1").await;
-    lab.act(&ask, ContainerStep::Freeze).await;
-    assert_eq!(seen(&lab, &ask).await.power, Power::Frozen);
-    lab.act(&ask, ContainerStep::Unfreeze).await;
-    assert_eq!(seen(&lab, &ask).await.power, Power::Running);
+    let desired = lab.launch("c1").await;
+    lab.act(&desired, ContainerStep::Freeze).await;
+    assert_eq!(observed(&lab, &desired).await.power, Power::Frozen);
+    lab.act(&desired, ContainerStep::Unfreeze).await;
+    assert_eq!(observed(&lab, &desired).await.power, Power::Running);
     lab.sh("c1", "touch /stubborn").await;
     let impatient = ContainerStep::Stop { within: Duration::from_millis(100) };
-    let error = lab.host.containers.act(&ask, &impatient).await.expect_err("it does not want to");
+    let error = lab.host.containers.act(&desired, &impatient).await.expect_err("it does not want to");
     assert_eq!((error.reason, lab.sh("c1", "rm /stubborn").await.1), ("StillRunning", 0));
-    lab.act(&ask, STOP).await;
+    lab.act(&desired, STOP).await;
     for end in [STOP, ContainerStep::Kill] {
-        lab.act(&ask, ContainerStep::Start).await;
-        lab.act(&ask, ContainerStep::Freeze).await;
-        lab.act(&ask, end).await;
-        assert_eq!(seen(&lab, &ask).await.power, Power::Stopped);
+        lab.act(&desired, ContainerStep::Start).await;
+        lab.act(&desired, ContainerStep::Freeze).await;
+        lab.act(&desired, end).await;
+        assert_eq!(observed(&lab, &desired).await.power, Power::Stopped);
     }
 }
 
@@ -96,24 +96,24 @@ async fn limits_hold_from_the_start_and_change_while_it_runs() {
     let Some(lab) = Lab::with_engine() else { return };
     lab.pool("data", "dir").await;
     let limits = Limits { cpus: Some(Cpus::Count(1)), memory: Some(Memory::Bytes(64 << 20)), processes: Some(40) };
-    let mut ask = ContainerAsk { limits, ..ask("c1") };
-    lab.make(&ask).await;
-    lab.act(&ask, ContainerStep::Start).await;
+    let mut desired = DesiredContainer { limits, ..desired("c1") };
+    lab.make(&desired).await;
+    lab.act(&desired, ContainerStep::Start).await;
     assert_eq!(lab.sh("c1", "nproc").await.0, "1\n");
     let fork = "for i in $(seq 60); do sleep 5 & done";
     assert_ne!(lab.sh("c1", fork).await.1, 0, "40 processes are all that it may have");
     let hog = "dd if=/dev/zero of=/dev/null bs=200M count=1 2>&1";
     assert_ne!(lab.sh("c1", hog).await.1, 0, "64 MiB are all that it may have");
-    ask.limits = Limits { memory: Some(Memory::Bytes(512 << 20)), ..Limits::default() };
-    assert!(!seen(&lab, &ask).await.is_limited);
-    lab.act(&ask, ContainerStep::Configure).await;
-    lab.act(&ask, ContainerStep::Limit).await;
-    let now = seen(&lab, &ask).await;
+    desired.limits = Limits { memory: Some(Memory::Bytes(512 << 20)), ..Limits::default() };
+    assert!(!observed(&lab, &desired).await.is_limited);
+    lab.act(&desired, ContainerStep::Configure).await;
+    lab.act(&desired, ContainerStep::Limit).await;
+    let now = observed(&lab, &desired).await;
     assert!(now.is_limited && now.needs_restart.is_empty(), "{now:?}");
     assert_eq!((lab.sh("c1", hog).await.1, lab.sh("c1", fork).await.1), (0, 0));
-    ask.limits.memory = Some(Memory::Bytes(4096));
-    lab.act(&ask, ContainerStep::Configure).await;
-    let error = lab.host.containers.act(&ask, &ContainerStep::Limit).await.expect_err("it is in use");
+    desired.limits.memory = Some(Memory::Bytes(4096));
+    lab.act(&desired, ContainerStep::Configure).await;
+    let error = lab.host.containers.act(&desired, &ContainerStep::Limit).await.expect_err("it is in use");
     assert_eq!(error.reason, "MemoryInUse");
     assert_eq!(lab.sh("c1", "true").await.1, 0, "nothing was ended");
 }
@@ -130,8 +130,8 @@ async fn many_that_are_configured_at_once_have_numbers_of_their_own() {
             let mut taken: Vec<IdRange> = Vec::new();
             loop {
                 let ids = machine.free(IdRange::COUNT, &taken).expect("there is room for all");
-                let ask = ContainerAsk { ids, ..ask(&format!("c{number}")) };
-                match host.containers.act(&ask, &ContainerStep::Configure).await {
+                let desired = DesiredContainer { ids, ..desired(&format!("c{number}")) };
+                match host.containers.act(&desired, &ContainerStep::Configure).await {
                     Ok(()) => return ids,
                     Err(error) => assert_eq!(error.reason, "IdsInUse"),
                 }
@@ -150,27 +150,31 @@ async fn many_that_are_configured_at_once_have_numbers_of_their_own() {
 #[tokio::test]
 async fn the_machine_chooses_numbers_and_remembers_them() {
     let dir = tempfile::tempdir().expect("a directory");
-    let any = |name: &str| ContainerAsk { ids: IdRange::ANY, ..ask(name) };
+    let any = |name: &str| DesiredContainer { ids: IdRange::ANY, ..desired(name) };
     let (one, other) = (any("c1"), any("c2"));
-    for ask in [&one, &other] {
-        crate::host::linux::host(dir.path()).containers.act(ask, &ContainerStep::Configure).await.expect("configured");
+    for desired in [&one, &other] {
+        crate::host::linux::host(dir.path())
+            .containers
+            .act(desired, &ContainerStep::Configure)
+            .await
+            .expect("configured");
     }
-    let ids = |name: &str| Folder::of(dir.path(), name).expect("a name").asked().expect("it is there").ids;
+    let ids = |name: &str| Folder::of(dir.path(), name).expect("a name").desired().expect("it is there").ids;
     assert!(ids("c1").count == IdRange::COUNT && !ids("c1").overlaps(ids("c2")));
-    let seen = crate::host::linux::host(dir.path()).containers.look(&one).await.expect("looked").expect("there");
-    assert!(seen.is_configured && seen.root == Some(one.root), "{seen:?}");
+    let observed = crate::host::linux::host(dir.path()).containers.look(&one).await.expect("looked").expect("there");
+    assert!(observed.is_configured && observed.root == Some(one.root), "{observed:?}");
 }
 
 #[tokio::test]
 async fn an_earlier_container_of_the_name_is_never_touched() {
     let Some(lab) = Lab::with_engine() else { return };
-    let ask = lab.launch("c1").await;
-    let later = ContainerAsk { uid: crate::model::Revision(8), ..ask.clone() };
-    assert!(matches!(seen(&lab, &later).await.medium, ContainerMedium::Foreign { .. }));
+    let desired = lab.launch("c1").await;
+    let later = DesiredContainer { uid: crate::model::Revision(8), ..desired.clone() };
+    assert!(matches!(observed(&lab, &later).await.medium, ContainerMedium::Foreign { .. }));
     for step in [ContainerStep::Configure, ContainerStep::Kill, ContainerStep::Remove] {
         assert_eq!(lab.host.containers.act(&later, &step).await.expect_err("refused").reason, "ContainerTaken");
     }
-    let error = lab.host.containers.act(&ask, &ContainerStep::Remove).await.expect_err("refused");
+    let error = lab.host.containers.act(&desired, &ContainerStep::Remove).await.expect_err("refused");
     assert_eq!((error.reason, lab.sh("c1", "true").await.1), ("StillRunning", 0));
 }
 
@@ -178,7 +182,7 @@ async fn an_earlier_container_of_the_name_is_never_touched() {
 #[tokio::test]
 async fn files_are_pushed_and_pulled_whether_it_runs_or_not() {
     let Some(lab) = Lab::with_engine() else { return };
-    let ask = lab.launch("c1").await;
+    let desired = lab.launch("c1").await;
     let new = |content: NewContent| NewFile { uid: Some(65_533), gid: None, mode: Some(0o640), content };
     let push = async |path: &str, size: usize| {
         let bytes = Box::pin(std::io::Cursor::new(vec![b'x'; size]));
@@ -188,12 +192,12 @@ async fn files_are_pushed_and_pulled_whether_it_runs_or_not() {
     push("/tmp/link/a", 3 << 20).await.expect("pushed into what is mounted");
     push("/root/a", 5).await.expect("pushed");
     assert_eq!(lab.sh("c1", "stat -c '%u %g %a %s' /mnt/a /root/a").await.0, "65533 0 640 3145728\n65533 0 640 5\n");
-    lab.act(&ask, ContainerStep::Kill).await;
+    lab.act(&desired, ContainerStep::Kill).await;
     assert_eq!(push("/mnt/b/c", 5).await.expect_err("no directory").reason, "FileMissing");
     push("/root/b", 6).await.expect("pushed");
     let found = lab.host.containers.read_file("c1", "/root").await.expect("there");
     assert!(matches!(found.content, FoundContent::Directory(names) if names == ["a", "b"]));
-    lab.act(&ask, ContainerStep::Start).await;
+    lab.act(&desired, ContainerStep::Start).await;
     assert_eq!(lab.sh("c1", "stat -c '%u %s' /root/b").await.0, "65533 6\n");
     let found = lab.host.containers.read_file("c1", "/root/b").await.expect("there");
     assert_eq!((found.attributes.uid, found.attributes.mode), (65_533, 0o640));
@@ -208,18 +212,18 @@ async fn files_are_pushed_and_pulled_whether_it_runs_or_not() {
 async fn where_owners_are_not_translated_files_get_those_of_the_machine() {
     let Some(lab) = Lab::with_engine() else { return };
     lab.pool("data", "dir").await;
-    let ask = ask("c1");
-    lab.make(&ask).await;
+    let desired = desired("c1");
+    lab.make(&desired).await;
     let kernel = Arc::default();
     let containers = LinuxContainers::new(&lab.state(), Arc::new(crate::host::linux::Tools), kernel);
     containers.translates.lock().expect("no panic").insert("data".to_owned(), false);
-    containers.act(&ask, &ContainerStep::Start).await.expect("started");
+    containers.act(&desired, &ContainerStep::Start).await.expect("started");
     assert_eq!(lab.sh("c1", "touch /tmp/x; stat -c %u / /bin/busybox /tmp/x").await.0, "0\n0\n0\n");
-    let root = crate::host::linux::volumes::files_of(&lab.state(), &ask.root).expect("a place");
+    let root = crate::host::linux::volumes::files_of(&lab.state(), &desired.root).expect("a place");
     let owner =
         |path: &str| std::fs::metadata(root.join(path)).map(|found| std::os::unix::fs::MetadataExt::uid(&found));
-    assert_eq!((owner("").expect("there"), owner("tmp/x").expect("there")), (ask.ids.first, ask.ids.first));
-    containers.act(&ask, &ContainerStep::Kill).await.expect("ended");
-    lab.act(&ask, ContainerStep::Start).await;
+    assert_eq!((owner("").expect("there"), owner("tmp/x").expect("there")), (desired.ids.first, desired.ids.first));
+    containers.act(&desired, &ContainerStep::Kill).await.expect("ended");
+    lab.act(&desired, ContainerStep::Start).await;
     assert_eq!(lab.sh("c1", "stat -c %u / /tmp/x").await.0, "0\n0\n", "and back");
 }

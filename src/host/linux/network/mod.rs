@@ -24,8 +24,8 @@ use self::watch::Watch;
 use super::Runner;
 use super::files::Files;
 use crate::host::{
-    BridgeAsk, BridgeFacts, BridgeMedium, BridgeSeen, BridgeStep, Cidr, Disturbance, Family, HostError, HostFuture,
-    HostNetwork, Lease, Link, Reach, Reservation, ServiceState, Unfit,
+    BridgeFacts, BridgeMedium, BridgeStep, Cidr, DesiredBridge, Disturbance, Family, HostError, HostFuture,
+    HostNetwork, Lease, Link, ObservedBridge, Reach, RejectedSetting, Reservation, ServiceState,
 };
 
 pub use self::kernel::{Kernel, links_through, open as open_netlink};
@@ -64,38 +64,40 @@ impl LinuxNetwork {
         self.state.join("networks")
     }
 
-    fn mark(&self, ask: &BridgeAsk) -> String {
-        format!("seedbed:{}@{}", ask.uid, self.tag)
+    fn mark(&self, desired: &DesiredBridge) -> String {
+        format!("seedbed:{}@{}", desired.uid, self.tag)
     }
 
-    async fn look_now(&self, ask: &BridgeAsk) -> Result<Option<BridgeSeen>, HostError> {
-        let files = self.files(&ask.name);
-        let link = self.kernel.link(&ask.name).await?;
+    async fn look_now(&self, desired: &DesiredBridge) -> Result<Option<ObservedBridge>, HostError> {
+        let files = self.files(&desired.name);
+        let link = self.kernel.link(&desired.name).await?;
         let index = link.as_ref().map(|link| link.index);
-        let seen = BridgeSeen {
+        let observed = ObservedBridge {
             medium: match link {
                 None => BridgeMedium::Absent,
-                Some(link) if link.alias.as_deref() == Some(&self.mark(ask)) => {
+                Some(link) if link.alias.as_deref() == Some(&self.mark(desired)) => {
                     let index = link.index;
-                    let facts = self.facts(ask, &files, link).await?;
-                    self.watch.watch_bridge(&ask.name, index, facts.addresses.clone());
+                    let facts = self.facts(desired, &files, link).await?;
+                    self.watch.watch_bridge(&desired.name, index, facts.addresses.clone());
                     BridgeMedium::Ours(facts)
                 }
                 Some(link) => BridgeMedium::Foreign { what: foreign(&link) },
             },
-            rules: rules::state(self.runner.as_ref(), &files, ask).await?,
-            service: service::state(&files, ask, index),
-            not_forwarded: ask.forward.iter().copied().filter(|family| !sysctl::forwards(*family)).collect(),
+            rules: rules::state(self.runner.as_ref(), &files, desired).await?,
+            service: service::state(&files, desired, index),
+            not_forwarded: desired.forward.iter().copied().filter(|family| !sysctl::forwards(*family)).collect(),
             files: files.exist(),
         };
-        if seen.service == ServiceState::AsAsked {
+        if observed.service == ServiceState::AsDesired {
             service::watch(&self.watch, &files);
         }
-        let exists = seen.files || !matches!(seen.medium, BridgeMedium::Absent) || seen.rules != ServiceState::Absent;
-        Ok(exists.then_some(seen))
+        let exists = observed.files
+            || !matches!(observed.medium, BridgeMedium::Absent)
+            || observed.rules != ServiceState::Absent;
+        Ok(exists.then_some(observed))
     }
 
-    async fn facts(&self, ask: &BridgeAsk, files: &Files, link: Link) -> Result<BridgeFacts, HostError> {
+    async fn facts(&self, desired: &DesiredBridge, files: &Files, link: Link) -> Result<BridgeFacts, HostError> {
         let mut ports = Vec::new();
         for port in files.read::<Vec<String>>(PORTS).unwrap_or_default() {
             let is_attached = self.kernel.find(&port).await?.is_some_and(|port| port.controller == Some(link.index));
@@ -104,7 +106,7 @@ impl LinuxNetwork {
         let routes = self.kernel.routes(&link).await?;
         // Other programs may add addresses, too, such as virtual IPs that move between machines.
         let added = files.read::<Vec<Cidr>>(ADDRESSES).unwrap_or_default();
-        let is_ours = |cidr: &Cidr| ask.addresses.contains(cidr) || added.contains(cidr);
+        let is_ours = |cidr: &Cidr| desired.addresses.contains(cidr) || added.contains(cidr);
         let global = link.addresses.iter().filter(|address| address.scope == Reach::Global).map(|address| address.cidr);
         Ok(BridgeFacts {
             mtu: link.mtu,
@@ -117,54 +119,54 @@ impl LinuxNetwork {
         })
     }
 
-    async fn act_now(&self, ask: &BridgeAsk, step: &BridgeStep) -> Result<(), HostError> {
-        let (files, runner, name) = (self.files(&ask.name), self.runner.as_ref(), ask.name.as_str());
+    async fn act_now(&self, desired: &DesiredBridge, step: &BridgeStep) -> Result<(), HostError> {
+        let (files, runner, name) = (self.files(&desired.name), self.runner.as_ref(), desired.name.as_str());
         match step {
-            BridgeStep::Make => self.make(ask).await,
+            BridgeStep::Make => self.make(desired).await,
             BridgeStep::SetIpv6 { on } => {
                 // The kernel then removes the IPv6 addresses.
                 self.watch.forget_addresses(name, |address| !on && address.family() == Family::V6);
                 sysctl::set_ipv6(name, *on)
             }
             BridgeStep::SetMtu(mtu) => {
-                let index = self.ours(ask).await?.index;
+                let index = self.ours(desired).await?.index;
                 self.kernel.set(&doing(step, name), LinkUnspec::new_with_index(index).mtu(*mtu)).await
             }
             BridgeStep::SetHwaddr(mac) => {
-                let index = self.ours(ask).await?.index;
+                let index = self.ours(desired).await?.index;
                 self.kernel.set(&doing(step, name), LinkUnspec::new_with_index(index).address(mac.0.to_vec())).await
             }
             BridgeStep::Up => {
-                let index = self.ours(ask).await?.index;
+                let index = self.ours(desired).await?.index;
                 self.kernel.set(&doing(step, name), LinkUnspec::new_with_index(index).up()).await
             }
             BridgeStep::AddAddress(cidr) => {
                 files.add_to(ADDRESSES, cidr)?;
-                self.kernel.add_address(&self.ours(ask).await?, *cidr).await
+                self.kernel.add_address(&self.ours(desired).await?, *cidr).await
             }
             BridgeStep::DropAddress(cidr) => {
                 self.watch.forget_addresses(name, |address| address == cidr);
-                self.kernel.drop_address(&self.ours(ask).await?, *cidr).await?;
+                self.kernel.drop_address(&self.ours(desired).await?, *cidr).await?;
                 files.take_from(ADDRESSES, cidr)
             }
-            BridgeStep::AddRoute(cidr) => self.kernel.add_route(&self.ours(ask).await?, *cidr).await,
-            BridgeStep::DropRoute(cidr) => self.kernel.drop_route(&self.ours(ask).await?, *cidr).await,
+            BridgeStep::AddRoute(cidr) => self.kernel.add_route(&self.ours(desired).await?, *cidr).await,
+            BridgeStep::DropRoute(cidr) => self.kernel.drop_route(&self.ours(desired).await?, *cidr).await,
             BridgeStep::Forward(family) => sysctl::forward(*family),
-            BridgeStep::Attach(port) => self.attach(ask, port).await,
-            BridgeStep::Detach(port) => self.detach(ask, port).await,
-            BridgeStep::LoadRules => match &ask.rules {
+            BridgeStep::Attach(port) => self.attach(desired, port).await,
+            BridgeStep::Detach(port) => self.detach(desired, port).await,
+            BridgeStep::LoadRules => match &desired.rules {
                 Some(wanted) => rules::load(runner, &files, name, wanted).await,
                 None => Ok(()),
             },
             BridgeStep::DropRules => rules::remove(runner, &files, name).await,
-            BridgeStep::StartService => match &ask.service {
-                Some(wanted) => service::start(&files, name, wanted, Some(self.ours(ask).await?.index)).await,
+            BridgeStep::StartService => match &desired.service {
+                Some(wanted) => service::start(&files, name, wanted, Some(self.ours(desired).await?.index)).await,
                 None => Ok(()),
             },
             BridgeStep::StopService => service::stop(&files, name).await,
             BridgeStep::Remove => match self.kernel.find(name).await? {
                 Some(_) => {
-                    let ours = self.ours(ask).await?;
+                    let ours = self.ours(desired).await?;
                     self.watch.forget_bridge(name);
                     self.kernel.delete(&ours).await
                 }
@@ -174,39 +176,40 @@ impl LinuxNetwork {
         }
     }
 
-    async fn make(&self, ask: &BridgeAsk) -> Result<(), HostError> {
-        match self.kernel.find(&ask.name).await? {
-            None => self.kernel.make_bridge(&ask.name, &self.mark(ask), ask.mtu, ask.hwaddr).await,
-            Some(_) => self.ours(ask).await.map(|_| ()),
+    async fn make(&self, desired: &DesiredBridge) -> Result<(), HostError> {
+        match self.kernel.find(&desired.name).await? {
+            None => self.kernel.make_bridge(&desired.name, &self.mark(desired), desired.mtu, desired.hwaddr).await,
+            Some(_) => self.ours(desired).await.map(|_| ()),
         }
     }
 
     // The interface is looked up before each change, because another one may have the name now.
-    async fn ours(&self, ask: &BridgeAsk) -> Result<Link, HostError> {
-        let doing = format!("change the bridge `{}`", ask.name);
-        match self.kernel.find(&ask.name).await? {
+    async fn ours(&self, desired: &DesiredBridge) -> Result<Link, HostError> {
+        let doing = format!("change the bridge `{}`", desired.name);
+        match self.kernel.find(&desired.name).await? {
             None => Err(HostError::passing(doing, "InterfaceGone", "the interface was removed in the meantime")),
-            Some(link) if link.alias.as_deref() == Some(&self.mark(ask)) => Ok(link),
+            Some(link) if link.alias.as_deref() == Some(&self.mark(desired)) => Ok(link),
             Some(link) => Err(HostError::lasting(doing, "InterfaceTaken", foreign(&link))),
         }
     }
 
-    async fn attach(&self, ask: &BridgeAsk, port: &str) -> Result<(), HostError> {
-        let doing = doing(&BridgeStep::Attach(port.to_owned()), &ask.name);
-        let bridge = self.ours(ask).await?;
-        let link = self.free(ask, port).await?;
-        self.files(&ask.name).add_to(PORTS, &link.name)?;
+    async fn attach(&self, desired: &DesiredBridge, port: &str) -> Result<(), HostError> {
+        let doing = doing(&BridgeStep::Attach(port.to_owned()), &desired.name);
+        let bridge = self.ours(desired).await?;
+        let link = self.free(desired, port).await?;
+        self.files(&desired.name).add_to(PORTS, &link.name)?;
         self.kernel.set(&doing, LinkUnspec::new_with_index(link.index).controller(bridge.index).up()).await
     }
 
     // An interface that can be attached: it exists, and nothing else uses it.
-    async fn free(&self, ask: &BridgeAsk, port: &str) -> Result<Link, HostError> {
-        let doing = doing(&BridgeStep::Attach(port.to_owned()), &ask.name);
+    async fn free(&self, desired: &DesiredBridge, port: &str) -> Result<Link, HostError> {
+        let doing = doing(&BridgeStep::Attach(port.to_owned()), &desired.name);
         let Some(link) = self.kernel.link(port).await? else {
             return Err(HostError::lasting(doing, "InterfaceMissing", format!("there is no interface `{port}`"))
                 .hinting("plug it in, or take it out of bridge.external_interfaces of this member"));
         };
-        let bridge = self.kernel.find(&ask.name).await?.filter(|link| link.alias.as_deref() == Some(&self.mark(ask)));
+        let bridge =
+            self.kernel.find(&desired.name).await?.filter(|link| link.alias.as_deref() == Some(&self.mark(desired)));
         match unused(&link, bridge.map(|bridge| bridge.index)) {
             Ok(()) => Ok(link),
             Err(cause) => Err(HostError::lasting(&doing, "InterfaceInUse", cause)
@@ -214,13 +217,13 @@ impl LinuxNetwork {
         }
     }
 
-    async fn detach(&self, ask: &BridgeAsk, port: &str) -> Result<(), HostError> {
-        let doing = doing(&BridgeStep::Detach(port.to_owned()), &ask.name);
-        let bridge = self.ours(ask).await?;
+    async fn detach(&self, desired: &DesiredBridge, port: &str) -> Result<(), HostError> {
+        let doing = doing(&BridgeStep::Detach(port.to_owned()), &desired.name);
+        let bridge = self.ours(desired).await?;
         if let Some(link) = self.kernel.find(port).await?.filter(|link| link.controller == Some(bridge.index)) {
             self.kernel.set(&doing, LinkUnspec::new_with_index(link.index).nocontroller()).await?;
         }
-        self.files(&ask.name).take_from(PORTS, &port.to_owned())
+        self.files(&desired.name).take_from(PORTS, &port.to_owned())
     }
 }
 
@@ -258,15 +261,15 @@ pub fn digest(parts: &[&str]) -> String {
 }
 
 impl HostNetwork for LinuxNetwork {
-    fn look<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<BridgeSeen>> {
+    fn look<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>> {
         Box::pin(self.look_now(bridge))
     }
 
-    fn act<'a>(&'a self, bridge: &'a BridgeAsk, step: &'a BridgeStep) -> HostFuture<'a, ()> {
+    fn act<'a>(&'a self, bridge: &'a DesiredBridge, step: &'a BridgeStep) -> HostFuture<'a, ()> {
         Box::pin(self.act_now(bridge, step))
     }
 
-    fn judge<'a>(&'a self, bridge: &'a BridgeAsk) -> HostFuture<'a, Option<Unfit>> {
+    fn judge<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<RejectedSetting>> {
         Box::pin(async move {
             match &bridge.service {
                 Some(service) => trial::judge(&self.files(&bridge.name), &bridge.name, service).await,
@@ -275,7 +278,7 @@ impl HostNetwork for LinuxNetwork {
         })
     }
 
-    fn attachable<'a>(&'a self, bridge: &'a BridgeAsk, port: &'a str) -> HostFuture<'a, ()> {
+    fn attachable<'a>(&'a self, bridge: &'a DesiredBridge, port: &'a str) -> HostFuture<'a, ()> {
         Box::pin(async move { self.free(bridge, port).await.map(|_| ()) })
     }
 

@@ -24,7 +24,7 @@ pub fn state(networks: &Path, container: &str, wanted: &[Reservation]) -> Result
     }
     Ok(match (is_same, has_any) {
         (false, _) => ServiceState::Otherwise,
-        (true, true) => ServiceState::AsAsked,
+        (true, true) => ServiceState::AsDesired,
         (true, false) => ServiceState::Absent,
     })
 }
@@ -169,7 +169,7 @@ mod tests {
         reserve(networks, "c1", &one).expect("reserved");
         let line = fs::read_to_string(hosts.join("c1")).expect("a file");
         assert_eq!(line, "00:16:3e:00:00:01,10.0.0.9,[fd42::9],c1\n");
-        assert_eq!(state(networks, "c1", &one).expect("looked"), ServiceState::AsAsked);
+        assert_eq!(state(networks, "c1", &one).expect("looked"), ServiceState::AsDesired);
         let taken = reserve(networks, "c2", &[reservation(2, Some("10.0.0.9"))]).expect_err("c1 has it");
         assert_eq!(
             (taken.reason, taken.cause.as_str()),

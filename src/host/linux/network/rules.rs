@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{digest, ruleset};
 use crate::host::linux::files::Files;
 use crate::host::linux::{Output, Runner, ToolCommand};
-use crate::host::{BridgeAsk, HostError, Rules, ServiceState};
+use crate::host::{DesiredBridge, HostError, Rules, ServiceState};
 
 const RECORD: &str = "rules.json";
 
@@ -16,30 +16,30 @@ struct Record {
     /// The digest of the text that was loaded; empty while it is being loaded.
     asked: String,
     /// The digest of what `nft` listed at the first check after that.
-    standing: Option<String>,
+    installed: Option<String>,
 }
 
 /// Compares the rules of a bridge with the desired ones.
-pub async fn state(runner: &dyn Runner, files: &Files, ask: &BridgeAsk) -> Result<ServiceState, HostError> {
+pub async fn state(runner: &dyn Runner, files: &Files, desired: &DesiredBridge) -> Result<ServiceState, HostError> {
     // The record is written before the rules are loaded. Without a record there are no rules.
     let Some(record) = files.read::<Record>(RECORD) else { return Ok(ServiceState::Absent) };
-    let listed = match list(runner, &ask.name).await {
+    let listed = match list(runner, &desired.name).await {
         Ok(Some(listed)) => listed,
         Ok(None) => return Ok(ServiceState::Absent),
         // The rest of the bridge works without the tool. Loading the rules reports that it is missing.
         Err(error) if error.reason == "MissingTool" => return Ok(ServiceState::Absent),
         Err(error) => return Err(error),
     };
-    let text = ask.rules.as_ref().map(|rules| ruleset::load(&ask.name, rules));
+    let text = desired.rules.as_ref().map(|rules| ruleset::load(&desired.name, rules));
     if text.is_none_or(|text| digest(&[&text]) != record.asked) {
         return Ok(ServiceState::Otherwise);
     }
-    match record.standing {
-        Some(standing) if standing == listed => Ok(ServiceState::AsAsked),
+    match record.installed {
+        Some(installed) if installed == listed => Ok(ServiceState::AsDesired),
         Some(_) => Ok(ServiceState::Otherwise),
         None => {
-            files.write(RECORD, &Record { standing: Some(listed), ..record })?;
-            Ok(ServiceState::AsAsked)
+            files.write(RECORD, &Record { installed: Some(listed), ..record })?;
+            Ok(ServiceState::AsDesired)
         }
     }
 }
@@ -47,10 +47,10 @@ pub async fn state(runner: &dyn Runner, files: &Files, ask: &BridgeAsk) -> Resul
 /// Loads the rules of a bridge in one transaction.
 pub async fn load(runner: &dyn Runner, files: &Files, bridge: &str, rules: &Rules) -> Result<(), HostError> {
     let text = ruleset::load(bridge, rules);
-    files.write(RECORD, &Record { asked: String::new(), standing: None })?;
+    files.write(RECORD, &Record { asked: String::new(), installed: None })?;
     let doing = format!("load the packet rules of the bridge `{bridge}`");
     nft(runner, ["-f", "-"], &text).await?.checked(&doing)?;
-    files.write(RECORD, &Record { asked: digest(&[&text]), standing: None })
+    files.write(RECORD, &Record { asked: digest(&[&text]), installed: None })
 }
 
 /// Removes the rules of a bridge. There need not be any.

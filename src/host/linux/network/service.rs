@@ -17,7 +17,7 @@ use crate::host::linux::SEARCH_PATH;
 use crate::host::linux::files::Files;
 use crate::host::linux::process::Process;
 use crate::host::linux::run::start_failure;
-use crate::host::{BridgeAsk, HostError, Service, ServiceState};
+use crate::host::{DesiredBridge, HostError, Service, ServiceState};
 
 const RECORD: &str = "dnsmasq.json";
 const START_STEP: Duration = Duration::from_millis(2);
@@ -40,10 +40,10 @@ struct Launch {
 }
 
 /// Compares the server of a bridge with the desired one. `index` is that of the interface.
-pub fn state(files: &Files, ask: &BridgeAsk, index: Option<u32>) -> ServiceState {
+pub fn state(files: &Files, desired: &DesiredBridge, index: Option<u32>) -> ServiceState {
     let Some((_, asked)) = running(files) else { return ServiceState::Absent };
-    let wanted = ask.service.as_ref().map(|service| fingerprint(files, &ask.name, service, index));
-    if wanted.is_some() && wanted == asked { ServiceState::AsAsked } else { ServiceState::Otherwise }
+    let wanted = desired.service.as_ref().map(|service| fingerprint(files, &desired.name, service, index));
+    if wanted.is_some() && wanted == asked { ServiceState::AsDesired } else { ServiceState::Otherwise }
 }
 
 /// Watches the server of a bridge while it runs.

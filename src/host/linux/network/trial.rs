@@ -11,13 +11,13 @@ use super::service::{doing, line};
 use crate::host::linux::SEARCH_PATH;
 use crate::host::linux::files::Files;
 use crate::host::linux::run::start_failure;
-use crate::host::{HostError, Service, Unfit};
+use crate::host::{HostError, RejectedSetting, Service};
 
 const LIMIT: Duration = Duration::from_secs(5);
 
 /// The setting that the server rejects; `None` when it accepts all. Nothing is written: the server reads the operator's
 /// settings from its standard input.
-pub async fn judge(files: &Files, bridge: &str, service: &Service) -> Result<Option<Unfit>, HostError> {
+pub async fn judge(files: &Files, bridge: &str, service: &Service) -> Result<Option<RejectedSetting>, HostError> {
     let doing = doing(bridge);
     let mut arguments = line(files, bridge, service);
     arguments.retain(|argument| !argument.starts_with("--conf-file="));
@@ -31,7 +31,7 @@ pub async fn judge(files: &Files, bridge: &str, service: &Service) -> Result<Opt
     let message = String::from_utf8_lossy(&stderr);
     let setting = if service.raw.is_empty() { "the configuration of the network" } else { "raw.dnsmasq" };
     let (setting, program) = (setting.to_owned(), Some("dnsmasq".to_owned()));
-    Ok(Some(Unfit { doing, setting, program, why: why(&message, &service.raw), hint: None }))
+    Ok(Some(RejectedSetting { doing, setting, program, why: why(&message, &service.raw), hint: None }))
 }
 
 async fn dry_run(arguments: &[String], raw: &str) -> std::io::Result<Output> {

@@ -20,7 +20,7 @@ pub struct Watch {
     ended: Notify,
     watched: Mutex<BTreeSet<Process>>,
     /// The bridges that the daemon has made and not removed, by name.
-    standing: Mutex<BTreeMap<String, WatchedBridge>>,
+    watched_bridges: Mutex<BTreeMap<String, WatchedBridge>>,
 }
 
 /// A bridge that is watched.
@@ -56,29 +56,29 @@ impl Watch {
 
     /// Watches a bridge and these of its addresses.
     pub fn watch_bridge(&self, bridge: &str, index: u32, addresses: Vec<Cidr>) {
-        self.standing().insert(bridge.to_owned(), WatchedBridge { index, addresses });
+        self.watched_bridges().insert(bridge.to_owned(), WatchedBridge { index, addresses });
     }
 
     /// Stops watching addresses that the daemon removes.
     pub fn forget_addresses(&self, bridge: &str, is_taken: impl Fn(&Cidr) -> bool) {
-        if let Some(watched) = self.standing().get_mut(bridge) {
+        if let Some(watched) = self.watched_bridges().get_mut(bridge) {
             watched.addresses.retain(|address| !is_taken(address));
         }
     }
 
     /// Stops watching a bridge that the daemon removes.
     pub fn forget_bridge(&self, bridge: &str) {
-        self.standing().remove(bridge);
+        self.watched_bridges().remove(bridge);
     }
 
     /// Whether a bridge is watched.
     pub fn is_watched(&self, bridge: &str) -> bool {
-        self.standing().contains_key(bridge)
+        self.watched_bridges().contains_key(bridge)
     }
 
     /// The bridge with this interface, when the address is one that it must have.
     pub fn bridge_with(&self, index: u32, address: Cidr) -> Option<String> {
-        let bridges = self.standing();
+        let bridges = self.watched_bridges();
         let mut found = bridges.iter().filter(|(_, it)| it.index == index && it.addresses.contains(&address));
         found.next().map(|(bridge, _)| bridge.clone())
     }
@@ -93,8 +93,8 @@ impl Watch {
         self.ended.notified().await;
     }
 
-    fn standing(&self) -> parking_lot::MutexGuard<'_, BTreeMap<String, WatchedBridge>> {
-        self.standing.lock()
+    fn watched_bridges(&self) -> parking_lot::MutexGuard<'_, BTreeMap<String, WatchedBridge>> {
+        self.watched_bridges.lock()
     }
 
     fn watched(&self) -> parking_lot::MutexGuard<'_, BTreeSet<Process>> {

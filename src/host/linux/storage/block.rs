@@ -155,7 +155,7 @@ pub async fn must_be_free(site: &PoolContext<'_>, device: &Path, token: Option<&
 
 /// The owner of the data on a device; `None` when `source.wipe` allows to delete it.
 pub fn refused(site: &PoolContext<'_>, device: &Path, found: &Contents) -> Option<PoolMedium> {
-    (!site.ask.flag("source.wipe", false)).then(|| PoolMedium::Foreign {
+    (!site.desired.flag("source.wipe", false)).then(|| PoolMedium::Foreign {
         what: format!("`{}` holds {}", device.display(), found.what),
         hint: "to delete what is on it, set source.wipe=true; or choose another device".to_owned(),
     })

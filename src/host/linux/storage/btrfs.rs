@@ -8,7 +8,7 @@ use super::context::{self, PoolContext, StorageTools};
 use super::record::{Backing, Marker, PoolRecord, RecordState};
 use super::{Driver, conflicting, state_of};
 use crate::host::linux::{Doing, ToolCommand};
-use crate::host::{BTRFS_MOUNT_OPTIONS, DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
+use crate::host::{BTRFS_MOUNT_OPTIONS, DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
 use crate::model::ByteSize;
 
 /// The driver `btrfs`.
@@ -26,16 +26,16 @@ impl Driver for Btrfs {
         state_of("btrfs", tool_version(machine).await, program, || has_kernel_support(machine), kernel)
     }
 
-    async fn look(&self, site: PoolContext<'_>) -> Result<Option<PoolSeen>, HostError> {
-        match PoolRecord::compare(site.record()?, site.ask) {
+    async fn look(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
+        match PoolRecord::compare(site.record()?, site.desired) {
             RecordState::Conflicting(record) => Ok(Some(conflicting(&site, &record))),
             RecordState::Made(record) => made(&site, &record, PoolMedium::Ours).await.map(Some),
             RecordState::Earlier(record) => made(&site, &record, PoolMedium::Leftover).await.map(Some),
-            RecordState::Begun(_) => Ok(Some(PoolSeen { recorded: true, ..PoolSeen::default() })),
+            RecordState::Begun(_) => Ok(Some(ObservedPool { recorded: true, ..ObservedPool::default() })),
             RecordState::New => {
                 let image = site.image();
                 let is_foreign = form(&site)? == Backing::Loop && image.exists();
-                Ok(is_foreign.then(|| PoolSeen { medium: foreign_image(&image), ..PoolSeen::default() }))
+                Ok(is_foreign.then(|| ObservedPool { medium: foreign_image(&image), ..ObservedPool::default() }))
             }
         }
     }
@@ -175,11 +175,11 @@ fn form(site: &PoolContext<'_>) -> Result<Backing, HostError> {
 
 /// The desired mount options; `None` for a directory, which has those of its file system.
 fn options(site: &PoolContext<'_>, form: Backing) -> Option<String> {
-    let wanted = site.ask.config.value("btrfs.mount_options").unwrap_or(BTRFS_MOUNT_OPTIONS);
+    let wanted = site.desired.config.value("btrfs.mount_options").unwrap_or(BTRFS_MOUNT_OPTIONS);
     matches!(form, Backing::Loop | Backing::Device).then(|| wanted.to_owned())
 }
 
-async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<PoolSeen, HostError> {
+async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<ObservedPool, HostError> {
     let mounted = is_mounted(site, record);
     let is_there = match record.form {
         _ if mounted => true,
@@ -187,7 +187,7 @@ async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -
         _ => Path::new(&record.source).exists(),
     };
     let medium = if is_there { medium } else { lost(&record.source) };
-    Ok(PoolSeen {
+    Ok(ObservedPool {
         medium,
         recorded: true,
         keys: record.keys(),
@@ -288,7 +288,7 @@ fn must_be_free(site: &PoolContext<'_>, path: &Path, begun: Option<&PoolRecord>)
 
 fn begin(site: &PoolContext<'_>, source: &Path, form: Backing, owned: bool) -> PoolRecord {
     // Each attempt has a new token, because mkfs refuses a UUID that a loop device still has.
-    let mut record = PoolRecord::begin(site.ask, source.to_string_lossy(), form, owned);
+    let mut record = PoolRecord::begin(site.desired, source.to_string_lossy(), form, owned);
     record.mount_options = options(site, form);
     record
 }
@@ -299,7 +299,7 @@ async fn format(site: &PoolContext<'_>, path: &Path, record: &PoolRecord, mixed:
     if mixed {
         args.push("--mixed");
     }
-    args.extend(site.ask.config.value("btrfs.create_options").into_iter().flat_map(str::split_whitespace));
+    args.extend(site.desired.config.value("btrfs.create_options").into_iter().flat_map(str::split_whitespace));
     args.push(&path);
     site.run("mkfs.btrfs", args).await.map(|_| ())
 }

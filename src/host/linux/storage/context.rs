@@ -10,7 +10,7 @@ use super::record::{Marker, PoolRecord};
 use crate::host::linux::mounts::mount_points;
 use crate::host::linux::volumes::is_marked;
 use crate::host::linux::{Doing, Runner, ToolCommand};
-use crate::host::{Fingerprint, HostError, PoolAsk, PoolUsage};
+use crate::host::{DesiredPool, Fingerprint, HostError, PoolUsage};
 use crate::model::ByteSize;
 
 /// LXD's subdirectories of a pool, which have the volumes.
@@ -37,7 +37,7 @@ const TOOL_LIMIT: Duration = Duration::from_secs(600);
 #[derive(Clone, Copy)]
 pub struct PoolContext<'a> {
     /// The desired state.
-    pub ask: &'a PoolAsk,
+    pub desired: &'a DesiredPool,
     /// The state directory.
     pub state: &'a Path,
     /// The machine that it is on.
@@ -63,12 +63,12 @@ impl StorageTools<'_> {
 impl<'a> PoolContext<'a> {
     /// The pool's name.
     pub fn name(&self) -> &'a str {
-        &self.ask.name
+        &self.desired.name
     }
 
     /// The source in the pool's settings.
     pub fn given(&self) -> Option<&'a str> {
-        self.ask.config.value("source")
+        self.desired.config.value("source")
     }
 
     /// Where the pool is mounted: `DIR/storage-pools/NAME`.
@@ -164,11 +164,11 @@ impl<'a> PoolContext<'a> {
 
     /// The size of a new loop file: the one asked for, or a part of the free space.
     pub fn loop_size(&self) -> Result<ByteSize, HostError> {
-        match self.ask.config.value("size") {
+        match self.desired.config.value("size") {
             Some(text) => text.parse().map_err(|cause| self.lasting("make", "InvalidSize", cause)),
             None => {
                 let disk = usage(self.state)?;
-                Ok(PoolAsk::default_size(disk.total.saturating_sub(disk.used)))
+                Ok(DesiredPool::default_size(disk.total.saturating_sub(disk.used)))
             }
         }
     }

@@ -7,7 +7,7 @@ use super::context::{self, PoolContext, StorageTools};
 use super::record::{Backing, Marker, PoolRecord, RecordState};
 use super::{Driver, conflicting};
 use crate::host::linux::Doing;
-use crate::host::{DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
+use crate::host::{DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
 
 /// The driver `dir`.
 pub struct Dir;
@@ -17,18 +17,18 @@ impl Driver for Dir {
         DriverState { name: "dir".to_owned(), version: "1".to_owned(), missing: None }
     }
 
-    async fn look(&self, site: PoolContext<'_>) -> Result<Option<PoolSeen>, HostError> {
-        match PoolRecord::compare(site.record()?, site.ask) {
+    async fn look(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
+        match PoolRecord::compare(site.record()?, site.desired) {
             RecordState::Conflicting(record) => Ok(Some(conflicting(&site, &record))),
             RecordState::Made(record) => made(&site, &record, PoolMedium::Ours).map(Some),
             RecordState::Earlier(record) => made(&site, &record, PoolMedium::Leftover).map(Some),
             RecordState::Begun(record) => {
                 let medium = foreign(&site, &source(&site), Some(&record))?.unwrap_or_default();
-                Ok(Some(PoolSeen { medium, recorded: true, ..PoolSeen::default() }))
+                Ok(Some(ObservedPool { medium, recorded: true, ..ObservedPool::default() }))
             }
             RecordState::New => {
                 let medium = foreign(&site, &source(&site), None)?;
-                Ok(medium.map(|medium| PoolSeen { medium, ..PoolSeen::default() }))
+                Ok(medium.map(|medium| ObservedPool { medium, ..ObservedPool::default() }))
             }
         }
     }
@@ -47,7 +47,7 @@ impl Driver for Dir {
             return medium.refuse(site.doing("make"));
         }
         let form = if is_own { Backing::Own } else { Backing::Directory };
-        let mut record = PoolRecord::begin(site.ask, path.to_string_lossy(), form, is_own);
+        let mut record = PoolRecord::begin(site.desired, path.to_string_lossy(), form, is_own);
         if !is_own {
             record.write(site.state, site.name())?;
         }
@@ -112,7 +112,7 @@ fn is_ours(path: &Path, record: &PoolRecord) -> bool {
     Marker::is_of(path, record)
 }
 
-fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<PoolSeen, HostError> {
+fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<ObservedPool, HostError> {
     let path = Path::new(&record.source);
     let is_own = record.form == Backing::Own;
     // Only the daemon uses its own directory, so that it can be made again.
@@ -122,14 +122,14 @@ fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Resu
         (false, false) => lost(path),
     };
     let mounted = is_own || context::is_same(path, &site.mount_point());
-    Ok(PoolSeen {
+    Ok(ObservedPool {
         medium,
         recorded: true,
         keys: record.keys(),
         mounted,
         missing: if mounted { site.missing() } else { Vec::new() },
         volumes: if mounted { context::contents(&site.mount_point())? } else { Vec::new() },
-        ..PoolSeen::default()
+        ..ObservedPool::default()
     })
 }
 

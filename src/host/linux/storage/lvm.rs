@@ -8,7 +8,7 @@ use super::context::{self, PoolContext, StorageTools};
 use super::record::{Backing, PoolRecord};
 use super::{Driver, Inspection, inspect_record, state_of};
 use crate::host::linux::ToolCommand;
-use crate::host::{DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
+use crate::host::{DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
 
 /// The driver `lvm`.
 pub struct Lvm;
@@ -29,9 +29,9 @@ impl Driver for Lvm {
         state_of("lvm", tool_version(machine).await, program, || has_device_mapper(machine), kernel)
     }
 
-    async fn look(&self, site: PoolContext<'_>) -> Result<Option<PoolSeen>, HostError> {
+    async fn look(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
         match inspect_record(&site)? {
-            Inspection::Seen(seen) => Ok(seen),
+            Inspection::Seen(observed) => Ok(observed),
             Inspection::Made(record, medium) => made(&site, &record, medium).await.map(Some),
         }
     }
@@ -148,7 +148,7 @@ fn has_device_mapper(machine: StorageTools<'_>) -> bool {
 
 async fn must_be_there(site: &PoolContext<'_>) -> Result<(), HostError> {
     tool_version(site.machine).await?;
-    if site.ask.flag("lvm.use_thinpool", true) {
+    if site.desired.flag("lvm.use_thinpool", true) {
         site.machine.runner.run(ToolCommand::new("thin_check", ["--version"])).await?;
     }
     if has_device_mapper(site.machine) {
@@ -173,15 +173,15 @@ fn begin(site: &PoolContext<'_>, form: Backing, begun: Option<&PoolRecord>) -> P
         Backing::Loop => site.image().to_string_lossy().into_owned(),
         _ => site.given().unwrap_or_default().to_owned(),
     };
-    let name = match (form, site.ask.config.value("lvm.vg_name")) {
+    let name = match (form, site.desired.config.value("lvm.vg_name")) {
         (Backing::Named, _) => source.clone(),
         (_, Some(name)) => name.to_owned(),
         _ => site.name().to_owned(),
     };
-    let mut record = PoolRecord::begin(site.ask, source, form, form != Backing::Named);
+    let mut record = PoolRecord::begin(site.desired, source, form, form != Backing::Named);
     record.keys.insert("lvm.vg_name".to_owned(), name);
-    if site.ask.flag("lvm.use_thinpool", true) {
-        let thin = site.ask.config.value("lvm.thinpool_name").unwrap_or(THIN_POOL);
+    if site.desired.flag("lvm.use_thinpool", true) {
+        let thin = site.desired.config.value("lvm.thinpool_name").unwrap_or(THIN_POOL);
         record.keys.insert("lvm.thinpool_name".to_owned(), thin.to_owned());
     }
     if let Some(begun) = begun {
@@ -244,20 +244,20 @@ fn volumes(record: &PoolRecord, all: &[String]) -> Vec<String> {
     all.iter().filter(|name| is_volume(name)).cloned().collect()
 }
 
-async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<PoolSeen, HostError> {
+async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<ObservedPool, HostError> {
     let name = vg_name(record);
-    let seen = PoolSeen { recorded: true, keys: record.keys(), size: record.size, ..PoolSeen::default() };
+    let observed = ObservedPool { recorded: true, keys: record.keys(), size: record.size, ..ObservedPool::default() };
     match group(site, &name).await? {
         None if record.form == Backing::Loop && !Path::new(&record.source).exists() => {
-            Ok(PoolSeen { medium: lost(record), ..seen })
+            Ok(ObservedPool { medium: lost(record), ..observed })
         }
-        None => Ok(PoolSeen { medium, ..seen }),
+        None => Ok(ObservedPool { medium, ..observed }),
         Some(group) if !group.tags.contains(&format!("{TAG}{}", record.token)) => {
-            Ok(PoolSeen { medium: taken(&name), ..seen })
+            Ok(ObservedPool { medium: taken(&name), ..observed })
         }
         Some(_) => {
             let volumes = volumes(record, &logical_volumes(site, &name).await?);
-            Ok(PoolSeen { medium, mounted: true, missing: site.missing(), volumes, ..seen })
+            Ok(ObservedPool { medium, mounted: true, missing: site.missing(), volumes, ..observed })
         }
     }
 }
@@ -331,7 +331,7 @@ async fn take_group(site: &PoolContext<'_>, record: &PoolRecord, group: &Group) 
         return taken(&name).refuse(site.doing("make"));
     }
     let found = logical_volumes(site, &name).await?;
-    if !found.is_empty() && !site.ask.flag("lvm.vg.force_reuse", false) {
+    if !found.is_empty() && !site.desired.flag("lvm.vg.force_reuse", false) {
         let refusal = PoolMedium::not_empty(&name, &found).refuse(site.doing("make"));
         return refusal.map_err(|error| error.hinting("give an empty volume group, or set lvm.vg.force_reuse=true"));
     }
@@ -346,7 +346,7 @@ async fn make_thin_pool(site: &PoolContext<'_>, record: &mut PoolRecord) -> Resu
         return Ok(());
     }
     let path = format!("{name}/{thin}");
-    let metadata = site.ask.config.value("lvm.thinpool_metadata_size").filter(|size| *size != "0");
+    let metadata = site.desired.config.value("lvm.thinpool_metadata_size").filter(|size| *size != "0");
     let metadata = metadata.map(str::parse::<crate::model::ByteSize>).transpose();
     let metadata = metadata.map_err(|cause| site.lasting("make", "InvalidSize", cause))?;
     let metadata = metadata.map(|size| format!("{}b", size.0));

@@ -17,7 +17,8 @@ use std::sync::Arc;
 
 use super::Runner;
 use crate::host::{
-    Disturbance, DriverState, HostError, HostFuture, PoolAsk, PoolMedium, PoolSeen, PoolStep, PoolUsage, Storage,
+    DesiredPool, Disturbance, DriverState, HostError, HostFuture, ObservedPool, PoolMedium, PoolStep, PoolUsage,
+    Storage,
 };
 use context::{PoolContext, StorageTools};
 use record::{PoolRecord, RecordState};
@@ -28,9 +29,9 @@ pub use files::make_directory;
 pub use lookup::pool_driver;
 
 macro_rules! with_driver {
-    ($ask:expr, |$driver:ident| $body:expr) => {
+    ($desired:expr, |$driver:ident| $body:expr) => {
         Box::pin(async move {
-            match $ask.driver.as_str() {
+            match $desired.driver.as_str() {
                 "dir" => {
                     let $driver = dir::Dir;
                     $body.await
@@ -47,7 +48,7 @@ macro_rules! with_driver {
                     let $driver = lvm::Lvm;
                     $body.await
                 }
-                _ => Err(unknown($ask)),
+                _ => Err(unknown($desired)),
             }
         })
     };
@@ -69,20 +70,20 @@ impl LinuxStorage {
         Self { state: state_dir.to_owned(), runner, root: PathBuf::from("/"), watch: RootWatch::default() }
     }
 
-    fn site<'a>(&'a self, ask: &'a PoolAsk) -> PoolContext<'a> {
-        PoolContext { ask, state: &self.state, machine: self.machine() }
+    fn site<'a>(&'a self, desired: &'a DesiredPool) -> PoolContext<'a> {
+        PoolContext { desired, state: &self.state, machine: self.machine() }
     }
 
-    fn look_now<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, Option<PoolSeen>> {
+    fn look_now<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
         with_driver!(pool, |driver| driver.look(self.site(pool)))
     }
 
-    fn act_now<'a>(&'a self, pool: &'a PoolAsk, step: &'a PoolStep) -> HostFuture<'a, ()> {
+    fn act_now<'a>(&'a self, pool: &'a DesiredPool, step: &'a PoolStep) -> HostFuture<'a, ()> {
         with_driver!(pool, |driver| act(driver, self.site(pool), step))
     }
 
     /// Removes an incomplete pool with another source, before the pool is made with the desired one.
-    async fn discard(&self, pool: &PoolAsk) -> Result<(), HostError> {
+    async fn discard(&self, pool: &DesiredPool) -> Result<(), HostError> {
         let site = self.site(pool);
         must_be_safe(&site)?;
         match site.record()? {
@@ -94,8 +95,8 @@ impl LinuxStorage {
         }
     }
 
-    fn discard_now<'a>(&'a self, pool: &'a PoolAsk, record: &'a PoolRecord) -> HostFuture<'a, ()> {
-        let earlier = PoolAsk { driver: record.driver.clone(), ..pool.clone() };
+    fn discard_now<'a>(&'a self, pool: &'a DesiredPool, record: &'a PoolRecord) -> HostFuture<'a, ()> {
+        let earlier = DesiredPool { driver: record.driver.clone(), ..pool.clone() };
         with_driver!(&earlier, |driver| driver.remove(self.site(pool), record.clone()))
     }
 
@@ -109,7 +110,7 @@ trait Driver {
     /// Its version, or what it lacks on this machine.
     fn state(&self, machine: StorageTools<'_>) -> impl Future<Output = DriverState> + Send;
     /// The state of the pool; `None` when nothing of it exists.
-    fn look(&self, site: PoolContext<'_>) -> impl Future<Output = Result<Option<PoolSeen>, HostError>> + Send;
+    fn look(&self, site: PoolContext<'_>) -> impl Future<Output = Result<Option<ObservedPool>, HostError>> + Send;
     /// Fails when a source that is not a device cannot become the pool. The check changes nothing, and runs no tools of
     /// the driver: what only they can find is reported when the pool is made.
     fn judge(&self, site: PoolContext<'_>, source: &Path) -> Result<(), HostError> {
@@ -160,7 +161,7 @@ fn must_be_safe(site: &PoolContext<'_>) -> Result<(), HostError> {
     let name = site.name();
     let is_path = name.contains('/') || name == "." || name == "..";
     let keys = ["source", "zfs.pool_name", "lvm.vg_name", "lvm.thinpool_name"];
-    let mut texts = keys.iter().filter_map(|key| site.ask.config.value(key)).chain([name]);
+    let mut texts = keys.iter().filter_map(|key| site.desired.config.value(key)).chain([name]);
     match texts.find(|text| text.starts_with('-') || text.contains('\0') || text.contains('\n')) {
         Some(text) => Err(site.lasting("work on", "InvalidSource", format!("`{text}` cannot be given to tools"))),
         None if is_path => Err(site.lasting("work on", "InvalidName", "its name leads out of the state directory")),
@@ -170,7 +171,7 @@ fn must_be_safe(site: &PoolContext<'_>) -> Result<(), HostError> {
 
 async fn act<D: Driver>(driver: D, site: PoolContext<'_>, step: &PoolStep) -> Result<(), HostError> {
     must_be_safe(&site)?;
-    let state = PoolRecord::compare(site.record()?, site.ask);
+    let state = PoolRecord::compare(site.record()?, site.desired);
     match (step, state) {
         (PoolStep::Make, RecordState::New) => {
             let made = driver.make(site, None).await;
@@ -186,7 +187,7 @@ async fn act<D: Driver>(driver: D, site: PoolContext<'_>, step: &PoolStep) -> Re
         }
         (PoolStep::Adopt, RecordState::Earlier(record)) => {
             driver.must_be_empty(site, &record, "take over").await?;
-            PoolRecord { uid: site.ask.uid, ..record }.write(site.state, site.name())
+            PoolRecord { uid: site.desired.uid, ..record }.write(site.state, site.name())
         }
         (PoolStep::Mount, RecordState::Made(record) | RecordState::Earlier(record)) => {
             driver.mount(site, record.clone()).await?;
@@ -214,7 +215,7 @@ async fn act<D: Driver>(driver: D, site: PoolContext<'_>, step: &PoolStep) -> Re
 
 async fn judge<D: Driver>(driver: D, site: PoolContext<'_>) -> Result<(), HostError> {
     must_be_safe(&site)?;
-    if !matches!(PoolRecord::compare(site.record()?, site.ask), RecordState::New) {
+    if !matches!(PoolRecord::compare(site.record()?, site.desired), RecordState::New) {
         return Ok(());
     }
     let Some(source) = site.given().map(PathBuf::from) else { return Ok(()) };
@@ -246,29 +247,29 @@ fn state_of<E>(
 /// What the record of a pool says about its state.
 enum Inspection {
     /// The record has the complete state.
-    Seen(Option<PoolSeen>),
+    Seen(Option<ObservedPool>),
     /// The pool was made: the driver has to inspect it.
     Made(PoolRecord, PoolMedium),
 }
 
 fn inspect_record(site: &PoolContext<'_>) -> Result<Inspection, HostError> {
-    Ok(match PoolRecord::compare(site.record()?, site.ask) {
+    Ok(match PoolRecord::compare(site.record()?, site.desired) {
         RecordState::New => Inspection::Seen(None),
-        RecordState::Begun(_) => Inspection::Seen(Some(PoolSeen { recorded: true, ..PoolSeen::default() })),
+        RecordState::Begun(_) => Inspection::Seen(Some(ObservedPool { recorded: true, ..ObservedPool::default() })),
         RecordState::Conflicting(record) => Inspection::Seen(Some(conflicting(site, &record))),
         RecordState::Made(record) => Inspection::Made(record, PoolMedium::Ours),
         RecordState::Earlier(record) => Inspection::Made(record, PoolMedium::Leftover),
     })
 }
 
-fn conflicting(site: &PoolContext<'_>, record: &PoolRecord) -> PoolSeen {
+fn conflicting(site: &PoolContext<'_>, record: &PoolRecord) -> ObservedPool {
     let what = format!("an earlier storage pool `{}` left its data in `{}`", site.name(), record.source);
     let record = site.state.join("pools").join(format!("{}.json", site.name()));
     let hint = format!("when the data is not needed any more, remove it and `{}`", record.display());
-    PoolSeen { medium: PoolMedium::Foreign { what, hint }, ..PoolSeen::default() }
+    ObservedPool { medium: PoolMedium::Foreign { what, hint }, ..ObservedPool::default() }
 }
 
-fn unknown(ask: &PoolAsk) -> HostError {
+fn unknown(desired: &DesiredPool) -> HostError {
     const UNSUPPORTED: [&str; 11] = [
         "alletra",
         "ceph",
@@ -282,11 +283,11 @@ fn unknown(ask: &PoolAsk) -> HostError {
         "truenas",
         "mock",
     ];
-    let doing = format!("work on storage pool `{}`", ask.name);
-    let cause = if UNSUPPORTED.contains(&ask.driver.as_str()) {
-        format!("members of this cluster cannot make pools with the storage driver `{}`", ask.driver)
+    let doing = format!("work on storage pool `{}`", desired.name);
+    let cause = if UNSUPPORTED.contains(&desired.driver.as_str()) {
+        format!("members of this cluster cannot make pools with the storage driver `{}`", desired.driver)
     } else {
-        format!("there is no storage driver `{}`", ask.driver)
+        format!("there is no storage driver `{}`", desired.driver)
     };
     HostError::lasting(doing, "UnsupportedDriver", cause).hinting("use one of dir, btrfs, zfs and lvm")
 }
@@ -301,22 +302,24 @@ impl Storage for LinuxStorage {
         })
     }
 
-    fn look<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, Option<PoolSeen>> {
+    fn look<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
         if !DRIVERS.contains(&pool.driver.as_str()) {
             // A pool of an unknown driver cannot have been made, so that there is nothing to remove.
             return Box::pin(std::future::ready(Ok(None)));
         }
         Box::pin(async move {
-            let seen = self.look_now(pool).await?;
-            let is_whole = |seen: &PoolSeen| seen.medium == PoolMedium::Ours && seen.mounted && seen.missing.is_empty();
-            if seen.as_ref().is_some_and(is_whole) {
+            let observed = self.look_now(pool).await?;
+            let is_whole = |observed: &ObservedPool| {
+                observed.medium == PoolMedium::Ours && observed.mounted && observed.missing.is_empty()
+            };
+            if observed.as_ref().is_some_and(is_whole) {
                 self.watch.watch_pool(&pool.name, &self.site(pool).mount_point());
             }
-            Ok(seen)
+            Ok(observed)
         })
     }
 
-    fn act<'a>(&'a self, pool: &'a PoolAsk, step: &'a PoolStep) -> HostFuture<'a, ()> {
+    fn act<'a>(&'a self, pool: &'a DesiredPool, step: &'a PoolStep) -> HostFuture<'a, ()> {
         Box::pin(async move {
             match step {
                 PoolStep::Make => self.discard(pool).await?,
@@ -327,11 +330,11 @@ impl Storage for LinuxStorage {
         })
     }
 
-    fn judge<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, ()> {
+    fn judge<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, ()> {
         with_driver!(pool, |driver| judge(driver, self.site(pool)))
     }
 
-    fn usage<'a>(&'a self, pool: &'a PoolAsk) -> HostFuture<'a, PoolUsage> {
+    fn usage<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, PoolUsage> {
         with_driver!(pool, |driver| driver.usage(self.site(pool)))
     }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::{make_directory, remove_file, sync_names};
 use crate::host::linux::Doing;
-use crate::host::{HostError, PoolAsk, PoolMedium};
+use crate::host::{DesiredPool, HostError, PoolMedium};
 use crate::model::{Config, Revision};
 
 /// A pool that this member made or began to make.
@@ -82,12 +82,12 @@ pub enum RecordState {
 
 impl PoolRecord {
     /// The record of a pool that is about to be made.
-    pub fn begin(ask: &PoolAsk, source: impl Into<String>, form: Backing, owned: bool) -> Self {
+    pub fn begin(desired: &DesiredPool, source: impl Into<String>, form: Backing, owned: bool) -> Self {
         Self {
             token: uuid::Uuid::new_v4().to_string(),
-            uid: ask.uid,
-            driver: ask.driver.clone(),
-            given: ask.config.value("source").map(str::to_owned),
+            uid: desired.uid,
+            driver: desired.driver.clone(),
+            given: desired.config.value("source").map(str::to_owned),
             source: source.into(),
             form,
             owned,
@@ -100,21 +100,21 @@ impl PoolRecord {
     }
 
     /// Compares the record with the desired state.
-    pub fn compare(record: Option<Self>, ask: &PoolAsk) -> RecordState {
+    pub fn compare(record: Option<Self>, desired: &DesiredPool) -> RecordState {
         match record {
             None => RecordState::New,
             // An incomplete pool never held volumes, so that its other fields do not matter.
             Some(record) if !record.made => RecordState::Begun(record),
-            Some(record) if record.uid == ask.uid => RecordState::Made(record),
-            Some(record) if record.has_source_of(ask) => RecordState::Earlier(record),
+            Some(record) if record.uid == desired.uid => RecordState::Made(record),
+            Some(record) if record.has_source_of(desired) => RecordState::Earlier(record),
             Some(record) => RecordState::Conflicting(record),
         }
     }
 
     /// Whether the pool has the same driver and source as the desired one.
-    pub fn has_source_of(&self, ask: &PoolAsk) -> bool {
-        let source = ask.config.value("source");
-        self.driver == ask.driver && (source == self.given.as_deref() || source == Some(&self.source))
+    pub fn has_source_of(&self, desired: &DesiredPool) -> bool {
+        let source = desired.config.value("source");
+        self.driver == desired.driver && (source == self.given.as_deref() || source == Some(&self.source))
     }
 
     /// The member-specific keys that are in effect.

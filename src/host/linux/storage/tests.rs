@@ -61,24 +61,24 @@ impl TestMachine {
         assert_eq!(lines, wanted);
     }
 
-    async fn act(&self, ask: &PoolAsk, step: PoolStep, script: &[Line<'_>]) -> Result<(), HostError> {
+    async fn act(&self, desired: &DesiredPool, step: PoolStep, script: &[Line<'_>]) -> Result<(), HostError> {
         let token = self.token();
         let (storage, runner) = self.storage(script);
-        let result = storage.act(ask, &step).await;
+        let result = storage.act(desired, &step).await;
         self.check(&runner, script, &token);
         result
     }
 
-    async fn look(&self, ask: &PoolAsk, script: &[Line<'_>]) -> Option<PoolSeen> {
+    async fn look(&self, desired: &DesiredPool, script: &[Line<'_>]) -> Option<ObservedPool> {
         let (storage, runner) = self.storage(script);
-        let seen = storage.look(ask).await.expect("seen");
+        let observed = storage.look(desired).await.expect("seen");
         self.check(&runner, script, "TOKEN");
-        seen
+        observed
     }
 }
 
-fn pool<const N: usize>(driver: &str, config: [(&str, &str); N]) -> PoolAsk {
-    PoolAsk { name: "data".to_owned(), uid: Revision(7), driver: driver.to_owned(), config: Config::from(config) }
+fn pool<const N: usize>(driver: &str, config: [(&str, &str); N]) -> DesiredPool {
+    DesiredPool { name: "data".to_owned(), uid: Revision(7), driver: driver.to_owned(), config: Config::from(config) }
 }
 
 const ZFS: Line<'_> = ("zfs version", 0, "zfs-2.1.11-1\nzfs-kmod-2.1.11-1\n");
@@ -87,35 +87,40 @@ const LVM: Line<'_> = ("lvm version", 0, "  LVM version:     2.03.16(2) (2022-05
 const THIN: Line<'_> = ("thin_check --version", 0, "0.9.0\n");
 const NO_GROUP: &str = "  Volume group \"data\" not found\n  Cannot process volume group data";
 
-async fn zfs_in_a_loop_file(machine: &TestMachine, ask: &PoolAsk) {
+async fn zfs_in_a_loop_file(machine: &TestMachine, desired: &DesiredPool) {
     let script = [
         ZFS,
         ("zfs get -H -o value seedbed:pool data", 1, NO_SET),
         ("zpool create -m none -O compression=on -O seedbed:pool=TOKEN data DIR/disks/data.img", 0, ""),
     ];
-    machine.act(ask, PoolStep::Make, &script).await.expect("made");
+    machine.act(desired, PoolStep::Make, &script).await.expect("made");
 }
 
 #[tokio::test]
 async fn zfs_makes_a_zpool_in_a_loop_file_and_finds_it_again() {
-    let (machine, ask) = (TestMachine::new(), pool("zfs", [("size", "64MiB")]));
-    assert_eq!(machine.look(&ask, &[]).await, None);
-    zfs_in_a_loop_file(&machine, &ask).await;
+    let (machine, desired) = (TestMachine::new(), pool("zfs", [("size", "64MiB")]));
+    assert_eq!(machine.look(&desired, &[]).await, None);
+    zfs_in_a_loop_file(&machine, &desired).await;
     let sets = "data\ndata/containers\ndata/custom\ndata/containers/c1\n";
     let script = [
         ("zfs get -H -o value seedbed:pool data", 0, "TOKEN\n"),
         ("zfs list -H -r -t filesystem,volume -o name data", 0, sets),
     ];
-    let seen = machine.look(&ask, &script).await.expect("it exists");
-    assert_eq!((seen.mounted, seen.size, seen.volumes), (true, Some(64 << 20), vec!["containers/c1".to_owned()]));
-    assert_eq!(seen.keys.value("zfs.pool_name"), Some("data"));
-    assert!(seen.missing.contains(&"data/deleted/images".to_owned()) && seen.missing.contains(&"images".to_owned()));
+    let observed = machine.look(&desired, &script).await.expect("it exists");
+    assert_eq!(
+        (observed.mounted, observed.size, observed.volumes),
+        (true, Some(64 << 20), vec!["containers/c1".to_owned()])
+    );
+    assert_eq!(observed.keys.value("zfs.pool_name"), Some("data"));
+    assert!(
+        observed.missing.contains(&"data/deleted/images".to_owned()) && observed.missing.contains(&"images".to_owned())
+    );
 }
 
 #[tokio::test]
 async fn zfs_makes_the_data_sets_that_are_missing() {
-    let (machine, ask) = (TestMachine::new(), pool("zfs", [("size", "64MiB")]));
-    zfs_in_a_loop_file(&machine, &ask).await;
+    let (machine, desired) = (TestMachine::new(), pool("zfs", [("size", "64MiB")]));
+    zfs_in_a_loop_file(&machine, &desired).await;
     let sets = "data\ndata/containers\ndata/custom\ndata/deleted\ndata/deleted/containers\ndata/deleted/custom\n\
                 data/deleted/images\ndata/images\n";
     let script = [
@@ -123,16 +128,16 @@ async fn zfs_makes_the_data_sets_that_are_missing() {
         ("zfs create -o mountpoint=legacy -o volmode=none data/deleted/virtual-machines", 0, ""),
         ("zfs create -o mountpoint=legacy -o volmode=none data/virtual-machines", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Furnish, &script).await.expect("furnished");
+    machine.act(&desired, PoolStep::Furnish, &script).await.expect("furnished");
     assert!(machine.state().join("storage-pools/data/custom").is_dir());
 }
 
 #[tokio::test]
 async fn zfs_imports_grows_and_destroys() {
-    let (machine, ask) = (TestMachine::new(), pool("zfs", [("size", "64MiB")]));
-    zfs_in_a_loop_file(&machine, &ask).await;
+    let (machine, desired) = (TestMachine::new(), pool("zfs", [("size", "64MiB")]));
+    zfs_in_a_loop_file(&machine, &desired).await;
     let away = [("zfs get -H -o value seedbed:pool data", 1, NO_SET)];
-    assert!(!machine.look(&ask, &away).await.expect("it exists").mounted);
+    assert!(!machine.look(&desired, &away).await.expect("it exists").mounted);
     let all: String = zfs::DATASETS.iter().map(|set| format!("data/{set}\n")).collect();
     let import = [
         ZFS,
@@ -140,34 +145,34 @@ async fn zfs_imports_grows_and_destroys() {
         ("zfs get -H -o value seedbed:pool data", 0, "TOKEN\n"),
         ("zfs list -H -r -t filesystem,volume -o name data", 0, &*all),
     ];
-    machine.act(&ask, PoolStep::Mount, &import).await.expect("imported");
+    machine.act(&desired, PoolStep::Mount, &import).await.expect("imported");
     let grow = [
         ("losetup -j DIR/disks/data.img -n -O NAME", 0, ""),
         ("zpool set autoexpand=on data", 0, ""),
         ("zpool online -e data DIR/disks/data.img", 0, ""),
         ("zpool set autoexpand=off data", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Grow { from: 64 << 20, to: 128 << 20 }, &grow).await.expect("grown");
+    machine.act(&desired, PoolStep::Grow { from: 64 << 20, to: 128 << 20 }, &grow).await.expect("grown");
     let remove = [
         ("zfs list -H -r -t filesystem,volume -o name data", 0, "data\ndata/containers\n"),
         ("zfs get -H -o value seedbed:pool data", 0, "TOKEN\n"),
         ("zpool destroy data", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Remove, &remove).await.expect("removed");
+    machine.act(&desired, PoolStep::Remove, &remove).await.expect("removed");
     assert!(!machine.state().join("disks/data.img").exists());
-    assert_eq!(machine.look(&ask, &[]).await, None);
+    assert_eq!(machine.look(&desired, &[]).await, None);
 }
 
 #[tokio::test]
 async fn zfs_takes_an_empty_data_set_and_gives_it_back() {
-    let (machine, ask) = (TestMachine::new(), pool("zfs", [("source", "tank/seed")]));
+    let (machine, desired) = (TestMachine::new(), pool("zfs", [("source", "tank/seed")]));
     let make = [
         ZFS,
         ("zfs get -H -o value seedbed:pool tank/seed", 0, "-\n"),
         ("zfs list -H -r -t filesystem,volume -o name tank/seed", 0, "tank/seed\n"),
         ("zfs set mountpoint=none seedbed:pool=TOKEN tank/seed", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Make, &make).await.expect("made");
+    machine.act(&desired, PoolStep::Make, &make).await.expect("made");
     let sets = "tank/seed\ntank/seed/containers\ntank/seed/deleted\ntank/seed/deleted/images\n";
     let remove = [
         ("zfs list -H -r -t filesystem,volume -o name tank/seed", 0, sets),
@@ -178,7 +183,7 @@ async fn zfs_takes_an_empty_data_set_and_gives_it_back() {
         ("zfs destroy tank/seed/containers", 0, ""),
         ("zfs inherit seedbed:pool tank/seed", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Remove, &remove).await.expect("removed");
+    machine.act(&desired, PoolStep::Remove, &remove).await.expect("removed");
 }
 
 #[tokio::test]
@@ -206,7 +211,7 @@ async fn zfs_refuses_what_belongs_to_others() {
     }
 }
 
-async fn lvm_in_a_loop_file(machine: &TestMachine, ask: &PoolAsk) {
+async fn lvm_in_a_loop_file(machine: &TestMachine, desired: &DesiredPool) {
     let script = [
         LVM,
         THIN,
@@ -217,31 +222,31 @@ async fn lvm_in_a_loop_file(machine: &TestMachine, ask: &PoolAsk) {
         ("lvs --noheadings -o lv_name data", 0, ""),
         ("lvcreate --yes --wipesignatures y --thin --extents 100%FREE data/LXDThinPool", 0, ""),
     ];
-    machine.act(ask, PoolStep::Make, &script).await.expect("made");
+    machine.act(desired, PoolStep::Make, &script).await.expect("made");
 }
 
 #[tokio::test]
 async fn lvm_makes_a_volume_group_with_a_thin_pool_in_a_loop_file() {
-    let (machine, ask) = (TestMachine::new(), pool("lvm", [("size", "64MiB")]));
-    lvm_in_a_loop_file(&machine, &ask).await;
+    let (machine, desired) = (TestMachine::new(), pool("lvm", [("size", "64MiB")]));
+    lvm_in_a_loop_file(&machine, &desired).await;
     let script = [
         ("vgs --noheadings -o vg_tags data", 0, "  seedbed_TOKEN\n"),
         ("lvs --noheadings -o lv_name data", 0, "  LXDThinPool\n  containers_c1\n"),
     ];
-    let seen = machine.look(&ask, &script).await.expect("it exists");
-    assert_eq!((seen.mounted, seen.volumes), (true, vec!["containers_c1".to_owned()]));
-    assert_eq!(seen.keys.value("lvm.thinpool_name"), Some("LXDThinPool"));
+    let observed = machine.look(&desired, &script).await.expect("it exists");
+    assert_eq!((observed.mounted, observed.volumes), (true, vec!["containers_c1".to_owned()]));
+    assert_eq!(observed.keys.value("lvm.thinpool_name"), Some("LXDThinPool"));
     let usage = ["--noheadings --nosuffix --units b --separator | -o lv_size,data_percent data/LXDThinPool"];
     let script = [(&*format!("lvs {}", usage[0]), 0, "  1000000|12.50\n")];
     let (storage, runner) = machine.storage(&script);
-    assert_eq!(storage.usage(&ask).await.expect("measured").used, 125_000);
+    assert_eq!(storage.usage(&desired).await.expect("measured").used, 125_000);
     machine.check(&runner, &script, "TOKEN");
 }
 
 #[tokio::test]
 async fn lvm_activates_grows_and_removes() {
-    let (machine, ask) = (TestMachine::new(), pool("lvm", [("size", "64MiB")]));
-    lvm_in_a_loop_file(&machine, &ask).await;
+    let (machine, desired) = (TestMachine::new(), pool("lvm", [("size", "64MiB")]));
+    lvm_in_a_loop_file(&machine, &desired).await;
     let mount = [
         LVM,
         THIN,
@@ -249,14 +254,14 @@ async fn lvm_activates_grows_and_removes() {
         ("vgchange -ay data", 0, ""),
         ("vgs --noheadings -o vg_tags data", 0, "  seedbed_TOKEN\n"),
     ];
-    machine.act(&ask, PoolStep::Mount, &mount).await.expect("activated");
+    machine.act(&desired, PoolStep::Mount, &mount).await.expect("activated");
     let grow = [
         ("losetup -j DIR/disks/data.img -n -O NAME", 0, "/dev/loop3\n"),
         ("losetup -c /dev/loop3", 0, ""),
         ("pvresize /dev/loop3", 0, ""),
         ("lvextend -l +100%FREE data/LXDThinPool", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Grow { from: 64 << 20, to: 128 << 20 }, &grow).await.expect("grown");
+    machine.act(&desired, PoolStep::Grow { from: 64 << 20, to: 128 << 20 }, &grow).await.expect("grown");
     let remove = [
         ("lvs --noheadings -o lv_name data", 0, "  LXDThinPool\n"),
         ("vgs --noheadings -o vg_tags data", 0, "  seedbed_TOKEN\n"),
@@ -268,27 +273,27 @@ async fn lvm_activates_grows_and_removes() {
         ("losetup -j DIR/disks/data.img -n -O NAME", 0, "/dev/loop3\n"),
         ("losetup -d /dev/loop3", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Remove, &remove).await.expect("removed");
+    machine.act(&desired, PoolStep::Remove, &remove).await.expect("removed");
     assert!(!machine.state().join("disks/data.img").exists());
 }
 
 #[tokio::test]
 async fn lvm_takes_an_empty_volume_group_and_gives_it_back() {
-    let (machine, ask) = (TestMachine::new(), pool("lvm", [("source", "vg0"), ("lvm.use_thinpool", "false")]));
+    let (machine, desired) = (TestMachine::new(), pool("lvm", [("source", "vg0"), ("lvm.use_thinpool", "false")]));
     let make = [
         LVM,
         ("vgs --noheadings -o vg_tags vg0", 0, "  theirs\n"),
         ("lvs --noheadings -o lv_name vg0", 0, ""),
         ("vgchange --addtag seedbed_TOKEN vg0", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Make, &make).await.expect("made");
+    machine.act(&desired, PoolStep::Make, &make).await.expect("made");
     let remove = [
         ("lvs --noheadings -o lv_name vg0", 0, "  theirs\n"),
         ("vgs --noheadings -o vg_tags vg0", 0, "  theirs,seedbed_TOKEN\n"),
         ("lvs --noheadings -o lv_name vg0", 0, "  theirs\n"),
         ("vgchange --deltag seedbed_TOKEN vg0", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Remove, &remove).await.expect("removed");
+    machine.act(&desired, PoolStep::Remove, &remove).await.expect("removed");
 }
 
 #[tokio::test]
@@ -315,20 +320,20 @@ async fn lvm_refuses_what_belongs_to_others() {
 
 #[tokio::test]
 async fn btrfs_formats_a_loop_file_with_its_own_uuid_and_mounts_it() {
-    let (machine, ask) =
+    let (machine, desired) =
         (TestMachine::new(), pool("btrfs", [("size", "64MiB"), ("btrfs.create_options", "-m single")]));
     let make = [
         ("btrfs --version", 0, "btrfs-progs v6.2 \n"),
         ("mkfs.btrfs -q -L data -U TOKEN --mixed -m single DIR/disks/data.img", 0, ""),
         ("mount -t btrfs -o loop,user_subvol_rm_allowed DIR/disks/data.img DIR/storage-pools/data", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Make, &make).await.expect("made");
+    machine.act(&desired, PoolStep::Make, &make).await.expect("made");
     let grow = [
         ("losetup -j DIR/disks/data.img -n -O NAME", 0, "/dev/loop3\n"),
         ("losetup -c /dev/loop3", 0, ""),
         ("btrfs filesystem resize max DIR/storage-pools/data", 0, ""),
     ];
-    machine.act(&ask, PoolStep::Grow { from: 64 << 20, to: 300 << 20 }, &grow).await.expect("grown");
+    machine.act(&desired, PoolStep::Grow { from: 64 << 20, to: 300 << 20 }, &grow).await.expect("grown");
 }
 
 #[tokio::test]
@@ -365,7 +370,7 @@ async fn what_is_missing_is_named_with_its_package_or_module() {
 #[tokio::test]
 async fn unsafe_names_reach_no_tool_and_no_path() {
     let machine = TestMachine::new();
-    let upwards = PoolAsk { name: "../disks".to_owned(), ..pool("dir", []) };
+    let upwards = DesiredPool { name: "../disks".to_owned(), ..pool("dir", []) };
     let error = machine.act(&upwards, PoolStep::Make, &[]).await.expect_err("refused");
     assert_eq!(error.reason, "InvalidName");
     let error = machine.act(&pool("zfs", [("source", "-R")]), PoolStep::Make, &[]).await.expect_err("refused");

@@ -7,7 +7,7 @@ use super::context::{self, PoolContext, StorageTools};
 use super::record::{Backing, PoolRecord};
 use super::{Driver, Inspection, inspect_record, state_of};
 use crate::host::linux::ToolCommand;
-use crate::host::{DriverState, HostError, PoolMedium, PoolSeen, PoolUsage};
+use crate::host::{DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
 
 /// The driver `zfs`.
 pub struct Zfs;
@@ -35,9 +35,9 @@ impl Driver for Zfs {
         state_of("zfs", tool_version(machine).await, program, || has_module(machine), kernel)
     }
 
-    async fn look(&self, site: PoolContext<'_>) -> Result<Option<PoolSeen>, HostError> {
+    async fn look(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
         match inspect_record(&site)? {
-            Inspection::Seen(seen) => Ok(seen),
+            Inspection::Seen(observed) => Ok(observed),
             Inspection::Made(record, medium) => made(&site, &record, medium).await.map(Some),
         }
     }
@@ -169,7 +169,7 @@ fn form(site: &PoolContext<'_>) -> Backing {
 
 /// The root data set of the pool: the zpool itself, or a data set in it.
 fn dataset(site: &PoolContext<'_>) -> String {
-    match (form(site), site.given(), site.ask.config.value("zfs.pool_name")) {
+    match (form(site), site.given(), site.desired.config.value("zfs.pool_name")) {
         (Backing::Named, Some(given), _) => given.to_owned(),
         (_, _, Some(name)) => name.to_owned(),
         _ => site.name().to_owned(),
@@ -185,7 +185,7 @@ fn begin(site: &PoolContext<'_>, form: Backing, begun: Option<&PoolRecord>) -> P
         Backing::Loop => site.image().to_string_lossy().into_owned(),
         _ => site.given().unwrap_or_default().to_owned(),
     };
-    let mut record = PoolRecord::begin(site.ask, source, form, begun.is_some_and(|record| record.owned));
+    let mut record = PoolRecord::begin(site.desired, source, form, begun.is_some_and(|record| record.owned));
     record.keys.insert("zfs.pool_name".to_owned(), dataset(site));
     if let Some(begun) = begun {
         record.token.clone_from(&begun.token);
@@ -216,21 +216,21 @@ fn volumes(datasets: &[String]) -> Vec<String> {
     datasets.iter().filter(|name| !DATASETS.contains(&name.as_str())).cloned().collect()
 }
 
-async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<PoolSeen, HostError> {
+async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<ObservedPool, HostError> {
     let name = pool_name(record);
-    let seen = PoolSeen { recorded: true, keys: record.keys(), size: record.size, ..PoolSeen::default() };
+    let observed = ObservedPool { recorded: true, keys: record.keys(), size: record.size, ..ObservedPool::default() };
     match owner(site, &name).await? {
         None if record.form == Backing::Loop && !Path::new(&record.source).exists() => {
-            Ok(PoolSeen { medium: lost(record), ..seen })
+            Ok(ObservedPool { medium: lost(record), ..observed })
         }
-        None => Ok(PoolSeen { medium, ..seen }),
-        Some(owner) if owner != record.token => Ok(PoolSeen { medium: taken(&name), ..seen }),
+        None => Ok(ObservedPool { medium, ..observed }),
+        Some(owner) if owner != record.token => Ok(ObservedPool { medium: taken(&name), ..observed }),
         Some(_) => {
             let have = datasets(site, &name).await?;
             let absent = DATASETS.iter().filter(|dataset| !have.iter().any(|name| name == *dataset));
             let mut missing: Vec<String> = absent.map(|dataset| format!("{name}/{dataset}")).collect();
             missing.extend(site.missing());
-            Ok(PoolSeen { medium, mounted: true, missing, volumes: volumes(&have), ..seen })
+            Ok(ObservedPool { medium, mounted: true, missing, volumes: volumes(&have), ..observed })
         }
     }
 }

@@ -14,12 +14,12 @@ use crate::host::{HostError, StepContext, VolumeStep};
 pub fn rename(site: VolumeContext<'_>, place: &VolumePaths, from: &str) -> Result<(), HostError> {
     let doing = site.doing(&VolumeStep::Rename { from: from.to_owned() });
     let earlier = place.named(from)?;
-    let is_ours = |mark: Option<Mark>| mark.is_some_and(|mark| mark.uid == site.ask.uid);
+    let is_ours = |mark: Option<Mark>| mark.is_some_and(|mark| mark.uid == site.desired.uid);
     if place.volume().exists() && !earlier.volume().exists() && is_ours(Mark::read(&place.volume())) {
         return Ok(());
     }
     if place.volume().exists() {
-        return super::foreign(&site.ask.id, &place.volume(), true).refuse(doing);
+        return super::foreign(&site.desired.id, &place.volume(), true).refuse(doing);
     }
     if let (Some(from), Some(to)) = (earlier.snapshots(), place.snapshots())
         && from.exists()
@@ -33,13 +33,13 @@ pub fn rename(site: VolumeContext<'_>, place: &VolumePaths, from: &str) -> Resul
 }
 
 fn take(from: &Path, to: &Path, site: &VolumeContext<'_>) -> Result<(), HostError> {
-    Mark { uid: site.ask.uid, ..Mark::read(from).unwrap_or_default() }.write(from)?;
+    Mark { uid: site.desired.uid, ..Mark::read(from).unwrap_or_default() }.write(from)?;
     std::fs::rename(from, to).doing("name", to)
 }
 
 /// Lets a volume hold as much as is asked for.
 pub async fn resize(site: VolumeContext<'_>, driver: &Driver<'_>, place: &VolumePaths) -> Result<(), HostError> {
-    let (at, size) = (place.volume(), site.ask.size);
+    let (at, size) = (place.volume(), site.desired.size);
     let Some(mark) = Mark::read(&at) else { return Ok(()) };
     driver.set_limit(&at, (mark.size, size), &site.doing(&VolumeStep::Resize)).await?;
     Mark { size, ..mark }.write(&at)

@@ -30,10 +30,10 @@ enum Form {
 }
 
 impl<'a> Driver<'a> {
-    /// The driver of a pool that stands.
+    /// The driver of an existing pool.
     ///
     /// # Errors
-    /// When it does not stand, or keeps no volumes.
+    /// When it does not exist, or keeps no volumes.
     pub fn of(state: &Path, runner: &'a dyn Runner, pool: &str) -> Result<Self, HostError> {
         let form = match pool_driver(state, pool)?.as_str() {
             "dir" => Form::Directory,

@@ -12,17 +12,22 @@ use crate::host::linux::containers::user_of;
 use crate::host::linux::io_failure;
 use crate::host::linux::locks::Held;
 use crate::host::transfer::VolumeExport;
-use crate::host::{ByteStream, HostError, ImageMetadata, MetadataFile, VolumeAsk, VolumeId, VolumeKind};
+use crate::host::{ByteStream, DesiredVolume, HostError, ImageMetadata, MetadataFile, VolumeId, VolumeKind};
 
 const METADATA: &str = "metadata.yaml";
 
 /// Begins to write the archive. `held` keeps the volume and its snapshots where they are until it is written.
-pub fn export(state: &Path, ask: &VolumeAsk, export: VolumeExport, held: Held) -> Result<ByteStream, HostError> {
-    let place = VolumePaths::of(state, &ask.id)?;
-    let job = Export { state: state.to_owned(), id: ask.id.clone(), place, export };
+pub fn export(
+    state: &Path,
+    desired: &DesiredVolume,
+    export: VolumeExport,
+    held: Held,
+) -> Result<ByteStream, HostError> {
+    let place = VolumePaths::of(state, &desired.id)?;
+    let job = Export { state: state.to_owned(), id: desired.id.clone(), place, export };
     let (at, mark) = job.find(&Section::volume(""))?;
-    if mark.uid != ask.uid {
-        super::foreign(&ask.id, &at, true).refuse(job.doing())?;
+    if mark.uid != desired.uid {
+        super::foreign(&desired.id, &at, true).refuse(job.doing())?;
     }
     // Once the stream has begun, another member only learns that it broke off.
     job.must_be_unused()?;

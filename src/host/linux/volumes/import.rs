@@ -36,7 +36,7 @@ impl VolumeReceiver<'_> {
         if self.place.volume().exists() {
             return Ok(());
         }
-        self.driver.must_limit(self.site.ask.size, &self.doing())?;
+        self.driver.must_limit(self.site.desired.size, &self.doing())?;
         self.clear().await?;
         if let Err(error) = self.receive(import, archive).await {
             // It must not fill the pool until the next attempt.
@@ -56,9 +56,9 @@ impl VolumeReceiver<'_> {
     }
 
     async fn receive(&self, import: VolumeImport, archive: ByteStream) -> Result<(), HostError> {
-        let (ask, held, beside) = (self.site.ask, self.held.clone(), self.place.beside());
-        let mark = Mark { uid: ask.uid, size: ask.size, fulfilled: import.fulfilled, ..Mark::default() };
-        let (kind, directories) = (ask.id.kind, self.prepare(&import).await?);
+        let (desired, held, beside) = (self.site.desired, self.held.clone(), self.place.beside());
+        let mark = Mark { uid: desired.uid, size: desired.size, fulfilled: import.fulfilled, ..Mark::default() };
+        let (kind, directories) = (desired.id.kind, self.prepare(&import).await?);
         let (writer, reader) = pipe();
         let write = move |task: &TaskContext| {
             let _until_it_is_done = held;
@@ -81,21 +81,21 @@ impl VolumeReceiver<'_> {
         for section in &import.sections {
             let at = match &section.snapshot {
                 Some(name) => {
-                    make_snapshots(&self.place, self.site.ask.uid).and_then(|()| self.place.snapshot(name))?
+                    make_snapshots(&self.place, self.site.desired.uid).and_then(|()| self.place.snapshot(name))?
                 }
                 None => self.place.beside(),
             };
             self.driver.create(&at).await?;
-            let files = at.join(files(self.site.ask.id.kind));
+            let files = at.join(files(self.site.desired.id.kind));
             std::fs::DirBuilder::new().mode(0o755).create(&files).doing("make directory", &files)?;
             directories.push(at);
         }
-        self.driver.set_limit(&self.place.beside(), (None, self.site.ask.size), &self.doing()).await?;
+        self.driver.set_limit(&self.place.beside(), (None, self.site.desired.size), &self.doing()).await?;
         Ok(directories)
     }
 
     fn doing(&self) -> String {
-        format!("receive the volume `{}`", self.site.ask.id)
+        format!("receive the volume `{}`", self.site.desired.id)
     }
 }
 

@@ -27,11 +27,11 @@ pub async fn make(
     if at.exists() {
         return Ok(());
     }
-    driver.must_limit(site.ask.size, &doing)?;
+    driver.must_limit(site.desired.size, &doing)?;
     let earlier = match source {
         VolumeSource::Empty => {
             driver.create(&beside).await?;
-            let files = beside.join(files(site.ask.id.kind));
+            let files = beside.join(files(site.desired.id.kind));
             std::fs::DirBuilder::new().mode(0o711).create(&files).doing("make directory", &files)?;
             Mark::default()
         }
@@ -52,8 +52,8 @@ pub async fn make(
             copied(driver, &other, &beside, &doing, context).await?
         }
     };
-    driver.set_limit(&beside, (None, site.ask.size), &doing).await?;
-    let mark = Mark { uid: site.ask.uid, size: site.ask.size, ..earlier };
+    driver.set_limit(&beside, (None, site.desired.size), &doing).await?;
+    let mark = Mark { uid: site.desired.uid, size: site.desired.size, ..earlier };
     if matches!(source, VolumeSource::Empty | VolumeSource::Image(_)) {
         return name(&beside, &at, &mark);
     }
@@ -82,8 +82,8 @@ pub fn must_be_free(site: &VolumeContext<'_>, place: &VolumePaths, doing: &str) 
         let mark = Mark::read(&at);
         // A crash has come between making the directory of the snapshots and marking it.
         let is_begun = at != place.volume() && std::fs::read_dir(&at).is_ok_and(|mut names| names.next().is_none());
-        if mark.as_ref().map_or(!is_begun, |mark| mark.uid != site.ask.uid) {
-            super::foreign(&site.ask.id, &at, mark.is_some()).refuse(doing)?;
+        if mark.as_ref().map_or(!is_begun, |mark| mark.uid != site.desired.uid) {
+            super::foreign(&site.desired.id, &at, mark.is_some()).refuse(doing)?;
         }
     }
     Ok(())
@@ -113,7 +113,7 @@ async fn copy_snapshots(
 ) -> Result<(), HostError> {
     let names = other.snapshot_names()?;
     if !names.is_empty() {
-        make_snapshots(place, site.ask.uid)?;
+        make_snapshots(place, site.desired.uid)?;
     }
     for name in names {
         let (at, beside) = (place.snapshot(&name)?, place.snapshot_beside(&name)?);
@@ -140,7 +140,7 @@ pub async fn unpacked(
     image: &Fingerprint,
     context: &StepContext,
 ) -> Result<PathBuf, HostError> {
-    let id = VolumeId { kind: VolumeKind::Image, name: image.to_string(), ..site.ask.id.clone() };
+    let id = VolumeId { kind: VolumeKind::Image, name: image.to_string(), ..site.desired.id.clone() };
     let place = VolumePaths::of(site.state, &id)?;
     let held = site.locks.hold(&id.to_string()).await;
     let (at, beside) = (place.volume(), place.beside());

@@ -23,8 +23,8 @@ use super::containers::user_of;
 use super::locks::Locks;
 use crate::host::transfer::{VolumeExport, VolumeImport};
 use crate::host::{
-    ByteStream, HostError, HostFuture, StepContext, VolumeAbilities, VolumeAsk, VolumeId, VolumeKind, VolumeMedium,
-    VolumeSeen, VolumeStep, Volumes,
+    ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
+    VolumeKind, VolumeMedium, VolumeStep, Volumes,
 };
 use driver::Driver;
 use mark::Mark;
@@ -48,7 +48,7 @@ struct VolumeContext<'a> {
     state: &'a Path,
     runner: &'a dyn Runner,
     locks: &'a Locks,
-    ask: &'a VolumeAsk,
+    desired: &'a DesiredVolume,
 }
 
 impl LinuxVolumes {
@@ -61,30 +61,35 @@ impl LinuxVolumes {
         Driver::of(&self.state, self.runner.as_ref(), pool)
     }
 
-    async fn look_now(&self, ask: &VolumeAsk) -> Result<Option<VolumeSeen>, HostError> {
-        let place = VolumePaths::of(&self.state, &ask.id)?;
-        // Where the pool does not stand, an empty directory would look like a lost volume.
-        self.driver(&ask.id.pool)?;
+    async fn look_now(&self, desired: &DesiredVolume) -> Result<Option<ObservedVolume>, HostError> {
+        let place = VolumePaths::of(&self.state, &desired.id)?;
+        // Where the pool does not exist, an empty directory would look like a lost volume.
+        self.driver(&desired.id.pool)?;
         let at = place.volume();
         if !at.exists() {
             let is_begun = place.beside().exists() || place.snapshots().is_some_and(|at| at.exists());
-            return Ok(is_begun.then(VolumeSeen::default));
+            return Ok(is_begun.then(ObservedVolume::default));
         }
         let mark = Mark::read(&at);
         let medium = match &mark {
-            Some(mark) if is_for(mark, ask) => VolumeMedium::Ours,
-            mark => foreign(&ask.id, &at, mark.is_some()),
+            Some(mark) if is_for(mark, desired) => VolumeMedium::Ours,
+            mark => foreign(&desired.id, &at, mark.is_some()),
         };
         let (size, fulfilled) = mark.map(|mark| (mark.size, mark.fulfilled)).unwrap_or_default();
-        Ok(Some(VolumeSeen { is_made: true, medium, size, snapshots: place.snapshot_names()?, fulfilled }))
+        Ok(Some(ObservedVolume { is_made: true, medium, size, snapshots: place.snapshot_names()?, fulfilled }))
     }
 
-    async fn act_now(&self, ask: &VolumeAsk, step: &VolumeStep, context: &StepContext) -> Result<(), HostError> {
-        let place = VolumePaths::of(&self.state, &ask.id)?;
-        let driver = self.driver(&ask.id.pool)?;
+    async fn act_now(
+        &self,
+        desired: &DesiredVolume,
+        step: &VolumeStep,
+        context: &StepContext,
+    ) -> Result<(), HostError> {
+        let place = VolumePaths::of(&self.state, &desired.id)?;
+        let driver = self.driver(&desired.id.pool)?;
         // The lock goes along with what works in the background.
-        let held = self.locks.hold(&ask.id.to_string()).await;
-        let site = VolumeContext { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, ask };
+        let held = self.locks.hold(&desired.id.to_string()).await;
+        let site = VolumeContext { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, desired };
         site.must_be_ours(&place, step)?;
         site.must_be_unused(step)?;
         // Under the lock, whatever stands there was left by a crash.
@@ -115,7 +120,7 @@ impl LinuxVolumes {
 
 impl VolumeContext<'_> {
     fn doing(&self, step: &VolumeStep) -> String {
-        format!("{step} (volume `{}`)", self.ask.id)
+        format!("{step} (volume `{}`)", self.desired.id)
     }
 
     // Making and renaming look for themselves.
@@ -125,16 +130,16 @@ impl VolumeContext<'_> {
             return Ok(());
         }
         match Mark::read(&at) {
-            Some(mark) if is_for(&mark, self.ask) => Ok(()),
-            mark => foreign(&self.ask.id, &at, mark.is_some()).refuse(self.doing(step)),
+            Some(mark) if is_for(&mark, self.desired) => Ok(()),
+            mark => foreign(&self.desired.id, &at, mark.is_some()).refuse(self.doing(step)),
         }
     }
 
     /// Refuses to take a volume away from under a running container.
     fn must_be_unused(&self, step: &VolumeStep) -> Result<(), HostError> {
         let id = match step {
-            VolumeStep::Remove | VolumeStep::Restore { .. } | VolumeStep::Rebuild { .. } => self.ask.id.clone(),
-            VolumeStep::Rename { from } => VolumeId { name: from.clone(), ..self.ask.id.clone() },
+            VolumeStep::Remove | VolumeStep::Restore { .. } | VolumeStep::Rebuild { .. } => self.desired.id.clone(),
+            VolumeStep::Rename { from } => VolumeId { name: from.clone(), ..self.desired.id.clone() },
             _ => return Ok(()),
         };
         match user_of(self.state, &id) {
@@ -148,8 +153,8 @@ impl VolumeContext<'_> {
 }
 
 /// Whether a volume was made for this object. Unpacked images were made for whoever came first.
-fn is_for(mark: &Mark, ask: &VolumeAsk) -> bool {
-    mark.uid == ask.uid || ask.id.kind == VolumeKind::Image
+fn is_for(mark: &Mark, desired: &DesiredVolume) -> bool {
+    mark.uid == desired.uid || desired.id.kind == VolumeKind::Image
 }
 
 fn foreign(id: &VolumeId, at: &Path, is_marked: bool) -> VolumeMedium {
@@ -176,15 +181,20 @@ impl Volumes for LinuxVolumes {
         Box::pin(async move { place::list(&self.state, pool) })
     }
 
-    fn look<'a>(&'a self, volume: &'a VolumeAsk) -> HostFuture<'a, Option<VolumeSeen>> {
+    fn look<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
         Box::pin(self.look_now(volume))
     }
 
-    fn act<'a>(&'a self, volume: &'a VolumeAsk, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()> {
+    fn act<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        step: &'a VolumeStep,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
         Box::pin(self.act_now(volume, step, context))
     }
 
-    fn export<'a>(&'a self, volume: &'a VolumeAsk, export: VolumeExport) -> HostFuture<'a, ByteStream> {
+    fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream> {
         Box::pin(async move {
             self.driver(&volume.id.pool)?;
             export::export(&self.state, volume, export, self.locks.hold(&volume.id.to_string()).await)
@@ -193,7 +203,7 @@ impl Volumes for LinuxVolumes {
 
     fn import<'a>(
         &'a self,
-        volume: &'a VolumeAsk,
+        volume: &'a DesiredVolume,
         import: VolumeImport,
         archive: ByteStream,
         context: &'a StepContext,
@@ -202,7 +212,7 @@ impl Volumes for LinuxVolumes {
             let (place, driver) = (VolumePaths::of(&self.state, &volume.id)?, self.driver(&volume.id.pool)?);
             let held = self.locks.hold(&volume.id.to_string()).await;
             let site =
-                VolumeContext { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, ask: volume };
+                VolumeContext { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, desired: volume };
             import::VolumeReceiver { site, driver, place, context, held }.run(import, archive).await
         })
     }

@@ -50,7 +50,7 @@ impl<'a, W: Write> Packer<'a, W> {
         Ok(Self { archive, root, prefix, shifted, linked: BTreeMap::new(), left: Vec::new(), buffer })
     }
 
-    /// Adds what stands at a path, with everything below it. The empty path is the root.
+    /// Adds what is at a path, with everything below it. The empty path is the root.
     pub fn add(&mut self, top: &str) -> Result<(), HostError> {
         self.left.push(PathBuf::from(top));
         while let Some(path) = self.left.pop() {

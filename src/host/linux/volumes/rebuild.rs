@@ -32,11 +32,12 @@ pub async fn rebuild(
             Some(image) => driver.copy(&unpacked(site, driver, image, context).await?, &beside, context).await?,
             None => {
                 driver.create(&beside).await?;
-                make_directory(&beside.join(files(site.ask.id.kind)))?;
+                make_directory(&beside.join(files(site.desired.id.kind)))?;
             }
         }
-        driver.set_limit(&beside, (None, site.ask.size), &doing).await?;
-        Mark { uid: site.ask.uid, size: site.ask.size, fulfilled: request, ..Mark::default() }.write(&beside)?;
+        driver.set_limit(&beside, (None, site.desired.size), &doing).await?;
+        Mark { uid: site.desired.uid, size: site.desired.size, fulfilled: request, ..Mark::default() }
+            .write(&beside)?;
         close(&beside)?;
         // The old root goes only when a loss of power cannot take the new one.
         let new = beside.clone();

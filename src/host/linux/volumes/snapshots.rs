@@ -23,7 +23,7 @@ pub async fn make(
 ) -> Result<(), HostError> {
     let (volume, at, beside) = (place.volume(), place.snapshot(name)?, place.snapshot_beside(name)?);
     if !at.exists() {
-        make_snapshots(place, site.ask.uid)?;
+        make_snapshots(place, site.desired.uid)?;
         driver.remove(&beside, context, held).await?;
         if let Err(error) = driver.snapshot(&volume, &at, &beside, context).await {
             // Its request may be taken back, and then nobody would free the disk that it has filled.

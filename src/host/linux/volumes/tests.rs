@@ -3,16 +3,16 @@
 use std::os::unix::fs::MetadataExt;
 
 use super::*;
-use crate::host::linux::lab::{Lab, ask, root};
+use crate::host::linux::lab::{Lab, desired, root};
 use crate::host::{ContainerStep, Host, PoolStep, VolumeSource};
 use crate::model::Revision;
 
-fn custom(name: &str) -> VolumeAsk {
+fn custom(name: &str) -> DesiredVolume {
     let id = VolumeId { pool: "data".to_owned(), kind: VolumeKind::Custom, name: name.to_owned() };
-    VolumeAsk { id, uid: Revision(7), size: None }
+    DesiredVolume { id, uid: Revision(7), size: None }
 }
 
-fn copy_of(volume: &VolumeAsk, snapshots: bool) -> VolumeStep {
+fn copy_of(volume: &DesiredVolume, snapshots: bool) -> VolumeStep {
     VolumeStep::Make(VolumeSource::Volume { of: volume.id.clone(), snapshots })
 }
 
@@ -20,29 +20,29 @@ fn snapshot(name: &str) -> VolumeStep {
     VolumeStep::Snapshot { name: name.to_owned(), request: Revision(20) }
 }
 
-async fn act(host: &Host, volume: &VolumeAsk, step: VolumeStep) -> Result<(), HostError> {
+async fn act(host: &Host, volume: &DesiredVolume, step: VolumeStep) -> Result<(), HostError> {
     host.volumes.act(volume, &step, &StepContext::detached()).await
 }
 
-async fn done(host: &Host, volume: &VolumeAsk, step: VolumeStep) {
+async fn done(host: &Host, volume: &DesiredVolume, step: VolumeStep) {
     let shown = step.to_string();
     act(host, volume, step).await.unwrap_or_else(|error| panic!("{shown}: {error}"));
 }
 
-async fn reason(host: &Host, volume: &VolumeAsk, step: VolumeStep) -> &'static str {
+async fn reason(host: &Host, volume: &DesiredVolume, step: VolumeStep) -> &'static str {
     act(host, volume, step).await.expect_err("refused").reason
 }
 
 /// A file of a volume.
-fn file(lab: &Lab, volume: &VolumeAsk) -> PathBuf {
+fn file(lab: &Lab, volume: &DesiredVolume) -> PathBuf {
     files_of(&lab.state(), &volume.id).expect("a place").join("file")
 }
 
-fn read(lab: &Lab, volume: &VolumeAsk) -> String {
+fn read(lab: &Lab, volume: &DesiredVolume) -> String {
     std::fs::read_to_string(file(lab, volume)).unwrap_or_default()
 }
 
-fn write(lab: &Lab, volume: &VolumeAsk, text: &str) {
+fn write(lab: &Lab, volume: &DesiredVolume, text: &str) {
     std::fs::write(file(lab, volume), text).expect("written");
 }
 
@@ -71,7 +71,7 @@ async fn live_through(driver: &str) {
         write(&lab, &one, "again");
     }
     done(host, &one, VolumeStep::RenameSnapshot { from: "first".to_owned(), to: "second".to_owned() }).await;
-    let three = VolumeAsk { uid: Revision(8), ..custom("default_three") };
+    let three = DesiredVolume { uid: Revision(8), ..custom("default_three") };
     done(host, &three, VolumeStep::Rename { from: "default_one".to_owned() }).await;
     done(host, &three, VolumeStep::Rename { from: "default_one".to_owned() }).await;
     assert_eq!((names(host, &three).await, read(&lab, &three).as_str()), (vec!["second".to_owned()], "again"));
@@ -88,11 +88,11 @@ async fn live_through(driver: &str) {
     host.storage.act(&pool, &PoolStep::Remove).await.expect("nothing is left in it");
 }
 
-async fn fulfilled(host: &Host, volume: &VolumeAsk) -> Revision {
+async fn fulfilled(host: &Host, volume: &DesiredVolume) -> Revision {
     host.volumes.look(volume).await.expect("looked").expect("there").fulfilled
 }
 
-async fn names(host: &Host, volume: &VolumeAsk) -> Vec<String> {
+async fn names(host: &Host, volume: &DesiredVolume) -> Vec<String> {
     host.volumes.look(volume).await.expect("looked").expect("there").snapshots
 }
 
@@ -133,7 +133,7 @@ async fn an_image_is_unpacked_once_for_all_and_goes_with_the_pool() {
     for driver in ["dir", "btrfs"] {
         let pool = lab.pool("data", driver).await;
         let make = VolumeStep::Make(VolumeSource::Image(lab.image().await));
-        let asks: Vec<VolumeAsk> = (0..4).map(|number| root(&ask(&format!("c{number}")))).collect();
+        let asks: Vec<DesiredVolume> = (0..4).map(|number| root(&desired(&format!("c{number}")))).collect();
         let making = asks.iter().map(|volume| done(&lab.host, volume, make.clone()));
         futures_util::future::join_all(making).await;
         let listed = lab.host.volumes.list("data").await.expect("listed");
@@ -143,7 +143,7 @@ async fn an_image_is_unpacked_once_for_all_and_goes_with_the_pool() {
         for volume in &asks {
             done(&lab.host, volume, VolumeStep::Remove).await;
         }
-        let image = VolumeAsk { id: listed[4].clone(), ..custom("image") };
+        let image = DesiredVolume { id: listed[4].clone(), ..custom("image") };
         assert!(lab.host.volumes.look(&image).await.expect("looked").expect("there").is_made);
         for _ in 0..2 {
             done(&lab.host, &image, VolumeStep::Remove).await;
@@ -161,7 +161,7 @@ async fn an_image_that_a_loss_of_power_may_have_torn_is_unpacked_again() {
     let Some(lab) = Lab::open(&["busybox"]) else { return };
     lab.pool("data", "dir").await;
     let make = VolumeStep::Make(VolumeSource::Image(lab.image().await));
-    let [first, second, third] = ["c1", "c2", "c3"].map(|name| root(&ask(name)));
+    let [first, second, third] = ["c1", "c2", "c3"].map(|name| root(&desired(name)));
     done(&lab.host, &first, make.clone()).await;
     let id = VolumeId { kind: VolumeKind::Image, name: lab.image().await.to_string(), ..first.id.clone() };
     let (image, file) = (VolumePaths::of(&lab.state(), &id).expect("a place").volume(), "rootfs/etc/passwd");
@@ -172,7 +172,7 @@ async fn an_image_that_a_loss_of_power_may_have_torn_is_unpacked_again() {
     done(&lab.host, &second, make.clone()).await;
     Mark { unsaved: Some("an earlier life".to_owned()), ..Mark::default() }.write(&image).expect("marked");
     done(&lab.host, &third, make).await;
-    let read = |volume: &VolumeAsk| {
+    let read = |volume: &DesiredVolume| {
         let at = VolumePaths::of(&lab.state(), &volume.id).expect("a place").volume();
         std::fs::read_to_string(at.join(file)).expect("there").len()
     };
@@ -183,7 +183,7 @@ async fn an_image_that_a_loss_of_power_may_have_torn_is_unpacked_again() {
 async fn a_quota_holds_where_it_can_and_is_refused_by_name_where_not() {
     let Some(lab) = Lab::open(&["mkfs.btrfs"]) else { return };
     let pool = lab.pool("data", "dir").await;
-    let limited = |size: u64| VolumeAsk { size: Some(size), ..custom("default_q") };
+    let limited = |size: u64| DesiredVolume { size: Some(size), ..custom("default_q") };
     let error = act(&lab.host, &limited(10 << 20), VolumeStep::Make(VolumeSource::Empty)).await.expect_err("refused");
     assert_eq!(error.cause, "a storage pool of the driver `dir` cannot limit a volume to 10MiB");
     assert_eq!(lab.host.volumes.look(&custom("default_q")).await.expect("looked"), None);
@@ -208,7 +208,7 @@ async fn making_and_removing_heal_after_a_crash_at_any_program() {
     let Some(lab) = Lab::open(&["mkfs.btrfs", "busybox"]) else { return };
     for driver in ["dir", "btrfs"] {
         let pool = lab.pool("data", driver).await;
-        let (volume, other) = (root(&ask("c1")), root(&ask("c2")));
+        let (volume, other) = (root(&desired("c1")), root(&desired("c2")));
         let make = VolumeStep::Make(VolumeSource::Image(lab.image().await));
         done(&lab.host, &other, make).await;
         done(&lab.host, &other, snapshot("s")).await;
@@ -252,7 +252,7 @@ async fn a_pool_that_is_not_mounted_has_lost_nothing() {
     assert_eq!(lab.host.volumes.look(&custom("default_v")).await.expect_err("unknown").reason, "PoolNotMounted");
     let again = VolumeStep::Make(VolumeSource::Empty);
     assert_eq!(reason(&lab.host, &custom("default_v"), again).await, "PoolNotMounted");
-    let nowhere = VolumeAsk { id: VolumeId { pool: "other".to_owned(), ..custom("v").id }, ..custom("v") };
+    let nowhere = DesiredVolume { id: VolumeId { pool: "other".to_owned(), ..custom("v").id }, ..custom("v") };
     assert_eq!(reason(&lab.host, &nowhere, VolumeStep::Make(VolumeSource::Empty)).await, "PoolMissing");
     let upwards = custom("../../x");
     assert_eq!(reason(&lab.host, &upwards, VolumeStep::Remove).await, "InvalidName");

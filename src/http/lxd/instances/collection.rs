@@ -18,8 +18,8 @@ use crate::model::{Key, ProjectName};
 use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
 use crate::service::instances::base_image::RemoteLaunch;
-use crate::service::instances::now::{self, Detail};
 use crate::service::instances::place::{self, member_of};
+use crate::service::instances::runtime::{self, Detail};
 use crate::service::instances::view::View;
 use crate::service::instances::{create, progress, subject};
 use crate::service::objects::change;
@@ -41,13 +41,13 @@ pub async fn list(all: &'static str, (State(server), Extension(caller), query): 
         return ApiResponse::of(&keys.iter().map(|key| path_of(all, key)).collect::<Vec<_>>());
     }
     let has_state = recursion > 1;
-    let standing = now::everywhere(&server, if has_state { Detail::State } else { Detail::Power }).await?;
+    let containers = runtime::everywhere(&server, if has_state { Detail::State } else { Detail::Power }).await?;
     let mut instances = server.replica.store().list(Instance::KIND).map_err(store_failed)?;
     instances.retain(|instance| project.as_ref().is_none_or(|project| instance.key.project == *project));
     let view = View::new(&server.replica)?;
     let mut shown = Vec::with_capacity(instances.len());
     for instance in &instances {
-        let known = standing.of(instance, member_of(instance));
+        let known = containers.of(instance, member_of(instance));
         let value = json!(view.show(instance, &known, has_state)?);
         if filter.passes(&value) {
             shown.push(if recursion == 0 { json!(path_of(all, &instance.key)) } else { value });

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::{Here, on_its_member};
 use crate::api::{ApiError, InstanceConsolePost, InstanceExecPost, paths};
-use crate::host::{ExecAsk, Power};
+use crate::host::{ExecRequest, Power};
 use crate::http::server::forwarding;
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
@@ -46,7 +46,7 @@ async fn exec_here(here: Here, request: Request) -> Result<Response, ApiError> {
         let operation = programs::connect(&server, subject, machine_name(&instance.key), ask)?;
         return Ok(ApiResponse::operation(&operation)?.into_response());
     }
-    alone(&server, subject, instance, ExecAsk { terminal: None, ..ask }, post.record_output)
+    alone(&server, subject, instance, ExecRequest { terminal: None, ..ask }, post.record_output)
 }
 
 /// Runs a program without a client, which may ask for what it has written later.
@@ -54,7 +54,7 @@ fn alone(
     server: &Arc<Server>,
     subject: Subject,
     instance: Object,
-    ask: ExecAsk,
+    ask: ExecRequest,
     is_recorded: bool,
 ) -> Result<Response, ApiError> {
     let here = Arc::clone(server);

@@ -17,8 +17,8 @@ use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
 use crate::model::{Key, Object, PartialState};
 use crate::plan::{lxd, read_set};
-use crate::service::instances::now::{self, RuntimeState};
 use crate::service::instances::place::{self, InstanceLocation};
+use crate::service::instances::runtime::{self, RuntimeState};
 use crate::service::instances::view::{View, tagged};
 use crate::service::instances::{power, progress, subject, update};
 use crate::service::objects::change;
@@ -39,7 +39,7 @@ pub async fn show(
             return forwarding::to_member(&server, &member, &caller, request).await;
         }
         Ok(InstanceLocation::Here(instance)) => {
-            let known = now::one(&server, &instance).await;
+            let known = runtime::one(&server, &instance).await;
             (*instance, known)
         }
         // What is stored of it is shown nevertheless.

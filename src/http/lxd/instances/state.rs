@@ -13,7 +13,7 @@ use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
 use crate::service::instances::power::{self, PowerAction};
 use crate::service::instances::view::View;
-use crate::service::instances::{now, subject};
+use crate::service::instances::{runtime, subject};
 use crate::service::peers::request_origin;
 use crate::service::wire::parse;
 
@@ -23,7 +23,7 @@ pub async fn show(parts: ObjectRequest, request: Request) -> Result<Response, Ap
 }
 
 async fn show_here(here: Here, _: Request) -> Result<Response, ApiError> {
-    let known = now::one(&here.server, &here.instance).await;
+    let known = runtime::one(&here.server, &here.instance).await;
     let shown = View::new(&here.server.replica)?.show(&here.instance, &known, true)?;
     Ok(ApiResponse::of(&shown.state)?.into_response())
 }

@@ -44,7 +44,7 @@ fn warnings(replica: &Replica) -> Result<Vec<(Labels, f64)>, ApiError> {
 fn sources(replica: &Replica) -> Result<Vec<(Labels, f64)>, ApiError> {
     let mut samples = Vec::new();
     for source in replica.store().list(SourceKind::KIND).map_err(store_failed)? {
-        let status = format!("{:?}", source_status_now(replica, &source)?.standing);
+        let status = format!("{:?}", source_status_now(replica, &source)?.state);
         samples.extend(state_set(&vec![("name", source.key.name)], "status", &SOURCE_STATUSES, &[status]));
     }
     Ok(samples)

@@ -48,8 +48,8 @@ pub async fn show(
     let node = server.replica.node();
     let leadership = node.store.leadership().borrow().clone();
     let outdated = server.replica.outdated();
-    let (counts, state) =
-        blocking::apart(|| Ok((node.store.counts()?, node.store.part(&|_| measured())?))).map_err(store_failed)?;
+    let (counts, state) = blocking::block_in_place(|| Ok((node.store.counts()?, node.store.part(&|_| measured())?)))
+        .map_err(store_failed)?;
     let snapshot = MetricsInput {
         version: server.environment.server_version.clone(),
         member: node.name.clone(),
@@ -64,8 +64,8 @@ pub async fn show(
         now: server.replica.now(),
     };
     let mut families = figures::families(&snapshot);
-    families.extend(blocking::apart(|| members::families(&server.replica))?);
-    families.extend(blocking::apart(|| activity::families(&server))?);
+    families.extend(blocking::block_in_place(|| members::families(&server.replica))?);
+    families.extend(blocking::block_in_place(|| activity::families(&server))?);
     families.extend(pools::families(&server).await?);
     let text = text(families).map_err(|cause| ApiError::failed(format!("cannot write the metrics: {cause}")))?;
     let mut response = text.into_response();

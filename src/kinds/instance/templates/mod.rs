@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use super::InstanceSpec;
 use super::expand::expand;
 use crate::host::archive::shown;
-use crate::host::{ContainerAsk, Host, HostError, ImageTemplate, MetadataFile, NewContent, NewFile, metadata_of};
+use crate::host::{DesiredContainer, Host, HostError, ImageTemplate, MetadataFile, NewContent, NewFile, metadata_of};
 use crate::kinds::registry::Local;
 use crate::model::Revision;
 use scope::Budget;
@@ -53,7 +53,7 @@ impl Rendered {
 ///
 /// # Errors
 /// A template that cannot be rendered or written, with its name.
-pub async fn apply(host: &Host, local: &Local<InstanceSpec>, container: &ContainerAsk) -> Result<(), HostError> {
+pub async fn apply(host: &Host, local: &Local<InstanceSpec>, container: &DesiredContainer) -> Result<(), HostError> {
     let (files, root, record) = (host.metadata.as_ref(), &container.root, MetadataFile::rendered());
     let Some(metadata) = metadata_of(files, root).await? else { return Ok(()) };
     let now = Rendered { uid: local.spec.first_uid(local.uid), name: local.key.name.clone() };
@@ -73,7 +73,7 @@ pub async fn apply(host: &Host, local: &Local<InstanceSpec>, container: &Contain
 }
 
 /// What all templates of an instance may use.
-fn values(local: &Local<InstanceSpec>, container: &ContainerAsk) -> Value {
+fn values(local: &Local<InstanceSpec>, container: &DesiredContainer) -> Value {
     let all = expand(&local.spec, &local.inputs);
     let instance = json!({
         "name": local.key.name,
@@ -87,14 +87,14 @@ fn values(local: &Local<InstanceSpec>, container: &ContainerAsk) -> Value {
 
 struct Writer<'a> {
     host: &'a Host,
-    container: &'a ContainerAsk,
+    container: &'a DesiredContainer,
     values: Value,
     budget: Budget,
 }
 
 impl Writer<'_> {
     async fn write(&mut self, trigger: &str, path: &str, template: &ImageTemplate) -> Result<(), HostError> {
-        let (containers, ContainerAsk { name, root, hostname, .. }) = (&self.host.containers, self.container);
+        let (containers, DesiredContainer { name, root, hostname, .. }) = (&self.host.containers, self.container);
         let refused = |cause: String| {
             let doing = format!("render the template `{}`", shown(template.template.as_bytes()));
             HostError::lasting(doing, "BadTemplate", cause)

@@ -3,9 +3,9 @@
 use serde_json::json;
 
 use super::*;
-use crate::host::{BridgeAsk, BridgeStep, ContainerAsk, Device, HostError, Mac, Power, VolumeKind};
+use crate::host::{BridgeStep, DesiredBridge, DesiredContainer, Device, HostError, Mac, Power, VolumeKind};
 use crate::kinds::instance::InstanceSpec;
-use crate::kinds::instance::ask::ask;
+use crate::kinds::instance::desired::desired;
 use crate::kinds::registry::Actuator;
 
 fn typed(work: &Work) -> Local<InstanceSpec> {
@@ -88,7 +88,7 @@ async fn a_lost_root_is_told_and_not_replaced_by_an_empty_one() {
     let mut work = instance(json!({"image": image}));
     let made = converge(&fake, &work).await;
     follow(&mut work, made);
-    let volume = crate::kinds::instance::ask::root(&typed(&work)).expect("a root");
+    let volume = crate::kinds::instance::desired::root(&typed(&work)).expect("a root");
     let remove = crate::host::VolumeStep::Remove;
     fake.host().volumes.act(&volume, &remove, &StepContext::detached()).await.expect("removed by hand");
     assert_eq!(reason(converge(&fake, &work).await), "RootLost");
@@ -148,8 +148,8 @@ async fn limits_change_while_it_runs_and_the_rest_is_told_to_need_a_restart() {
 }
 
 /// A bridge of the daemon's.
-fn bridge(name: &str) -> BridgeAsk {
-    BridgeAsk {
+fn bridge(name: &str) -> DesiredBridge {
+    DesiredBridge {
         name: name.to_owned(),
         uid: Revision(3),
         mtu: 1500,
@@ -206,8 +206,8 @@ async fn a_failure_passes_by_itself_and_a_missing_image_is_named() {
     assert_eq!(reason(converge(&fake, &unknown).await), "ImageMissing");
 }
 
-fn asked(work: &Work) -> ContainerAsk {
-    ask(&typed(work)).expect("a container")
+fn asked(work: &Work) -> DesiredContainer {
+    desired(&typed(work)).expect("a container")
 }
 
 #[test]
@@ -224,10 +224,10 @@ fn keys_and_devices_come_from_the_profiles_and_its_own_ones_win() {
         "config": {"limits.cpu": "4", "limits.memory": "50%", "security.nesting": "true"},
         "devices": {"eth0": {"type": "nic", "network": "lxdbr0"}, "eth2": {"type": "none"}},
     });
-    let ask = asked(&with_profile(instance(own), "web", profile));
-    assert_eq!((ask.limits.cpus.map(|cpus| cpus.to_string()).as_deref(), ask.nesting), (Some("1"), true));
-    assert_eq!(ask.environment.get("LANG").map(String::as_str), Some("C"));
-    let nics: Vec<String> = ask
+    let desired = asked(&with_profile(instance(own), "web", profile));
+    assert_eq!((desired.limits.cpus.map(|cpus| cpus.to_string()).as_deref(), desired.nesting), (Some("1"), true));
+    assert_eq!(desired.environment.get("LANG").map(String::as_str), Some("C"));
+    let nics: Vec<String> = desired
         .devices
         .values()
         .filter_map(|device| match device {
@@ -236,8 +236,8 @@ fn keys_and_devices_come_from_the_profiles_and_its_own_ones_win() {
         })
         .collect();
     assert_eq!(nics, ["eth0 lxdbr0 None", "eth1 br0 Some(1400)"]);
-    let Some(Device::Nic(eth1)) = ask.devices.get("eth1") else { panic!("an interface") };
+    let Some(Device::Nic(eth1)) = desired.devices.get("eth1") else { panic!("an interface") };
     assert_eq!(eth1.hwaddr.to_string(), "00:16:3e:00:00:01");
-    let Some(Device::Disk(srv)) = ask.devices.get("srv") else { panic!("a disk") };
-    assert!(srv.read_only && srv.required && ask.devices.len() == 3);
+    let Some(Device::Disk(srv)) = desired.devices.get("srv") else { panic!("a disk") };
+    assert!(srv.read_only && srv.required && desired.devices.len() == 3);
 }

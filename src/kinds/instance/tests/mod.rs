@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::actuator::InstanceActuator;
 use crate::host::fake::FakeHost;
-use crate::host::{Fingerprint, ImageMetadata, PoolAsk, PoolStep, StepContext};
+use crate::host::{DesiredPool, Fingerprint, ImageMetadata, PoolStep, StepContext};
 use crate::kinds::registry::{ActOutcome, AnyActuator, ContentInput, InputContent, Inputs, Intent, Local, Work};
 use crate::model::{Config, Key, MemberName, Revision, Spec};
 
@@ -24,7 +24,7 @@ fn spec(value: Value) -> Spec {
 async fn machine() -> (FakeHost, Fingerprint) {
     let fake = FakeHost::new();
     let (name, driver) = ("data".to_owned(), "btrfs".to_owned());
-    let pool = PoolAsk { name, uid: Revision(1), driver, config: Config::default() };
+    let pool = DesiredPool { name, uid: Revision(1), driver, config: Config::default() };
     fake.host().storage.act(&pool, &PoolStep::Make).await.expect("a pool");
     let image = fake.images.add(ImageMetadata { architecture: "x86_64".to_owned(), ..ImageMetadata::default() });
     (fake, image)

@@ -19,7 +19,7 @@ fn other() -> Value {
     json!({"name": "c1", "uid": 7})
 }
 
-async fn standing(fake: &FakeHost) -> (Vec<String>, Vec<String>) {
+async fn existing(fake: &FakeHost) -> (Vec<String>, Vec<String>) {
     let host = fake.host();
     let containers = host.containers.list().await.expect("listed").into_iter().map(|entry| entry.name).collect();
     let volumes = host.volumes.list("data").await.expect("listed").into_iter();
@@ -46,7 +46,7 @@ async fn a_copy_is_made_from_the_root_of_the_other_one_and_stands_by_itself_then
     assert!(matches!(converge(&fake, &absent(&stopped)).await, ActOutcome::Gone));
     let again = converge(&fake, &copy).await;
     assert_eq!(follow(&mut copy, again), "");
-    assert_eq!(standing(&fake).await, (vec!["c2".to_owned()], vec!["c2".to_owned()]));
+    assert_eq!(existing(&fake).await, (vec!["c2".to_owned()], vec!["c2".to_owned()]));
 }
 
 #[tokio::test]
@@ -69,7 +69,7 @@ async fn another_name_takes_everything_along_also_after_a_failure_in_the_middle(
         assert_eq!(reason(converge(&fake, &renamed).await), "Crash", "{failing}");
         let done = converge(&fake, &renamed).await;
         follow(&mut renamed, done);
-        assert_eq!(standing(&fake).await, (vec!["c2".to_owned()], vec!["c2".to_owned()]), "{failing}");
+        assert_eq!(existing(&fake).await, (vec!["c2".to_owned()], vec!["c2".to_owned()]), "{failing}");
         let again = converge(&fake, &renamed).await;
         assert_eq!(follow(&mut renamed, again), "");
     }
@@ -80,7 +80,7 @@ async fn what_is_deleted_right_after_it_was_renamed_leaves_nothing() {
     let (fake, one) = first("stopped").await;
     let renamed = next_to(&one, json!({"renamed": {"from": other(), "first": 7}}));
     assert!(matches!(converge(&fake, &absent(&renamed)).await, ActOutcome::Gone));
-    assert_eq!(standing(&fake).await, (Vec::new(), Vec::new()));
+    assert_eq!(existing(&fake).await, (Vec::new(), Vec::new()));
 }
 
 #[tokio::test]

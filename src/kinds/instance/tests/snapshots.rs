@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::host::{HostError, Power, VolumeAsk, VolumeId, VolumeKind, VolumeStep};
+use crate::host::{DesiredVolume, HostError, Power, VolumeId, VolumeKind, VolumeStep};
 use crate::kinds::instance::{InstanceSpec, LAST_POWER, Snapshot};
 use crate::model::Timestamp;
 
@@ -35,7 +35,7 @@ async fn settled(fake: &FakeHost, work: &mut Work) -> String {
 async fn running(driver: &str) -> (FakeHost, Work) {
     let (fake, image) = machine().await;
     let (name, driver) = ("other".to_owned(), driver.to_owned());
-    let pool = PoolAsk { name, uid: Revision(2), driver, config: Config::default() };
+    let pool = DesiredPool { name, uid: Revision(2), driver, config: Config::default() };
     fake.host().storage.act(&pool, &PoolStep::Make).await.expect("a pool");
     let devices = json!({"root": {"type": "disk", "path": "/", "pool": "other"}});
     let mut work = instance(json!({"image": image, "state": "running", "devices": devices}));
@@ -77,7 +77,7 @@ async fn a_lost_snapshot_is_told_and_not_made_anew() {
     settled(&fake, &mut work).await;
     let id = VolumeId { pool: "other".to_owned(), kind: VolumeKind::Container, name: "c1".to_owned() };
     let (root, remove) =
-        (VolumeAsk { id, uid: Revision(7), size: None }, VolumeStep::RemoveSnapshot { name: "20".to_owned() });
+        (DesiredVolume { id, uid: Revision(7), size: None }, VolumeStep::RemoveSnapshot { name: "20".to_owned() });
     fake.host().volumes.act(&root, &remove, &StepContext::detached()).await.expect("removed by hand");
     let outcome = converge(&fake, &work).await;
     let ActOutcome::Converged { steps, notice: Some(notice), .. } = outcome else { panic!("{outcome:?}") };

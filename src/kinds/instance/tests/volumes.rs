@@ -28,7 +28,7 @@ fn devices(work: &Work) -> Result<Vec<String>, &'static str> {
     let Local { key, uid, member, spec, config, known, declared, inputs } = work.local.clone();
     let spec: InstanceSpec = spec.read().expect("a spec");
     let local = Local { key, uid, member, spec, config, known, declared, inputs };
-    let asked = crate::kinds::instance::ask::ask(&local).map_err(|error| error.reason)?;
+    let asked = crate::kinds::instance::desired::desired(&local).map_err(|error| error.reason)?;
     let volume = |device: &Device| match device {
         Device::Disk(disk) => match &disk.source {
             DiskSource::Volume(id) => Some(format!("{id} at {}", disk.path)),

@@ -60,12 +60,12 @@ fn a_setting_that_the_server_does_not_take_leaves_the_one_that_runs_alone() {
         let server = machine.server();
         let other = [("ipv4.address", "10.213.8.1/24"), ("ipv6.address", "none"), ("raw.dnsmasq", "domain=x\nno-such")];
         let wanted = work(&other, Intent::Present);
-        let unfit = NetworkActuator
+        let rejected = NetworkActuator
             .preflight(&machine.host, &wanted.local, None)
             .await
             .expect("a judgement")
             .expect("it is wrong");
-        assert_eq!(unfit.to_string(), "raw.dnsmasq was not taken: dnsmasq: bad option `no-such` (line 2)");
+        assert_eq!(rejected.to_string(), "raw.dnsmasq was not taken: dnsmasq: bad option `no-such` (line 2)");
         let ActOutcome::Failed(error) = machine.converge(&wanted).await else { panic!("the setting is wrong") };
         assert_eq!((error.reason, error.lasting), ("SettingRefused", Lasting::UntilMended), "{error}");
         // Neither the addresses nor the server were changed.
@@ -112,11 +112,11 @@ fn clients_get_addresses_and_leases_are_listed() {
         run("ip", &["-n", &far.0, "link", "set", "far1", "up"]);
         run("ip", &["-n", &far.0, "route", "add", "255.255.255.255", "dev", "far1"]);
         let offered = std::thread::scope(|scope| {
-            let ask = || {
+            let desired = || {
                 far.enter();
                 discover([0x00, 0x16, 0x3e, 1, 2, 3], "guest")
             };
-            scope.spawn(ask).join().expect("the client ends")
+            scope.spawn(desired).join().expect("the client ends")
         });
         assert_eq!(offered, [10, 213, 7, 40]);
         let leases = machine.host.network.leases("br0").await.expect("leases");
@@ -150,11 +150,11 @@ fn a_container_gets_the_address_and_the_name_that_are_kept_for_it() {
         let network = &machine.host.network;
         network.reserve("web1", std::slice::from_ref(&kept)).await.expect("reserved");
         let offered = std::thread::scope(|scope| {
-            let ask = || {
+            let desired = || {
                 far.enter();
                 discover(hwaddr, "guest")
             };
-            scope.spawn(ask).join().expect("the client ends")
+            scope.spawn(desired).join().expect("the client ends")
         });
         assert_eq!(offered, [10, 213, 7, 77]);
         assert_eq!(resolve("10.213.7.1:53", "web1.lxd"), offered, "whatever it calls itself");

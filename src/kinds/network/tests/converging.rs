@@ -61,8 +61,8 @@ async fn what_stands_in_the_way_is_told_before_it_is_stored_when_it_is_asked_for
     let fake = FakeHost::new();
     let with = |port: &str| work(&[NAT, &[("bridge.external_interfaces", port)]].concat(), Intent::Present).local;
     let judge = async |wanted: &Local<Spec>, before: Option<&Local<Spec>>| {
-        let unfit = NetworkActuator.preflight(&fake.host(), wanted, before).await.expect("a judgement");
-        unfit.map(|unfit| unfit.to_string()).unwrap_or_default()
+        let rejected = NetworkActuator.preflight(&fake.host(), wanted, before).await.expect("a judgement");
+        rejected.map(|rejected| rejected.to_string()).unwrap_or_default()
     };
     let missing = "bridge.external_interfaces was not taken: there is no interface `eth9`";
     assert_eq!(judge(&with("eth9"), None).await, missing);

@@ -1,9 +1,9 @@
 //! Table-driven tests of networks: checks, choices, desired configuration and steps.
 
-mod asks;
 mod checks;
 mod choices;
 mod converging;
+mod desired_bridges;
 mod steps;
 
 use super::NetworkSpec;

@@ -1,8 +1,8 @@
 //! Tests of the steps from the observed to the desired state.
 
 use super::{NAT, NONE, cidr, local};
-use crate::host::{BridgeFacts, BridgeMedium, BridgeSeen, Family, Lasting, ServiceState};
-use crate::kinds::network::ask::ask;
+use crate::host::{BridgeFacts, BridgeMedium, Family, Lasting, ObservedBridge, ServiceState};
+use crate::kinds::network::desired::desired;
 use crate::kinds::network::steps::steps;
 use crate::kinds::registry::Intent;
 
@@ -11,9 +11,9 @@ use crate::kinds::registry::Intent;
 fn between(
     have: &[(&str, &str)],
     want: &[(&str, &str)],
-    change: impl FnOnce(&mut BridgeSeen, &mut BridgeFacts),
+    change: impl FnOnce(&mut ObservedBridge, &mut BridgeFacts),
 ) -> String {
-    let (have, want) = (ask(&local(have)).expect("a bridge"), ask(&local(want)).expect("a bridge"));
+    let (have, want) = (desired(&local(have)).expect("a bridge"), desired(&local(want)).expect("a bridge"));
     let mut facts = BridgeFacts {
         mtu: have.mtu,
         hwaddr: have.hwaddr,
@@ -23,19 +23,19 @@ fn between(
         routes: have.routes.clone(),
         ports: have.ports.clone(),
     };
-    let standing = |have: bool, same: bool| match (have, same) {
+    let existing = |have: bool, same: bool| match (have, same) {
         (false, _) => ServiceState::Absent,
-        (true, true) => ServiceState::AsAsked,
+        (true, true) => ServiceState::AsDesired,
         (true, false) => ServiceState::Otherwise,
     };
-    let mut seen = BridgeSeen {
-        rules: standing(have.rules.is_some(), have.rules == want.rules),
-        service: standing(have.service.is_some(), have.service == want.service),
-        ..BridgeSeen::default()
+    let mut observed = ObservedBridge {
+        rules: existing(have.rules.is_some(), have.rules == want.rules),
+        service: existing(have.service.is_some(), have.service == want.service),
+        ..ObservedBridge::default()
     };
-    change(&mut seen, &mut facts);
-    seen.medium = BridgeMedium::Ours(facts);
-    listed(&steps(&want, Intent::Present, Some(&seen)).expect("steps"))
+    change(&mut observed, &mut facts);
+    observed.medium = BridgeMedium::Ours(facts);
+    listed(&steps(&want, Intent::Present, Some(&observed)).expect("steps"))
 }
 
 fn listed<T: ToString>(steps: &[T]) -> String {
@@ -44,7 +44,7 @@ fn listed<T: ToString>(steps: &[T]) -> String {
 
 #[test]
 fn a_new_bridge_is_built_from_the_ground_up() {
-    let asked = ask(&local(&[NAT, &[("bridge.external_interfaces", "eth1")]].concat())).expect("a bridge");
+    let asked = desired(&local(&[NAT, &[("bridge.external_interfaces", "eth1")]].concat())).expect("a bridge");
     let steps = steps(&asked, Intent::Present, None).expect("steps");
     insta::assert_snapshot!(listed(&steps).replace("; ", "\n"), @r#"
     make the bridge
@@ -57,14 +57,14 @@ fn a_new_bridge_is_built_from_the_ground_up() {
     attach the interface eth1
     set the mtu to 1500
     "#);
-    let plain = ask(&local(NONE)).expect("a bridge");
+    let plain = desired(&local(NONE)).expect("a bridge");
     let steps = super::steps::steps(&plain, Intent::Present, None).expect("steps");
     assert_eq!(listed(&steps), "make the bridge; switch IPv6 off; switch it on");
 }
 
 #[test]
 fn only_what_differs_is_changed() {
-    let same = |_: &mut BridgeSeen, _: &mut BridgeFacts| {};
+    let same = |_: &mut ObservedBridge, _: &mut BridgeFacts| {};
     assert_eq!(between(NAT, NAT, same), "");
     assert_eq!(between(NONE, NONE, same), "");
     let mtu = [NAT, &[("bridge.mtu", "1400")]].concat();
@@ -98,54 +98,58 @@ fn drift_is_mended() {
     assert_eq!(between(NAT, NAT, |_, facts| facts.addresses.clear()), "add the address 10.1.2.1/24");
     let stranger = "remove the address 10.8.8.8/24";
     assert_eq!(between(NAT, NAT, |_, facts| facts.addresses.push(cidr("10.8.8.8/24"))), stranger);
-    assert_eq!(between(NAT, NAT, |seen, _| seen.rules = ServiceState::Otherwise), "load the packet rules");
-    assert_eq!(between(NAT, NAT, |seen, _| seen.rules = ServiceState::Absent), "load the packet rules");
-    assert_eq!(between(NAT, NAT, |seen, _| seen.service = ServiceState::Absent), "start the DHCP and DNS server");
+    assert_eq!(between(NAT, NAT, |observed, _| observed.rules = ServiceState::Otherwise), "load the packet rules");
+    assert_eq!(between(NAT, NAT, |observed, _| observed.rules = ServiceState::Absent), "load the packet rules");
     assert_eq!(
-        between(NAT, NAT, |seen, _| seen.not_forwarded.push(Family::V4)),
+        between(NAT, NAT, |observed, _| observed.service = ServiceState::Absent),
+        "start the DHCP and DNS server"
+    );
+    assert_eq!(
+        between(NAT, NAT, |observed, _| observed.not_forwarded.push(Family::V4)),
         "enable IPv4 forwarding on the machine"
     );
 }
 
 #[test]
 fn a_server_that_outlived_its_bridge_is_started_anew() {
-    let asked = ask(&local(NAT)).expect("a bridge");
-    let seen = BridgeSeen {
-        service: ServiceState::AsAsked,
-        rules: ServiceState::AsAsked,
+    let asked = desired(&local(NAT)).expect("a bridge");
+    let observed = ObservedBridge {
+        service: ServiceState::AsDesired,
+        rules: ServiceState::AsDesired,
         files: true,
-        ..BridgeSeen::default()
+        ..ObservedBridge::default()
     };
-    let steps = listed(&steps(&asked, Intent::Present, Some(&seen)).expect("steps"));
+    let steps = listed(&steps(&asked, Intent::Present, Some(&observed)).expect("steps"));
     assert!(steps.starts_with("make the bridge;") && steps.ends_with("start the DHCP and DNS server"), "{steps}");
     assert!(!steps.contains("packet rules"), "{steps}");
 }
 
 #[test]
 fn an_interface_of_somebody_else_is_neither_taken_over_nor_removed() {
-    let asked = ask(&local(NAT)).expect("a bridge");
+    let asked = desired(&local(NAT)).expect("a bridge");
     let medium =
         BridgeMedium::Foreign { what: "an interface of kind bridge that this network did not make".to_owned() };
-    let seen = BridgeSeen { medium, service: ServiceState::Otherwise, files: true, ..BridgeSeen::default() };
-    let error = steps(&asked, Intent::Present, Some(&seen)).expect_err("it is taken");
+    let observed =
+        ObservedBridge { medium, service: ServiceState::Otherwise, files: true, ..ObservedBridge::default() };
+    let error = steps(&asked, Intent::Present, Some(&observed)).expect_err("it is taken");
     insta::assert_snapshot!(error, @"make the bridge `br0`: `br0` exists already: an interface of kind bridge that this network did not make; choose another name, or remove the interface: ip link delete br0");
     assert_eq!((error.reason, error.lasting), ("InterfaceTaken", Lasting::UntilMended));
-    let left = steps(&asked, Intent::Absent, Some(&seen)).expect("steps");
+    let left = steps(&asked, Intent::Absent, Some(&observed)).expect("steps");
     assert_eq!(listed(&left), "stop the DHCP and DNS server; remove its files");
 }
 
 #[test]
 fn removal_takes_everything_down_and_nothing_twice() {
-    let asked = ask(&local(NAT)).expect("a bridge");
+    let asked = desired(&local(NAT)).expect("a bridge");
     let medium = BridgeMedium::Ours(BridgeFacts::default());
-    let seen = BridgeSeen {
+    let observed = ObservedBridge {
         medium,
-        rules: ServiceState::AsAsked,
+        rules: ServiceState::AsDesired,
         service: ServiceState::Otherwise,
         files: true,
-        ..BridgeSeen::default()
+        ..ObservedBridge::default()
     };
-    let all = steps(&asked, Intent::Absent, Some(&seen)).expect("steps");
+    let all = steps(&asked, Intent::Absent, Some(&observed)).expect("steps");
     assert_eq!(
         listed(&all),
         "stop the DHCP and DNS server; remove the packet rules; remove the bridge; remove its files"

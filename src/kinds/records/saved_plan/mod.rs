@@ -66,7 +66,7 @@ impl SavedPlan {
     }
 
     /// The status: `good`, `used` or `expired`.
-    pub fn standing(&self, now: Timestamp) -> &'static str {
+    pub fn state(&self, now: Timestamp) -> &'static str {
         match &self.used {
             Some(_) => "used",
             None if self.expires_at <= now => "expired",
@@ -82,8 +82,8 @@ mod tests {
     #[test]
     fn a_plan_is_good_until_it_is_used_or_its_time_is_over() {
         let plan = SavedPlan { expires_at: Timestamp(10), ..SavedPlan::default() };
-        assert_eq!((plan.standing(Timestamp(9)), plan.standing(Timestamp(10))), ("good", "expired"));
+        assert_eq!((plan.state(Timestamp(9)), plan.state(Timestamp(10))), ("good", "expired"));
         let used = SavedPlan { used: Some(Used { at: Timestamp(5), by: "unix:0".to_owned() }), ..plan };
-        assert_eq!(used.standing(Timestamp(20)), "used");
+        assert_eq!(used.state(Timestamp(20)), "used");
     }
 }

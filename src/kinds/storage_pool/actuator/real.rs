@@ -239,8 +239,8 @@ async fn a_source_of_others_is_told_before_anything_is_stored() {
     let judge = async |driver: &str, source: &str, is_known: bool| {
         let wanted = work(driver, &[("source", source)], Intent::Present).local;
         let before = is_known.then(|| Local { known: true, ..wanted.clone() });
-        let unfit = PoolActuator.preflight(&host, &wanted, before.as_ref()).await.expect("a judgement");
-        unfit.map(|unfit| unfit.to_string()).unwrap_or_default()
+        let rejected = PoolActuator.preflight(&host, &wanted, before.as_ref()).await.expect("a judgement");
+        rejected.map(|rejected| rejected.to_string()).unwrap_or_default()
     };
     let full = lab.make_dir("full");
     std::fs::write(lab.path("full/mine.txt"), "mine").expect("written");

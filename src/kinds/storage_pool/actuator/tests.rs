@@ -6,16 +6,16 @@ use crate::host::fake::FakeHost;
 use crate::kinds::registry::{ActOutcome, AnyActuator, Work};
 use crate::model::{Key, MemberName, Revision, Spec};
 
-fn asked(driver: &str, config: Config) -> PoolAsk {
-    PoolAsk { name: "data".to_owned(), uid: Revision(7), driver: driver.to_owned(), config }
+fn asked(driver: &str, config: Config) -> DesiredPool {
+    DesiredPool { name: "data".to_owned(), uid: Revision(7), driver: driver.to_owned(), config }
 }
 
-fn standing() -> PoolSeen {
-    PoolSeen { medium: PoolMedium::Ours, recorded: true, mounted: true, ..PoolSeen::default() }
+fn existing() -> ObservedPool {
+    ObservedPool { medium: PoolMedium::Ours, recorded: true, mounted: true, ..ObservedPool::default() }
 }
 
-fn in_loop() -> PoolSeen {
-    PoolSeen { size: Some(5 << 30), mount_options: Some(BTRFS_MOUNT_OPTIONS.to_owned()), ..standing() }
+fn in_loop() -> ObservedPool {
+    ObservedPool { size: Some(5 << 30), mount_options: Some(BTRFS_MOUNT_OPTIONS.to_owned()), ..existing() }
 }
 
 fn words(steps: Result<Vec<PoolStep>, HostError>) -> Vec<String> {
@@ -28,34 +28,34 @@ fn reason(steps: Result<Vec<PoolStep>, HostError>) -> &'static str {
 
 #[test]
 fn a_pool_that_is_not_there_is_made() {
-    let ask = asked("dir", Config::default());
-    assert_eq!(words(present(&ask, None)), ["make it", "make its subdirectories"]);
-    let begun = PoolSeen { recorded: true, ..PoolSeen::default() };
-    assert_eq!(words(present(&ask, Some(&begun))), ["make it", "make its subdirectories"]);
+    let desired = asked("dir", Config::default());
+    assert_eq!(words(present(&desired, None)), ["make it", "make its subdirectories"]);
+    let begun = ObservedPool { recorded: true, ..ObservedPool::default() };
+    assert_eq!(words(present(&desired, Some(&begun))), ["make it", "make its subdirectories"]);
 }
 
 #[test]
 fn a_pool_that_stands_needs_nothing() {
-    let ask = asked("btrfs", Config::from([("size", "5GiB")]));
-    assert!(words(present(&ask, Some(&in_loop()))).is_empty());
+    let desired = asked("btrfs", Config::from([("size", "5GiB")]));
+    assert!(words(present(&desired, Some(&in_loop()))).is_empty());
 }
 
 #[test]
 fn a_pool_is_mounted_again_after_a_restart() {
-    let have = PoolSeen { mounted: false, ..in_loop() };
-    let ask = asked("btrfs", Config::from([("btrfs.mount_options", "noatime")]));
-    assert_eq!(words(present(&ask, Some(&have))), ["mount it"]);
+    let have = ObservedPool { mounted: false, ..in_loop() };
+    let desired = asked("btrfs", Config::from([("btrfs.mount_options", "noatime")]));
+    assert_eq!(words(present(&desired, Some(&have))), ["mount it"]);
 }
 
 #[test]
 fn changed_mount_options_and_a_larger_size_take_effect_in_place() {
-    let ask = asked("btrfs", Config::from([("btrfs.mount_options", "noatime"), ("size", "6GiB")]));
-    assert_eq!(words(present(&ask, Some(&in_loop()))), ["remount it with noatime", "grow it from 5GiB to 6GiB"]);
+    let desired = asked("btrfs", Config::from([("btrfs.mount_options", "noatime"), ("size", "6GiB")]));
+    assert_eq!(words(present(&desired, Some(&in_loop()))), ["remount it with noatime", "grow it from 5GiB to 6GiB"]);
 }
 
 #[test]
 fn missing_subdirectories_are_made_again() {
-    let have = PoolSeen { missing: vec!["custom".to_owned()], ..standing() };
+    let have = ObservedPool { missing: vec!["custom".to_owned()], ..existing() };
     assert_eq!(words(present(&asked("dir", Config::default()), Some(&have))), ["make its subdirectories"]);
 }
 
@@ -63,7 +63,7 @@ fn missing_subdirectories_are_made_again() {
 fn a_smaller_size_and_another_source_are_refused() {
     let smaller = asked("btrfs", Config::from([("size", "4GiB")]));
     assert_eq!(reason(present(&smaller, Some(&in_loop()))), "CannotShrink");
-    let have = PoolSeen { keys: Config::from([("source", "/srv/a")]), ..standing() };
+    let have = ObservedPool { keys: Config::from([("source", "/srv/a")]), ..existing() };
     let moved = asked("dir", Config::from([("source", "/srv/b")]));
     assert_eq!(reason(present(&moved, Some(&have))), "CannotChange");
 }
@@ -71,41 +71,41 @@ fn a_smaller_size_and_another_source_are_refused() {
 #[test]
 fn the_data_of_others_is_neither_used_nor_removed() {
     let foreign = PoolMedium::Foreign { what: "it is not empty".to_owned(), hint: "move it".to_owned() };
-    let have = PoolSeen { medium: foreign, ..PoolSeen::default() };
-    let ask = asked("dir", Config::default());
-    assert_eq!(reason(present(&ask, Some(&have))), "SourceNotEmpty");
-    assert!(words(absent(&ask, Some(&have))).is_empty());
+    let have = ObservedPool { medium: foreign, ..ObservedPool::default() };
+    let desired = asked("dir", Config::default());
+    assert_eq!(reason(present(&desired, Some(&have))), "SourceNotEmpty");
+    assert!(words(absent(&desired, Some(&have))).is_empty());
 }
 
 #[test]
 fn a_lost_pool_is_not_made_anew_but_can_be_deleted() {
     let lost = PoolMedium::Lost { what: "the disk is gone".to_owned(), hint: "mount it".to_owned() };
-    let have = PoolSeen { medium: lost, recorded: true, ..PoolSeen::default() };
-    let ask = asked("dir", Config::default());
-    assert_eq!(reason(present(&ask, Some(&have))), "SourceLost");
-    assert_eq!(words(absent(&ask, Some(&have))), ["remove it"]);
+    let have = ObservedPool { medium: lost, recorded: true, ..ObservedPool::default() };
+    let desired = asked("dir", Config::default());
+    assert_eq!(reason(present(&desired, Some(&have))), "SourceLost");
+    assert_eq!(words(absent(&desired, Some(&have))), ["remove it"]);
 }
 
 #[test]
 fn what_an_earlier_pool_left_is_taken_over_only_when_it_is_empty() {
-    let empty = PoolSeen { medium: PoolMedium::Leftover, ..standing() };
-    let ask = asked("dir", Config::default());
+    let empty = ObservedPool { medium: PoolMedium::Leftover, ..existing() };
+    let desired = asked("dir", Config::default());
     let step = "take over the empty pool that an earlier one of this name left";
-    assert_eq!(words(present(&ask, Some(&empty))), [step]);
-    let full = PoolSeen { volumes: vec!["containers/c1".to_owned()], ..empty.clone() };
-    assert_eq!(reason(present(&ask, Some(&full))), "SourceNotEmpty");
-    assert!(words(absent(&ask, Some(&empty))).is_empty());
+    assert_eq!(words(present(&desired, Some(&empty))), [step]);
+    let full = ObservedPool { volumes: vec!["containers/c1".to_owned()], ..empty.clone() };
+    assert_eq!(reason(present(&desired, Some(&full))), "SourceNotEmpty");
+    assert!(words(absent(&desired, Some(&empty))).is_empty());
 }
 
 #[test]
 fn a_pool_is_removed_only_when_it_is_empty() {
-    let ask = asked("dir", Config::default());
-    assert!(words(absent(&ask, None)).is_empty());
-    assert_eq!(words(absent(&ask, Some(&standing()))), ["remove it"]);
-    let away = PoolSeen { mounted: false, ..standing() };
-    assert_eq!(words(absent(&ask, Some(&away))), ["mount it", "remove it"]);
-    let full = PoolSeen { volumes: vec!["custom/v1".to_owned()], ..standing() };
-    assert_eq!(reason(absent(&ask, Some(&full))), "PoolInUse");
+    let desired = asked("dir", Config::default());
+    assert!(words(absent(&desired, None)).is_empty());
+    assert_eq!(words(absent(&desired, Some(&existing()))), ["remove it"]);
+    let away = ObservedPool { mounted: false, ..existing() };
+    assert_eq!(words(absent(&desired, Some(&away))), ["mount it", "remove it"]);
+    let full = ObservedPool { volumes: vec!["custom/v1".to_owned()], ..existing() };
+    assert_eq!(reason(absent(&desired, Some(&full))), "PoolInUse");
 }
 
 fn work(driver: &str, config: Config, intent: Intent) -> Work {
@@ -139,7 +139,7 @@ async fn a_pool_lives_and_dies_on_a_fake_machine() {
     assert_eq!(learned.value("size"), None, "what the user wrote is not learned");
     assert_eq!(steps, ["grow it from 5GiB to 6GiB"]);
     assert!(matches!(converge(&fake, "btrfs", Config::default(), Intent::Absent).await, ActOutcome::Gone));
-    assert_eq!(fake.storage.seen("data"), None);
+    assert_eq!(fake.storage.observed("data"), None);
 }
 
 #[tokio::test]

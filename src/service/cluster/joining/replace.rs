@@ -21,7 +21,7 @@ use crate::service::server::Server;
 /// When there is no such member, or it is online or protected.
 pub async fn vacate(server: &Server, caller: &Caller, name: &MemberName) -> Result<(), ApiError> {
     let (replica, store) = (&server.replica, server.replica.store());
-    store.barrier().await.map_err(store_failed)?;
+    store.read_index().await.map_err(store_failed)?;
     if open_vacancy(replica, name)?.is_some() {
         return Ok(());
     }

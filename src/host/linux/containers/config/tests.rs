@@ -8,7 +8,7 @@ fn volume(kind: VolumeKind, name: &str) -> VolumeId {
     VolumeId { pool: "data".to_owned(), kind, name: name.to_owned() }
 }
 
-fn ask() -> ContainerAsk {
+fn desired() -> DesiredContainer {
     let disk = Disk {
         source: DiskSource::Volume(volume(VolumeKind::Custom, "default_v")),
         path: "/srv/my data".to_owned(),
@@ -22,7 +22,7 @@ fn ask() -> ContainerAsk {
         hwaddr: "00:16:3e:00:00:01".parse().expect("an address"),
         mtu: Some(1400),
     };
-    ContainerAsk {
+    DesiredContainer {
         name: "c1".to_owned(),
         uid: Revision(7),
         hostname: "web".to_owned(),
@@ -51,7 +51,7 @@ fn around() -> Surroundings {
 
 #[test]
 fn a_whole_configuration() {
-    let text = text(&ask(), &around()).expect("a configuration");
+    let text = text(&desired(), &around()).expect("a configuration");
     let plain: Vec<&str> = text.lines().collect();
     let wanted = [
         "lxc.uts.name = \"web\"",
@@ -79,7 +79,7 @@ fn a_whole_configuration() {
 /// lxd#10560 and lxd#8909: machines without AppArmor, and containers that have containers of their own.
 #[test]
 fn apparmor_is_used_where_the_machine_has_it() {
-    let nested = ContainerAsk { nesting: true, ..ask() };
+    let nested = DesiredContainer { nesting: true, ..desired() };
     let with =
         text(&nested, &Surroundings { has_apparmor: true, has_seccomp: false, ..around() }).expect("a configuration");
     assert!(
@@ -92,25 +92,25 @@ fn apparmor_is_used_where_the_machine_has_it() {
 #[test]
 fn a_line_end_never_begins_another_setting() {
     let evil = "x\nlxc.hook.pre-start = /tmp/evil";
-    let set = |change: fn(&mut ContainerAsk, String)| {
-        let mut ask = ask();
-        change(&mut ask, evil.to_owned());
-        text(&ask, &around())
+    let set = |change: fn(&mut DesiredContainer, String)| {
+        let mut desired = desired();
+        change(&mut desired, evil.to_owned());
+        text(&desired, &around())
     };
-    let changes: [fn(&mut ContainerAsk, String); 6] = [
-        |ask, evil| drop(ask.environment.insert("A".to_owned(), evil)),
-        |ask, evil| drop(ask.environment.insert(evil, "b".to_owned())),
-        |ask, evil| ask.hostname = evil,
-        |ask, evil| ask.architecture = evil,
-        |ask, evil| {
-            ask.devices.values_mut().for_each(|device| {
+    let changes: [fn(&mut DesiredContainer, String); 6] = [
+        |desired, evil| drop(desired.environment.insert("A".to_owned(), evil)),
+        |desired, evil| drop(desired.environment.insert(evil, "b".to_owned())),
+        |desired, evil| desired.hostname = evil,
+        |desired, evil| desired.architecture = evil,
+        |desired, evil| {
+            desired.devices.values_mut().for_each(|device| {
                 if let Device::Nic(nic) = device {
                     nic.bridge.clone_from(&evil);
                 }
             })
         },
-        |ask, evil| {
-            ask.devices.values_mut().for_each(|device| {
+        |desired, evil| {
+            desired.devices.values_mut().for_each(|device| {
                 if let Device::Nic(nic) = device {
                     nic.host_name.clone_from(&evil);
                 }
@@ -121,11 +121,11 @@ fn a_line_end_never_begins_another_setting() {
         assert_eq!(set(change).expect_err("refused").reason, "SettingRefused");
     }
     let disk = |path: &str| {
-        let mut ask = ask();
-        if let Some(Device::Disk(disk)) = ask.devices.get_mut("d") {
+        let mut desired = desired();
+        if let Some(Device::Disk(disk)) = desired.devices.get_mut("d") {
             path.clone_into(&mut disk.path);
         }
-        text(&ask, &around())
+        text(&desired, &around())
     };
     assert!(disk("/a\nb").expect("escaped").contains("/pool/v a\\012b none"));
     for path in ["", "/", "srv", "/../etc", "/srv/../../etc"] {

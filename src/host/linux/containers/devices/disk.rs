@@ -8,14 +8,14 @@ use crate::host::linux::containers::config::inner_path;
 use crate::host::linux::containers::record::Folder;
 use crate::host::linux::process::Process;
 use crate::host::linux::{io_failure, namespaces};
-use crate::host::{ContainerAsk, Disk, HostError};
+use crate::host::{DesiredContainer, Disk, HostError};
 
 impl LinuxContainers {
     /// Mounts a disk in the container whose first process is `init`.
     pub(super) async fn mount(
         &self,
         folder: &Folder,
-        started: &ContainerAsk,
+        started: &DesiredContainer,
         (name, disk): (&str, &Disk),
         init: Process,
         doing: &str,

@@ -11,23 +11,30 @@ mod proxy;
 
 use super::LinuxContainers;
 use super::record::{Folder, Running};
-use crate::host::{ContainerAsk, Device, DeviceChanges, HostError, ProxyMode};
+use crate::host::{DesiredContainer, Device, DeviceChanges, HostError, ProxyMode};
 
 impl LinuxContainers {
     /// Whether a running container has the devices that are asked for, and nothing is left of those of one that has ended.
-    pub(super) async fn has_devices(&self, folder: &Folder, ask: &ContainerAsk, runs: bool) -> bool {
+    pub(super) async fn has_devices(&self, folder: &Folder, desired: &DesiredContainer, runs: bool) -> bool {
         match folder.started() {
-            Some(started) if runs => started.devices == ask.devices && self.broken(folder, &started).await.is_empty(),
+            Some(started) if runs => {
+                started.devices == desired.devices && self.broken(folder, &started).await.is_empty()
+            }
             Some(started) => started.devices.values().all(Device::is_of_engine),
             None => true,
         }
     }
 
     /// Lets a running container have the devices that are asked for. One that fails does not keep the others away.
-    pub(super) async fn plug(&self, folder: &Folder, ask: &ContainerAsk, running: Running) -> Result<(), HostError> {
+    pub(super) async fn plug(
+        &self,
+        folder: &Folder,
+        desired: &DesiredContainer,
+        running: Running,
+    ) -> Result<(), HostError> {
         let Some(started) = folder.started() else { return Ok(()) };
         let broken = self.broken(folder, &started).await;
-        let DeviceChanges { detach, attach } = DeviceChanges::between(&started.devices, &ask.devices, &broken);
+        let DeviceChanges { detach, attach } = DeviceChanges::between(&started.devices, &desired.devices, &broken);
         for (name, device) in detach {
             self.detach(folder, name, device, Some(running)).await?;
         }
@@ -48,13 +55,13 @@ impl LinuxContainers {
     }
 
     /// The devices that are written down and do not work.
-    async fn broken(&self, folder: &Folder, started: &ContainerAsk) -> Vec<String> {
+    async fn broken(&self, folder: &Folder, started: &DesiredContainer) -> Vec<String> {
         let mut broken = folder.unfinished();
         broken.retain(|name| started.devices.contains_key(name));
         for (name, device) in &started.devices {
             let works = match device {
                 Device::Proxy(it) if it.mode == ProxyMode::Nat => nat::is_loaded(&*self.runner, folder, name).await,
-                Device::Proxy(_) => proxy::find(folder, name).inspect(|it| self.endings.look_after(*it)).is_some(),
+                Device::Proxy(_) => proxy::find(folder, name).inspect(|it| self.exit_watch.look_after(*it)).is_some(),
                 Device::Disk(_) | Device::Nic(_) | Device::Bandwidth(_) => true,
             };
             broken.extend((!works).then(|| name.clone()));
@@ -65,7 +72,7 @@ impl LinuxContainers {
     async fn attach(
         &self,
         folder: &Folder,
-        started: &ContainerAsk,
+        started: &DesiredContainer,
         name: &str,
         device: &Device,
         Running { init, .. }: Running,
@@ -114,7 +121,7 @@ impl LinuxContainers {
             (Device::Proxy(it), _) if it.mode == ProxyMode::Nat => {
                 nat::remove(&*self.runner, folder, name, doing).await?
             }
-            (Device::Proxy(it), _) => proxy::stop(&self.endings, folder, (name, it)).await?,
+            (Device::Proxy(it), _) => proxy::stop(&self.exit_watch, folder, (name, it)).await?,
         }
         folder.end_device(name, false)
     }

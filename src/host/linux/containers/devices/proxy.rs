@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, Command};
 
-use crate::host::linux::containers::endings::Endings;
+use crate::host::linux::containers::exit_watch::ExitWatch;
 use crate::host::linux::containers::record::Folder;
 use crate::host::linux::process::Process;
 use crate::host::linux::proxy::{COMMAND, ProxyConfig, READY, remove_if_stale};
@@ -43,9 +43,9 @@ pub fn find(folder: &Folder, name: &str) -> Option<Process> {
 }
 
 /// Ends the process of a device, and removes its socket from the machine.
-pub async fn stop(endings: &Endings, folder: &Folder, (name, proxy): (&str, &Proxy)) -> Result<(), HostError> {
+pub async fn stop(exit_watch: &ExitWatch, folder: &Folder, (name, proxy): (&str, &Proxy)) -> Result<(), HostError> {
     if let Some(process) = find(folder, name) {
-        endings.forget(process);
+        exit_watch.forget(process);
         process.stop(&format!("the proxy device `{name}` of the container `{}`", folder.name)).await?;
     } else if let Some(process) = folder.proxy(name) {
         // One that is ending has lost its arguments before it lets go of its sockets.

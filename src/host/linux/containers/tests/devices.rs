@@ -6,7 +6,7 @@ use super::*;
 use crate::host::linux::lab::Namespace;
 use crate::host::linux::volumes::files_of;
 use crate::host::{
-    Device, Disk, DiskSource, Nic, StepContext, VolumeAsk, VolumeId, VolumeKind, VolumeSource, VolumeStep,
+    DesiredVolume, Device, Disk, DiskSource, Nic, StepContext, VolumeId, VolumeKind, VolumeSource, VolumeStep,
 };
 use crate::model::Revision;
 
@@ -14,9 +14,9 @@ fn disk(source: DiskSource, path: &str) -> Disk {
     Disk { source, path: path.to_owned(), read_only: false, required: true }
 }
 
-fn with(ask: ContainerAsk, devices: impl IntoIterator<Item = (&'static str, Device)>) -> ContainerAsk {
+fn with(desired: DesiredContainer, devices: impl IntoIterator<Item = (&'static str, Device)>) -> DesiredContainer {
     let devices = devices.into_iter().map(|(name, device)| (name.to_owned(), device)).collect();
-    ContainerAsk { devices, ..ask }
+    DesiredContainer { devices, ..desired }
 }
 
 #[tokio::test]
@@ -24,7 +24,7 @@ async fn a_volume_belongs_to_the_users_of_each_container_that_sees_it() {
     let Some(lab) = Lab::with_engine() else { return };
     lab.pool("data", "dir").await;
     let id = VolumeId { pool: "data".to_owned(), kind: VolumeKind::Custom, name: "default_v".to_owned() };
-    let volume = VolumeAsk { id: id.clone(), uid: Revision(7), size: None };
+    let volume = DesiredVolume { id: id.clone(), uid: Revision(7), size: None };
     let make = VolumeStep::Make(VolumeSource::Empty);
     lab.host.volumes.act(&volume, &make, &StepContext::detached()).await.expect("made");
     let plain = lab.path("plain");
@@ -40,9 +40,9 @@ async fn a_volume_belongs_to_the_users_of_each_container_that_sees_it() {
             ("plain", Device::Disk(disk(of(&plain, true), "/plain"))),
             ("absent", Device::Disk(absent.clone())),
         ];
-        let ask = with(ask(name), devices);
-        lab.make(&ask).await;
-        lab.act(&ask, ContainerStep::Start).await;
+        let desired = with(desired(name), devices);
+        lab.make(&desired).await;
+        lab.act(&desired, ContainerStep::Start).await;
     }
     assert_eq!(
         lab.sh("c1", "echo hi > '/srv/my data/a'; stat -c %u '/srv/my data/a' /plain/x /etc/x").await.0,
@@ -67,11 +67,11 @@ async fn a_link_in_the_place_of_a_disk_leads_nowhere() {
         std::fs::create_dir(dir).expect("made");
     }
     let of = DiskSource::Path { path: source, shift: false, refuses_links: false };
-    let ask = with(ask("c1"), [("d", Device::Disk(disk(of, "/srv/inner")))]);
-    lab.make(&ask).await;
-    let root = files_of(&lab.state(), &ask.root).expect("a place");
+    let desired = with(desired("c1"), [("d", Device::Disk(disk(of, "/srv/inner")))]);
+    lab.make(&desired).await;
+    let root = files_of(&lab.state(), &desired.root).expect("a place");
     std::os::unix::fs::symlink(&victim, root.join("srv")).expect("linked");
-    let _it_may_refuse = lab.host.containers.act(&ask, &ContainerStep::Start).await;
+    let _it_may_refuse = lab.host.containers.act(&desired, &ContainerStep::Start).await;
     assert_eq!(std::fs::read_dir(&victim).expect("there").count(), 0);
     assert!(!std::fs::read_to_string("/proc/self/mountinfo").expect("readable").contains("victim"));
 }
@@ -94,9 +94,9 @@ async fn an_interface_is_on_its_bridge_and_gone_with_the_container() {
         mtu: Some(1400),
     };
     lab.pool("data", "dir").await;
-    let ask = with(ask("c1"), [("eth0", Device::Nic(nic))]);
-    lab.make(&ask).await;
-    let reason = async || lab.host.containers.act(&ask, &ContainerStep::Start).await.expect_err("refused").reason;
+    let desired = with(desired("c1"), [("eth0", Device::Nic(nic))]);
+    lab.make(&desired).await;
+    let reason = async || lab.host.containers.act(&desired, &ContainerStep::Start).await.expect_err("refused").reason;
     assert_eq!(reason().await, "BridgeMissing");
     for args in [
         "link add br0 type bridge",
@@ -109,7 +109,7 @@ async fn an_interface_is_on_its_bridge_and_gone_with_the_container() {
     }
     assert_eq!(reason().await, "InterfaceTaken", "nobody else's is removed");
     run("ip", &["link", "del", "vethc1"]);
-    lab.act(&ask, ContainerStep::Start).await;
+    lab.act(&desired, ContainerStep::Start).await;
     assert_eq!(lab.sh("c1", "ip addr add 10.9.8.2/24 dev eth0").await, (String::new(), 0));
     let state = lab.host.containers.state("c1").await.expect("asked");
     let eth0 = state.links.iter().find(|link| link.name == "eth0").expect("an interface");
@@ -119,9 +119,9 @@ async fn an_interface_is_on_its_bridge_and_gone_with_the_container() {
     let bridge = lab.host.network.link("br0").await.expect("asked").expect("there");
     assert_eq!((near.controller, near.mtu), (Some(bridge.index), 1400));
     for end in [ContainerStep::Kill, STOP] {
-        lab.act(&ask, end).await;
-        lab.act(&ask, ContainerStep::Start).await;
+        lab.act(&desired, end).await;
+        lab.act(&desired, ContainerStep::Start).await;
     }
-    lab.act(&ask, ContainerStep::Kill).await;
+    lab.act(&desired, ContainerStep::Kill).await;
     assert_eq!(lab.host.network.link("vethc1").await.expect("asked"), None);
 }

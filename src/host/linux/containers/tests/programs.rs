@@ -4,20 +4,20 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;
 
-fn program(words: &[&str]) -> ExecAsk {
-    ExecAsk { command: words.iter().map(|word| (*word).to_owned()).collect(), ..ExecAsk::default() }
+fn program(words: &[&str]) -> ExecRequest {
+    ExecRequest { command: words.iter().map(|word| (*word).to_owned()).collect(), ..ExecRequest::default() }
 }
 
-fn in_terminal(words: &[&str]) -> ExecAsk {
-    ExecAsk { terminal: Some(TerminalSize { columns: 81, rows: 25 }), ..program(words) }
+fn in_terminal(words: &[&str]) -> ExecRequest {
+    ExecRequest { terminal: Some(TerminalSize { columns: 81, rows: 25 }), ..program(words) }
 }
 
 #[tokio::test]
 async fn a_program_has_its_user_directory_variables_and_exit_code() {
     let Some(lab) = Lab::with_engine() else { return };
     lab.launch("c1").await;
-    let run = async |ask: ExecAsk| lab.exec("c1", ask).await;
-    let as_user = ExecAsk {
+    let run = async |desired: ExecRequest| lab.exec("c1", desired).await;
+    let as_user = ExecRequest {
         user: 33,
         group: 34,
         directory: Some("/var".to_owned()),
@@ -26,7 +26,7 @@ async fn a_program_has_its_user_directory_variables_and_exit_code() {
     };
     assert_eq!(run(as_user).await, ("33\n34\n/var\nb c\n=d it\n".to_owned(), 7));
     assert_eq!(run(program(&["pwd"])).await, ("/root\n".to_owned(), 0));
-    let nowhere = ExecAsk { directory: Some("/nowhere".to_owned()), ..program(&["true"]) };
+    let nowhere = ExecRequest { directory: Some("/nowhere".to_owned()), ..program(&["true"]) };
     let (text, code) = run(nowhere).await;
     assert!(text.contains("/nowhere") && code != 0, "{text} {code}");
     assert_eq!((run(program(&["no-such-program"])).await.1, run(program(&["/etc/passwd"])).await.1), (127, 126));
@@ -71,8 +71,8 @@ async fn a_program_reads_what_is_sent_and_sees_its_end() {
 async fn signals_reach_the_program_itself() {
     let Some(lab) = Lab::with_engine() else { return };
     lab.launch("c1").await;
-    let ended = async |ask: ExecAsk, signal: i32| {
-        let run = lab.host.containers.exec("c1", &ask).await.expect("it runs");
+    let ended = async |desired: ExecRequest, signal: i32| {
+        let run = lab.host.containers.exec("c1", &desired).await.expect("it runs");
         run.control.signal(signal).await.expect("sent");
         run.control.ended().await.expect("ended")
     };
@@ -90,7 +90,7 @@ async fn a_terminal_has_its_size_its_keys_and_plain_line_ends() {
     lab.launch("c1").await;
     let mut run = lab.host.containers.exec("c1", &in_terminal(&["sh"])).await.expect("it runs");
     assert!(run.errors.is_none());
-    let mut seen = String::new();
+    let mut observed = String::new();
     let mut until = async |run: &mut Execution, text: &str| {
         let mut block = [0; 4096];
         let mut found = String::new();
@@ -100,7 +100,7 @@ async fn a_terminal_has_its_size_its_keys_and_plain_line_ends() {
             assert_ne!(count, 0, "it ended after {found:?}");
             found += &String::from_utf8_lossy(&block[..count]);
         }
-        seen += &found;
+        observed += &found;
     };
     run.input.write_all(b"stty size\n").await.expect("written");
     until(&mut run, "25 81\r\n").await;
@@ -113,7 +113,7 @@ async fn a_terminal_has_its_size_its_keys_and_plain_line_ends() {
     run.input.write_all(b"echo $((40+2)); exit 5\n").await.expect("written");
     until(&mut run, "42\r\n").await;
     assert_eq!(run.control.ended().await.expect("ended"), 5);
-    assert!(!seen.contains("\r\r\n"), "{seen:?}");
+    assert!(!observed.contains("\r\r\n"), "{observed:?}");
 }
 
 #[tokio::test]

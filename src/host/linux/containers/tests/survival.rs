@@ -44,10 +44,10 @@ async fn many_that_are_made_and_removed_at_once_leave_no_mount_and_no_process() 
     let Some(lab) = Lab::with_engine() else { return };
     lab.launch("c0").await;
     let life = async |number: usize| {
-        let ask = lab.launch(&format!("c{number}")).await;
-        lab.act(&ask, ContainerStep::Kill).await;
-        lab.act(&ask, ContainerStep::Remove).await;
-        let (root, remove) = (linux::lab::root(&ask), crate::host::VolumeStep::Remove);
+        let desired = lab.launch(&format!("c{number}")).await;
+        lab.act(&desired, ContainerStep::Kill).await;
+        lab.act(&desired, ContainerStep::Remove).await;
+        let (root, remove) = (linux::lab::root(&desired), crate::host::VolumeStep::Remove);
         lab.host.volumes.act(&root, &remove, &crate::host::StepContext::detached()).await.expect("removed");
     };
     futures_util::future::join_all((1..6).map(life)).await;
@@ -68,15 +68,15 @@ async fn many_that_are_made_and_removed_at_once_leave_no_mount_and_no_process() 
 async fn a_daemon_that_is_killed_at_any_moment_leaves_what_the_next_one_finishes() {
     let Some(lab) = Lab::with_engine() else { return };
     lab.pool("data", "dir").await;
-    let ask = ask("c1");
-    lab.make(&ask).await;
-    std::fs::write(lab.state().join("ask.json"), serde_json::to_vec(&ask).expect("text")).expect("written");
+    let desired = desired("c1");
+    lab.make(&desired).await;
+    std::fs::write(lab.state().join("ask.json"), serde_json::to_vec(&desired).expect("text")).expect("written");
     let (_, module) = module_path!().split_once("::").expect("a crate");
     // So long a start takes here; the daemon is killed before, in the middle and after it.
     let begun = std::time::Instant::now();
-    lab.act(&ask, ContainerStep::Start).await;
+    lab.act(&desired, ContainerStep::Start).await;
     let start = begun.elapsed();
-    lab.act(&ask, ContainerStep::Kill).await;
+    lab.act(&desired, ContainerStep::Kill).await;
     let (mut survived, mut cut_short) = (0, 0);
     for turn in 0..8 {
         let mut daemon = Process::new(std::env::current_exe().expect("a program"))
@@ -97,12 +97,12 @@ async fn a_daemon_that_is_killed_at_any_moment_leaves_what_the_next_one_finishes
         daemon.kill().expect("killed");
         daemon.wait().expect("ended");
         let next = lab.restarted();
-        let found = next.containers.look(&ask).await.expect("looked").expect("there");
+        let found = next.containers.look(&desired).await.expect("looked").expect("there");
         let is_running = found.power == Power::Running;
         (survived, cut_short) = (survived + usize::from(is_running), cut_short + usize::from(!is_running));
-        next.containers.act(&ask, &ContainerStep::Start).await.unwrap_or_else(|error| panic!("{error}"));
+        next.containers.act(&desired, &ContainerStep::Start).await.unwrap_or_else(|error| panic!("{error}"));
         assert_eq!(lab.sh("c1", "echo $GREETING").await, ("it\n".to_owned(), 0));
-        next.containers.act(&ask, &ContainerStep::Kill).await.unwrap_or_else(|error| panic!("{error}"));
+        next.containers.act(&desired, &ContainerStep::Kill).await.unwrap_or_else(|error| panic!("{error}"));
         let monitors = Folder::of(&lab.state(), "c1").expect("a name").monitors();
         assert!(monitors.is_empty(), "{monitors:?}");
     }
@@ -113,11 +113,11 @@ async fn a_daemon_that_is_killed_at_any_moment_leaves_what_the_next_one_finishes
 #[ignore = "it is the half of another test that is killed"]
 async fn the_daemon_that_is_killed() {
     let Some(state) = std::env::var_os(STATE).map(PathBuf::from) else { return };
-    let ask: ContainerAsk =
+    let desired: DesiredContainer =
         serde_json::from_slice(&std::fs::read(state.join("ask.json")).expect("there")).expect("text");
     let host = linux::host(&state);
     println!("begins");
-    host.containers.act(&ask, &ContainerStep::Start).await.expect("started");
+    host.containers.act(&desired, &ContainerStep::Start).await.expect("started");
     std::future::pending::<()>().await;
 }
 
@@ -125,13 +125,13 @@ async fn the_daemon_that_is_killed() {
 async fn a_start_heals_after_a_crash_at_any_program() {
     let Some(lab) = Lab::with_engine() else { return };
     lab.pool("data", "dir").await;
-    let ask = ask("c1");
-    lab.make(&ask).await;
+    let desired = desired("c1");
+    lab.make(&desired).await;
     let mut crashes = 0;
     for left in 0.. {
-        let crashed = lab.crashing(left).containers.act(&ask, &ContainerStep::Start).await;
-        lab.act(&ask, ContainerStep::Start).await;
-        lab.act(&ask, ContainerStep::Kill).await;
+        let crashed = lab.crashing(left).containers.act(&desired, &ContainerStep::Start).await;
+        lab.act(&desired, ContainerStep::Start).await;
+        lab.act(&desired, ContainerStep::Kill).await;
         match crashed {
             Ok(()) => break,
             Err(_) => crashes += 1,
@@ -148,9 +148,9 @@ async fn control_groups_are_mounted_where_only_this_daemon_sees_them() {
     assert_eq!(std::fs::read_dir("/sys/fs/cgroup").expect("there").count(), 0);
     lab.pool("data", "dir").await;
     let limits = Limits { processes: Some(10), ..Limits::default() };
-    let ask = ContainerAsk { limits, ..ask("c1") };
-    lab.make(&ask).await;
-    lab.act(&ask, ContainerStep::Start).await;
+    let desired = DesiredContainer { limits, ..desired("c1") };
+    lab.make(&desired).await;
+    lab.act(&desired, ContainerStep::Start).await;
     assert_ne!(
         lab.sh("c1", "for i in $(seq 20); do sleep 1 & done").await.1,
         0,

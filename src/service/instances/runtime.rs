@@ -1,4 +1,4 @@
-//! What stands of the instances now. It is asked of their members, and stored nowhere.
+//! The observed state of the instances now. It is asked of their members, and stored nowhere.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -28,9 +28,9 @@ pub enum Detail {
     State,
 }
 
-/// A container as it stands on its member.
+/// A container as it is on its member.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ContainerNow {
+pub struct ContainerRuntime {
     /// Its name on the member.
     #[serde(default)]
     pub name: String,
@@ -44,13 +44,13 @@ pub struct ContainerNow {
 }
 
 /// The containers of each member by their names; `None` for a member that could not be asked.
-pub struct ContainersByMember(BTreeMap<MemberName, Option<BTreeMap<String, ContainerNow>>>);
+pub struct ContainersByMember(BTreeMap<MemberName, Option<BTreeMap<String, ContainerRuntime>>>);
 
 /// What is known of one instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RuntimeState {
     /// Its container; the default for one that has none yet.
-    Now(ContainerNow),
+    Now(ContainerRuntime),
     /// Its member could not be asked.
     Unknown,
 }
@@ -77,8 +77,8 @@ pub async fn everywhere(server: &Server, detail: Detail) -> Result<ContainersByM
         Detail::Power => internal::INSTANCES.to_owned(),
         Detail::State => format!("{}?recursion=1", internal::INSTANCES),
     };
-    let answers = fanout::get::<Vec<ContainerNow>>(server, &path, LIMIT, here(server, detail)).await?;
-    let by_name = |containers: Vec<ContainerNow>| {
+    let answers = fanout::get::<Vec<ContainerRuntime>>(server, &path, LIMIT, here(server, detail)).await?;
+    let by_name = |containers: Vec<ContainerRuntime>| {
         containers.into_iter().map(|container| (container.name.clone(), container)).collect()
     };
     Ok(ContainersByMember(answers.into_iter().map(|(member, answer)| (member, answer.ok().map(by_name))).collect()))
@@ -89,14 +89,17 @@ pub async fn one(server: &Server, instance: &Object) -> RuntimeState {
     let containers = &server.host.containers;
     let name = machine_name(&instance.key);
     match containers.state(&name).await {
-        Ok(state) if state.power != Power::Stopped => {
-            RuntimeState::Now(ContainerNow { name, uid: Some(instance.uid), power: state.power, state: Some(state) })
-        }
+        Ok(state) if state.power != Power::Stopped => RuntimeState::Now(ContainerRuntime {
+            name,
+            uid: Some(instance.uid),
+            power: state.power,
+            state: Some(state),
+        }),
         // One that does not run may not be there at all.
         Ok(_) => {
             let all = containers.list().await.unwrap_or_default();
             let is_there = all.iter().any(|entry| entry.name == name && entry.uid == Some(instance.uid));
-            RuntimeState::Now(ContainerNow {
+            RuntimeState::Now(ContainerRuntime {
                 name,
                 uid: is_there.then_some(instance.uid),
                 power: Power::Stopped,
@@ -114,7 +117,7 @@ pub async fn one(server: &Server, instance: &Object) -> RuntimeState {
 ///
 /// # Errors
 /// When the machine cannot be asked.
-pub async fn here(server: &Server, detail: Detail) -> Result<Vec<ContainerNow>, ApiError> {
+pub async fn here(server: &Server, detail: Detail) -> Result<Vec<ContainerRuntime>, ApiError> {
     let entries = server.host.containers.list().await.map_err(failed)?;
     if detail == Detail::Power {
         return Ok(entries.iter().map(plain).collect());
@@ -126,16 +129,16 @@ pub async fn here(server: &Server, detail: Detail) -> Result<Vec<ContainerNow>, 
     Ok(all)
 }
 
-fn plain(entry: &ContainerEntry) -> ContainerNow {
-    ContainerNow { name: entry.name.clone(), uid: entry.uid, power: entry.power, state: None }
+fn plain(entry: &ContainerEntry) -> ContainerRuntime {
+    ContainerRuntime { name: entry.name.clone(), uid: entry.uid, power: entry.power, state: None }
 }
 
-async fn with_state(server: &Server, entry: &ContainerEntry) -> ContainerNow {
+async fn with_state(server: &Server, entry: &ContainerEntry) -> ContainerRuntime {
     if entry.power == Power::Stopped {
         return plain(entry);
     }
     match server.host.containers.state(&entry.name).await {
-        Ok(state) => ContainerNow { power: state.power, state: Some(state), ..plain(entry) },
+        Ok(state) => ContainerRuntime { power: state.power, state: Some(state), ..plain(entry) },
         Err(error) => {
             tracing::debug!(%error, container = entry.name, "its state is not shown");
             plain(entry)

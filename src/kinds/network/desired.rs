@@ -6,7 +6,7 @@ use super::NetworkSpec;
 use super::check;
 use super::settings::{Settings, Wrong, of};
 use crate::host::{
-    BridgeAsk, Cidr, Dhcp4, Dns, Family, FamilyRules, Filter, HostError, Mac, Mode6, Nat, Rules, Serve4, Serve6,
+    Cidr, DesiredBridge, Dhcp4, Dns, Family, FamilyRules, Filter, HostError, Mac, Mode6, Nat, Rules, Serve4, Serve6,
     Service,
 };
 use crate::kinds::registry::Local;
@@ -19,7 +19,7 @@ const FAMILIES: [Family; 2] = [Family::V4, Family::V6];
 ///
 /// # Errors
 /// An unusable setting, which an older version or another program must have stored.
-pub fn ask(local: &Local<NetworkSpec>) -> Result<BridgeAsk, HostError> {
+pub fn desired(local: &Local<NetworkSpec>) -> Result<DesiredBridge, HostError> {
     let config = local.spec.config.overlaid(&local.config);
     let doing = || format!("make the bridge `{}`", local.key.name);
     if let Some(problem) = check::unsupported(&config).into_iter().next() {
@@ -32,8 +32,8 @@ pub fn ask(local: &Local<NetworkSpec>) -> Result<BridgeAsk, HostError> {
 }
 
 /// The minimum that is needed to find and remove a bridge, whatever its settings are.
-pub fn bare(name: &str, uid: Revision) -> BridgeAsk {
-    BridgeAsk {
+pub fn bare(name: &str, uid: Revision) -> DesiredBridge {
+    DesiredBridge {
         name: name.to_owned(),
         uid,
         mtu: USUAL_MTU,
@@ -48,7 +48,7 @@ pub fn bare(name: &str, uid: Revision) -> BridgeAsk {
     }
 }
 
-fn read(local: &Local<NetworkSpec>, config: &Config) -> Result<BridgeAsk, Wrong> {
+fn read(local: &Local<NetworkSpec>, config: &Config) -> Result<DesiredBridge, Wrong> {
     let settings = Settings(config);
     let addresses = [settings.address(Family::V4)?, settings.address(Family::V6)?];
     let mut routes = Vec::new();
@@ -56,7 +56,7 @@ fn read(local: &Local<NetworkSpec>, config: &Config) -> Result<BridgeAsk, Wrong>
         routes.extend(settings.routes(address.family())?);
     }
     let is_routed = |address: &Cidr| settings.flag(&of(address.family(), "routing"), true);
-    Ok(BridgeAsk {
+    Ok(DesiredBridge {
         mtu: settings.mtu()?.unwrap_or(USUAL_MTU),
         hwaddr: settings.hwaddr()?.unwrap_or_else(|| own_hwaddr(local)),
         ipv6: addresses[1].is_some(),

@@ -1,4 +1,4 @@
-//! A container as it is to stand, and what can be done to it.
+//! The desired state of a container, and what can be done to it.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,7 +15,7 @@ use crate::model::Revision;
 
 /// A container as one member is to have it, with every choice made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ContainerAsk {
+pub struct DesiredContainer {
     /// Its name on this machine, with the project's where LXD writes that: `web1`, `shop_web1`.
     pub name: String,
     /// Tells it from an earlier container of the same name.
@@ -136,11 +136,11 @@ pub struct Nic {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ContainerStep {
-    /// Writes down how it is to stand. What runs goes on as it was until it is started again.
+    /// Writes down its desired state. What runs goes on as it was until it is started again.
     Configure,
-    /// Lets a running container have what [`ContainerAsk::limits`] say.
+    /// Lets a running container have what [`DesiredContainer::limits`] say.
     Limit,
-    /// Lets a running container have [`ContainerAsk::devices`]; removes what those of one that has ended have left.
+    /// Lets a running container have [`DesiredContainer::devices`]; removes what those of one that has ended have left.
     Plug,
     /// Starts it, with its devices. It must have been configured.
     Start,
@@ -151,7 +151,7 @@ pub enum ContainerStep {
     },
     /// Ends it at once.
     Kill,
-    /// Lets its programs stand still.
+    /// Freezes its programs.
     Freeze,
     /// Lets them go on.
     Unfreeze,
@@ -159,7 +159,7 @@ pub enum ContainerStep {
     Remove,
 }
 
-impl ContainerAsk {
+impl DesiredContainer {
     /// The minimum that is needed to find, end and remove a container.
     pub fn bare(name: String, uid: Revision) -> Self {
         Self {

@@ -11,7 +11,7 @@ use super::name::MemberName;
 /// Why a reachable member does not follow the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum LogTrouble {
+pub enum LogFault {
     /// The member has lost entries that it had confirmed: its disk was restored from an old copy.
     PutBack {
         /// The time since the detection, in milliseconds.
@@ -31,7 +31,7 @@ pub enum LogTrouble {
     },
 }
 
-impl LogTrouble {
+impl LogFault {
     /// How long a restored disk is reported after the member has caught up, in milliseconds. It is reported that long
     /// because the host needs an inspection.
     pub const PUT_BACK_TOLD_MS: u64 = 600_000;
@@ -83,7 +83,7 @@ impl LogTrouble {
 }
 
 /// The text follows the member's name and a colon.
-impl fmt::Display for LogTrouble {
+impl fmt::Display for LogFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::PutBack { age_ms, is_healed } => {

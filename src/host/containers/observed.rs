@@ -1,4 +1,4 @@
-//! What stands of containers, and what they use.
+//! The observed state of containers, and what they use.
 
 use serde::{Deserialize, Serialize};
 
@@ -28,9 +28,9 @@ pub struct ContainerEntry {
     pub power: Power,
 }
 
-/// What stands under the name of a container.
+/// What exists under the name of a container.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ContainerSeen {
+pub struct ObservedContainer {
     /// Whose it is.
     pub medium: ContainerMedium,
     /// The volume with its root, as it is written down; `None` where that cannot be read.
@@ -43,7 +43,7 @@ pub struct ContainerSeen {
     pub is_limited: bool,
     /// Whether it has the devices that are asked for. Of one that does not run: whether nothing is left of them.
     pub has_devices: bool,
-    /// What differs until it is started again, as [`ContainerAsk::needs_restart`](super::ContainerAsk::needs_restart)
+    /// What differs until it is started again, as [`DesiredContainer::needs_restart`](super::DesiredContainer::needs_restart)
     /// names it.
     pub needs_restart: Vec<String>,
     /// How it ended; `None` while it runs, when it has never run, and when it ended with the machine.
@@ -75,7 +75,7 @@ pub enum Power {
     Stopped,
     /// It does.
     Running,
-    /// It does, and its programs stand still.
+    /// It does, and its programs are frozen.
     Frozen,
 }
 

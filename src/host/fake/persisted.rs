@@ -10,12 +10,12 @@ use crate::host::HostError;
 
 /// One thing that a fake machine remembers.
 #[derive(Debug, Default)]
-pub struct Kept<T> {
+pub struct Persisted<T> {
     file: Option<PathBuf>,
     value: Mutex<T>,
 }
 
-impl<T: Default + Serialize + DeserializeOwned> Kept<T> {
+impl<T: Default + Serialize + DeserializeOwned> Persisted<T> {
     /// What stands in this file of a machine's directory; nothing where there is none.
     pub fn new(dir: Option<&Path>, file: &str) -> Self {
         let file = dir.map(|dir| dir.join(file));

@@ -8,7 +8,7 @@ use super::HostError;
 
 /// A setting that cannot work on a machine, found without changing anything.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Unfit {
+pub struct RejectedSetting {
     /// The operation that needs the setting: `` start the DHCP and DNS server of the bridge `br1` ``.
     pub doing: String,
     /// The setting: `raw.dnsmasq`.
@@ -21,7 +21,7 @@ pub struct Unfit {
     pub hint: Option<String>,
 }
 
-impl Unfit {
+impl RejectedSetting {
     /// A setting that the machine itself cannot apply, with the error that says why.
     pub fn in_the_way(setting: &str, error: HostError) -> Self {
         let HostError { doing, cause, hint, .. } = error;
@@ -29,7 +29,7 @@ impl Unfit {
     }
 }
 
-impl fmt::Display for Unfit {
+impl fmt::Display for RejectedSetting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { setting, program, why, .. } = self;
         match program {
@@ -39,9 +39,9 @@ impl fmt::Display for Unfit {
     }
 }
 
-impl From<Unfit> for HostError {
-    fn from(unfit: Unfit) -> Self {
-        let Unfit { doing, setting, program, why, hint } = unfit;
+impl From<RejectedSetting> for HostError {
+    fn from(rejected: RejectedSetting) -> Self {
+        let RejectedSetting { doing, setting, program, why, hint } = rejected;
         let cause = program.map_or_else(|| why.clone(), |program| format!("{program}: {why}"));
         Self::lasting(doing, "SettingRefused", cause).hinting(hint.unwrap_or_else(|| format!("change {setting}")))
     }

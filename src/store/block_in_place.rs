@@ -6,14 +6,14 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 pub(super) const FEW: usize = 64;
 
 /// Runs synchronous work that takes long. Meanwhile another thread takes over the async tasks of this one.
-pub fn apart<T>(work: impl FnOnce() -> T) -> T {
+pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
         Ok(_) | Err(_) => work(),
     }
 }
 
-/// Like [`apart`] when there is much to do; a little is done directly.
-pub(super) fn apart_if<T>(is_much: bool, work: impl FnOnce() -> T) -> T {
-    if is_much { apart(work) } else { work() }
+/// Like [`block_in_place`] when there is much to do; a little is done directly.
+pub(super) fn block_in_place_if<T>(is_much: bool, work: impl FnOnce() -> T) -> T {
+    if is_much { block_in_place(work) } else { work() }
 }

@@ -14,8 +14,8 @@ use super::origin::OtherInstance;
 use super::traffic::{self, Fault};
 use super::volumes::is_required;
 use crate::host::{
-    Bandwidth, ContainerAsk, Device, Disk, DiskSource, HostError, Limits, Mac, Nic, Reservation, VolumeAsk, VolumeId,
-    VolumeKind,
+    Bandwidth, DesiredContainer, DesiredVolume, Device, Disk, DiskSource, HostError, Limits, Mac, Nic, Reservation,
+    VolumeId, VolumeKind,
 };
 use crate::kinds::custom_volume::VolumeName;
 use crate::kinds::registry::Local;
@@ -30,7 +30,7 @@ const ENVIRONMENT: &str = "environment.";
 /// # Errors
 /// What this version does not have, and values that no container can have. Profiles may have changed since they were
 /// checked.
-pub fn ask(local: &Local<InstanceSpec>) -> Result<ContainerAsk, HostError> {
+pub fn desired(local: &Local<InstanceSpec>) -> Result<DesiredContainer, HostError> {
     let all = expand(&local.spec, &local.inputs);
     if let Some(problem) = unsupported(&all.config, &all.devices).into_iter().next() {
         let what = problem.path.last().cloned().unwrap_or_default();
@@ -42,7 +42,7 @@ pub fn ask(local: &Local<InstanceSpec>) -> Result<ContainerAsk, HostError> {
         architecture => architecture,
     };
     let environment = all.config.iter().filter_map(|(name, value)| Some((name.strip_prefix(ENVIRONMENT)?, value)));
-    Ok(ContainerAsk {
+    Ok(DesiredContainer {
         root: root_in(local, &all)?.id,
         limits: limits(local, &all.config)?,
         environment: environment.map(|(name, value)| (name.to_owned(), value.clone())).collect(),
@@ -54,20 +54,20 @@ pub fn ask(local: &Local<InstanceSpec>) -> Result<ContainerAsk, HostError> {
 }
 
 /// The minimum that is needed to find and remove a container, whatever its settings are.
-pub fn bare(local: &Local<InstanceSpec>) -> ContainerAsk {
-    ContainerAsk { hostname: local.key.name.clone(), ..ContainerAsk::bare(machine_name(&local.key), local.uid) }
+pub fn bare(local: &Local<InstanceSpec>) -> DesiredContainer {
+    DesiredContainer { hostname: local.key.name.clone(), ..DesiredContainer::bare(machine_name(&local.key), local.uid) }
 }
 
 /// The minimum that is needed to find and remove the container of another instance.
-pub fn bare_other(local: &Local<InstanceSpec>, other: &OtherInstance) -> ContainerAsk {
-    ContainerAsk { name: other.name.clone(), uid: other.uid, ..bare(local) }
+pub fn bare_other(local: &Local<InstanceSpec>, other: &OtherInstance) -> DesiredContainer {
+    DesiredContainer { name: other.name.clone(), uid: other.uid, ..bare(local) }
 }
 
 /// The volume with the root of an instance.
 ///
 /// # Errors
 /// When it has no root disk, or one with an impossible size.
-pub fn root(local: &Local<InstanceSpec>) -> Result<VolumeAsk, HostError> {
+pub fn root(local: &Local<InstanceSpec>) -> Result<DesiredVolume, HostError> {
     root_in(local, &expand(&local.spec, &local.inputs))
 }
 
@@ -94,7 +94,7 @@ pub fn doing(local: &Local<InstanceSpec>) -> String {
     format!("make the instance `{}`", local.key.name)
 }
 
-fn root_in(local: &Local<InstanceSpec>, all: &Expanded) -> Result<VolumeAsk, HostError> {
+fn root_in(local: &Local<InstanceSpec>, all: &Expanded) -> Result<DesiredVolume, HostError> {
     let root = all.roots().find_map(|root| Some((root.value("pool")?, root.value("size"))));
     let Some((pool, size)) = root else {
         return Err(HostError::lasting(doing(local), "RootMissing", "No root device could be found")
@@ -103,7 +103,7 @@ fn root_in(local: &Local<InstanceSpec>, all: &Expanded) -> Result<VolumeAsk, Hos
     let unreadable = |size: &str| invalid(local, "size", format!("`{size}` is no size"));
     let size = size.map(|size| read_size(size).ok_or_else(|| unreadable(size))).transpose()?;
     let id = VolumeId { pool: pool.to_owned(), kind: VolumeKind::Container, name: machine_name(&local.key) };
-    Ok(VolumeAsk { id, uid: local.uid, size })
+    Ok(DesiredVolume { id, uid: local.uid, size })
 }
 
 fn limits(local: &Local<InstanceSpec>, config: &Config) -> Result<Limits, HostError> {

@@ -9,12 +9,12 @@ use crate::host::linux::process::Process;
 
 /// The engine's processes that are looked after.
 #[derive(Default)]
-pub struct Endings {
+pub struct ExitWatch {
     ended: Notify,
     watched: Mutex<BTreeSet<Process>>,
 }
 
-impl Endings {
+impl ExitWatch {
     /// Looks after the engine's process of a container, once.
     pub fn look_after(self: &Arc<Self>, monitor: Process) {
         if !self.watched().insert(monitor) {
@@ -22,9 +22,9 @@ impl Endings {
         }
         let this = Arc::clone(self);
         tokio::spawn(async move {
-            let seen = monitor.ended().await;
+            let observed = monitor.ended().await;
             let is_news = this.watched().remove(&monitor);
-            match seen {
+            match observed {
                 Ok(()) if is_news => this.ended.notify_one(),
                 Ok(()) => {}
                 Err(error) => tracing::warn!(%error, pid = monitor.pid, "a container cannot be looked after"),

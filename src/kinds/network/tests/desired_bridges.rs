@@ -2,19 +2,19 @@
 
 use super::{NAT, NONE, cidr, local};
 use crate::host::{Family, Lasting, Mode6};
-use crate::kinds::network::ask::ask;
+use crate::kinds::network::desired::desired;
 use crate::kinds::registry::Local;
 
 #[test]
 fn a_bridge_without_addresses_needs_no_programs() {
-    let asked = ask(&local(NONE)).expect("a bridge");
+    let asked = desired(&local(NONE)).expect("a bridge");
     assert_eq!((asked.rules, asked.service, asked.forward), (None, None, Vec::new()));
     assert_eq!((asked.mtu, asked.ipv6), (1500, false));
 }
 
 #[test]
 fn the_usual_bridge_asks_for_rules_and_a_server() {
-    let asked = ask(&local(NAT)).expect("a bridge");
+    let asked = desired(&local(NAT)).expect("a bridge");
     assert_eq!(asked.addresses, [cidr("10.1.2.1/24")]);
     assert_eq!(asked.forward, [Family::V4]);
     let rules = asked.rules.expect("rules");
@@ -34,22 +34,22 @@ fn switches_take_parts_away() {
     ] {
         let mut local = local(NAT);
         local.spec.config.insert(key.to_owned(), value.to_owned());
-        let asked = ask(&local).expect("a bridge");
+        let asked = desired(&local).expect("a bridge");
         let (rules, service) = (asked.rules.expect("rules").ipv4, asked.service.expect("a server"));
         let has_dhcp = service.ipv4.is_some_and(|serve| serve.dhcp.is_some());
         assert_eq!([rules.nat.is_some(), rules.filter.is_some(), has_dhcp, service.dns.is_some()], left, "{key}");
     }
     let quiet = [NAT, &[("ipv4.dhcp", "false"), ("dns.mode", "none")]].concat();
-    assert_eq!(ask(&local(&quiet)).expect("a bridge").service, None);
+    assert_eq!(desired(&local(&quiet)).expect("a bridge").service, None);
     let isolated = [NAT, &[("ipv4.routing", "false")]].concat();
-    assert_eq!(ask(&local(&isolated)).expect("a bridge").forward, []);
+    assert_eq!(desired(&local(&isolated)).expect("a bridge").forward, []);
 }
 
 #[test]
 fn ipv6_clients_come_by_addresses_as_they_are_told() {
     let mode = |pairs: &[(&str, &str)]| {
         let pairs = [&[("ipv6.address", "fd42::1/64")][..], pairs].concat();
-        ask(&local(&pairs)).expect("a bridge").service.expect("a server").ipv6.expect("IPv6").mode
+        desired(&local(&pairs)).expect("a bridge").service.expect("a server").ipv6.expect("IPv6").mode
     };
     assert_eq!(mode(&[]), Mode6::Stateless);
     assert_eq!(mode(&[("ipv6.dhcp", "false")]), Mode6::Announced);
@@ -60,7 +60,7 @@ fn ipv6_clients_come_by_addresses_as_they_are_told() {
 fn hardware_addresses_are_fixed_and_differ_between_members() {
     let one = local(NONE);
     let other = Local { member: "m2".into(), ..local(NONE) };
-    let [one, again, other] = [&one, &one, &other].map(|local| ask(local).expect("a bridge").hwaddr);
+    let [one, again, other] = [&one, &one, &other].map(|local| desired(local).expect("a bridge").hwaddr);
     assert_eq!(one, again);
     assert_ne!(one, other);
     assert!(one.to_string().starts_with("00:16:3e:"));
@@ -68,6 +68,6 @@ fn hardware_addresses_are_fixed_and_differ_between_members() {
 
 #[test]
 fn what_cannot_be_built_stalls_and_says_so() {
-    let error = ask(&local(&[("bridge.mode", "fan")])).expect_err("no fan bridges");
+    let error = desired(&local(&[("bridge.mode", "fan")])).expect_err("no fan bridges");
     assert_eq!((error.reason, error.lasting), ("Unsupported", Lasting::UntilMended));
 }
