@@ -188,7 +188,11 @@ async fn change(store: &Inner, doing: &str, what: Change, old_voters: OldVoters)
         }
         let unchanged = Precondition::LastMembershipLogId { last_membership_log_id: *group.log_id() };
         let changed = store.raft.change_membership_if(what.clone(), old_voters == OldVoters::Demote, [unchanged]);
-        changed.await.map(drop).map_err(Refusal::Raft)
+        let entry = changed.await.map_err(Refusal::Raft)?.log_id;
+        // openraft answers before it updates its metrics, in which the caller reads the group next. The wait fails only
+        // when openraft ends, and the change is committed all the same.
+        let _ended = store.raft.metrics().wait_until(|now| *now.membership_config.log_id() >= Some(entry)).await;
+        Ok(())
     };
     one_at_a_time(store, doing, change).await
 }
