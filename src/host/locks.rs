@@ -1,8 +1,9 @@
 //! One at a time, for each name: a container is not started while it is removed, and an image is unpacked once.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use parking_lot::Mutex;
 use tokio::sync::{Mutex as Turn, OwnedMutexGuard};
 
 /// The names that somebody works on.
@@ -27,7 +28,7 @@ impl Locks {
     }
 
     fn turn(&self, name: &str) -> Arc<Turn<()>> {
-        let mut turns = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut turns = self.turns.lock();
         turns.retain(|_, turn| turn.strong_count() > 0);
         let turn = turns.get(name).and_then(Weak::upgrade).unwrap_or_default();
         turns.insert(name.to_owned(), Arc::downgrade(&turn));
@@ -52,6 +53,6 @@ mod tests {
         drop(copy);
         assert!(is_free("a").await);
         let _other = locks.hold("b").await;
-        assert_eq!(locks.turns.lock().expect("no panic").len(), 1, "names that nobody works on are forgotten");
+        assert_eq!(locks.turns.lock().len(), 1, "names that nobody works on are forgotten");
     }
 }

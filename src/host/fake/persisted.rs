@@ -1,8 +1,8 @@
 //! What a fake machine remembers, in memory and, where it is to outlive the daemon, in a file.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -26,7 +26,7 @@ impl<T: Default + Serialize + DeserializeOwned> Persisted<T> {
 
     /// The thing as it is.
     pub fn get(&self) -> MutexGuard<'_, T> {
-        self.value.lock().unwrap_or_else(PoisonError::into_inner)
+        self.value.lock()
     }
 
     /// Changes it, and remembers that.

@@ -1,8 +1,9 @@
 //! Looks after the containers that run: one that ends is told of at once, not at the next look at everything.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use crate::host::linux::process::Process;
@@ -43,6 +44,6 @@ impl ExitWatch {
     }
 
     fn watched(&self) -> MutexGuard<'_, BTreeSet<Process>> {
-        self.watched.lock().unwrap_or_else(PoisonError::into_inner)
+        self.watched.lock()
     }
 }

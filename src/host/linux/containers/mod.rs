@@ -21,8 +21,9 @@ mod terminal;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::io::AsyncWriteExt;
 use tokio::sync::OnceCell;
 
@@ -172,7 +173,7 @@ impl LinuxContainers {
     }
 
     fn configure(&self, folder: &Folder, desired: &DesiredContainer, doing: &str) -> Result<(), HostError> {
-        let mut ids = self.ids.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut ids = self.ids.lock();
         let ids = match &mut *ids {
             Some(ids) => ids,
             unread => {
@@ -195,7 +196,7 @@ impl LinuxContainers {
     }
 
     fn remove(&self, folder: &Folder) -> Result<(), HostError> {
-        let mut ids = self.ids.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut ids = self.ids.lock();
         folder.forget()?;
         ids.as_mut().map(|ids| ids.remove(&folder.name));
         Ok(())

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use rustix::fs::{CWD, Mode, OFlags, ResolveFlags, openat2};
@@ -104,7 +103,7 @@ impl LinuxContainers {
 
     /// Gives the files of a volume to the container. Returns whether the kernel translates their owners.
     async fn give(&self, id: &VolumeId, desired: &DesiredContainer, doing: &str) -> Result<bool, HostError> {
-        let lock = || self.translates.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock = || self.translates.lock();
         let known = lock().get(&id.pool).copied();
         if known != Some(true)
             && volumes::shifted(&self.state, id).is_some_and(|ids| ids != desired.ids)
