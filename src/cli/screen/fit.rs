@@ -1,6 +1,6 @@
 //! Fits tables to a terminal: drops empty columns and wraps long cells.
 
-use super::palette::{columns, is_painted};
+use super::palette::{columns, head, is_painted};
 
 /// The blanks between two columns.
 pub(super) const GAP: usize = 2;
@@ -56,9 +56,9 @@ fn wrap_line(line: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in line.split_whitespace().flat_map(|word| pieces(word, width)) {
         let last = lines.last_mut().expect("there is a first line");
-        let free = width.saturating_sub(last.chars().count());
-        match word.chars().count() {
-            length if last.is_empty() && length <= width => last.push_str(&word),
+        let free = width.saturating_sub(columns(last));
+        match columns(&word) {
+            _ if last.is_empty() => last.push_str(&word),
             length if length < free => {
                 last.push(' ');
                 last.push_str(&word);
@@ -70,8 +70,14 @@ fn wrap_line(line: &str, width: usize) -> Vec<String> {
 }
 
 fn pieces(word: &str, width: usize) -> Vec<String> {
-    let letters: Vec<char> = word.chars().collect();
-    letters.chunks(width.max(1)).map(|piece| piece.iter().collect()).collect()
+    let (mut pieces, mut rest) = (Vec::new(), word);
+    while let Some(first) = rest.chars().next() {
+        // A letter that is wider than the line still has to go somewhere.
+        let (piece, after) = rest.split_at(head(rest, width).len().max(first.len_utf8()));
+        pieces.push(piece.to_owned());
+        rest = after;
+    }
+    pieces
 }
 
 #[cfg(test)]
@@ -91,5 +97,7 @@ mod tests {
         assert_eq!(wrap("change network/br0: config.ipv4.address", 20), "change network/br0:\nconfig.ipv4.address");
         assert_eq!(wrap("aaaaaaaaaaaa b", 5), "aaaaa\naaaaa\naa b");
         assert_eq!(wrap("one\ntwo three", 5), "one\ntwo\nthree");
+        assert_eq!(wrap("東京の倉庫", 5), "東京\nの倉\n庫");
+        assert_eq!(wrap("東京", 1), "東\n京");
     }
 }

@@ -6,6 +6,7 @@ use std::io::IsTerminal;
 use std::sync::LazyLock;
 
 use anstyle::{AnsiColor, Style};
+use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 use crate::model::printable;
 
@@ -35,7 +36,17 @@ pub(super) fn is_painted(text: &str) -> bool {
 
 /// The width of a text on a terminal, without its colours.
 pub(super) fn columns(text: &str) -> usize {
-    runs(text).map(|(_, letters)| letters.chars().count()).sum()
+    runs(text).map(|(_, letters)| letters.width()).sum()
+}
+
+/// The longest start of a text without colours that takes at most `width` columns.
+pub(super) fn head(text: &str, width: usize) -> &str {
+    let mut taken = 0;
+    let is_beyond = |(_, letter): &(usize, char)| {
+        taken += letter.width().unwrap_or(0);
+        taken > width
+    };
+    text.char_indices().find(is_beyond).map_or(text, |(at, _)| &text[..at])
 }
 
 /// A text without its colours.
@@ -54,8 +65,8 @@ pub fn clipped(text: &str, width: usize) -> String {
         if !sequence.is_empty() {
             line.extend([MARK.as_str(), sequence]);
         }
-        line.extend(letters.chars().take(free));
-        free = free.saturating_sub(letters.chars().count());
+        line.push_str(head(letters, free));
+        free = free.saturating_sub(letters.width());
     }
     line + "…"
 }
@@ -182,6 +193,12 @@ mod tests {
         assert!(shown.contains("a\\u{1b}[0mb") && shown.contains("\\u{1b}[2Khidden"), "{shown:?}");
         let forged = "\u{1}0000000000000000\u{2}[2K";
         assert!(!for_terminal(forged).contains('\u{1b}'));
+    }
+
+    #[test]
+    fn wide_letters_take_two_columns_and_accents_none() {
+        assert_eq!((columns("東京"), columns("e\u{301}")), (4, 1));
+        assert_eq!(clipped("東京の倉庫", 6), "東京…");
     }
 
     #[test]
