@@ -14,7 +14,7 @@ use super::registry::{
     CellFormat, Column, Handling, KindNames, Problem, Resource, Routes, Spot, Texts, UnknownFields, lenient,
 };
 use super::tables::value;
-use crate::model::{Config, Finding, Key, MemberName, Object, PlacementPolicy};
+use crate::model::{Config, Finding, Key, MemberName, Object, PlacementPolicy, Spec};
 
 /// The kind.
 pub struct ClusterGroup;
@@ -70,6 +70,11 @@ impl Resource for ClusterGroup {
     };
     const COLUMNS: &'static [Column] =
         &[Column::NAME, Column::DESCRIPTION, Column::new("MEMBERS", "/members", CellFormat::Count)];
+
+    fn rename_member(&self, _: &mut Key, spec: &mut Spec, from: &MemberName, to: &MemberName) {
+        let members = spec.0.get_mut("members").and_then(Value::as_array_mut).into_iter().flatten();
+        members.filter(|name| name.as_str() == Some(from.as_str())).for_each(|name| *name = to.as_str().into());
+    }
 
     fn entities(&self, _: &ClusterGroupSpec) -> Vec<&'static str> {
         vec!["cluster-group"]

@@ -73,6 +73,14 @@ impl Resource for Hold {
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const HANDLING: Handling = Handling { in_lxd: false, ..Handling::USUAL };
 
+    fn rename_member(&self, key: &mut Key, spec: &mut Spec, from: &MemberName, to: &MemberName) {
+        if let Some(held) = target(key, spec).filter(|held| held.location.as_ref() == Some(from)) {
+            let held = held.located(to);
+            *key = Self::key(&name_of(&held));
+            spec.0.insert("key".to_owned(), held.to_string().into());
+        }
+    }
+
     fn example(&self) -> Spec {
         Spec([("key".to_owned(), "profile/web".into()), ("until".to_owned(), 1.into())].into_iter().collect())
     }

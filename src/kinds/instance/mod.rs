@@ -59,7 +59,9 @@ use super::registry::{
 use super::snapshots::RestoreRequest;
 use super::tables::restricted;
 use crate::host::transfer::Transfer;
-use crate::model::{ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec};
+use crate::model::{
+    ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec, Timestamp,
+};
 
 pub use actuator::written_root;
 pub use evacuation::EvacuationPolicy;
@@ -261,6 +263,12 @@ impl Resource for Instance {
 
     fn forbidden(&self, project: &Config, spec: &InstanceSpec) -> Vec<Problem> {
         restricted::forbidden(project, &spec.config, &spec.devices)
+    }
+
+    fn after_recovery(&self, object: &mut Object, _: Timestamp) -> Option<String> {
+        let ephemeral = object.spec.0.get_mut("ephemeral").filter(|it| it.as_bool() == Some(true))?;
+        *ephemeral = false.into();
+        Some(format!("{} is no longer ephemeral.", object.key))
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {

@@ -18,7 +18,9 @@ use super::requirements::Requirements;
 use super::resource::Resource;
 use super::unknown_fields;
 use crate::kinds::declared_object::DeclaredObject;
-use crate::model::{ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec};
+use crate::model::{
+    ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec, Timestamp,
+};
 
 /// A kind in the registry. The methods are documented at [`Resource`]. For a spec that does not parse they return an
 /// empty result, unless noted.
@@ -112,6 +114,10 @@ pub trait Kind: Send + Sync {
     fn declared_config(&self, name: &str, own: &Config) -> Config;
     /// See [`Resource::snapshot`].
     fn snapshot(&self, spec: &Spec) -> Option<Spec>;
+    /// See [`Resource::rename_member`].
+    fn rename_member(&self, key: &mut Key, spec: &mut Spec, from: &MemberName, to: &MemberName);
+    /// See [`Resource::after_recovery`].
+    fn after_recovery(&self, object: &mut Object, now: Timestamp) -> Option<String>;
     /// See [`Resource::arguments`].
     fn arguments(&self, key: &Key) -> String;
     /// See [`Resource::shown`].
@@ -341,6 +347,14 @@ impl<R: Resource> Kind for R {
 
     fn snapshot(&self, spec: &Spec) -> Option<Spec> {
         Resource::snapshot(self, &parse::<R>(spec).ok()?)
+    }
+
+    fn rename_member(&self, key: &mut Key, spec: &mut Spec, from: &MemberName, to: &MemberName) {
+        Resource::rename_member(self, key, spec, from, to);
+    }
+
+    fn after_recovery(&self, object: &mut Object, now: Timestamp) -> Option<String> {
+        Resource::after_recovery(self, object, now)
     }
 
     fn arguments(&self, key: &Key) -> String {

@@ -17,7 +17,9 @@ use super::need::Need;
 use super::problem::Problem;
 use super::requirements::Requirements;
 use crate::kinds::declared_object::DeclaredObject;
-use crate::model::{ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec};
+use crate::model::{
+    ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec, Timestamp,
+};
 
 /// A resource kind with its spec as a type.
 pub trait Resource: Send + Sync + 'static {
@@ -226,6 +228,19 @@ pub trait Resource: Send + Sync + 'static {
     /// What a [snapshot](crate::kinds::snapshots) keeps of the object beside its files; `None` for kinds without snapshots.
     fn snapshot(&self, spec: &Self::Spec) -> Option<Spec> {
         let _ = spec;
+        None
+    }
+
+    /// Follows the new name of a member, where the key or the spec of an object has the old one. Locations and placements
+    /// follow by themselves.
+    fn rename_member(&self, key: &mut Key, spec: &mut Spec, from: &MemberName, to: &MemberName) {
+        let _ = (key, spec, from, to);
+    }
+
+    /// Disarms an object of a state that was recovered: what would delete data may have been taken back in the history that
+    /// is lost. Returns a sentence for the operator when it has changed something.
+    fn after_recovery(&self, object: &mut Object, now: Timestamp) -> Option<String> {
+        let _ = (object, now);
         None
     }
 

@@ -6,13 +6,16 @@ mod trust;
 mod window;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{Handling, KindNames, Need, Problem, Resource, UnknownFields, lenient};
 use super::tables::{key_table, value};
-use crate::model::{Canary, Config, Heal, Key, MemberName, PlacementPolicy, Spec, Timestamp, millis, read_duration};
+use crate::model::{
+    Canary, Config, Heal, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp, millis, read_duration,
+};
 use window::Window;
 
 pub use status::{Reason, SourceCondition, SourceState, SourceStatus};
@@ -161,6 +164,19 @@ impl Resource for SourceKind {
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const NAMES: &'static [&'static str] = &[Key::MEMBER];
     const HANDLING: Handling = Handling { in_lxd: false, ..Handling::USUAL };
+
+    fn rename_member(&self, _: &mut Key, spec: &mut Spec, from: &MemberName, to: &MemberName) {
+        if spec.text("member") == from.as_str() {
+            spec.0.insert("member".to_owned(), to.as_str().into());
+        }
+    }
+
+    fn after_recovery(&self, object: &mut Object, now: Timestamp) -> Option<String> {
+        // It waits for a person.
+        let until = now.after(Duration::from_secs(10 * 365 * 24 * 3600));
+        object.spec.0.insert("suspended_until".to_owned(), until.0.into());
+        Some(format!("{} is suspended until: seedbed source resume {}", object.key, object.key.name))
+    }
 
     fn example(&self) -> Spec {
         Spec([("git".to_owned(), "https://git.example/site.git".into())].into_iter().collect())

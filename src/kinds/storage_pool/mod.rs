@@ -5,6 +5,7 @@ mod check;
 mod disk_filter;
 mod find_disk;
 pub mod joining;
+mod wipe;
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ use super::registry::{
     AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Prune, Resource, Texts, UnknownFields, Variants,
     lenient,
 };
-use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
+use crate::model::{Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
 
 pub use disk_filter::FIND;
 
@@ -132,6 +133,10 @@ impl Resource for StoragePool {
         let others = own.iter().filter(|(key, _)| !key.starts_with("volatile.") && *key != "source");
         let others = others.map(|(key, value)| (key.clone(), value.clone()));
         others.chain(source.map(|source| ("source".to_owned(), source.to_owned()))).collect()
+    }
+
+    fn after_recovery(&self, object: &mut Object, _: Timestamp) -> Option<String> {
+        wipe::forbid(object)
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {

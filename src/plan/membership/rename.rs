@@ -1,14 +1,9 @@
 //! The entry that renames a member everywhere.
 
-use serde_json::Value;
-
 use super::put::as_stored;
-use crate::kinds::Resource as _;
-use crate::kinds::cluster_group::ClusterGroup;
-use crate::kinds::hold::{self, Hold};
+use crate::kinds;
 use crate::kinds::records::confirmation::PendingConfirmation;
 use crate::kinds::records::vacancy::Vacancy;
-use crate::kinds::source::SourceKind;
 use crate::model::{Change, ClusterState, Expect, Key, MemberName, Object, Phase, Put};
 use crate::plan::diff::placement::DeclaredConfigs;
 
@@ -73,7 +68,7 @@ pub fn redeclared(object: &Object, from: &MemberName, to: &MemberName) -> Put {
 pub fn rename_in_records(from: &MemberName, to: &MemberName, state: &ClusterState) -> (Vec<Expect>, Vec<Change>) {
     let (mut expect, mut changes) = (Vec::new(), Vec::new());
     for object in state.objects.values() {
-        if let Some(put) = with_new_name(object, from, to).filter(|put| put.spec != object.spec) {
+        if let Some(put) = with_new_name(object, from, to) {
             expect.push(Expect::unchanged(object));
             changes.extend(rekeyed(object, put));
         }
@@ -82,23 +77,12 @@ pub fn rename_in_records(from: &MemberName, to: &MemberName, state: &ClusterStat
 }
 
 fn with_new_name(object: &Object, from: &MemberName, to: &MemberName) -> Option<Put> {
-    let rename = |name: &mut Value| {
-        if name.as_str() == Some(from.as_str()) {
-            *name = Value::from(to.as_str());
-        }
-    };
     let mut put = as_stored(object);
-    match object.key.kind.as_str() {
-        ClusterGroup::KIND => put.spec.0.get_mut("members")?.as_array_mut()?.iter_mut().for_each(rename),
-        SourceKind::KIND => rename(put.spec.0.get_mut("member")?),
-        _ => {
-            let held = hold::target(&object.key, &object.spec).filter(|held| held.location.as_ref() == Some(from))?;
-            let held = held.located(to);
-            put.key = Hold::key(&hold::name_of(&held));
-            put.spec.0.insert("key".to_owned(), Value::from(held.to_string()));
-        }
+    kinds::of(&object.key)?.rename_member(&mut put.key, &mut put.spec, from, to);
+    if put.spec == object.spec {
+        return None;
     }
-    put.references = crate::kinds::references(&put.key, &put.spec);
+    put.references = kinds::references(&put.key, &put.spec);
     Some(put)
 }
 

@@ -1,22 +1,11 @@
 //! Makes an old state fit to go on from. Pure.
 
-use std::time::Duration;
-
-use serde_json::{Map, Value, json};
-
-use crate::kinds::Resource as _;
-use crate::kinds::instance::Instance;
 use crate::kinds::records::confirmation::{AppliedObjects, PendingConfirmation};
 use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
-use crate::kinds::source::SourceKind;
-use crate::kinds::storage_pool::StoragePool;
 use crate::kinds::token::Token;
+use crate::kinds::{self, Resource as _};
 use crate::model::{Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp, Write};
 use crate::store::MemoryState;
-
-const WIPE: &str = "source.wipe";
-/// Sources wait for a person.
-const SUSPENDED: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
 
 /// The records of the members that have joined.
 pub fn members(state: &ClusterState) -> Vec<&Object> {
@@ -50,14 +39,10 @@ pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<Str
         told.push("All tokens are revoked.".to_owned());
     }
     for object in state.objects.values_mut() {
-        if object.key.kind.as_str() == SourceKind::KIND {
-            object.spec.0.insert("suspended_until".to_owned(), json!(now.after(SUSPENDED)));
-            told.push(format!("{} is suspended until: seedbed source resume {}", object.key, object.key.name));
-        } else if object.key.kind.as_str() == StoragePool::KIND {
-            told.extend(forbid_wiping(object));
-        } else if matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed) {
+        if matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed) {
             told.extend(keep_data(object));
         }
+        told.extend(kinds::of(&object.key).and_then(|kind| kind.after_recovery(object, now)));
     }
     told
 }
@@ -75,29 +60,7 @@ fn keep_data(object: &mut Object) -> Vec<String> {
         object.phase = Phase::Created;
         told.push(format!("{key} was being deleted: that is cancelled."));
     }
-    if key.kind.as_str() == Instance::KIND && object.spec.0.get("ephemeral") == Some(&Value::Bool(true)) {
-        object.spec.0.insert("ephemeral".to_owned(), Value::Bool(false));
-        told.push(format!("{key} is no longer ephemeral."));
-    }
     told
-}
-
-/// A machine that has no record of a pool makes it anew, and its disk may be all that has survived.
-fn forbid_wiping(pool: &mut Object) -> Option<String> {
-    let before = pool.clone();
-    for placement in pool.placements.values_mut() {
-        placement.config.remove(WIPE);
-    }
-    pool.applied.iter_mut().chain([&mut pool.spec]).for_each(|spec| remove_wipe(&mut spec.0));
-    let told = (*pool != before).then(|| format!("{} loses {WIPE}: take it out of your manifests, too.", pool.key));
-    // Members that wait for their wave have an earlier configuration there.
-    pool.management.waves = None;
-    told
-}
-
-fn remove_wipe(fields: &mut Map<String, Value>) {
-    fields.remove(WIPE);
-    fields.values_mut().filter_map(Value::as_object_mut).for_each(remove_wipe);
 }
 
 fn halt_maintenance(state: &mut ClusterState) -> Vec<String> {
