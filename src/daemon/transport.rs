@@ -92,7 +92,8 @@ fn post(path: &str, to: &Peer) -> axum::http::request::Builder {
 
 async fn open(path: &Path) -> Result<Body, TransportError> {
     let file = tokio::fs::File::open(path).await;
-    file.map(reader_body).map_err(|cause| TransportError::Failed(format!("cannot read `{}`: {cause}", path.display())))
+    file.map(reader_body)
+        .map_err(|cause| TransportError::Unreachable(format!("cannot read `{}`: {cause}", path.display())))
 }
 
 fn text_of(answer: &BufferedResponse) -> String {

@@ -34,7 +34,7 @@ pub use self::chain::AuditQuery;
 pub use self::changes::ChangesSince;
 pub(super) use self::reads::Reads;
 pub use self::snapshot::Incoming;
-pub(super) use self::snapshot::{checked as checked_snapshot, digest};
+pub(super) use self::snapshot::{checked as checked_snapshot, contradicts as snapshot_contradicts, digest};
 pub use self::watches::TopicSubscription;
 use self::watches::Topics;
 use super::blocking::{BlockingIo, WorkerHandle};

@@ -17,6 +17,7 @@ use crate::store::block_in_place;
 use crate::store::disk;
 use crate::store::error::StoreError;
 use crate::store::failure::FatalFailure;
+use crate::store::raft::types::LogId;
 
 /// The most idle connections that are kept. When more readers run at once, they open new ones.
 const KEPT: usize = 4;
@@ -107,6 +108,10 @@ impl Reads {
 
     pub(in crate::store) fn work(&self, member: &MemberName) -> Result<Vec<Object>, StoreError> {
         self.query(|connection| rows::due_on(connection, member.as_str()))
+    }
+
+    pub(in crate::store) fn last_audited(&self) -> Result<Option<LogId>, StoreError> {
+        self.query(rows::last_audited)
     }
 
     pub(in crate::store) fn audit(&self, query: &AuditQuery) -> Result<Vec<ChainedEntry>, StoreError> {

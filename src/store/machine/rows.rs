@@ -273,6 +273,16 @@ pub(super) fn applied(connection: &Connection) -> rusqlite::Result<(Option<LogId
     Ok(row.optional()?.map_or((None, Revision(0)), |(id, revision)| (Some(id), revision)))
 }
 
+/// The last applied entry that is in the audit log: the last one that has changed something.
+pub(super) fn last_audited(connection: &Connection) -> rusqlite::Result<Option<LogId>> {
+    let sql = "SELECT term, leader, idx FROM entries WHERE hash IS NOT NULL ORDER BY idx DESC LIMIT 1";
+    let row = connection.query_row(sql, [], |row| {
+        let number = |column| row.get::<_, i64>(column).map(i64::cast_unsigned);
+        Ok(codec::log_id(number(0)?, number(1)?, number(2)?))
+    });
+    row.optional()
+}
+
 /// The members of the Raft group.
 pub(super) fn membership(connection: &Connection) -> rusqlite::Result<StoredMembership> {
     let row = connection.prepare_cached("SELECT record FROM membership")?.query_row([], |row| from_json(row, 0));

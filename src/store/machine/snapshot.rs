@@ -79,6 +79,16 @@ pub(in crate::store) fn checked(file: &Path) -> Result<SnapshotMeta, StoreError>
     read_meta(file)
 }
 
+/// Whether a snapshot is of a history without this audited entry. One that ends before the entry, or that no longer lists
+/// entries of its age, contradicts nothing.
+pub(in crate::store) fn contradicts(file: &Path, audited: LogId) -> Result<bool, StoreError> {
+    let sql = "SELECT (SELECT min(idx) FROM entries) <= ?1 AND ?1 <= (SELECT max(idx) FROM entries)
+        AND NOT EXISTS (SELECT 1 FROM entries WHERE idx = ?1 AND term = ?2 AND leader = ?3)";
+    let entry = [audited.index, audited.leader_id.term, audited.leader_id.node_id].map(u64::cast_signed);
+    let found = disk::open_reader(file)?.query_row(sql, entry, |row| row.get::<_, Option<bool>>(0));
+    found.map(Option::unwrap_or_default).map_err(|error| disk::refused("read", file, error))
+}
+
 /// Replaces the live state by a snapshot, in one transaction of the live file.
 pub(super) fn restore(live: &mut Connection, file: &Path) -> Result<(), StoreError> {
     let fail = |error| disk::refused("install", file, error);

@@ -8,8 +8,9 @@
 //!   earlier leader that has told the members. It sends the missing entries again, or a snapshot. This goes unnoticed
 //!   when all members that knew what the follower had confirmed have restarted since: the follower's own record was
 //!   restored along with its log.
-//! - A follower detects a leader that has a different entry at an index that the follower has applied. The applied
-//!   state cannot be undone, and openraft would continue from it: the store stops. What it never applied, or what a snapshot has replaced, may differ.
+//! - A follower detects a leader that has a different entry at an index that the follower has applied, in its log or in
+//!   the snapshot that it sends. The applied state cannot be undone, and openraft would continue from it or overwrite it:
+//!   the store stops. What it never applied may differ.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -51,7 +52,7 @@ struct Replica {
     behind_since: Option<Instant>,
     /// When it was found to have lost entries, and the last entry that it had confirmed.
     put_back: Option<(Instant, u64)>,
-    /// The error with which it refused an append.
+    /// The error with which it refused an append or a snapshot.
     refusal: Option<String>,
 }
 
@@ -96,7 +97,7 @@ impl Replicas {
         }
     }
 
-    /// Records that this member refused an append.
+    /// Records that this member refused an append or a snapshot.
     pub fn refused(&self, id: u64, reason: &str) {
         self.lock().replicas.entry(id).or_default().refusal = Some(reason.to_owned());
     }

@@ -187,7 +187,11 @@ impl RaftNetworkV2<Config> for PeerClient {
             let head = wire::json(self.peer.id, &head).map_err(|error| unsendable(&error))?;
             let peer = self.peer();
             let sent = self.network.transport.send_snapshot(&peer, head, snapshot.snapshot.clone(), SNAPSHOT_LIMIT);
-            let answer = sent.await.map_err(|error| unsendable(&error))?;
+            let sent = sent.await;
+            if let Err(TransportError::Failed(reason)) = &sent {
+                self.network.replicas.refused(peer.id.0, reason);
+            }
+            let answer = sent.map_err(|error| unsendable(&error))?;
             wire::read_snapshot_response(&answer).map_err(|error| unsendable(&error))
         };
         tokio::select! {

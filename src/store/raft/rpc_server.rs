@@ -79,8 +79,8 @@ async fn check_applied(store: &Inner, request: &AppendEntriesRequest<Config>) ->
     for theirs in told {
         let own = contradicted(&store.log, applied, theirs).await.map_err(|error| store.failure.error(error))?;
         if let Some(own) = own {
-            store.failure.stop_because(divergence_message(own, theirs, request.vote));
-            return store.failure.check();
+            let instead = format!("another one of term {} there", theirs.leader_id.term);
+            return stop_diverged(store, own, request.vote, &instead);
         }
     }
     Ok(())
@@ -102,14 +102,30 @@ async fn contradicted(log: &LogStore, applied: LogId, theirs: LogId) -> io::Resu
     }
 }
 
-fn divergence_message(own: LogId, theirs: LogId, vote: Vote) -> String {
+/// Stops the store when a snapshot lacks a change that it has applied: installing it would drop that without a trace.
+async fn check_history(store: &Inner, vote: Vote, file: &Path) -> Result<(), StoreError> {
+    let Some(own) = store.machine.reads().last_audited()? else { return Ok(()) };
+    // As for appends, an earlier leader proves nothing.
+    if store.log.vote().is_some_and(|own| vote < own) {
+        return Ok(());
+    }
+    let file = file.to_owned();
+    match store.io.run(move || machine::snapshot_contradicts(&file, own)).await.map_err(wire::message)?? {
+        true => stop_diverged(store, own, vote, "a snapshot without it"),
+        false => Ok(()),
+    }
+}
+
+/// Stops the store, because the leader with this vote has something else `instead` of the applied entry `own`.
+fn stop_diverged(store: &Inner, own: LogId, vote: Vote, instead: &str) -> Result<(), StoreError> {
     let leader = vote.leader_id.node_id;
-    format!(
-        "this member has applied entry {} of term {}, and the leader, member {leader}, has another one of term {} there: \
+    store.failure.stop_because(format!(
+        "this member has applied entry {} of term {}, and the leader, member {leader}, has {instead}: \
          the others go on without something that was acknowledged, as after a member was put back to an old copy of its \
          disk. `seedbed cluster resync` on this member shows what differs, and heals it",
-        own.index, own.leader_id.term, theirs.leader_id.term
-    )
+        own.index, own.leader_id.term
+    ));
+    store.failure.check()
 }
 
 /// Installs a snapshot that a peer has sent, after checking that it arrived whole.
@@ -123,6 +139,7 @@ pub async fn receive_snapshot(store: &Inner, header: &Bytes, file: Incoming) -> 
         Ok(RaftSnapshot { meta, snapshot: path })
     });
     let snapshot = checked.await.map_err(wire::message)??;
+    check_history(store, vote, &snapshot.snapshot).await?;
     let installed = store.raft.install_full_snapshot(vote, snapshot).await.map_err(|fatal| store.fatal(&fatal))?;
     wire::answer(&installed)
 }

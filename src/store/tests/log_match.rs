@@ -126,6 +126,50 @@ async fn a_member_that_applied_what_its_leader_does_not_have_stops_and_says_so()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_does_not_overwrite_what_only_its_receiver_has_applied() {
+    let mut cluster = Cluster::alone_with(Timing { keep_entries: 0, ..timing() }).await;
+    for id in [2, 3] {
+        cluster.start(id).await;
+        cluster.store(1).add_learner(super::kit::peer(id), Level::NEWEST).await.expect("it follows");
+    }
+    cluster.store(1).set_voters([1, 2, 3].map(MemberId).into()).await.expect("all vote");
+    create(cluster.store(1), "before").await;
+    eventually("it arrives", || [2, 3].iter().all(|id| names(cluster.store(*id)) == ["before"])).await;
+    let (dir, image) = (cluster.dir(2), cluster.dir(2).with_extension("image"));
+    cluster.stop(2).await;
+    copy(&dir, &image);
+    cluster.start(2).await;
+    cluster.stop(3).await;
+    create(cluster.store(1), "forgotten").await;
+    cluster.stop_all().await;
+
+    // The restored member and the one that lags go on without the write, until their logs have no entry of its age.
+    std::fs::remove_dir_all(&dir).expect("it goes");
+    copy(&image, &dir);
+    cluster.start(2).await;
+    cluster.start(3).await;
+    let leader = cluster.leader().await;
+    for number in 0..10 {
+        create(cluster.store(leader), &format!("p{number}")).await;
+    }
+    for id in [2, 3] {
+        cluster.store(id).read_index().await.expect("it catches up");
+        cluster.store(id).snapshot().await.expect("it is taken");
+        eventually("the log is purged", || cluster.store(id).inner.metrics().purged.is_some_and(|it| it.index > 10))
+            .await;
+    }
+    cluster.start(1).await;
+    let stopped = tokio::time::timeout(Duration::from_secs(30), cluster.store(1).stopped()).await;
+    let why = stopped.expect("it stops").to_string();
+    assert!(why.contains("has a snapshot without it") && why.contains("cluster resync"), "{why}");
+    let is_refused = |id: u64| {
+        let first = cluster.store(id).peers().into_iter().find(|status| status.peer.id == MemberId(1));
+        matches!(first.and_then(|status| status.fault), Some(LogFault::Refused { .. }))
+    };
+    eventually("the leader names it", || is_refused(2) || is_refused(3)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn only_a_copy_with_all_that_a_member_has_confirmed_supersedes_its_database() {
     let mut cluster = Cluster::alone_with(timing()).await;
     let database = cluster.dir(1);
