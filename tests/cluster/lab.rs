@@ -134,7 +134,9 @@ impl Lab {
         self.start_all();
         let names: Vec<&str> = self.nodes.iter().map(|node| node.name.as_str()).collect();
         let file = self.list(&names);
-        for node in &self.nodes[..count] {
+        // Without the flag it would listen for an earlier cluster first.
+        self.nodes[0].run_ok(&["init", "--preseed", "--new-cluster", &file]);
+        for node in &self.nodes[1..count] {
             node.run_ok(&["init", "--preseed", &file]);
         }
         self.nodes[0].wait_members(count, "Online");

@@ -1,5 +1,5 @@
-//! Keeps a machine from forming a second cluster. When its disk is new and it has no members to ask, the only trace of
-//! its cluster is that the other members keep calling its address.
+//! Keeps a machine from forming a second cluster. When its disk is new, the only trace of its cluster may be
+//! that the other members keep calling its address.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 
-use super::part::{FormationRequest, MemberFormation};
+use super::part::MemberFormation;
 use super::removal_notice;
 use crate::api::{ApiError, MEMBER_NAME};
 use crate::daemon::state_dir::StateDir;
@@ -27,8 +27,8 @@ pub async fn refuse(dir: &StateDir, server: &Server, part: &MemberFormation) -> 
         return Err(ApiError::conflict(format!("no second cluster is formed: {notice}\n{OVERRIDE}")));
     }
     let caller = match server.strangers.misdirected.recent_caller() {
-        // The first member of a list has asked the others, and need not listen.
-        None if matches!(part.ask, FormationRequest::Bootstrap) => listen(&part.address).await,
+        // Also the first member of a list: those that it has asked may be stopped, while later ones run.
+        None => listen(&part.address).await,
         known => known,
     };
     let Some(caller) = caller else { return Ok(()) };

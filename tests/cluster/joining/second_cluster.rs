@@ -30,6 +30,18 @@ fn a_daemon_whose_port_is_open_forms_no_second_cluster_unless_it_is_told_to() {
 }
 
 #[test]
+fn the_first_of_a_list_hears_members_that_the_list_does_not_name() {
+    with_machines(3, |lab| {
+        lab.start_all();
+        form(lab, 3);
+        lab.nodes[1].kill9();
+        replace_disk(&mut lab.nodes[0]);
+        let init = format!("init --preseed {}", lab.list(&["node1", "node2"]));
+        says(&lab.nodes[0], &init, 5, "10.93.0.3 keeps calling it: no second one is formed");
+    });
+}
+
+#[test]
 fn a_second_cluster_beside_a_stopped_one_is_named_by_both_and_given_up() {
     with_machines(3, |lab| {
         lab.start_all();
