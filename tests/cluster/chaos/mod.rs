@@ -48,8 +48,12 @@ const OF_THREE: [Fault; 9] = [
     Fault::JumpClock(Whom::Leader, -86_400),
     Fault::RestoreFollower,
 ];
-const OF_FIVE: [Fault; 3] =
-    [Fault::Kill(Whom::Minority), Fault::BlockInbound(Whom::Minority), Fault::LoseAndDelay(Whom::Leader)];
+const OF_FIVE: [Fault; 4] = [
+    Fault::CutPower(Whom::Minority),
+    Fault::Kill(Whom::Minority),
+    Fault::BlockInbound(Whom::Minority),
+    Fault::LoseAndDelay(Whom::Leader),
+];
 /// The seed when nobody says: the same in every run, so that a change is what makes it fail.
 const SEED: u64 = 2026;
 /// How long all may take to be as they should be after the faults.

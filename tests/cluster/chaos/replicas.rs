@@ -7,12 +7,13 @@ use rusqlite::Connection;
 
 use crate::lab::Node;
 
-/// Every stored byte of the state. The ids of rows are left out: they are not replicated.
+/// Every stored byte of the state. The ids of rows, and entries that only mark progress, are left out: they are not replicated.
 const STATE: &str = "
     WITH named AS (SELECT *, concat_ws(char(9), kind, project, name, location) AS key FROM objects)
     SELECT concat_ws(char(9), key, source, created, record) FROM named
     UNION ALL SELECT concat_ws(char(9), key, member, due, it.record) FROM placements it JOIN named ON named.id = object
     UNION ALL SELECT concat_ws(char(9), key, it.kind, it.name) FROM object_references it JOIN named ON named.id = object
+    UNION ALL SELECT concat_ws(char(9), idx, term, leader, revision, hex(request), reply) FROM entries WHERE request NOT NULL
     UNION ALL SELECT record FROM membership
     ORDER BY 1";
 
@@ -44,7 +45,8 @@ impl Replica {
     }
 }
 
-/// A term in which entries of two leaders were applied, on one member or on different ones.
+/// A term in which entries of two leaders were applied, on one member or on different ones. openraft lets a second
+/// candidate win a term, so what must hold is that only one of them commits.
 pub fn term_with_two_leaders(replicas: &[Replica]) -> Option<i64> {
     let mut known: BTreeMap<i64, i64> = BTreeMap::new();
     let mut all = replicas.iter().flat_map(|replica| replica.leaders.iter().copied());
