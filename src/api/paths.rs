@@ -114,6 +114,12 @@ pub fn escape(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
+/// The path that applies the saved plan of this name, with the time to confirm it and the reason for the history.
+pub fn apply_saved(name: &str, confirm_ms: Option<u64>, reason: &str) -> String {
+    let confirm = confirm_ms.map(|ms| format!("&confirm_ms={ms}")).unwrap_or_default();
+    format!("{PLANS}/{}/apply?reason={}{confirm}", escape(name), escape(reason))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

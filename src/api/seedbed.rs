@@ -73,6 +73,9 @@ pub struct ApplyRequest {
     /// Reverts the apply after this time in milliseconds unless it is confirmed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub confirm_ms: Option<u64>,
+    /// Why it is applied, for the history: one line of at most 200 characters.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub reason: String,
 }
 
 /// The outcome of an apply.

@@ -68,6 +68,7 @@ pub use report::{OfflineMember, Plan, Summary};
 pub use resume_pending::{PendingCreates, resume_pending};
 pub use rollback::applied_changes::{AppliedChange, applied_changes};
 pub use rollback::commit_confirm::{Confirm, Rollback, expect_no_pending, roll_back};
+pub use rollback::history::Occasion;
 pub use rollback::revert::{PriorState, applies_since, of_revert, revert};
 pub use rollout::planned_waves::PlannedWaves;
 pub use rollout::progress::{RolloutProgress, may_act};

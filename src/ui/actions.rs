@@ -77,14 +77,17 @@ async fn seen_plan(visit: &Visit, plan: &str) -> Result<Value, ApiError> {
 
 async fn apply(visit: &Visit, plan: &str) -> Result<Value, ApiError> {
     let file = seen_plan(visit, plan).await?;
-    let query = confirm_ms(visit)?.map(|ms| format!("?confirm_ms={ms}")).unwrap_or_default();
-    visit.post(&format!("{plan}/apply{query}"), file).await
+    visit
+        .post(&paths::apply_saved(visit.fields.text("name"), confirm_ms(visit)?, visit.fields.text("reason")), file)
+        .await
 }
 
 async fn go_back(visit: &Visit) -> Result<Value, ApiError> {
     let (revision, digest) = (visit.fields.parsed::<u64>("revision")?, visit.fields.parsed::<String>("digest")?);
-    let confirm_ms = confirm_ms(visit)?;
-    visit.post(paths::APPLY, json!({"back_to": revision, "expect": digest, "confirm_ms": confirm_ms})).await
+    let (confirm_ms, reason) = (confirm_ms(visit)?, visit.fields.text("reason"));
+    visit
+        .post(paths::APPLY, json!({"back_to": revision, "expect": digest, "confirm_ms": confirm_ms, "reason": reason}))
+        .await
 }
 
 async fn decide(visit: &Visit, path: &str) -> Result<Value, ApiError> {

@@ -4,7 +4,8 @@ use seedbed::kinds::records::history::{ApplyRecord, PriorObjects, RECORDS_MAX};
 use seedbed::model::{Command, Desired, Finding, Key, Object, Revision, Timestamp};
 use seedbed::plan::lxd::Stamp;
 use seedbed::plan::{
-    Action, Context, Mode, Plan, PriorState, RenderOptions, applied_changes, applies_since, of_revert, read_set, revert,
+    Action, Context, Mode, Occasion, Plan, PriorState, RenderOptions, applied_changes, applies_since, of_revert,
+    read_set, revert,
 };
 
 use crate::applies::{FIRST, SECOND, content, records, stamp, typed};
@@ -16,7 +17,8 @@ fn before(world: &World, record: &Object) -> PriorObjects {
 
 /// Commits a plan with its record, and gives the revision.
 fn remember(world: &mut World, plan: &Plan, why: &str) -> Revision {
-    let write = plan.write_remembered(stamp(world), why, &world.state().clone(), &records(world));
+    let write =
+        plan.write_remembered(stamp(world), Occasion { why, reason: "" }, &world.state().clone(), &records(world));
     world.commit(&Command::Write(write));
     records(world).iter().map(|record| record.uid).max().expect("a record")
 }
@@ -193,7 +195,7 @@ fn a_removed_object_comes_back() {
     let mut plan = plan;
     plan.changes[0].action = Action::Delete;
     let stamp = Stamp { request: "prune".to_owned(), at: Timestamp(5_000), by: "source:site".to_owned() };
-    let mut write = plan.write_remembered(stamp, "", &world.state().clone(), &records(&world));
+    let mut write = plan.write_remembered(stamp, Occasion::default(), &world.state().clone(), &records(&world));
     write.changes[0] = seedbed::model::Change::Delete { key: Key::new("profile", "web") };
     world.commit(&Command::Write(write));
     assert!(world.state().get(&Key::new("profile", "web")).is_none());
@@ -242,7 +244,7 @@ fn an_entry_holds_what_is_to_be_and_not_what_was() {
     apply(&mut world, &many("before"));
     let plan = world.plan(&manifest(&many("after")), Mode::Declarative).expect("a plan");
     let stamp = stamp(&world);
-    let with = plan.write_remembered(stamp, "", &world.state().clone(), &records(&world));
+    let with = plan.write_remembered(stamp, Occasion::default(), &world.state().clone(), &records(&world));
     let bytes = |command: &Command| serde_json::to_string(command).expect("JSON").len();
     let alone = bytes(&plan.write(String::new(), Timestamp(0), String::new()));
     let with = bytes(&Command::Write(with));

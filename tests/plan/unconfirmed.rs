@@ -5,7 +5,7 @@ use seedbed::kinds::records::history::{ApplyRecord, PriorObjects};
 use seedbed::model::{Claim, Command, Desired, Key, Reply, Revision, Timestamp};
 use seedbed::plan::lxd::Stamp;
 use seedbed::plan::{
-    Action, Confirm, Context, Mode, PriorState, Rollback, expect_no_pending, of_revert, read_set, roll_back,
+    Action, Confirm, Context, Mode, Occasion, PriorState, Rollback, expect_no_pending, of_revert, read_set, roll_back,
 };
 
 use crate::applies::{FIRST, SECOND, content, records, stamp, typed};
@@ -16,7 +16,7 @@ fn apply(world: &mut World, text: &str, confirm: Option<&Confirm>) {
     let desired: Desired = manifest(text);
     let plan = world.plan(&desired, Mode::Declarative).expect("a plan");
     let (state, records) = (world.state().clone(), records(world));
-    let mut write = plan.write_remembered(stamp(world), "", &state, &records);
+    let mut write = plan.write_remembered(stamp(world), Occasion::default(), &state, &records);
     expect_no_pending(&mut write);
     if let Some(confirm) = confirm {
         plan.add_confirmation(&mut write, confirm, &state, &records);
@@ -99,7 +99,7 @@ fn while_one_waits_no_other_is_taken() {
     let mut world = World::with_members(1);
     apply(&mut world, FIRST, Some(&confirm()));
     let plan = world.plan(&manifest(SECOND), Mode::Declarative).expect("a plan");
-    let mut write = plan.write_remembered(stamp(&world), "", &world.state().clone(), &records(&world));
+    let mut write = plan.write_remembered(stamp(&world), Occasion::default(), &world.state().clone(), &records(&world));
     expect_no_pending(&mut write);
     let reply = world.ledger.apply(Revision(900), &Command::Write(write));
     assert!(

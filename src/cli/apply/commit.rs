@@ -70,6 +70,7 @@ async fn send(plan: &Plan, invocation: &Invocation, session: &Session) -> Result
         back_to: invocation.back_to,
         claim: invocation.claim.clone(),
         confirm_ms: invocation.confirm.map(millis),
+        reason: invocation.reason.clone(),
         ..ApplyRequest::default()
     };
     session.client.apply(&request).await.map_err(|error| refused(error, &invocation.sources))

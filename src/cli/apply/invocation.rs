@@ -82,13 +82,25 @@ pub struct Invocation {
     pub back_to: Option<Revision>,
     /// The time limit for the confirmation. Without one, the apply is final.
     pub confirm: Option<Duration>,
+    /// The reason for the history; may be empty.
+    pub reason: String,
 }
 
 impl Invocation {
     /// Applies a desired state; the paths are the title.
     pub fn new(desired: Desired, sources: Vec<Source>, paths: &[String], how: &How) -> Self {
         let (title, selection, claim) = (paths.join(" "), Selection::default(), how.claim());
-        Self { desired, sources, title, is_merge: how.merge, claim, selection, back_to: None, confirm: None }
+        Self {
+            desired,
+            sources,
+            title,
+            is_merge: how.merge,
+            claim,
+            selection,
+            back_to: None,
+            confirm: None,
+            reason: String::new(),
+        }
     }
 
     /// Rolls back to a revision.

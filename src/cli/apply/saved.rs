@@ -103,7 +103,7 @@ impl File {
     /// # Errors
     /// When the plan is stale, used or expired, or was changed after the cluster had signed it.
     pub async fn check(&self, session: &Session) -> Result<Plan, Failure> {
-        self.post("check", session).await?;
+        self.post(&format!("{}/check", path(&self.name)), session).await?;
         plan(&self.value)
     }
 
@@ -115,11 +115,11 @@ impl File {
         &self,
         plan: Plan,
         confirm: Option<Duration>,
+        reason: &str,
         limit: Duration,
         session: &Session,
     ) -> Result<Done, Failure> {
-        let query = confirm.map_or_else(String::new, |confirm| format!("?confirm_ms={}", confirm.as_millis()));
-        let response = self.post(&format!("apply{query}"), session).await?;
+        let response = self.post(&paths::apply_saved(&self.name, confirm.map(millis), reason), session).await?;
         let ApplyReply { revision, confirm_until, .. } = response.metadata().map_err(failure)?;
         let keys: Vec<Key> = plan.changes.iter().map(|change| change.key.clone()).collect();
         let goal = Goal { keys: &keys, revision: revision.unwrap_or_default(), limit };
@@ -127,9 +127,8 @@ impl File {
         Ok(Done { plan, revision, confirm_until, followed })
     }
 
-    async fn post(&self, action: &str, session: &Session) -> Result<BufferedResponse, Failure> {
-        let path = format!("{}/{action}", path(&self.name));
-        session.client.send(Method::POST, &path, Bytes::from(self.value.to_string())).await.map_err(refused)
+    async fn post(&self, path: &str, session: &Session) -> Result<BufferedResponse, Failure> {
+        session.client.send(Method::POST, path, Bytes::from(self.value.to_string())).await.map_err(refused)
     }
 }
 

@@ -13,6 +13,7 @@ use crate::cli::failure::Failure;
 use crate::cli::input::Input;
 use crate::cli::layers::LayerArgs;
 use crate::cli::session::Session;
+use crate::kinds::records::history::checked_reason;
 use crate::model::Revision;
 
 /// The arguments of `seedbed apply`.
@@ -36,6 +37,9 @@ pub struct ApplyArgs {
     /// Roll back after this time unless you confirm: at this terminal, or with seedbed confirm
     #[arg(long, value_parser = confirm::limit, value_name = "TIME")]
     confirm: Option<Duration>,
+    /// Why, in one line: shown by seedbed history
+    #[arg(long, value_parser = reason, value_name = "TEXT")]
+    reason: Option<String>,
     /// How long to wait for the members; the cluster continues after that
     #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
     timeout: Duration,
@@ -74,7 +78,7 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
         return Ok(Exit::Refused);
     }
     let done = match &subject {
-        Subject::Saved(file) => file.apply(plan, args.confirm, args.limit(), session).await?,
+        Subject::Saved(file) => file.apply(plan, args.confirm, args.reason(), args.limit(), session).await?,
         Subject::New(invocation) => apply::commit(plan, invocation, args.limit(), session).await?,
     };
     let exit = apply::report(&done, session)?;
@@ -94,13 +98,21 @@ impl ApplyArgs {
                 Invocation::new(desired, input.sources, &self.paths, &self.how).of(&self.part)
             }
         };
-        Ok(Invocation { confirm: self.confirm, ..invocation })
+        Ok(Invocation { confirm: self.confirm, reason: self.reason().to_owned(), ..invocation })
+    }
+
+    fn reason(&self) -> &str {
+        self.reason.as_deref().unwrap_or_default()
     }
 
     /// How long to wait for the members: the result must be known before the deadline of the confirmation.
     fn limit(&self) -> Duration {
         self.confirm.map_or(self.timeout, |confirm| confirm.min(self.timeout))
     }
+}
+
+fn reason(text: &str) -> Result<String, String> {
+    checked_reason(text).map(str::to_owned)
 }
 
 // Only a person at a terminal is asked. A script has decided before.

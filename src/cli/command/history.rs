@@ -46,9 +46,16 @@ pub async fn run(args: &HistoryArgs, session: &Session) -> Result<Exit, Failure>
 
 async fn list(session: &Session) -> Result<(), Failure> {
     let (value, _) = session.fetch(paths::HISTORY).await?;
-    let mut table = Table::new(["REVISION", "WHEN", "BY", "WHAT", "OBJECTS"]);
+    let mut table = Table::new(["REVISION", "WHEN", "BY", "WHAT", "OBJECTS", "REASON"]);
     for apply in value.as_array().into_iter().flatten() {
-        table.push([&number(&apply["revision"]), &when(apply), &by(apply), &what(apply), &objects(apply)]);
+        table.push([
+            &number(&apply["revision"]),
+            &when(apply),
+            &by(apply),
+            &what(apply),
+            &objects(apply),
+            &reason(apply),
+        ]);
     }
     session.screen.write_table(&table, &value)?;
     if session.screen.format == Format::Table {
@@ -72,6 +79,9 @@ async fn show(revision: u64, session: &Session) -> Result<(), Failure> {
         when(&value),
         by(&value)
     );
+    if !reason(&value).is_empty() {
+        text.push_str(&format!("Reason: {}\n", reason(&value)));
+    }
     for change in value["changes"].as_array().into_iter().flatten() {
         let change: AppliedChange = serde_json::from_value(change.clone())
             .map_err(|cause| Failure::because(format!("read the changes of revision {revision}"), &cause))?;
@@ -119,6 +129,10 @@ fn what(apply: &Value) -> String {
         None | Some("") => summary.to_owned(),
         Some(why) => format!("{why}: {summary}"),
     }
+}
+
+fn reason(apply: &Value) -> String {
+    apply["reason"].as_str().unwrap_or_default().to_owned()
 }
 
 fn objects(apply: &Value) -> String {

@@ -167,6 +167,7 @@ fn committed(revision: Revision, entry: &AuditEntry, applied: Option<&ApplyRecor
         "by": entry.by,
         "from": {"address": address, "source": source, "revision": set},
         "why": applied.map(|applied| applied.why.clone()).unwrap_or_default(),
+        "reason": applied.map(|applied| applied.reason.clone()).unwrap_or_default(),
         "counts": applied.map(|applied| applied.counts.clone()).unwrap_or_default(),
         "changes": changes.len(),
         "objects": named(&changes),
@@ -227,7 +228,8 @@ mod tests {
     #[test]
     fn an_apply_says_who_from_where_and_how_much() {
         let counts = BTreeMap::from([("update".to_owned(), 1)]);
-        let applied = ApplyRecord { counts, why: "back to revision 3".to_owned(), ..ApplyRecord::default() };
+        let (why, reason) = ("back to revision 3".to_owned(), "too early".to_owned());
+        let applied = ApplyRecord { counts, why, reason, ..ApplyRecord::default() };
         let found = messages(&apply(7), Some(&applied));
         assert_eq!(found.len(), 1);
         assert_eq!((found[0].id.as_str(), found[0].kind), ("7-apply", EventKind::Apply));
@@ -235,7 +237,7 @@ mod tests {
             found[0].data,
             json!({
                 "revision": 7, "by": "unix:0", "why": "back to revision 3", "counts": {"update": 1}, "changes": 1,
-                "from": {"address": "10.0.0.9:5", "source": "", "revision": ""},
+                "from": {"address": "10.0.0.9:5", "source": "", "revision": ""}, "reason": "too early",
                 "objects": [{"object": "profile/web", "did": "change"}],
             })
         );

@@ -13,7 +13,10 @@ pub fn endpoints() -> Vec<Endpoint> {
 fn changes() -> Vec<Endpoint> {
     let (plans, plan, confirm) = (at("/seedbed/plans"), at("/seedbed/plans/{plan}"), at("/seedbed/confirm"));
     let wait = [("wait", "boolean", "Respond when the members are done."), ("timeout_ms", "integer", "Or after this.")];
-    let within = [("confirm_ms", "integer", "Revert it unless it is confirmed within this time.")];
+    let within = [
+        ("confirm_ms", "integer", "Revert it unless it is confirmed within this time."),
+        ("reason", "string", "Why, for the history."),
+    ];
     vec![
         at("/seedbed/init").post("Form or join a cluster").takes::<api::InitRequest>().returns::<api::InitReply>(),
         at("/seedbed/init/preflight")

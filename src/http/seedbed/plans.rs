@@ -89,7 +89,8 @@ async fn apply(
 ) -> ApiResult {
     caller.trusted()?;
     let limit = confirm::limit(query.number("confirm_ms"))?;
-    ApiResponse::of(&saved_requests::apply(&server, &caller, &name, &body, limit).await?)
+    let reason = query.value("reason").unwrap_or_default();
+    ApiResponse::of(&saved_requests::apply(&server, &caller, &name, &body, limit, reason).await?)
 }
 
 /// `POST /1.0/seedbed/plans/NAME/check`: whether the apply would be refused, for instance because the file was changed.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::history::{record, spec_of};
+use super::history::{Occasion, record, spec_of};
 use super::revert::{PriorState, revert};
 use super::three_way::merged;
 use crate::kinds::Rng;
@@ -202,7 +202,7 @@ impl Rollback {
             let Stamp { request, at, by } = stamp;
             Write { request, at, by, origin: None, expect: Vec::new(), changes: Vec::new() }
         } else {
-            self.plan.write_remembered(stamp, &why, state, records)
+            self.plan.write_remembered(stamp, Occasion { why: &why, reason: "" }, state, records)
         };
         // The audit log has no field for a reason, so it is stored with the user.
         write.by = format!("{CLUSTER}: {why}");

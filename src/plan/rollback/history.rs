@@ -8,20 +8,40 @@ use crate::plan::change::PlannedChange;
 use crate::plan::lxd::Stamp;
 use crate::plan::report::Plan;
 
+/// What the history says of an apply besides its changes: see [`ApplyRecord::why`] and [`ApplyRecord::reason`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Occasion<'a> {
+    /// What it was; empty for a manifest.
+    pub why: &'a str,
+    /// The reason that the user gave, if any.
+    pub reason: &'a str,
+}
+
 impl Plan {
     /// The log entry that applies the whole plan and records it in the history: see [`Plan::write`].
     ///
-    /// `state` is the state that the plan was computed from, and `records` are the records of earlier applies. `why` is
-    /// the reason for the history; it is empty for a manifest.
-    pub fn write_remembered(&self, stamp: Stamp, why: &str, state: &ClusterState, records: &[Object]) -> Write {
-        let remembered = self.remembered(&stamp, why, state, records);
+    /// `state` is the state that the plan was computed from, and `records` are the records of earlier applies.
+    pub fn write_remembered(
+        &self,
+        stamp: Stamp,
+        occasion: Occasion<'_>,
+        state: &ClusterState,
+        records: &[Object],
+    ) -> Write {
+        let remembered = self.remembered(&stamp, occasion, state, records);
         let Stamp { request, at, by } = stamp;
         let mut changes = self.planned_write.changes.clone();
         changes.extend(remembered);
         Write { request, at, by, origin: Default::default(), expect: self.planned_write.expect.clone(), changes }
     }
 
-    fn remembered(&self, stamp: &Stamp, why: &str, state: &ClusterState, records: &[Object]) -> Vec<Change> {
+    fn remembered(
+        &self,
+        stamp: &Stamp,
+        occasion: Occasion<'_>,
+        state: &ClusterState,
+        records: &[Object],
+    ) -> Vec<Change> {
         let was = |change: &PlannedChange| PriorObject {
             key: change.key.clone(),
             action: change.action.word(),
@@ -32,7 +52,8 @@ impl Plan {
         before.objects.iter().for_each(|was| *counts.entry(was.action.clone()).or_default() += 1);
         let named = before.objects.iter().take(NAMED_MAX).map(|was| was.key.clone()).collect();
         let bytes = serde_json::to_string(&before).map_or(0, |text| text.len());
-        let applied = ApplyRecord { at: stamp.at, by: stamp.by.clone(), why: why.to_owned(), counts, named, bytes };
+        let (why, reason) = (occasion.why.to_owned(), occasion.reason.to_owned());
+        let applied = ApplyRecord { at: stamp.at, by: stamp.by.clone(), why, reason, counts, named, bytes };
         let known: Vec<_> =
             records.iter().map(|record| (record.key.name.clone(), record.uid, bytes_of(record))).collect();
         let gone = outdated(&known, bytes).into_iter();

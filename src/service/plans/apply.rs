@@ -9,7 +9,7 @@ use super::make::{self, PlanOptions};
 use crate::api::ApiError;
 use crate::kinds::records::history;
 use crate::model::{ClusterState, Desired, Finding, Key, Revision, Timestamp, Write};
-use crate::plan::Plan;
+use crate::plan::{Occasion, Plan};
 use crate::service::blocking;
 use crate::service::cluster::listen::MovedPorts;
 use crate::service::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
@@ -26,6 +26,15 @@ pub struct ApplyOptions<'a> {
     pub expect: Option<&'a str>,
     /// Reverts the apply after this time unless it is confirmed.
     pub confirm: Option<Duration>,
+    /// The reason that the caller gives, for the history; may be empty.
+    pub reason: &'a str,
+}
+
+impl<'a> ApplyOptions<'a> {
+    /// An apply of this caller without conditions.
+    pub fn by(by: &'a str) -> Self {
+        Self { by, expect: None, confirm: None, reason: "" }
+    }
 }
 
 /// What an apply has committed.
@@ -114,7 +123,8 @@ where
 /// what the plan was made on.
 ///
 /// # Errors
-/// 423 while another apply waits to be confirmed; 409 when a member could not take its part of a removal down.
+/// 400 for a reason that is no short line; 423 while another apply waits to be confirmed;
+/// 409 when a member could not take its part of a removal down.
 pub async fn plan_entry(
     server: &Server,
     plan: &Plan,
@@ -122,11 +132,12 @@ pub async fn plan_entry(
     why: &str,
     options: ApplyOptions<'_>,
 ) -> Result<(Write, Option<Timestamp>), ApiError> {
+    let occasion = Occasion { why, reason: history::checked_reason(options.reason).map_err(ApiError::bad_request)? };
     confirm::check_free(&server.replica)?;
     removal_check::check_plan(server, plan, state).await?;
     let stamp = stamp(&server.replica, options.by);
     let records = server.replica.store().list(history::ApplyRecord::KIND).map_err(store_failed)?;
-    let mut write = blocking::block_in_place(|| plan.write_remembered(stamp, why, state, &records));
+    let mut write = blocking::block_in_place(|| plan.write_remembered(stamp, occasion, state, &records));
     let confirm_until = confirm::add(plan, &mut write, options.confirm, (state, &records))?;
     Ok((write, confirm_until))
 }

@@ -84,6 +84,7 @@ pub fn to_api(record: &Object, applied: &ApplyRecord) -> Value {
         "at": rfc3339(applied.at),
         "by": applied.by,
         "why": applied.why,
+        "reason": applied.reason,
         "summary": applied.summary(),
         "counts": applied.counts,
         "objects": applied.named,

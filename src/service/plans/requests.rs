@@ -60,8 +60,8 @@ pub async fn apply(
     by: &str,
     wait: Option<Duration>,
 ) -> Result<ApplyReply, ApiError> {
-    let ApplyRequest { desired, yaml, merge, selection, claim, back_to, expect, confirm_ms } = request;
-    let options = ApplyOptions { by, expect: expect.as_deref(), confirm: confirm::limit(confirm_ms)? };
+    let ApplyRequest { desired, yaml, merge, selection, claim, back_to, expect, confirm_ms, reason } = request;
+    let options = ApplyOptions { by, expect: expect.as_deref(), confirm: confirm::limit(confirm_ms)?, reason: &reason };
     let (replica, claim) = (&server.replica, of_selection(claim, &selection));
     let desired = match yaml {
         Some(text) => blocking::plan(|| loaded(&text)).await?,

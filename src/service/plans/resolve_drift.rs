@@ -27,7 +27,7 @@ pub async fn revert(server: &Server, request: &DriftResolution, by: &str) -> Res
         }
         Ok((plan, state))
     };
-    commit_plan(server, safe, "drift put back", ApplyOptions { by, expect: None, confirm: None }).await.map(drop)
+    commit_plan(server, safe, "drift put back", ApplyOptions::by(by)).await.map(drop)
 }
 
 /// Makes the stored values of an object its declared ones, until a manifest declares it again.

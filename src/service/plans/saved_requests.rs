@@ -66,7 +66,7 @@ pub async fn forget(server: &Server, caller: &Caller, name: &str) -> Result<(), 
     Ok(())
 }
 
-/// Applies a saved plan. `body` is its file or empty; `limit` is the time to confirm it.
+/// Applies a saved plan. `body` is its file or empty; `limit` is the time to confirm it; `reason` is for the history.
 ///
 /// # Errors
 /// When the plan is missing, used, expired or stale, or its file was changed.
@@ -76,10 +76,11 @@ pub async fn apply(
     name: &str,
     body: &Bytes,
     limit: Option<Duration>,
+    reason: &str,
 ) -> Result<ApplyReply, ApiError> {
     let (record, saved, plan) = usable(server, name, body).await?;
     let by = caller.audit();
-    let options = ApplyOptions { by: &by, expect: None, confirm: limit };
+    let options = ApplyOptions { by: &by, expect: None, confirm: limit, reason };
     let declared = own_address(&plan, &server.replica.node().name);
     let ports = MovedPorts::open_declared(server, declared.as_ref()).await?;
     let outcome = saved::commit(server, &plan, &record, saved, options).await;

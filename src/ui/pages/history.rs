@@ -79,10 +79,13 @@ fn is_bookkeeping(key: &str) -> bool {
     key.split_once('/').is_some_and(|(kind, _)| [SourceStatus::KIND, WebhookStatus::KIND].contains(&kind))
 }
 
-/// What an apply did, after its reason.
+/// What an apply was, what it did, and the reason that was given.
 fn told(apply: &Value) -> String {
     let why = Some(text(apply, "why")).filter(|why| !why.is_empty()).unwrap_or("apply");
-    format!("{why}: {}", text(apply, "summary"))
+    match (text(apply, "summary"), text(apply, "reason")) {
+        (summary, "") => format!("{why}: {summary}"),
+        (summary, reason) => format!("{why}: {summary} · “{reason}”"),
+    }
 }
 
 impl Entry {

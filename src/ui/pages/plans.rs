@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::confirmation;
 use crate::api::{ApiError, PlanRequest, paths};
 use crate::kinds::records::confirmation::PendingConfirmation;
+use crate::kinds::records::history::REASON_CHARS_MAX;
 use crate::model::Revision;
 use crate::plan::{Plan, RenderOptions};
 use crate::status::StatusView;
@@ -112,6 +113,7 @@ fn mark(line: &str) -> Option<&'static str> {
 
 fn controls(label: &str) -> Markup {
     html! {
+        input name="reason" aria-label="Reason, for the history" placeholder="Reason" maxlength=(REASON_CHARS_MAX);
         button class="primary" { (label) }
         select name="confirm_ms" aria-label="Confirmation" {
             option value="" { "and keep it" }

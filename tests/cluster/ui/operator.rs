@@ -75,6 +75,7 @@ fn a_plan_is_applied_kept_and_taken_back(lab: &Lab, browser: &mut Browser) {
     browser.open("/ui/plans/database");
     assert_eq!(browser.value("document.querySelector('pre').textContent"), sh(lab, "cat plan.txt"));
     browser.fill("confirm_ms", "600000");
+    browser.fill("reason", "new & <b>bold</b>");
     browser.click("Apply");
     browser.wait("(it => parseInt(it.textContent) < it.dataset.leftMs / 1000)(document.querySelector('[role=timer]'))");
     browser.audit();
@@ -87,8 +88,13 @@ fn a_plan_is_applied_kept_and_taken_back(lab: &Lab, browser: &mut Browser) {
     browser.sees("No plan is saved.");
     browser.open(&format!("/ui/history/{before}"));
     browser.click("Back to this");
+    browser.fill("reason", "too early");
     browser.click("Go back");
     wait_for("the profile to go", Duration::from_secs(90), || node.request("GET", "/1.0/profiles/db", None).0 == 404);
+    browser.open("/ui/history");
+    browser.sees("“new & <b>bold</b>”");
+    browser.sees("“too early”");
+    browser.open("/ui");
 }
 
 /// The page is never opened again here: all of it arrives by events.

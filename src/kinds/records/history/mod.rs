@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use crate::model::PriorObject;
-use crate::model::{Key, Revision, Timestamp};
+use crate::model::{Key, Revision, Timestamp, is_printable};
 
 /// The number of applies in the history.
 pub const RECORDS_MAX: usize = 50;
@@ -16,6 +16,9 @@ pub const RECORDS_MAX: usize = 50;
 pub const NAMED_MAX: usize = 3;
 /// The total size of the previous objects in all records, in bytes. The newest apply may exceed it.
 pub const BYTES_MAX: usize = 16 << 20;
+
+/// The length of a reason, in characters. All records are read at every apply.
+pub const REASON_CHARS_MAX: usize = 200;
 
 /// One apply. Its revision is the record's [`uid`](Object::uid).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,9 +28,12 @@ pub struct ApplyRecord {
     pub at: Timestamp,
     /// The user: `unix:0`, a certificate's fingerprint, `source:NAME`.
     pub by: String,
-    /// The reason, when it was not the apply of a manifest: `back to revision 12`.
+    /// What it was, when it was not the apply of a manifest: `back to revision 12`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub why: String,
+    /// The reason that the user gave.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub reason: String,
     /// The number of objects by action: `create`, `update` and so on.
     pub counts: BTreeMap<String, usize>,
     /// The first changed objects.
@@ -86,6 +92,22 @@ impl PriorObjects {
     }
 }
 
+/// A reason without the blanks around it.
+///
+/// # Errors
+/// Why it is no single line of at most [`REASON_CHARS_MAX`] characters.
+pub fn checked_reason(reason: &str) -> Result<&str, String> {
+    let reason = reason.trim();
+    let length = reason.chars().count();
+    if length > REASON_CHARS_MAX {
+        return Err(format!("the reason has {length} characters: shorten it to {REASON_CHARS_MAX}"));
+    }
+    if !reason.chars().all(is_printable) {
+        return Err("the reason has a line break or another control character: write it as one line".to_owned());
+    }
+    Ok(reason)
+}
+
 /// The records to delete before one of `bytes` is added: the oldest of `records`, which are in no particular order.
 pub fn outdated(records: &[(String, Revision, usize)], bytes: usize) -> Vec<String> {
     let mut newest: Vec<_> = records.iter().collect();
@@ -107,6 +129,15 @@ pub fn outdated(records: &[(String, Revision, usize)], bytes: usize) -> Vec<Stri
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_reason_is_one_short_line() {
+        assert_eq!(checked_reason(" ticket 42\n"), Ok("ticket 42"));
+        assert!(checked_reason(&"ä".repeat(REASON_CHARS_MAX)).is_ok());
+        for wrong in [&"a".repeat(REASON_CHARS_MAX + 1), "one\ntwo", "\u{1b}[2K"] {
+            assert!(checked_reason(wrong).is_err(), "{wrong:?}");
+        }
+    }
 
     fn records(count: u64, bytes: usize) -> Vec<(String, Revision, usize)> {
         (1..=count).map(|number| (format!("r{number}"), Revision(number), bytes)).collect()
