@@ -89,6 +89,14 @@ pub fn of_drift(source: &str, known: &PartialState) -> ReadSet {
     reads
 }
 
+/// The read set of [`drift`](super::drift()) for the objects that `desired` declares.
+pub fn of_declared_drift(desired: &Desired, known: &PartialState) -> ReadSet {
+    let stored = known.state.objects.values().filter(|object| desired.declares(&object.key));
+    let mut reads = of_plan(&last_desired(stored, &known.state), Mode::Declarative, &Claim::default(), known);
+    reads.extend(of_comparison(desired));
+    reads
+}
+
 /// The read set of [`join::compare`](super::join::compare).
 pub fn of_comparison(desired: &Desired) -> ReadSet {
     let mut reads = ReadSet::default();

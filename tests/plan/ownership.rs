@@ -508,3 +508,20 @@ fn what_others_have_changed_of_a_source_is_found_without_reading_what_is_not_its
     assert_eq!(drift(&part), drift(world.state()));
     assert_eq!(drift(&part).iter().map(|change| change.key.to_string()).collect::<Vec<_>>(), ["profile/web"]);
 }
+
+#[test]
+fn the_drift_of_one_object_is_found_without_reading_the_others() {
+    let mut world = world();
+    applied(&mut world, &by("site"), SITE);
+    applied(&mut world, &by("site"), "profiles: [{name: app, config: {limits.cpu: 1}}]");
+    let web = Key::new("profile", "web");
+    world.send(&web, &Config::from([("limits.cpu", "4")]));
+    let desired = Desired { objects: [(web.clone(), Default::default())].into() };
+    let drift = |state: &ClusterState| {
+        plan::drift(state.get(&web).into_iter(), state, &world.context(Mode::Declarative), &mut SeededRng::new(1))
+    };
+    let part = world.state().part(&|known| read_set::of_declared_drift(&desired, known));
+    assert_eq!(part.get(&Key::new("profile", "app")), None);
+    assert_eq!(drift(&part), drift(world.state()));
+    assert_eq!(drift(&part).len(), 1);
+}

@@ -12,7 +12,6 @@ use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::model::Key;
 use crate::service::access::caller::Caller;
-use crate::service::blocking;
 use crate::service::error::store_failed;
 use crate::service::peers::fanout;
 use crate::service::plans::drift::{
@@ -51,9 +50,9 @@ async fn drift(State(server): State<Arc<Server>>, Extension(caller): Extension<C
     let only = request.desired.as_ref().filter(|it| it.objects.len() == 1).and_then(|it| it.objects.keys().next());
     let path = format!("{}?key={}", internal::DRIFT, paths::escape(&only.map(Key::to_string).unwrap_or_default()));
     let hosts = fanout::get(&server, &path, LIMIT, inspect_host(&server, only)).await?;
-    let state = blocking::block_in_place(|| server.replica.store().state()).map_err(store_failed)?;
-    let history = server.replica.store().audit(&AuditQuery::default()).map_err(store_failed)?;
     let scope = DriftScope { request: &request };
+    let state = scope.read(&server.replica.store()).map_err(store_failed)?;
+    let history = server.replica.store().audit(&AuditQuery::default()).map_err(store_failed)?;
     let mut report =
         DriftReport { format_version: DRIFT_FORMAT.to_owned(), revision: state.revision, ..DriftReport::default() };
     add_edits(&server, &state, &scope, &history, &mut report);

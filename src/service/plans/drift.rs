@@ -16,7 +16,7 @@ use crate::service::blocking;
 use crate::service::error::store_failed;
 use crate::service::rng::SystemRng;
 use crate::service::server::Server;
-use crate::store::StoreError;
+use crate::store::{Store, StoreError};
 
 /// The limit for each member, which runs programs for each pool and bridge.
 pub const LIMIT: Duration = Duration::from_secs(60);
@@ -69,6 +69,18 @@ pub struct DriftScope<'a> {
 }
 
 impl DriftScope<'_> {
+    /// The part of the state that the request is about.
+    ///
+    /// # Errors
+    /// Where the store cannot be read.
+    pub fn read(&self, store: &Store) -> Result<ClusterState, StoreError> {
+        blocking::block_in_place(|| match (&self.request.desired, &self.request.source) {
+            (Some(desired), _) => store.part(&|known| read_set::of_declared_drift(desired, known)),
+            (None, Some(source)) => store.part(&|known| read_set::of_drift(source, known)),
+            (None, None) => store.state(),
+        })
+    }
+
     fn covers(&self, object: &Object) -> bool {
         let declared = self.request.desired.as_ref().is_none_or(|desired| desired.declares(&object.key));
         let source = self.request.source.as_ref();
