@@ -54,9 +54,14 @@ impl Page {
 
     /// Fails unless `output` has every line of the first `text` block.
     pub fn check_screen(&self, output: &str) {
+        self.screen().check_text(output);
+    }
+
+    /// The first `text` block, as the output of the page.
+    pub fn screen(&self) -> Step {
         let screen = self.blocks.iter().find(|block| block.language == "text").expect("a screen");
         let shown = screen.text.lines().map(str::to_owned).collect();
-        Step { machine: None, line: self.path.clone(), code: 0, shown }.check_text(output);
+        Step { machine: None, line: self.path.clone(), code: 0, shown }
     }
 
     /// Puts what this run has, such as a token or a path, in the place of the page's word, in commands and outputs.

@@ -1,6 +1,7 @@
 //! What an apply and `lxc launch` show while an image comes slowly.
 
 use super::with_site;
+use crate::book::Page;
 use crate::terminal::tmux::Terminal;
 
 const SITE: &str = "
@@ -18,6 +19,7 @@ fn an_apply_shows_each_open_placement_and_the_time_left_of_a_download() {
         let Some(terminal) = Terminal::open(&site.lab.nodes[0], "100") else { return };
         terminal.press(&["seedbed apply --yes site.yaml", "Enter"]);
         terminal.shows(&["0/2 objects", "remote-image/base on node1: ", " left · ", "instance/web1 on node1: "]);
+        terminal.shows_as_in(&Page::section("docs/terminal.md", "The progress of an apply"));
         terminal.press(&["C-c"]);
         terminal.shows(&["You have stopped watching", "\n%\n"]);
 

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::wait_text;
+use crate::book::Page;
 use crate::instances::lacking;
 use crate::lab::Node;
 
@@ -44,6 +45,12 @@ impl Terminal {
             parts.iter().all(|part| screen.contains(part))
         };
         wait_text(&format!("{parts:?}"), || self.tmux(&["capture-pane", "-p"]), has_all)
+    }
+
+    /// Waits until the screen has the lines that a page of the book shows.
+    pub fn shows_as_in(&self, page: &Page) {
+        let shown = page.screen();
+        wait_text(&shown.line, || self.tmux(&["capture-pane", "-p"]), |screen| shown.missing(screen).is_empty());
     }
 
     fn tmux(&self, arguments: &[&str]) -> String {

@@ -2,6 +2,7 @@
 
 use super::tmux::Terminal;
 use super::{apply_with_a_fault, shows};
+use crate::book::Page;
 use crate::lab::with_three;
 
 #[test]
@@ -13,6 +14,7 @@ fn top_shows_the_worst_first_follows_the_cluster_and_never_shows_old_data_as_the
         let Some(terminal) = Terminal::open(&lab.nodes[0], "100") else { return };
         terminal.press(&["seedbed top; echo ended with $?", "Enter"]);
         terminal.shows(&["! network/br7 on node2", "NODE3\n> network/br7 Errored ready", "[1 Objects]"]);
+        terminal.shows_as_in(&Page::section("docs/terminal.md", "The whole screen: `seedbed top`"));
         terminal.press(&["Enter"]);
         terminal.shows(&["network/br7 · Errored", "node3 ready"]);
         terminal.press(&["2"]);
