@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures what one member does with many objects: a write, a read of one object with its users, the status, an idle minute.
+"""Measures what one member does with many objects: a write, a read of one object with its users, the status, web pages, an idle minute.
 
 `make bench-objects` runs it, and so does `tests/bench/objects.py [PROGRAM]`. Nothing needs root: the machine is imagined, so
 that only the store and the loops count. COUNTS (10000,100000), IDLE (60) and LABEL are the knobs; one line of JSON for each
@@ -24,6 +24,7 @@ BATCH = 1000
 NETWORK_EVERY = 100
 # So many profiles have their root disk on the pool that is asked for.
 USERS = 10
+PAGES = {"overview_ms": "/ui", "object_page_ms": "/ui/objects/storage-pool/data", "drift_page_ms": "/ui/drift", "history_page_ms": "/ui/history"}
 
 
 class Unix(http.client.HTTPConnection):
@@ -44,6 +45,13 @@ class Unix(http.client.HTTPConnection):
         if answer.get("type") == "error":
             raise RuntimeError(f"{method} {path}: {answer['error']}")
         return answer["metadata"]
+
+    def page(self, path):
+        self.request("GET", path)
+        response = self.getresponse()
+        response.read()
+        if response.status != 200:
+            raise RuntimeError(f"GET {path}: {response.status}")
 
 
 def manifest(first, last):
@@ -111,6 +119,8 @@ def measure(program, count, top):
         assert len(daemon.ask("GET", "/1.0/storage-pools/data")["used_by"]) == USERS
         run = lambda _: subprocess.run([program, "status", "--format", "csv"], env=env, check=True, stdout=subprocess.DEVNULL)
         figures["status_ms"] = times_ms(3, run)
+        for name, path in PAGES.items():
+            figures[name] = times_ms(3, lambda _: daemon.page(path))
         figures["news_ms"] = statistics.median(news(daemon, number) for number in range(5))
         time.sleep(5)
         before = cpu_s(process.pid)
@@ -126,6 +136,10 @@ ROWS = {
     "write_ms": "a profile is created, p50, ms",
     "used_by_ms": "one storage pool with its 10 users, p50, ms",
     "status_ms": "`seedbed status` of everything, ms",
+    "overview_ms": "the web page: overview, ms",
+    "object_page_ms": "the web page: one object, ms",
+    "drift_page_ms": "the web page: drift of everything, ms",
+    "history_page_ms": "the web page: history, ms",
     "news_ms": "what `status --watch` is told of one change, p50, ms",
     "idle_cpu_percent": f"processor in {IDLE_S} s without a request, %",
 }
