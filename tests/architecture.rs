@@ -108,6 +108,28 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/store/log/mod.rs", 1, "a key of the log's own table"),
 ];
 
+/// Comparisons with the constant of a kind outside of `kinds/`, with why a new kind need not be added there. The list may only
+/// shrink.
+const KIND_COMPARISONS: &[(&str, usize, &str)] = &[
+    ("src/cli/command/against/lxd.rs", 4, "what a foreign LXD says of its profiles, networks and pools"),
+    ("src/daemon/form/preflight.rs", 1, "the disks of a joiner's pools"),
+    ("src/daemon/webhooks/outbox.rs", 1, "the record of an apply"),
+    ("src/http/openapi/cluster.rs", 4, "LXD's types for four kinds; the others have a default"),
+    ("src/manifest/schema/editor/keys.rs", 1, "the volatile keys of instances"),
+    ("src/plan/projects/mod.rs", 2, "the rules of projects"),
+    ("src/service/cluster/removal.rs", 1, "declared images, which are pulled again"),
+    ("src/service/instances/ephemeral.rs", 1, "a service of instances"),
+    ("src/service/lifecycle.rs", 1, "the record of an apply"),
+    ("src/service/recovery/present.rs", 2, "trust, which a restore does not take back"),
+    ("src/service/recovery/rewrite.rs", 1, "tokens, which a recovery revokes"),
+    ("src/service/snapshots/mod.rs", 1, "only instances have profiles"),
+    ("src/service/snapshots/schedule.rs", 1, "only instances have profiles"),
+    ("src/status/notice.rs", 1, "the record of a webhook's deliveries"),
+    ("src/ui/pages/hosts.rs", 3, "LXD's endpoints of runtime state; other kinds have none"),
+    ("src/ui/pages/workloads.rs", 1, "the page of volumes"),
+    ("src/ui/parts.rs", 1, "saved plans have a page of their own"),
+];
+
 /// One Rust file, read.
 struct Source {
     /// From the top of the package: `src/kinds/registry/actuator.rs`.
@@ -607,14 +629,18 @@ fn the_names_of_kinds_stand_in_their_folders() {
     let sources = sources("src");
     let kinds = literals::kinds(&sources);
     assert!(kinds.len() > 10, "found only {kinds:?}");
-    let tests = test_files(&sources);
+    assert_only_listed(&sources, KIND_LITERALS, |source| literals::kind_literals(source, &kinds));
+    assert_only_listed(&sources, KIND_COMPARISONS, literals::kind_comparisons);
+}
+
+/// Fails unless `count` finds exactly what is listed in the files outside of `kinds/`.
+fn assert_only_listed(sources: &[Source], listed: &[(&str, usize, &str)], count: impl Fn(&Source) -> usize) {
+    let tests = test_files(sources);
     let is_test = |path: &str| path.contains("/tests/") || tests.contains(path);
     let outside = sources.iter().filter(|it| !it.path.starts_with("src/kinds/") && !is_test(&it.path));
-    let found: BTreeMap<&str, usize> = outside
-        .map(|source| (source.path.as_str(), literals::kind_literals(source, &kinds)))
-        .filter(|(_, count)| *count > 0)
-        .collect();
-    let listed: BTreeMap<&str, usize> = KIND_LITERALS.iter().map(|(path, count, _)| (*path, *count)).collect();
+    let found: BTreeMap<&str, usize> =
+        outside.map(|source| (source.path.as_str(), count(source))).filter(|(_, count)| *count > 0).collect();
+    let listed: BTreeMap<&str, usize> = listed.iter().map(|(path, count, _)| (*path, *count)).collect();
     let wrong: Vec<_> = found
         .keys()
         .chain(listed.keys())
@@ -627,6 +653,14 @@ fn the_names_of_kinds_stand_in_their_folders() {
         wrong.is_empty(),
         "(file, names of kinds in it, allowed): let the trait of kinds say it instead: {wrong:#?}"
     );
+}
+
+#[test]
+fn a_comparison_with_a_kind_is_counted() {
+    let count = |text: &str| literals::kind_comparisons(&Source::new("src/plan/planted.rs", text));
+    assert_eq!(count("fn f(k: &str) -> bool { k == Network::KIND || <Pool as Resource>::KIND != k }"), 2);
+    assert_eq!(count("fn f(k: &str) { match k { Network::KIND => g(), _ => () } }"), 1);
+    assert_eq!(count("fn f() { let all = store.list(Network::KIND); let kind = Pool::KIND; }"), 0);
 }
 
 #[test]

@@ -57,6 +57,26 @@ pub fn kind_literals(source: &Source, kinds: &[String]) -> usize {
     count
 }
 
+/// How often a file compares something with the constant of a kind, or matches on it, tests left out.
+pub fn kind_comparisons(source: &Source) -> usize {
+    let mut count = 0;
+    every_token(&source.tokens, &mut |tokens, at| {
+        if name_at(tokens, at).as_deref() != Some("KIND") || source.is_test_line(tokens[at].span().start().line) {
+            return;
+        }
+        let is_of_path = |token: &&TokenTree| {
+            matches!(token, TokenTree::Ident(_)) || [':', '<', '>'].iter().any(|it| is_punct(token, *it))
+        };
+        let start = at - tokens[..at].iter().rev().take_while(is_of_path).count();
+        let has_operator_at = |at: usize| {
+            let two = tokens.iter().skip(at).take(2).map(ToString::to_string).collect::<String>();
+            ["==", "!=", "=>"].contains(&two.as_str())
+        };
+        count += usize::from(has_operator_at(at + 1) || start.checked_sub(2).is_some_and(has_operator_at));
+    });
+    count
+}
+
 struct Place<'a> {
     line: usize,
     /// Whether a field is named there.
