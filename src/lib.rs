@@ -70,7 +70,8 @@
 //!   relies on has another generation than in the plan, or when somebody has begun to use an object that it removes.
 //! - **One way to commit.** `service/commit` decides on the current state, submits, decides again when another entry came
 //!   first, and waits for the members. Applies, single objects, joins and sources all use it. The loops submit by
-//!   themselves, and try again in their next round.
+//!   themselves, and try again in their next round. So do the first records of a server and of a cluster, which have no rival,
+//!   and the empty entries with which an import advances the log.
 //! - **The log knows no kinds, and every command has a level.** [`model::Command`] is a small closed enum. Members of
 //!   different versions replay it, so commands are written at the level that all members speak, and at one level a
 //!   command never changes its effect: golden files and a recorded history of each level hold that.
