@@ -13,6 +13,9 @@ PACKAGES += vde-switch vde-wirefilter
 # A shell that has not been restarted since rustup ran does not know cargo; one that is not root's does not know `ip`.
 export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin
 
+# Tests of clusters wait for elections and time limits for most of their time, so several share a core. Unit tests keep theirs.
+TEST_THREADS ?= $(shell echo $$((3 * $$(nproc))))
+
 FUZZ_SECONDS ?= 60
 FUZZ_OPTIONS ?=
 FUZZ_TARGETS := parse validate plan
@@ -30,7 +33,12 @@ demo: packages toolchain
 test: packages toolchain
 	cargo fmt --check
 	cargo clippy --all-targets -- -D warnings
-	cargo test --no-fail-fast
+	cargo test --no-run
+	failed=0; \
+	cargo test --no-fail-fast --lib || failed=1; \
+	cargo test --no-fail-fast --test '*' -- --test-threads $(TEST_THREADS) || failed=1; \
+	cargo test --doc || failed=1; \
+	exit $$failed
 
 # Licences, doubled crates and where crates come from; known holes and crates that nobody keeps, where the database of
 # advisories can be had. cargo-deny is built once, without optimising: it runs for a second.

@@ -458,7 +458,8 @@ pub fn wait_for(what: &str, limit: Duration, mut holds: impl FnMut() -> bool) {
     let begun = Instant::now();
     while !holds() {
         assert!(begun.elapsed() < limit, "waited {limit:?} in vain for {what}");
-        std::thread::sleep(Duration::from_millis(20));
+        // Each look costs the unoptimised daemons milliseconds, which the other tests would lack.
+        std::thread::sleep((begun.elapsed() / 4).clamp(Duration::from_millis(20), Duration::from_millis(250)));
     }
     let took = begun.elapsed();
     if took > 10 * USUAL {

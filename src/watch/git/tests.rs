@@ -160,9 +160,9 @@ fn noise(seed: u64) -> Vec<u8> {
     let mut state = seed;
     let mut next = || {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        u8::try_from(state >> 56).expect("a byte")
+        (state ^ state >> 32).to_le_bytes()
     };
-    (0..24 << 20).map(|_| next()).collect()
+    (0..3 << 20).map(|_| next()).collect::<Vec<[u8; 8]>>().into_flattened()
 }
 
 fn bytes_below(dir: &Path) -> u64 {
