@@ -1,6 +1,6 @@
 """The scenarios of bench.py with containers. Each daemon is driven by its own command line, and both by LXD's lxd-benchmark."""
 import collections, concurrent.futures, contextlib, datetime, re, time
-from cluster import sh, timed
+from cluster import clock, sh, timed
 
 
 def must(cmd, timeout=180):
@@ -79,8 +79,14 @@ def listing(cl, o, count=1000):
     in_parallel(create, range(count))
     cl.settle()
     conn, url = cl.nodes[0].conn(), "/1.0/instances?recursion=1"
-    found = collections.Counter(it["status"] for it in conn.req("GET", url)[1])
-    if found != {"Stopped": count}:
-        raise RuntimeError(f"the list has not {count} stopped instances, but {dict(found)}")
+    conn.req("GET", url)
     for _ in range(15):
-        cl.rec.add("listing.all_ms", 1e3 * timed(lambda: conn.req("GET", url)))
+        begun = clock()
+        code, instances = conn.req("GET", url)
+        took = clock() - begun
+        # A daemon that takes its members for offline answers soon, and without their instances' state.
+        found = collections.Counter(it["status"] for it in instances) if code == 200 else {f"HTTP {code}": 1}
+        if found == {"Stopped": count}:
+            cl.rec.add("listing.all_ms", 1e3 * took)
+        else:
+            cl.rec.note(f"listing: not {count} stopped instances, but {dict(found)}")
