@@ -130,7 +130,7 @@ clients: packages toolchain
 	target/clients/bin/pip install --quiet --no-compile --requirement tests/clients/requirements.txt
 	target/clients/bin/python -W ignore::ResourceWarning -m unittest discover --verbose --start-directory tests/clients --pattern 'test_*$(ONLY)*.py'
 
-# Takes about half an hour. ROUNDS, ONLY, IDLE and QUICK are the knobs: see tests/bench/run.
+# Takes about an hour. ROUNDS, ONLY, IDLE and QUICK are the knobs: see tests/bench/run.
 bench: packages toolchain
 	tests/bench/run
 
