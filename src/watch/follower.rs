@@ -69,6 +69,8 @@ pub struct Follower {
     tree: Option<Tree>,
     reported: Option<String>,
     moving_since: Option<Instant>,
+    /// Whether the present look has found a directory that was not watched. It outlives a cancelled look.
+    has_new_directory: bool,
     timing: WatchTiming,
     /// The read in progress. One that hangs is awaited again, never started twice.
     pending_read: Option<JoinHandle<TreeRead>>,
@@ -87,6 +89,7 @@ impl Follower {
             tree: None,
             reported: None,
             moving_since: None,
+            has_new_directory: false,
             timing,
         }
         .begun()
@@ -146,15 +149,22 @@ impl Follower {
     }
 
     async fn look(&mut self) -> Option<FollowerEvent> {
-        let mut seen = self.read().await?;
+        let (mut seen, was_armed) = (self.read().await?, self.hints.is_armed());
         // Changes between a read and the start of its watches raise no notification, so the tree is read again.
         for _ in 0..LOOKS_MAX {
             if !self.hints.arm(&seen.watch) {
                 break;
             }
+            self.has_new_directory |= was_armed;
             seen = self.read().await?;
         }
+        let has_new_directory = std::mem::take(&mut self.has_new_directory);
         match seen.outcome {
+            // Writes into a new directory raised no notifications, so the quiet time before this read proves nothing.
+            ReadOutcome::Whole(_) if has_new_directory && !self.has_moved_for_long() => {
+                self.step(TrackerEvent::Seen(Observation::Moving));
+                None
+            }
             ReadOutcome::Whole(tree) => {
                 self.moving_since = None;
                 let digest = tree.digest.clone();
@@ -166,9 +176,7 @@ impl Follower {
             }
             ReadOutcome::Moving(why) => {
                 self.step(TrackerEvent::Seen(Observation::Moving));
-                let since = *self.moving_since.get_or_insert_with(Instant::now);
-                let is_long = since.elapsed() >= self.timing.settle_max;
-                (is_long && self.is_news(&why)).then_some(FollowerEvent::Moving(why))
+                (self.has_moved_for_long() && self.is_news(&why)).then_some(FollowerEvent::Moving(why))
             }
             ReadOutcome::Nothing(why) => {
                 self.moving_since = None;
@@ -176,6 +184,11 @@ impl Follower {
                 self.is_news(&why).then_some(FollowerEvent::Nothing(why))
             }
         }
+    }
+
+    /// Notes that the tree is changing, and tells whether it has done so for `settle_max`.
+    fn has_moved_for_long(&mut self) -> bool {
+        self.moving_since.get_or_insert_with(Instant::now).elapsed() >= self.timing.settle_max
     }
 
     async fn read(&mut self) -> Option<TreeRead> {

@@ -38,6 +38,11 @@ impl Hints {
         self.news.notified().await;
     }
 
+    /// Whether any directory is watched.
+    pub fn is_armed(&self) -> bool {
+        !self.watched.is_empty()
+    }
+
     /// Watches exactly these directories, and returns whether any of them is new. A directory that was replaced by
     /// another of its name gets a new watch.
     pub fn arm(&mut self, dirs: &BTreeSet<PathBuf>) -> bool {

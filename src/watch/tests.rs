@@ -190,7 +190,8 @@ async fn written_slowly() -> (String, Duration) {
             fs::write(site.join(format!("d{}/{number:02}.yaml", number % 4)), "new").expect("a file");
             pause_max = pause_max.max(last.elapsed());
             last = Instant::now();
-            tokio::time::sleep(Duration::from_millis(10)).await;
+            // Longer than the quiet time in all, and into directories that have no watch yet.
+            tokio::time::sleep(Duration::from_millis(30)).await;
         }
         pause_max
     });
