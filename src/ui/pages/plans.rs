@@ -51,7 +51,7 @@ pub async fn saved(visit: &Visit, name: &str) -> Result<Page, ApiError> {
         None => match visit.post(&format!("{path}/check"), Value::Null).await {
             // That says nothing about the plan, and the page of a failure tries again by itself.
             Err(error) if error.status == 503 => return Err(error),
-            checked => checked.err().map(|error| error.message),
+            checked => checked.err().map(|error| refusal(&error)),
         },
     };
     let plan: Plan = typed(file.clone())?;
@@ -68,7 +68,15 @@ pub async fn saved(visit: &Visit, name: &str) -> Result<Page, ApiError> {
         }
     };
     let data = json!({"saved": file["saved"], "signature": signature, "obstacle": obstacle, "lines": lines});
-    Ok(still_once_current(visit, Page::new(&title, data, body)))
+    let page = Page::new(&title, data, body);
+    // An obstacle may pass, as when a member is silent for a moment.
+    Ok(if obstacle.is_some() { page } else { page.still() })
+}
+
+/// Why a plan is refused, with the members and objects that have changed.
+fn refusal(error: &ApiError) -> String {
+    let findings = error.findings.iter().map(|finding| finding.message.as_str());
+    std::iter::once(error.message.as_str()).chain(findings).collect::<Vec<_>>().join("; ")
 }
 
 pub async fn back(visit: &Visit, revision: u64) -> Result<Page, ApiError> {
