@@ -22,6 +22,8 @@ mod lessons;
 mod literals;
 #[path = "architecture/pitfalls.rs"]
 mod pitfalls;
+#[path = "architecture/private_words.rs"]
+mod private_words;
 #[path = "architecture/tour.rs"]
 mod tour;
 #[path = "architecture/type_names.rs"]
@@ -543,7 +545,7 @@ const OF_SOURCES: &[Rule] = &[
 ];
 
 /// Rules for what is shipped: `src` without its tests.
-const OF_PRODUCT: &[Rule] = &[files_are_short, nothing_unwraps_outside_tests];
+const OF_PRODUCT: &[Rule] = &[files_are_short, nothing_unwraps_outside_tests, private_words::names_are_standard_terms];
 
 /// Rules for all Rust code, tests included.
 const OF_ALL: &[Rule] =

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::MemberConfigKey;
 use crate::model::{
-    Claim, Config, Desired, Finding, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Revision,
-    Secret, Selection, Timestamp,
+    Config, Desired, Finding, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Revision,
+    Secret, Selection, SyncPolicy, Timestamp,
 };
 
 /// The body of `POST /1.0/seedbed/plan`. The metadata of the response is the plan.
@@ -26,8 +26,8 @@ pub struct PlanRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub back_to: Option<Revision>,
     /// The source that it belongs to, and how far it may go.
-    #[serde(default)]
-    pub claim: Claim,
+    #[serde(default, rename = "claim")]
+    pub sync_policy: SyncPolicy,
     /// Responds with a plan also when findings prevent it. Such a plan has the findings and cannot be committed.
     #[serde(default)]
     pub whole: bool,
@@ -68,8 +68,9 @@ pub struct ApplyRequest {
     /// See [`PlanRequest::back_to`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub back_to: Option<Revision>,
-    /// See [`PlanRequest::claim`].
-    pub claim: Claim,
+    /// See [`PlanRequest::sync_policy`].
+    #[serde(rename = "claim")]
+    pub sync_policy: SyncPolicy,
     /// Reverts the apply after this time in milliseconds unless it is confirmed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub confirm_ms: Option<u64>,

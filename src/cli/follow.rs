@@ -21,7 +21,7 @@ const POLL_LIMIT: Duration = Duration::from_millis(500);
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// The wait ends when the rest has been blocked for this long, because it needs a member or a person.
-const PATIENCE: Duration = Duration::from_secs(2);
+const BLOCKED_MAX: Duration = Duration::from_secs(2);
 
 /// More objects than this are counted instead of named.
 const NAMED_MAX: usize = 50;
@@ -90,7 +90,7 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
         let left = goal.limit.saturating_sub(start.elapsed());
         if is_current && view.is_converged() {
             break Ended::Converged;
-        } else if blocked_since.is_some_and(|since| since.elapsed() >= PATIENCE) {
+        } else if blocked_since.is_some_and(|since| since.elapsed() >= BLOCKED_MAX) {
             break Ended::Blocked;
         } else if left.is_zero() {
             break if blocked_since.is_some() { Ended::Blocked } else { Ended::TimedOut };
@@ -103,7 +103,7 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
         };
         tokio::select! {
             next = next => match next.map_err(failure)? {
-                Waited::Changed(news) | Waited::Unchanged(news) => reply.update(news),
+                Waited::Changed(update) | Waited::Unchanged(update) => reply.update(update),
             },
             _ = &mut interrupt => break Ended::Interrupted,
         }

@@ -131,8 +131,8 @@ pub fn outcome(ended: Operation) -> Result<Operation, Failure> {
 
 fn progress(operation: &Operation) -> String {
     let metadata = operation.metadata.iter().flatten();
-    let told = metadata.filter(|(name, _)| name.ends_with("_progress")).find_map(|(_, value)| value.as_str());
-    told.map(|told| format!(" ({told})")).unwrap_or_default()
+    let text = metadata.filter(|(name, _)| name.ends_with("_progress")).find_map(|(_, value)| value.as_str());
+    text.map(|text| format!(" ({text})")).unwrap_or_default()
 }
 
 #[cfg(test)]

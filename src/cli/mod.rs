@@ -19,6 +19,7 @@ mod session;
 mod status_view;
 mod terminal;
 mod time_left;
+mod total;
 
 use std::ffi::OsString;
 use std::process::ExitCode;

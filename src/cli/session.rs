@@ -11,11 +11,11 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::remote::RemoteArgs;
 use super::screen::Screen;
-use super::status_view::{Moment, Skew, spoken};
+use super::status_view::{DisplayTime, Skew, spoken};
 use crate::api::{ClusterTime, paths};
 use crate::client::{BufferedResponse, Client, ClientError};
 use crate::manifest::{self, Source};
-use crate::model::{Lack, Outdated};
+use crate::model::{Outdated, StaleReason};
 
 /// An election or a restart is over by then.
 const RECOVERY_HINT_AFTER_MS: u64 = 60_000;
@@ -66,7 +66,7 @@ impl Session {
         let listener = move |now: Option<Outdated>| {
             let mut last = last.lock();
             if let (Some(now), None, false) = (&now, &*last, hushed.load(Ordering::Relaxed)) {
-                screen.say(&screen.talk.warning(&header(now, &Moment::here())));
+                screen.say(&screen.talk.warning(&header(now, &DisplayTime::here())));
             }
             *last = now;
         };
@@ -137,14 +137,15 @@ impl Session {
 }
 
 /// The warning above outdated data.
-pub fn header(outdated: &Outdated, moment: &Moment) -> String {
+pub fn header(outdated: &Outdated, display_time: &DisplayTime) -> String {
     let Outdated { age_ms, as_of, .. } = outdated;
     let follows = match as_of {
-        Some(as_of) => format!("what follows is as of {}", moment.when(*as_of)),
+        Some(as_of) => format!("what follows is as of {}", display_time.when(*as_of)),
         None => "what follows is its last known state".to_owned(),
     };
     let age = spoken(*age_ms);
-    let may_be_lost = matches!(outdated.lack, Lack::Leader | Lack::Quorum) && *age_ms >= RECOVERY_HINT_AFTER_MS;
+    let may_be_lost =
+        matches!(outdated.lack, StaleReason::Leader | StaleReason::Quorum) && *age_ms >= RECOVERY_HINT_AFTER_MS;
     let hint =
         if may_be_lost { "\n  If the others are lost for good: seedbed cluster recover-from-quorum-loss" } else { "" };
     format!("! {outdated}, for {age}: {follows}.\n  Nothing can be changed now: {}.{hint}", outdated.remedy())

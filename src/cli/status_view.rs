@@ -2,7 +2,7 @@
 
 mod render;
 
-pub use crate::status::{Moment, Row, Skew, State, StatusNotice, StatusView, rfc3339, spoken};
+pub use crate::status::{DisplayTime, Row, Skew, State, StatusNotice, StatusView, rfc3339, spoken};
 
 #[cfg(test)]
 mod tests;

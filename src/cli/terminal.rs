@@ -81,7 +81,7 @@ pub async fn interact(session: &Session, operation: &Operation, may_leave: bool)
             _ = resized.recv() => {
                 let (width, height) = size();
                 let args = WindowSize { width: width.to_string(), height: height.to_string() };
-                tell(&mut control, &ControlMessage::WindowResize { args }).await;
+                send_control(&mut control, &ControlMessage::WindowResize { args }).await;
             }
         }
     }
@@ -131,7 +131,7 @@ async fn pass_signals_on(control: &mut Socket) -> Result<(), Failure> {
             _ = terminate.recv() => SignalKind::terminate(),
             _ = hangup.recv() => SignalKind::hangup(),
         };
-        tell(control, &ControlMessage::Signal { signal: signal.as_raw_value() }).await;
+        send_control(control, &ControlMessage::Signal { signal: signal.as_raw_value() }).await;
     }
 }
 
@@ -179,7 +179,7 @@ where
     let _it_may_have_ended = to.send(message).await;
 }
 
-async fn tell(control: &mut Socket, message: &ControlMessage) {
+async fn send_control(control: &mut Socket, message: &ControlMessage) {
     if let Ok(text) = serde_json::to_string(message) {
         send(control, SocketMessage::text(text)).await;
     }

@@ -67,7 +67,7 @@ impl Downloader {
         for _ in 0..=REDIRECTS_MAX {
             let pinned = if uri.authority() == first.authority() { self.certificate.as_str() } else { "" };
             let late = |_| Unreachable(format!("{} did not answer within {} s", host(&uri), ANSWER_MAX.as_secs()));
-            let response = timeout(ANSWER_MAX, self.ask(&uri, pinned, from)).await.map_err(late)??;
+            let response = timeout(ANSWER_MAX, self.send(&uri, pinned, from)).await.map_err(late)??;
             let status = response.status();
             if status == if from == 0 { StatusCode::OK } else { StatusCode::PARTIAL_CONTENT } {
                 return Ok(BodyReader::new(response.into_body()));
@@ -80,7 +80,7 @@ impl Downloader {
         Err(Refused(format!("{} redirects more than {REDIRECTS_MAX} times", host(&first))))
     }
 
-    async fn ask(&self, uri: &Uri, pinned: &str, from: u64) -> Result<Response<Incoming>, DownloadError> {
+    async fn send(&self, uri: &Uri, pinned: &str, from: u64) -> Result<Response<Incoming>, DownloadError> {
         let config = match pinned {
             "" => {
                 trusting("").map_err(|_| "this machine has no authorities (Debian package ca-certificates)".to_owned())

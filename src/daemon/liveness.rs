@@ -12,37 +12,37 @@ use super::removal_check;
 use crate::api::internal;
 use crate::kinds::member::id_of;
 use crate::model::{
-    Config, Key, Lack, LivenessReport, LogFault, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX,
-    millis,
+    Config, Key, LivenessReport, LogFault, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX,
+    StaleReason, millis,
 };
 use crate::reconcile::MemberSet;
 use crate::service::{Channel, HeardReport, LocalMember, Server};
 use crate::store::{Freshness, Leadership, PeerStatus, StoreError};
 
 /// How often the leader checks the acknowledgements.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The time limit of a report to one member, which must not delay the next check for long.
-const TELL_LIMIT: Duration = Duration::from_millis(400);
+const NOTIFY_TIMEOUT: Duration = Duration::from_millis(400);
 /// How often a follower checks whether it hears its leader.
-const ASK_AGAIN: Duration = Duration::from_secs(1);
-const ASK_LIMIT: Duration = Duration::from_secs(2);
+const FOLLOWER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Keeps the table of this member current until `stop`.
 pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
     let mut leadership = node.store.leadership();
-    let mut told = BTreeMap::new();
+    let mut sent = BTreeMap::new();
     let mut heard = None;
     while !*stop.borrow() {
         let now = leadership.borrow_and_update().clone();
         let wait = if now.is_me {
             server.replica.clock.lead();
-            lead(&server, &node, &now, &mut told).await;
-            LOOK_EVERY
+            lead(&server, &node, &now, &mut sent).await;
+            POLL_INTERVAL
         } else {
-            told.clear();
+            sent.clear();
             match follow(&server, &node, &now, &mut heard).await {
                 removal_check::RemovalStatus::Removed => return,
-                removal_check::RemovalStatus::Nothing => ASK_AGAIN,
+                removal_check::RemovalStatus::Nothing => FOLLOWER_CHECK_INTERVAL,
             }
         };
         tokio::select! {
@@ -64,14 +64,14 @@ async fn follow(
 ) -> removal_check::RemovalStatus {
     let leader = leadership.leader.as_ref().map(|leader| &leader.address);
     if let Some(leader) = leader.filter(|leader| heard.as_ref() != Some(*leader))
-        && ask(server, leader).await
+        && fetch_report(server, leader).await
     {
         *heard = Some(leader.clone());
     }
     match node.store.freshness() {
-        Freshness { lack: Some(Lack::Leader), age, open_for } => {
+        Freshness { lack: Some(StaleReason::Leader), age, open_for } => {
             *heard = None;
-            removal_check::look(server, node, age.unwrap_or(open_for)).await
+            removal_check::check(server, node, age.unwrap_or(open_for)).await
         }
         Freshness { .. } => removal_check::RemovalStatus::Nothing,
     }
@@ -81,7 +81,7 @@ async fn lead(
     server: &Server,
     node: &LocalMember,
     leadership: &Leadership,
-    told: &mut BTreeMap<MemberName, LivenessReport>,
+    sent: &mut BTreeMap<MemberName, LivenessReport>,
 ) {
     let (members, mut table) = match members(node).and_then(|members| {
         let roll = roll(server, node, leadership, &members)?;
@@ -102,17 +102,18 @@ async fn lead(
     let is_reachable = |name: &MemberName| table.members.get(name).is_some_and(|seen| seen.reachable);
     let others = members.iter().map(|member| (MemberName(member.key.name.clone()), member.spec.text("address")));
     let late = others.filter(|(name, _)| {
-        *name != node.name && is_reachable(name) && told.get(name).is_none_or(|old| !is_same_report(old, &table))
+        *name != node.name && is_reachable(name) && sent.get(name).is_none_or(|old| !is_same_report(old, &table))
     });
-    for (name, has_taken) in join_all(late.map(|(name, address)| tell(server, name, address.to_owned(), &table))).await
+    for (name, has_taken) in
+        join_all(late.map(|(name, address)| send_report(server, name, address.to_owned(), &table))).await
     {
         match has_taken {
-            true => told.insert(name, table.clone()),
+            true => sent.insert(name, table.clone()),
             // The member may have asked meanwhile and have got an older report. It gets the next one in any case.
-            false => told.remove(&name),
+            false => sent.remove(&name),
         };
     }
-    told.retain(|name, _| is_reachable(name));
+    sent.retain(|name, _| is_reachable(name));
 }
 
 fn members(node: &LocalMember) -> Result<Vec<Object>, StoreError> {
@@ -138,10 +139,10 @@ fn roll(
 ) -> Result<Option<LivenessReport>, StoreError> {
     // This is read before the roster, in which a member that was never heard has been silent for at least this time.
     let leading_ms = millis(leadership.since.elapsed());
-    let Some(roster) = MemberSet::read(&node.store, leadership, &Config::default())? else { return Ok(None) };
+    let Some(member_set) = MemberSet::read(&node.store, leadership, &Config::default())? else { return Ok(None) };
     let before = server.replica.liveness_report.borrow().clone();
     let age_ms = millis(before.at.elapsed());
-    let mut members = roster.seen();
+    let mut members = member_set.seen();
     for (name, seen) in &mut members {
         *seen = go_on(*seen, before.report.members.get(name), age_ms, leading_ms);
     }
@@ -174,13 +175,13 @@ fn faults(
     let is_level = |name: &MemberName| {
         peers.iter().any(|peer| peer.confirmed.is_some() && peer.confirmed == all && named(peer).as_ref() == Some(name))
     };
-    let told = before.into_iter().filter_map(|(name, fault)| {
+    let carried_over = before.into_iter().filter_map(|(name, fault)| {
         let LogFault::PutBack { age_ms: then_ms, is_healed } = fault else { return None };
         let is_healed = is_healed || is_level(&name);
         Some((name, LogFault::PutBack { age_ms: then_ms, is_healed }.later(age_ms)?))
     });
     let mut faults: BTreeMap<MemberName, LogFault> =
-        told.filter(|(name, _)| names.values().any(|it| it == name)).collect();
+        carried_over.filter(|(name, _)| names.values().any(|it| it == name)).collect();
     faults.extend(peers.iter().filter_map(|peer| Some((named(peer)?, peer.fault.clone()?))));
     faults
 }
@@ -204,12 +205,12 @@ fn go_on(seen: MemberLiveness, before: Option<&MemberLiveness>, age_ms: u64, lea
 }
 
 /// Sends the report to one member. True when it was accepted.
-async fn tell(server: &Server, name: MemberName, address: String, table: &LivenessReport) -> (MemberName, bool) {
+async fn send_report(server: &Server, name: MemberName, address: String, table: &LivenessReport) -> (MemberName, bool) {
     let Ok(client) = server.peers.client(&address, Channel::Liveness) else { return (name, false) };
     // A late call goes on by itself, so that the next one finds an open connection.
-    let (client, table) = (client.with_timeout(ASK_LIMIT), table.clone());
+    let (client, table) = (client.with_timeout(QUERY_TIMEOUT), table.clone());
     let call = tokio::spawn(async move { client.put::<serde_json::Value>(internal::LIVENESS, &table).await });
-    let Ok(Ok(answer)) = timeout(TELL_LIMIT, call).await else { return (name, false) };
+    let Ok(Ok(answer)) = timeout(NOTIFY_TIMEOUT, call).await else { return (name, false) };
     match answer {
         Ok(_) => (name, true),
         Err(error) => {
@@ -220,12 +221,12 @@ async fn tell(server: &Server, name: MemberName, address: String, table: &Livene
 }
 
 /// Asks a leader for its report. True when it answered.
-pub async fn ask(server: &Server, leader: &str) -> bool {
+pub async fn fetch_report(server: &Server, leader: &str) -> bool {
     if leader.is_empty() {
         return true;
     }
     let Ok(client) = server.peers.client(leader, Channel::Liveness) else { return false };
-    match timeout(ASK_LIMIT, client.get::<LivenessReport>(internal::LIVENESS)).await {
+    match timeout(QUERY_TIMEOUT, client.get::<LivenessReport>(internal::LIVENESS)).await {
         Ok(Ok(roll)) => {
             server.replica.clock.follow(roll.at);
             server.replica.accept_liveness(roll);
@@ -264,12 +265,15 @@ mod tests {
             ("gone".into(), put_back(0, false)),
         ]);
         let behind = [peer(1, 90, None), peer(2, 40, None), peer(3, 90, None)];
-        let told = faults(&behind, &records, before, 1_000);
-        assert_eq!(told, BTreeMap::from([("node2".into(), put_back(6_000, false))]));
+        let now = faults(&behind, &records, before, 1_000);
+        assert_eq!(now, BTreeMap::from([("node2".into(), put_back(6_000, false))]));
         let level = [peer(1, 90, None), peer(2, 90, None), peer(3, 90, None)];
-        let told = faults(&level, &records, told, 1_000);
-        assert_eq!(told, BTreeMap::from([("node2".into(), put_back(7_000, true))]));
-        assert!(faults(&level, &records, told, LogFault::PUT_BACK_TOLD_MS).is_empty(), "it is not told for ever");
+        let now = faults(&level, &records, now, 1_000);
+        assert_eq!(now, BTreeMap::from([("node2".into(), put_back(7_000, true))]));
+        assert!(
+            faults(&level, &records, now, LogFault::RESTORED_DISK_REPORTED_MS).is_empty(),
+            "it is not told for ever"
+        );
         let stuck = LogFault::Stuck { age_ms: 12_000 };
         let own = [peer(1, 90, None), peer(3, 90, Some(stuck.clone()))];
         assert_eq!(faults(&own, &records, BTreeMap::new(), 0), BTreeMap::from([("node3".into(), stuck)]));

@@ -56,7 +56,7 @@ impl Loops {
         tasks.spawn(webhooks::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(shared_certificate::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(renew::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
-        tasks.spawn(events::tell_changes(Arc::clone(server), Arc::clone(node), stopped.clone()));
+        tasks.spawn(events::publish_changes(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(events::follow_members(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(cleanup::run(Arc::clone(server), stopped.clone()));
         tasks.spawn(evacuator::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
@@ -90,8 +90,8 @@ async fn follow(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Re
     let mut configured = node.store.changes(&[Key::server().kind.as_str()]);
     let mut before = None;
     loop {
-        trusted.look();
-        configured.look();
+        trusted.mark_seen();
+        configured.mark_seen();
         server.trust.refresh(&node.store);
         notice_rename(&server);
         // The configuration is read while no change of the ports is running: an older one would move the ports back.

@@ -10,8 +10,8 @@ use crate::model::Key;
 use crate::service::{Channel, LeaveReason, LocalMember, Server};
 
 /// The silence of the leader after which the check begins. Elections take less time.
-const PATIENCE: Duration = Duration::from_secs(3);
-const ASK_LIMIT: Duration = Duration::from_secs(1);
+const LEADER_SILENCE_MIN: Duration = Duration::from_secs(3);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The result of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,8 +23,8 @@ pub enum RemovalStatus {
 }
 
 /// Checks whether this member was removed, when it has heard no leader for some time.
-pub async fn look(server: &Arc<Server>, node: &Arc<LocalMember>, silent: Duration) -> RemovalStatus {
-    if silent < PATIENCE {
+pub async fn check(server: &Arc<Server>, node: &Arc<LocalMember>, silent: Duration) -> RemovalStatus {
+    if silent < LEADER_SILENCE_MIN {
         return RemovalStatus::Nothing;
     }
     if !server.replica.is_clustered().unwrap_or(false) || !was_removed(server, node).await {
@@ -47,7 +47,7 @@ async fn was_removed(server: &Server, node: &LocalMember) -> bool {
     let path = format!("{}{}", internal::MEMBERSHIP, node.id);
     for member in members.iter().filter(|member| id_of(member) != node.id) {
         let Ok(client) = server.peers.client(member.spec.text("address"), Channel::Liveness) else { continue };
-        match client.with_timeout(ASK_LIMIT).get::<MembershipStatus>(&path).await {
+        match client.with_timeout(QUERY_TIMEOUT).get::<MembershipStatus>(&path).await {
             Ok(status) if status.is_certain => return !status.is_member,
             Ok(_) => {}
             Err(error) => tracing::debug!(member = %member.key.name, %error, "does not answer"),

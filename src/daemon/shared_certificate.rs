@@ -12,14 +12,14 @@ use crate::service::{LocalMember, Server, follow_shared_certificate, renew_share
 /// The pause before a retry: the member that has the certificate may still be starting.
 const AGAIN: Duration = Duration::from_millis(500);
 /// After this time the certificate counts as lost: the only member that had its key is gone.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Follows the log until `stop`.
 pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
     let mut changes = node.store.changes(&[Key::membership().kind.as_str()]);
     let mut lacks_since = None;
     loop {
-        changes.look();
+        changes.mark_seen();
         let found = follow_shared_certificate(&server).await.inspect_err(|error| {
             tracing::error!(error = %error.message, "cannot take the cluster's certificate; trying again");
         });
@@ -27,7 +27,7 @@ pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::R
         // One that this member cannot store is not lost.
         if has_it || found.is_err() {
             lacks_since = None;
-        } else if lacks_since.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
+        } else if lacks_since.get_or_insert_with(Instant::now).elapsed() > TIMEOUT {
             replace(&server, &node).await;
             lacks_since = None;
         }

@@ -44,7 +44,7 @@ impl ClusterClock {
 impl Clock for ClusterClock {
     fn now(&self) -> Timestamp {
         match *self.heard.lock() {
-            Some((then, said)) => said.after(then.elapsed()),
+            Some((then, reported)) => reported.after(then.elapsed()),
             None => self.own.now(),
         }
     }

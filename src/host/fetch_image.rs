@@ -54,7 +54,7 @@ fn doing(image: &Fingerprint) -> String {
 }
 
 async fn here(host: &Host, image: &Fingerprint, expected: &ExpectedImage) -> Result<Option<ImageFiles>, HostError> {
-    let Some(files) = host.images.look(image).await? else { return Ok(None) };
+    let Some(files) = host.images.observe(image).await? else { return Ok(None) };
     must_be(expected, &files, image)?;
     Ok(Some(files))
 }
@@ -115,7 +115,7 @@ impl Transfer<'_> {
             upload.write(part, &chunk[..count]).await?;
             *at += count as u64;
             self.done += count as u64;
-            self.context.tell(TEXT, self.done, Some(self.total));
+            self.context.report(TEXT, self.done, Some(self.total));
         }
         Ok(String::new())
     }
@@ -145,7 +145,7 @@ mod tests {
 
     impl ImageSource for Broken {
         fn find<'a>(&'a self, image: &'a Fingerprint) -> HostFuture<'a, Option<ImageFiles>> {
-            self.images.look(image)
+            self.images.observe(image)
         }
 
         fn read<'a>(&'a self, image: &'a Fingerprint, part: ImagePart, from: u64) -> HostFuture<'a, ByteStream> {
@@ -179,7 +179,7 @@ mod tests {
         let files = one.expect("fetched");
         assert_eq!(files, other.expect("fetched"));
         assert_eq!(u64::from(source.asked.load(Ordering::Relaxed)), files.size().div_ceil(700));
-        assert_eq!(host.images.look(&image).await, Ok(Some(files)));
+        assert_eq!(host.images.observe(&image).await, Ok(Some(files)));
     }
 
     #[tokio::test]

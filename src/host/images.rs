@@ -19,7 +19,7 @@ pub trait Images: Send + Sync {
     fn list(&self) -> HostFuture<'_, Vec<ImageFiles>>;
 
     /// The files of an image; `None` when they are not there, or not all.
-    fn look<'a>(&'a self, image: &'a Fingerprint) -> HostFuture<'a, Option<ImageFiles>>;
+    fn observe<'a>(&'a self, image: &'a Fingerprint) -> HostFuture<'a, Option<ImageFiles>>;
 
     /// Begins to take in an image. Nothing of it is seen before [`ImageUpload::finish`]; what is dropped before leaves nothing.
     fn receive(&self) -> HostFuture<'_, Box<dyn ImageUpload>>;

@@ -13,7 +13,7 @@ use crate::model::Revision;
 /// The networks of one machine.
 pub trait HostNetwork: Send + Sync {
     /// The state of a bridge, compared with `bridge`; `None` when nothing of this name exists.
-    fn look<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>>;
+    fn observe<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>>;
 
     /// Does one step. Doing a step twice is harmless.
     fn act<'a>(&'a self, bridge: &'a DesiredBridge, step: &'a BridgeStep) -> HostFuture<'a, ()>;

@@ -32,13 +32,13 @@ pub struct StepContext {
     key: Key,
     under_way: watch::Sender<StepsUnderWay>,
     cancelled: watch::Receiver<bool>,
-    told: Mutex<Option<Instant>>,
+    reported_at: Mutex<Option<Instant>>,
 }
 
 impl StepContext {
     /// A context for the steps of one attempt at the object `key`. They are cancelled when `cancelled` becomes true.
     pub fn new(key: Key, under_way: watch::Sender<StepsUnderWay>, cancelled: watch::Receiver<bool>) -> Self {
-        Self { key, under_way, cancelled, told: Mutex::default() }
+        Self { key, under_way, cancelled, reported_at: Mutex::default() }
     }
 
     /// A context without progress reports and cancellation.
@@ -47,13 +47,13 @@ impl StepContext {
     }
 
     /// Reports the progress. It is cheap enough for a loop over blocks, because most reports are not passed on.
-    pub fn tell(&self, text: &str, done: u64, total: Option<u64>) {
-        let mut told = self.told.lock();
+    pub fn report(&self, text: &str, done: u64, total: Option<u64>) {
+        let mut reported_at = self.reported_at.lock();
         let is_last = total == Some(done);
-        if !is_last && told.is_some_and(|at| at.elapsed() < REPORT_INTERVAL) {
+        if !is_last && reported_at.is_some_and(|at| at.elapsed() < REPORT_INTERVAL) {
             return;
         }
-        *told = Some(Instant::now());
+        *reported_at = Some(Instant::now());
         let progress = StepProgress { text: text.to_owned(), done, total };
         self.under_way.send_if_modified(|all| all.insert(self.key.clone(), progress.clone()) != Some(progress));
     }
@@ -91,7 +91,7 @@ mod tests {
         let context = StepContext::new(key.clone(), under_way, cancelled);
         let mut passed_on = Vec::new();
         for done in 0..=1_000 {
-            context.tell("unpacking", done, Some(1_000));
+            context.report("unpacking", done, Some(1_000));
             tokio::time::advance(Duration::from_millis(1)).await;
             if observed.has_changed().expect("the step runs") {
                 passed_on.push(observed.borrow_and_update()[&key].done);

@@ -14,7 +14,7 @@ pub trait Storage: Send + Sync {
     fn drivers(&self) -> HostFuture<'_, Vec<DriverState>>;
 
     /// The state of a pool; `None` when nothing of it exists.
-    fn look<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>>;
+    fn observe<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>>;
 
     /// Fails when the source of a pool that is not made yet cannot become one: it must exist and hold no data of
     /// others. The check changes nothing. Pools that are made are not checked.

@@ -18,7 +18,7 @@ pub trait Volumes: Send + Sync {
     fn list<'a>(&'a self, pool: &'a str) -> HostFuture<'a, Vec<VolumeId>>;
 
     /// What exists under the volume's name; `None` when there is nothing.
-    fn look<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>>;
+    fn observe<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>>;
 
     /// Does one step, and says how far it is. Doing it again after a crash finishes it; so does dropping it in the middle.
     fn act<'a>(

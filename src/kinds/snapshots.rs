@@ -73,15 +73,15 @@ pub fn steps(
     let left = volume.snapshots.iter().filter(is_left).map(|name| VolumeStep::RemoveSnapshot { name: name.clone() });
     let is_open = |request: &Revision| *request > volume.fulfilled && !has(*request, volume);
     let make = |request: Revision| (request, VolumeStep::Snapshot { name: request.to_string(), request });
-    let mut asked: BTreeMap<Revision, VolumeStep> = wanted.iter().copied().filter(is_open).map(make).collect();
+    let mut requested: BTreeMap<Revision, VolumeStep> = wanted.iter().copied().filter(is_open).map(make).collect();
     if let Some(RestoreRequest { snapshot, request }) = restore.filter(|it| it.request > volume.fulfilled) {
         if is_lost(snapshot, volume) {
             return Err(HostError::lasting(doing, "SnapshotLost", "the files of the snapshot to restore are gone")
                 .hinting("delete that snapshot: the files then stay as they are"));
         }
-        asked.insert(request, VolumeStep::Restore { snapshot: snapshot.to_string(), request });
+        requested.insert(request, VolumeStep::Restore { snapshot: snapshot.to_string(), request });
     }
-    Ok(left.chain(asked.into_values()).collect())
+    Ok(left.chain(requested.into_values()).collect())
 }
 
 fn has(request: Revision, volume: &ObservedVolume) -> bool {

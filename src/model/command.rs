@@ -203,8 +203,8 @@ pub struct PlacementReport {
     /// The observed condition.
     pub condition: Condition,
     /// Member-specific keys that the member determined itself, such as the source of a pool.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub learned: BTreeMap<String, String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", rename = "learned")]
+    pub computed: BTreeMap<String, String>,
     /// The digest of what the placement takes from other objects; empty when it takes nothing.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub inputs: String,

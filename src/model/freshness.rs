@@ -16,7 +16,7 @@ pub const SILENT_MS_MAX: u64 = 1_500;
 /// The reason why a member does not know the current state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum Lack {
+pub enum StaleReason {
     /// A leader: the member is a follower and receives no heartbeats.
     Leader,
     /// A quorum: the member is the leader and does not reach most voters.
@@ -33,7 +33,7 @@ pub struct Outdated {
     /// The member.
     pub member: MemberName,
     /// The reason.
-    pub lack: Lack,
+    pub lack: StaleReason,
     /// The age of the copy in milliseconds: the time since it was last confirmed, or since the member started.
     pub age_ms: u64,
     /// When the copy was last confirmed, by the member's own clock; `None` when that was before the member started.
@@ -48,11 +48,15 @@ impl Outdated {
     pub fn remedy(&self) -> String {
         let voters: Vec<&str> = self.voters.iter().map(MemberName::as_str).collect();
         match (self.lack, voters.as_slice()) {
-            (Lack::Store, _) => format!("the daemon of {} must be started again", self.member),
-            (Lack::Entries, _) => format!("{} catches up by itself, or its daemon must be started again", self.member),
-            (Lack::Leader | Lack::Quorum, []) => "most voters must be up and reach each other".to_owned(),
-            (Lack::Leader | Lack::Quorum, [only]) => format!("the only voter must be up and be reached: {only}"),
-            (Lack::Leader | Lack::Quorum, several) => {
+            (StaleReason::Store, _) => format!("the daemon of {} must be started again", self.member),
+            (StaleReason::Entries, _) => {
+                format!("{} catches up by itself, or its daemon must be started again", self.member)
+            }
+            (StaleReason::Leader | StaleReason::Quorum, []) => "most voters must be up and reach each other".to_owned(),
+            (StaleReason::Leader | StaleReason::Quorum, [only]) => {
+                format!("the only voter must be up and be reached: {only}")
+            }
+            (StaleReason::Leader | StaleReason::Quorum, several) => {
                 let needed = several.len() / 2 + 1;
                 format!("{needed} of the voters must be up and reach each other: {}", several.join(", "))
             }
@@ -65,12 +69,12 @@ impl fmt::Display for Outdated {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { member, lack, as_of, .. } = self;
         match (lack, as_of) {
-            (Lack::Leader, Some(_)) => write!(f, "{member} has heard no leader"),
-            (Lack::Leader, None) => write!(f, "{member} has started and heard no leader yet"),
-            (Lack::Quorum, _) => write!(f, "{member} leads and has not heard most voters"),
-            (Lack::Entries, Some(_)) => write!(f, "{member} hears the leader and has not got what that one has"),
-            (Lack::Entries, None) => write!(f, "{member} has started and catches up with the leader"),
-            (Lack::Store, _) => write!(f, "the store of {member} has stopped"),
+            (StaleReason::Leader, Some(_)) => write!(f, "{member} has heard no leader"),
+            (StaleReason::Leader, None) => write!(f, "{member} has started and heard no leader yet"),
+            (StaleReason::Quorum, _) => write!(f, "{member} leads and has not heard most voters"),
+            (StaleReason::Entries, Some(_)) => write!(f, "{member} hears the leader and has not got what that one has"),
+            (StaleReason::Entries, None) => write!(f, "{member} has started and catches up with the leader"),
+            (StaleReason::Store, _) => write!(f, "the store of {member} has stopped"),
         }
     }
 }
@@ -83,7 +87,7 @@ mod tests {
     fn what_must_happen_counts_the_voters() {
         let lonely = |voters: &[&str]| Outdated {
             member: "node3".into(),
-            lack: Lack::Leader,
+            lack: StaleReason::Leader,
             age_ms: 67_000,
             as_of: Some(Timestamp(0)),
             voters: voters.iter().map(|name| MemberName::from(*name)).collect(),

@@ -34,14 +34,14 @@ pub enum LogFault {
 impl LogFault {
     /// How long a restored disk is reported after the member has caught up, in milliseconds. It is reported that long
     /// because the host needs an inspection.
-    pub const PUT_BACK_TOLD_MS: u64 = 600_000;
+    pub const RESTORED_DISK_REPORTED_MS: u64 = 600_000;
 
     /// The problem `ms` milliseconds later; `None` when it is no longer reported.
     pub fn later(&self, ms: u64) -> Option<Self> {
         match self {
             Self::PutBack { age_ms, is_healed } => {
                 let age_ms = age_ms.saturating_add(ms);
-                (age_ms < Self::PUT_BACK_TOLD_MS).then_some(Self::PutBack { age_ms, is_healed: *is_healed })
+                (age_ms < Self::RESTORED_DISK_REPORTED_MS).then_some(Self::PutBack { age_ms, is_healed: *is_healed })
             }
             Self::Refused { why } => Some(Self::Refused { why: why.clone() }),
             Self::Stuck { age_ms } => Some(Self::Stuck { age_ms: age_ms.saturating_add(ms) }),

@@ -78,10 +78,10 @@ impl Management {
     }
 }
 
-/// The claim under which a set of manifests is planned and applied: its owner, and what the owner may do.
+/// How a set of manifests is planned and applied: its owner, and what the owner may do. Argo CD has the same term.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-pub struct Claim {
+pub struct SyncPolicy {
     /// The source that declares the objects; `None` for a file that a person applies.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,

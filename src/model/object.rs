@@ -99,8 +99,8 @@ pub struct Placement {
     /// The last generation that the member reported as Created; 0 when it never did. Failures do not reset it: when a
     /// host has lost something that the member once created, it must not be created again over data that may still
     /// exist.
-    #[serde(default)]
-    pub realised: Generation,
+    #[serde(default, rename = "realised")]
+    pub applied_generation: Generation,
     /// The digest of what the member took from other objects when it last reported this one as Created; empty when it
     /// took nothing. Such an input changes without a new generation of this object, and the digest reveals the change.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -231,7 +231,9 @@ impl Object {
     /// Whether a member has ever made it. After a move that was sent back, no placement says so for a while.
     pub fn may_hold_data(&self) -> bool {
         let was_created = self.placement_policy.is_chosen() && self.phase == Phase::Created;
-        was_created || self.is_moving() || self.placements.values().any(|placement| placement.realised > Generation(0))
+        was_created
+            || self.is_moving()
+            || self.placements.values().any(|placement| placement.applied_generation > Generation(0))
     }
 
     /// What to do when it was lost with a member that it was only moving to; `None` for any other object.

@@ -97,7 +97,7 @@ fn input<'a>(
         offline: offline(&members, context.here, context.liveness),
         members,
         held: kinds::hold::held(state.of_kind(Hold::KIND), context.liveness.at),
-        resumed: resumed(state, context.claim),
+        resumed: resumed(state, context.sync_policy),
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::report::OfflineMember;
 use crate::kinds::hold::HoldSpec;
-use crate::model::{Claim, ClusterState, Declared, Key, Liveness, MemberName, Revision};
+use crate::model::{ClusterState, Declared, Key, Liveness, MemberName, Revision, SyncPolicy};
 
 /// The input of a plan in addition to the desired and the stored state.
 #[derive(Clone, Copy, Debug)]
@@ -16,13 +16,13 @@ pub struct Context<'a> {
     /// How keys are treated that have left the manifest.
     pub mode: Mode,
     /// The owner under which the plan is made. `None` leaves the ownership of every object unchanged.
-    pub claim: Option<&'a Claim>,
+    pub sync_policy: Option<&'a SyncPolicy>,
 }
 
 impl Context<'_> {
     /// The source under which the plan is made.
     pub(super) fn source(&self) -> Option<&str> {
-        self.claim?.source.as_deref()
+        self.sync_policy?.source.as_deref()
     }
 }
 

@@ -23,7 +23,7 @@ pub fn copies(
         assignment: Assignment::Assigned,
         phase: PlacementPhase::Pending,
         observed: Generation::default(),
-        realised: Generation::default(),
+        applied_generation: Generation::default(),
         inputs: String::new(),
         condition: Condition::waiting(Timestamp::default()),
     };

@@ -126,7 +126,7 @@ fn policy(object: &Object) -> Policy {
 
 fn own(key: &Key, placement: &Placement) -> Config {
     let mut config = placement.config.clone();
-    match kinds::of(key).filter(|_| placement.realised > Generation(0)) {
+    match kinds::of(key).filter(|_| placement.applied_generation > Generation(0)) {
         Some(kind) => return kind.declared_config(&key.name, &config),
         None => config.retain(|key, _| !key.starts_with("volatile.")),
     }

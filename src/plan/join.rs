@@ -72,11 +72,11 @@ fn compare_one(key: &Key, declared: &Declared, desired: &Desired, state: &Cluste
         return if is_there { Vec::new() } else { vec![missing()] };
     };
     // Joining proves the password. The cluster stores only its hash, which no value in a file can equal.
-    let said = |field: &&FieldChange| field.after.is_some() || field.secret;
+    let is_set = |field: &&FieldChange| field.after.is_some() || field.secret;
     let fields = fields::between(&key, Some(&stored.spec), &declared.spec, &[]);
     let counts = |field: &&FieldChange| !field.path.ends_with(TRUST_PASSWORD) && !is_chosen(field);
     let shown = |text: Option<&String>| text.cloned().unwrap_or_else(|| "(none)".to_owned());
-    let is_declared = |field: &&FieldChange| said(field) && declares(&declared.spec, &field.path);
+    let is_declared = |field: &&FieldChange| is_set(field) && declares(&declared.spec, &field.path);
     let differing = fields.iter().filter(is_declared).filter(counts);
     let difference = |field: &FieldChange| {
         let path = &field.path;

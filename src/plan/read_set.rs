@@ -21,15 +21,16 @@ use crate::kinds::records::maintenance::Evacuation;
 use crate::kinds::source::SourceKind;
 use crate::kinds::{self, Kind, Resource as _, Scope, Strength, effective_key};
 use crate::model::{
-    Claim, Config, Declared, Desired, Key, KindName, Object, PartialState, PlacementPolicy, ProjectName, ReadSet, Spec,
+    Config, Declared, Desired, Key, KindName, Object, PartialState, PlacementPolicy, ProjectName, ReadSet, Spec,
+    SyncPolicy,
 };
 
 /// The read set of [`plan`](super::plan).
-pub fn of_plan(desired: &Desired, mode: Mode, claim: &Claim, known: &PartialState) -> ReadSet {
+pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &PartialState) -> ReadSet {
     let mut reads = of_comparison(desired);
-    if let Some(source) = &claim.source {
+    if let Some(source) = &sync_policy.source {
         reads.keys.insert(SourceKind::key(source));
-        if claim.prune.is_some() {
+        if sync_policy.prune.is_some() {
             of_pruning(&mut reads, source, known);
         }
     }
@@ -50,7 +51,7 @@ pub fn of_plan(desired: &Desired, mode: Mode, claim: &Claim, known: &PartialStat
         }
         reads.kinds.extend(compared_kinds(&key));
         // The number of failed members is counted over all objects of a rollout, whatever their kinds are.
-        reads.placed |= claim.resume || stored.is_some_and(|stored| stored.management.waves.is_some());
+        reads.placed |= sync_policy.resume || stored.is_some_and(|stored| stored.management.waves.is_some());
         reads.projects.extend(stored.and_then(|stored| {
             let name = kinds::project_of(&stored.key)?;
             reconfigured(stored, &features(&name, &desired.objects, &known.state, mode)?)
@@ -84,7 +85,7 @@ fn of_pruning(reads: &mut ReadSet, source: &str, known: &PartialState) {
 pub fn of_drift(source: &str, known: &PartialState) -> ReadSet {
     let owned = known.state.objects.values().filter(|object| object.management.source.as_deref() == Some(source));
     let declared = last_desired(owned, &known.state);
-    let mut reads = of_plan(&declared, Mode::Declarative, &Claim::default(), known);
+    let mut reads = of_plan(&declared, Mode::Declarative, &SyncPolicy::default(), known);
     reads.owned.insert(source.to_owned());
     reads
 }
@@ -92,7 +93,7 @@ pub fn of_drift(source: &str, known: &PartialState) -> ReadSet {
 /// The read set of [`drift`](super::drift()) for the objects that `desired` declares.
 pub fn of_declared_drift(desired: &Desired, known: &PartialState) -> ReadSet {
     let stored = known.state.objects.values().filter(|object| desired.declares(&object.key));
-    let mut reads = of_plan(&last_desired(stored, &known.state), Mode::Declarative, &Claim::default(), known);
+    let mut reads = of_plan(&last_desired(stored, &known.state), Mode::Declarative, &SyncPolicy::default(), known);
     reads.extend(of_comparison(desired));
     reads
 }
@@ -236,7 +237,7 @@ fn add_references(reads: &mut ReadSet, key: &Key, spec: &Spec) {
 
 fn compared_kinds(key: &Key) -> impl Iterator<Item = KindName> {
     let kind: Option<&dyn Kind> = kinds::of(key);
-    kind.into_iter().flat_map(|kind| kind.looks_at()).map(|kind| (*kind).into())
+    kind.into_iter().flat_map(|kind| kind.reads()).map(|kind| (*kind).into())
 }
 
 /// The project, when it restricts its objects.

@@ -152,7 +152,7 @@ pub fn choose(request: &Request<'_>, candidates: &[PlacementCandidate]) -> Resul
     let n_missing = copies_min.saturating_sub(chosen.len());
     chosen.extend(eligible.iter().take(n_missing).map(|candidate| candidate.name.clone()));
     // Fewer copies than requested are better than none. A later plan adds the rest.
-    if chosen.is_empty() { Err(told(candidates, &request.requirements)) } else { Ok(chosen) }
+    if chosen.is_empty() { Err(explain(candidates, &request.requirements)) } else { Ok(chosen) }
 }
 
 /// Why a member does not accept an object that does not name it.
@@ -188,7 +188,7 @@ fn misfit(candidate: &PlacementCandidate, requirements: &Requirements) -> Option
     Some(format!("has the architecture {architecture}, not {wanted}"))
 }
 
-fn told(candidates: &[PlacementCandidate], requirements: &Requirements) -> String {
+fn explain(candidates: &[PlacementCandidate], requirements: &Requirements) -> String {
     let reason =
         |candidate: &PlacementCandidate| Some(format!("{} {}", candidate.name, refusal(candidate, requirements)?));
     let reasons: Vec<String> = candidates.iter().filter_map(reason).collect();
@@ -226,7 +226,7 @@ mod tests {
             assignment,
             phase: PlacementPhase::Created,
             observed: Generation(1),
-            realised: Generation(1),
+            applied_generation: Generation(1),
             inputs: String::new(),
             condition: Condition::ready(Timestamp(0)),
         };

@@ -15,7 +15,7 @@ use crate::kinds::project::Project;
 use crate::kinds::tables::key_table;
 use crate::kinds::{Resource as _, Strength, effective_key};
 use crate::model::{
-    ApplyMode, Claim, ClusterState, Declared, Desired, Finding, Key, PartialState, Policy, ReadSet, Selection,
+    ApplyMode, ClusterState, Declared, Desired, Finding, Key, PartialState, Policy, ReadSet, Selection, SyncPolicy,
 };
 
 /// The selected part of a desired state.
@@ -72,9 +72,11 @@ pub fn select(
 pub fn of_selection(desired: &Desired, selection: &Selection, mode: Mode, known: &PartialState) -> ReadSet {
     match select(desired, selection, mode, &known.state) {
         Ok(selected) if selection.is_everything() => {
-            read_set::of_plan(&selected.desired, mode, &Claim::default(), known)
+            read_set::of_plan(&selected.desired, mode, &SyncPolicy::default(), known)
         }
-        Ok(selected) => with_all_keys(read_set::of_plan(&selected.desired, mode, &Claim::default(), known), desired),
+        Ok(selected) => {
+            with_all_keys(read_set::of_plan(&selected.desired, mode, &SyncPolicy::default(), known), desired)
+        }
         Err(_) => with_all_keys(ReadSet::default(), desired),
     }
 }

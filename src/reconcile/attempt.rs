@@ -17,13 +17,13 @@ pub(super) async fn attempt(host: Host, task: Task, context: StepContext) -> Fin
     let begun = host.clock.now();
     let outcome = match task.actor {
         Actor::Node(node) if task.left.is_some() => match node.dry_run(&host, &task.work).await {
-            Ok(steps) if steps.is_empty() => ActOutcome::Converged { learned: Config::default(), steps, notice: None },
+            Ok(steps) if steps.is_empty() => ActOutcome::Converged { computed: Config::default(), steps, notice: None },
             Ok(steps) => ActOutcome::Drifted { steps },
             Err(error) => ActOutcome::Failed(error),
         },
         Actor::Node(node) => node.converge(&host, &task.work, &context).await,
         Actor::Nothing => match task.work.intent {
-            Intent::Present => ActOutcome::Converged { learned: Config::default(), steps: Vec::new(), notice: None },
+            Intent::Present => ActOutcome::Converged { computed: Config::default(), steps: Vec::new(), notice: None },
             Intent::Absent => ActOutcome::Gone,
         },
         Actor::Unknown => ActOutcome::Failed(unknown_kind(&task)),

@@ -26,7 +26,7 @@ use crate::plan::{Context, Mode, PriorState, Rollback, of_revert, read_set, roll
 use crate::store::{Leadership, Store, StoreError};
 
 /// How often the leader checks after a failure, and when no apply waits.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Writes come in bursts: the leader checks the state once they have settled.
 const SETTLE: Duration = Duration::from_millis(50);
 
@@ -44,17 +44,17 @@ pub(super) async fn run(
         let now = leadership.borrow_and_update().clone();
         applied.borrow_and_update();
         let waits = waiting(&store, &mut countdown, clock.now());
-        let mut wait = LOOK_EVERY;
+        let mut wait = POLL_INTERVAL;
         if now.is_me {
-            let look = look(&store, clock.as_ref(), &now, &countdown, rng.as_mut());
+            let reconcile = reconcile(&store, clock.as_ref(), &now, &countdown, rng.as_mut());
             tokio::select! {
-                done = look => log_failure("take back what nobody confirmed", waits.and(done)),
+                done = reconcile => log_failure("take back what nobody confirmed", waits.and(done)),
                 _ = shutdown.changed() => continue,
             }
             wait = countdown
                 .left(Instant::now())
                 .filter(|left| !left.is_zero())
-                .map_or(LOOK_EVERY, |left| left.min(LOOK_EVERY));
+                .map_or(POLL_INTERVAL, |left| left.min(POLL_INTERVAL));
         }
         tokio::select! {
             Ok(()) = applied.changed() => sleep(SETTLE).await,
@@ -69,12 +69,12 @@ pub(super) async fn run(
 fn waiting(store: &Store, countdown: &mut Countdown, now: Timestamp) -> Result<(), StoreError> {
     let record = store.get(&PendingConfirmation::key())?;
     let pending = record.as_ref().and_then(|record| Some((record.uid, typed::<PendingConfirmation>(record)?)));
-    countdown.look(pending.as_ref().map(|(uid, pending)| (*uid, pending)), now, Instant::now());
+    countdown.observe(pending.as_ref().map(|(uid, pending)| (*uid, pending)), now, Instant::now());
     Ok(())
 }
 
 /// Rolls back an overdue apply, and removes the record of an earlier rollback when it has nothing more to show.
-async fn look(
+async fn reconcile(
     store: &Store,
     clock: &dyn Clock,
     leadership: &Leadership,
@@ -88,9 +88,9 @@ async fn look(
     if !is_over && pending.given_up_by.is_empty() {
         return Ok(());
     }
-    let Some(roster) = MemberSet::read(store, leadership, &server_config(store)?)? else { return Ok(()) };
-    let Some(me) = roster.me() else { return Ok(()) };
-    let (term, liveness) = (leadership.term.0, roster.liveness(clock.now()));
+    let Some(member_set) = MemberSet::read(store, leadership, &server_config(store)?)? else { return Ok(()) };
+    let Some(me) = member_set.me() else { return Ok(()) };
+    let (term, liveness) = (leadership.term.0, member_set.liveness(clock.now()));
     let Some(write) = decide(store, me, &liveness, term, (&record, &pending), rng)? else { return Ok(()) };
     tracing::warn!(by = %pending.by, what = %pending.summary, why = %pending.why(), "an apply is taken back");
     match store.submit(Command::Write(write)).await? {
@@ -120,7 +120,7 @@ fn decide(
         extent.extend(of_revert(known));
         extent
     })?;
-    let context = Context { here: me, liveness, mode: Mode::Declarative, claim: None };
+    let context = Context { here: me, liveness, mode: Mode::Declarative, sync_policy: None };
     let is_known = !before.objects.is_empty();
     let taken: Rollback = match roll_back(before, &written, &state, &context, rng) {
         Ok(taken) if is_known => taken,

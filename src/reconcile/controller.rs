@@ -106,7 +106,7 @@ impl Controller {
     ///
     /// # Errors
     /// When the state cannot be read. The controller keeps what it knows.
-    pub fn look(&mut self, state: &dyn Lister, trigger: Trigger) -> Result<(), StoreError> {
+    pub fn sync(&mut self, state: &dyn Lister, trigger: Trigger) -> Result<(), StoreError> {
         let objects = self.objects(state, trigger)?;
         self.cancel_removed(&objects, state)?;
         let now = self.host.clock.now();
@@ -245,16 +245,16 @@ impl Controller {
         for mut task in tasks {
             let key = &task.object.key;
             if let Some(at_work) = self.at_work.get(key) {
-                let is_as_asked = at_work.version == task.version && !*at_work.cancel.borrow();
+                let is_up_to_date = at_work.version == task.version && !*at_work.cancel.borrow();
                 // The attempt may have observed the host before something was lost: after a resync another attempt
                 // follows, and stays queued whatever else changes meanwhile.
-                if is_as_asked && trigger == Trigger::Change {
+                if is_up_to_date && trigger == Trigger::Change {
                     if self.queue.get(key).is_some_and(|waiting| waiting.version != task.version) {
                         self.queue.remove(key);
                     }
                     continue;
                 }
-                match is_as_asked {
+                match is_up_to_date {
                     true => task.trigger = Trigger::Resync,
                     false => drop(at_work.cancel.send_replace(true)),
                 }
@@ -299,8 +299,8 @@ impl Controller {
             return;
         }
         let (status, next) = match outcome {
-            ActOutcome::Converged { learned, steps, notice } => {
-                (StatusUpdate::done(&task, learned, &steps, notice, now), Next::AtResync)
+            ActOutcome::Converged { computed, steps, notice } => {
+                (StatusUpdate::done(&task, computed, &steps, notice, now), Next::AtResync)
             }
             ActOutcome::Drifted { steps } => (StatusUpdate::left_alone(&task, &steps), Next::AtResync),
             ActOutcome::Gone => (StatusUpdate::gone(), Next::AtResync),

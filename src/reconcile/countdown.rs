@@ -11,16 +11,16 @@ use crate::model::{Revision, Timestamp};
 /// leader nor a wrong or changed clock makes it longer or shorter.
 #[derive(Debug, Default)]
 pub(super) struct Countdown {
-    has_looked: bool,
+    has_observed: bool,
     ends: Option<(Revision, Instant)>,
 }
 
 impl Countdown {
     /// Records, at `moment`, which apply waits, if any. `now` is the cluster's time. It is used only for an apply that
-    /// was there before this member's first look, because this member has missed when that one began.
-    pub fn look(&mut self, waits: Option<(Revision, &PendingConfirmation)>, now: Timestamp, moment: Instant) {
-        let was_there_before = !self.has_looked;
-        self.has_looked = true;
+    /// was there before this member's first observation, because this member has missed when that one began.
+    pub fn observe(&mut self, waits: Option<(Revision, &PendingConfirmation)>, now: Timestamp, moment: Instant) {
+        let was_there_before = !self.has_observed;
+        self.has_observed = true;
         self.ends = waits.map(|(uid, pending)| match self.ends {
             Some((known, end)) if known == uid => (uid, end),
             _ => (uid, moment + left(pending, now, was_there_before)),
@@ -59,16 +59,16 @@ mod tests {
         for skew in [-7_200_000, 0, 7_200_000] {
             let (mut countdown, begun) = (Countdown::default(), Instant::now());
             let later = begun + Duration::from_secs(25);
-            countdown.look(None, NOW, begun);
+            countdown.observe(None, NOW, begun);
             assert_eq!(seconds(&countdown, begun), None);
             let pending = pending(NOW.0 + skew);
-            countdown.look(Some((Revision(7), &pending)), NOW, begun);
+            countdown.observe(Some((Revision(7), &pending)), NOW, begun);
             assert_eq!(seconds(&countdown, begun), Some(60), "a clock that differs by {skew} ms");
-            countdown.look(Some((Revision(7), &pending)), Timestamp(NOW.0 - skew), later);
+            countdown.observe(Some((Revision(7), &pending)), Timestamp(NOW.0 - skew), later);
             assert_eq!(seconds(&countdown, later), Some(35), "nor one that is set");
-            countdown.look(Some((Revision(9), &pending)), NOW, later);
+            countdown.observe(Some((Revision(9), &pending)), NOW, later);
             assert_eq!(seconds(&countdown, later), Some(60), "another apply");
-            countdown.look(None, NOW, later);
+            countdown.observe(None, NOW, later);
             assert_eq!(seconds(&countdown, later), None);
         }
     }
@@ -77,7 +77,7 @@ mod tests {
     fn an_apply_from_before_the_start_keeps_its_deadline_and_gets_no_extra_time() {
         for (at, expected) in [(NOW.0 - 20_000, 40), (NOW.0 - 90_000, 0), (NOW.0 + 7_200_000, 60)] {
             let (mut countdown, moment) = (Countdown::default(), Instant::now());
-            countdown.look(Some((Revision(7), &pending(at))), NOW, moment);
+            countdown.observe(Some((Revision(7), &pending(at))), NOW, moment);
             assert_eq!(seconds(&countdown, moment), Some(expected));
         }
     }

@@ -22,7 +22,7 @@ use crate::plan::{read_set, resume_pending};
 use crate::store::{Leadership, Store, StoreError};
 
 /// How often the leader checks whether members answer.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Joins and writes come in bursts: the leader checks the state once for all changes within this time.
 const SETTLE: Duration = Duration::from_millis(50);
@@ -66,11 +66,11 @@ async fn run_duties(store: Store, clock: Arc<dyn Clock>, join_timeout: Duration,
         }
         applied.borrow_and_update();
         tokio::select! {
-            () = leader.look(&now) => {}
+            () = leader.reconcile(&now) => {}
             _ = shutdown.changed() => continue,
         }
         tokio::select! {
-            _ = timeout(LOOK_EVERY, applied.changed()) => sleep(SETTLE).await,
+            _ = timeout(POLL_INTERVAL, applied.changed()) => sleep(SETTLE).await,
             _ = leadership.changed() => {}
             _ = shutdown.changed() => {}
         }
@@ -86,10 +86,13 @@ struct Leader {
 }
 
 impl Leader {
-    async fn look(&mut self, leadership: &Leadership) {
+    async fn reconcile(&mut self, leadership: &Leadership) {
         log_failure("change the voters", self.vote(leadership).await);
         log_failure("change the level", self.levels.follow(&self.store).await);
-        log_failure("remove unfinished joins", self.joins.look(&self.store, self.join_timeout, self.clock.now()).await);
+        log_failure(
+            "remove unfinished joins",
+            self.joins.reconcile(&self.store, self.join_timeout, self.clock.now()).await,
+        );
         log_failure("create objects that waited for a member", self.go_on(leadership).await);
         log_failure("drop old holds", holds::sweep(&self.store, self.clock.now()).await);
     }
@@ -97,14 +100,14 @@ impl Leader {
     async fn vote(&self, leadership: &Leadership) -> Result<(), StoreError> {
         self.store.finish_change().await?;
         let config = server_config(&self.store)?;
-        let Some(roster) = MemberSet::read(&self.store, leadership, &config)? else { return Ok(()) };
-        let (members, limits) = (roster.candidates(), RoleLimits::of(&config));
-        if let Some(next) = voters(&members, &roster.voters, roster.leader, limits) {
-            tracing::info!(current = ?roster.voters, ?next, "changing the voters");
+        let Some(member_set) = MemberSet::read(&self.store, leadership, &config)? else { return Ok(()) };
+        let (members, limits) = (member_set.candidates(), RoleLimits::of(&config));
+        if let Some(next) = voters(&members, &member_set.voters, member_set.leader, limits) {
+            tracing::info!(current = ?member_set.voters, ?next, "changing the voters");
             self.store.set_voters(next).await?;
-        } else if let Some(next) = better_leader(&members, &roster.voters, roster.leader, limits) {
+        } else if let Some(next) = better_leader(&members, &member_set.voters, member_set.leader, limits) {
             tracing::info!(%next, "handing over the lead, as the roles ask");
-            let mut with_next = roster.voters.clone();
+            let mut with_next = member_set.voters.clone();
             if with_next.insert(next) {
                 self.store.set_voters(with_next).await?;
             }
@@ -115,13 +118,13 @@ impl Leader {
 
     /// Creates the objects that a manifest defined while a member was away.
     async fn go_on(&self, leadership: &Leadership) -> Result<(), StoreError> {
-        let Some(roster) = MemberSet::read(&self.store, leadership, &server_config(&self.store)?)? else {
+        let Some(member_set) = MemberSet::read(&self.store, leadership, &server_config(&self.store)?)? else {
             return Ok(());
         };
-        let Some(me) = roster.me() else { return Ok(()) };
+        let Some(me) = member_set.me() else { return Ok(()) };
         let state = self.store.part(&|_| read_set::of_pending_creates())?;
         let now = self.clock.now();
-        let Some(ready) = resume_pending(&state, me, &roster.liveness(now)) else { return Ok(()) };
+        let Some(ready) = resume_pending(&state, me, &member_set.liveness(now)) else { return Ok(()) };
         tracing::info!(objects = ?ready.keys, "all members answer: what waited for them is created");
         // The request id depends only on the state, so that a retry is applied once.
         let request = format!("finish-{}-{}", leadership.term, state.revision);

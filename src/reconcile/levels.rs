@@ -22,7 +22,7 @@ impl Levels {
     /// Updates the level of every member that has changed. On the leader only.
     pub async fn follow(&mut self, store: &Store) -> Result<(), StoreError> {
         // The revision is read first, so that a change during the read causes another one.
-        let revision = store.changes(&[Key::MEMBER]).look();
+        let revision = store.changes(&[Key::MEMBER]).mark_seen();
         self.update(revision, || store.list(Key::MEMBER))?;
         let mut peers = store.peers();
         // A member that has gone back comes first: raising another one before could switch the level over its head.

@@ -153,16 +153,16 @@ impl MemberLoop {
         let Host { network, storage, containers, .. } = self.host.clone();
         let mut has_moved = true;
         while !*shutdown.borrow_and_update() {
-            let next_look = self.next_look(has_moved);
-            if next_look <= Instant::now() {
-                self.changes.changes.look();
+            let next_resync = self.next_resync(has_moved);
+            if next_resync <= Instant::now() {
+                self.changes.changes.mark_seen();
                 has_moved = false;
-                self.look(rng);
+                self.sync(rng);
             }
             self.controller.start(&self.store);
-            self.tell();
+            self.publish();
             has_moved |= self.changes.follow(&self.store, self.controller.input_kinds());
-            let next_look = self.next_look(has_moved);
+            let next_resync = self.next_resync(has_moved);
             tokio::select! {
                 () = self.controller.ended(rng), if self.controller.is_working() => {}
                 _ = self.changes.changes.changed(), if !has_moved => has_moved = true,
@@ -181,7 +181,7 @@ impl MemberLoop {
                     self.controller.confirm(true);
                     self.resync_at = Instant::now();
                 }
-                () = sleep_until(next_look) => {}
+                () = sleep_until(next_resync) => {}
                 changed = shutdown.changed() => if changed.is_err() { break },
             }
         }
@@ -192,7 +192,7 @@ impl MemberLoop {
         }
     }
 
-    fn next_look(&self, has_moved: bool) -> Instant {
+    fn next_resync(&self, has_moved: bool) -> Instant {
         let now = Instant::now();
         let due = self.controller.next_due();
         let due = due.map(|due| now + Duration::from_millis(due.since_ms(self.host.clock.now())));
@@ -200,7 +200,7 @@ impl MemberLoop {
         [due, moved].into_iter().flatten().fold(self.resync_at, Instant::min).max(self.rest_until)
     }
 
-    fn look(&mut self, rng: &mut dyn Rng) {
+    fn sync(&mut self, rng: &mut dyn Rng) {
         let begun = Instant::now();
         let trigger = if self.resync_at <= begun { Trigger::Resync } else { Trigger::Change };
         let rest = match self.show(trigger) {
@@ -226,10 +226,10 @@ impl MemberLoop {
     fn show(&mut self, trigger: Trigger) -> Result<(), StoreError> {
         let holds = self.store.list(kinds::hold::Hold::KIND)?;
         self.controller.hold(kinds::hold::held(&holds, self.clock.now()).into_keys().collect());
-        self.controller.look(&self.store, trigger)
+        self.controller.sync(&self.store, trigger)
     }
 
-    fn tell(&mut self) {
+    fn publish(&mut self) {
         let reports = self.controller.take_reports();
         if !reports.is_empty() {
             // An attempt that has just begun may end in a moment: its report then shares the entry.

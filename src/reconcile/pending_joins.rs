@@ -21,7 +21,7 @@ pub(super) struct PendingJoins {
 
 impl PendingJoins {
     /// Removes the records of joins that have timed out, and learners that have no record.
-    pub async fn look(&mut self, store: &Store, join_timeout: Duration, at: Timestamp) -> Result<(), StoreError> {
+    pub async fn reconcile(&mut self, store: &Store, join_timeout: Duration, at: Timestamp) -> Result<(), StoreError> {
         let records = store.list(Key::MEMBER)?;
         let waiting: Vec<&Object> = records.iter().filter(|record| record.phase == Phase::Pending).collect();
         let ids: Vec<MemberId> = waiting.iter().map(|record| MemberId(record.uid.0)).collect();

@@ -110,7 +110,7 @@ mod tests {
             generation: Generation(generation),
             phase: Some(PlacementPhase::Created),
             condition: Condition::ready(Timestamp(0)),
-            learned: BTreeMap::new(),
+            computed: BTreeMap::new(),
             inputs: String::new(),
         }
     }

@@ -16,7 +16,7 @@ pub(super) struct StatusUpdate {
     pub state: ConditionState,
     pub reason: String,
     pub message: String,
-    pub learned: Config,
+    pub computed: Config,
     /// The digest of the object's inputs.
     pub inputs: String,
     /// When the member repaired drift. Each repair is reported, even with the same message.
@@ -25,7 +25,7 @@ pub(super) struct StatusUpdate {
 
 impl StatusUpdate {
     /// After a successful attempt. `notice` is what people should know nevertheless.
-    pub fn done(task: &Task, learned: Config, steps: &[String], notice: Option<Notice>, now: Timestamp) -> Self {
+    pub fn done(task: &Task, computed: Config, steps: &[String], notice: Option<Notice>, now: Timestamp) -> Self {
         let (reason, message, restored) = match (steps, notice) {
             ([_, ..], _) if task.was_made => {
                 let message = format!("had drifted, and was restored: {}", steps.join(", "));
@@ -36,7 +36,7 @@ impl StatusUpdate {
         };
         let phase = Some(PlacementPhase::Created);
         let inputs = task.version.inputs.clone();
-        Self { phase, state: ConditionState::Ready, reason: reason.to_owned(), message, learned, inputs, restored }
+        Self { phase, state: ConditionState::Ready, reason: reason.to_owned(), message, computed, inputs, restored }
     }
 
     /// After drift that is not to be repaired.
@@ -47,15 +47,15 @@ impl StatusUpdate {
         };
         let message = format!("has drifted, and {why}; these steps would restore it: {}", steps.join(", "));
         let (phase, state) = (Some(PlacementPhase::Created), ConditionState::Drifted);
-        let (learned, inputs) = (Config::default(), task.version.inputs.clone());
-        Self { phase, state, reason: reason.to_owned(), message, learned, inputs, restored: None }
+        let (computed, inputs) = (Config::default(), task.version.inputs.clone());
+        Self { phase, state, reason: reason.to_owned(), message, computed, inputs, restored: None }
     }
 
     /// After the object has been removed from the host.
     pub fn gone() -> Self {
         let (state, reason) = (ConditionState::Ready, "Gone".to_owned());
-        let (message, learned, inputs) = Default::default();
-        Self { phase: None, state, reason, message, learned, inputs, restored: None }
+        let (message, computed, inputs) = Default::default();
+        Self { phase: None, state, reason, message, computed, inputs, restored: None }
     }
 
     /// After a failed attempt that will be repeated after `wait_ms`.
@@ -68,15 +68,15 @@ impl StatusUpdate {
         };
         let message = format!("{error}; the next attempt follows {}", backoff::within(wait_ms));
         let phase = Some(PlacementPhase::Errored);
-        let (learned, inputs) = (Config::default(), task.version.inputs.clone());
-        Self { phase, state, reason: error.reason.to_owned(), message, learned, inputs, restored: None }
+        let (computed, inputs) = (Config::default(), task.version.inputs.clone());
+        Self { phase, state, reason: error.reason.to_owned(), message, computed, inputs, restored: None }
     }
 
     /// The status after an earlier one. If nothing more was to be done since a repair, that repair may not be stored
     /// yet and is reported again.
     pub fn after(self, earlier: &Self) -> Self {
         match (self.reason.as_str(), earlier.restored) {
-            ("Ready", Some(_)) => Self { learned: self.learned, inputs: self.inputs, ..earlier.clone() },
+            ("Ready", Some(_)) => Self { computed: self.computed, inputs: self.inputs, ..earlier.clone() },
             _ => self,
         }
     }
@@ -90,13 +90,13 @@ impl StatusUpdate {
         let is_over =
             [Condition::RESTART_NEEDED, Condition::SNAPSHOT_LOST, Condition::KEYS_IGNORED].contains(&reason.as_str());
         let still_ready = self.reason == "Ready" && *state == ConditionState::Ready && !is_over;
-        let has_learned = self.learned.iter().all(|(key, value)| placement.config.get(key) == Some(value));
+        let has_computed = self.computed.iter().all(|(key, value)| placement.config.get(key) == Some(value));
         // The store keeps the inputs of successful attempts only.
         let has_inputs = self.phase != Some(PlacementPhase::Created) || placement.inputs == self.inputs;
         Some(placement.phase) == self.phase
             && placement.observed == object.generation
             && (is_same_text || still_ready)
-            && has_learned
+            && has_computed
             && has_inputs
     }
 
@@ -119,7 +119,7 @@ impl StatusUpdate {
                     None => now,
                 },
             },
-            learned: self.learned.0.clone(),
+            computed: self.computed.0.clone(),
             inputs: self.inputs.clone(),
         }
     }

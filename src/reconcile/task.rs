@@ -117,8 +117,8 @@ impl Decider<'_> {
         };
         let inputs = inputs.moving(object.is_moving() && kind.is_some_and(|kind| !kind.handling().moves));
         let (uid, generation, digest) = (object.uid, object.generation, inputs.digest());
-        let was_made = placement.realised == generation && placement.inputs == digest;
-        let is_news = !was_made || intent == Intent::Absent;
+        let was_made = placement.applied_generation == generation && placement.inputs == digest;
+        let is_new = !was_made || intent == Intent::Absent;
         let work = Work { local: Local { inputs, ..local }, intent };
         Ok(Task {
             object: object.clone(),
@@ -127,10 +127,10 @@ impl Decider<'_> {
             actor,
             version: TaskVersion { uid, generation, inputs: digest, is_kept: false },
             as_of: self.as_of,
-            trigger: if is_news { Trigger::Change } else { Trigger::Resync },
+            trigger: if is_new { Trigger::Change } else { Trigger::Resync },
             was_made,
             // A change that was requested since then is made in any case.
-            left: self.left_alone(object).filter(|_| !is_news),
+            left: self.left_alone(object).filter(|_| !is_new),
         })
     }
 

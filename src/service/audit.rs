@@ -17,7 +17,7 @@ const LIMIT: Duration = Duration::from_secs(20);
 /// How long to wait until all members have applied what was acknowledged. A healthy member needs milliseconds.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(2);
 
-const ASK_AGAIN: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 pub async fn check_chain(server: &Server, from: Revision, to: Revision) -> Result<AuditCheck, ApiError> {
     let store = server.replica.store();
@@ -39,7 +39,7 @@ pub async fn check_current(server: &Server) -> Result<(Checks, Revision), ApiErr
         if applied.all(|applied| applied >= must_have) || Instant::now() >= until {
             return Ok((found, must_have));
         }
-        sleep(ASK_AGAIN).await;
+        sleep(RETRY_INTERVAL).await;
     }
 }
 

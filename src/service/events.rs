@@ -40,12 +40,12 @@ impl Events {
     }
 
     /// Whether any client is subscribed.
-    pub fn is_heard(&self) -> bool {
+    pub fn has_subscribers(&self) -> bool {
         self.all.receiver_count() > 0
     }
 
     /// Publishes an event of this member to its clients and to the other members.
-    pub fn tell(&self, event: Event) {
+    pub fn publish(&self, event: Event) {
         self.own.push(event.clone());
         self.pass_on(event);
     }
@@ -62,7 +62,7 @@ impl Events {
         if let Some(metadata) = shown.metadata.as_mut() {
             metadata.remove("secret");
         }
-        self.tell(Event {
+        self.publish(Event {
             kind: Event::OPERATION.to_owned(),
             timestamp: operation.updated_at.clone(),
             metadata: json!(shown),

@@ -36,7 +36,7 @@ pub enum Failpoint {
     /// A member has noted its new address, and has told nobody.
     RenumberNoted,
     /// The others know the address, and the database does not.
-    RenumberTold,
+    RenumberAnnounced,
     /// The database has the address.
     RenumberStored,
     /// A step is done that the file `crashed-steps` of the state directory does not list yet. It is added, so that daemons that
@@ -59,7 +59,7 @@ impl Failpoint {
         Self::RestoreStaged,
         Self::RestoreInstalled,
         Self::RenumberNoted,
-        Self::RenumberTold,
+        Self::RenumberAnnounced,
         Self::RenumberStored,
         Self::NewStep,
     ];
@@ -79,7 +79,7 @@ impl Failpoint {
             Self::RestoreStaged => "restore-staged",
             Self::RestoreInstalled => "restore-installed",
             Self::RenumberNoted => "renumber-noted",
-            Self::RenumberTold => "renumber-told",
+            Self::RenumberAnnounced => "renumber-announced",
             Self::RenumberStored => "renumber-stored",
             Self::NewStep => "new-step",
         }

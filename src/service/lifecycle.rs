@@ -19,8 +19,9 @@ pub fn events(entry: &AuditEntry, here: &MemberName) -> Vec<Event> {
     let changes: Vec<(Key, &AuditedChange)> =
         entry.what.iter().filter_map(|change| Some((change.key.parse().ok()?, change))).collect();
     let event = |(key, change): &(Key, &AuditedChange)| {
-        let told = if *key == Key::membership() { of_cluster(change, here) } else { of_object(key, change, &changes) };
-        let (action, source, context) = told?;
+        let described =
+            if *key == Key::membership() { of_cluster(change, here) } else { of_object(key, change, &changes) };
+        let (action, source, context) = described?;
         let requestor = requestor(&entry.by, entry.from.as_ref());
         let lifecycle = Lifecycle { action, source, context, requestor };
         Some(Event { project: key.project.0.clone(), ..lifecycle_event(&lifecycle, entry.at, here) })
@@ -126,7 +127,7 @@ fn requestor(by: &str, from: Option<&Origin>) -> Requestor {
 mod tests {
     use super::*;
 
-    fn told(changes: &[(AuditedAction, &str, &[&str])]) -> Vec<(String, String, Context)> {
+    fn described(changes: &[(AuditedAction, &str, &[&str])]) -> Vec<(String, String, Context)> {
         let change = |(did, key, names): &(AuditedAction, &str, &[&str])| AuditedChange {
             did: *did,
             key: (*key).to_owned(),
@@ -157,7 +158,7 @@ mod tests {
             (AuditedAction::Delete, "member/node2", &[], "cluster-member-removed", "/1.0/cluster/members/node2"),
             (AuditedAction::Change, "cluster/members", &["enabled"], "cluster-enabled", "/1.0/cluster/node1"),
         ] {
-            assert_eq!(told(&[(did, key, names)]), [(action.to_owned(), source.to_owned(), Context::new())]);
+            assert_eq!(described(&[(did, key, names)]), [(action.to_owned(), source.to_owned(), Context::new())]);
         }
         for (did, key) in [
             (AuditedAction::Define, "storage-pool/data"),
@@ -165,7 +166,7 @@ mod tests {
             (AuditedAction::Create, "history/1-a"),
             (AuditedAction::Change, "cluster/members"),
         ] {
-            assert_eq!(told(&[(did, key, &[])]), [], "{key}");
+            assert_eq!(described(&[(did, key, &[])]), [], "{key}");
         }
     }
 
@@ -179,16 +180,16 @@ mod tests {
             (AuditedAction::Create, "profile/store:default", &[]),
         ];
         let expected = ("project-renamed".to_owned(), "/1.0/projects/store".to_owned(), context("old_name", "shop"));
-        assert_eq!(told(&renamed), [expected]);
+        assert_eq!(described(&renamed), [expected]);
         let applied = [
             (AuditedAction::Create, "history/1-a", &[][..]),
             (AuditedAction::Delete, "profile/a", &[]),
             (AuditedAction::Create, "profile/b", &[]),
         ];
-        let actions: Vec<String> = told(&applied).into_iter().map(|(action, ..)| action).collect();
+        let actions: Vec<String> = described(&applied).into_iter().map(|(action, ..)| action).collect();
         assert_eq!(actions, ["profile-deleted", "profile-created"]);
         let own =
-            told(&[(AuditedAction::Change, "storage-pool/data", &["members.node2.source", "members.node2.size"])]);
+            described(&[(AuditedAction::Change, "storage-pool/data", &["members.node2.source", "members.node2.size"])]);
         assert_eq!(own[0].2, context("target", "node2"));
     }
 

@@ -104,8 +104,8 @@ pub async fn request_sync(server: &Server, caller: &Caller, name: &str) -> Resul
         server.replica.store().read_index().await.map_err(store_failed)?;
         find(&server.replica.store(), name)?;
     }
-    let ask = |status: SourceStatus| SourceStatus { requested: status.requested + 1, ..status };
-    set_source_status(server, name, &caller.audit(), ask).await
+    let request_round = |status: SourceStatus| SourceStatus { requested: status.requested + 1, ..status };
+    set_source_status(server, name, &caller.audit(), request_round).await
 }
 
 /// Suspends a source until a time.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Cell, Moment, Row, State, StatusView};
+use super::{Cell, DisplayTime, Row, State, StatusView};
 use crate::model::{MemberName, Phase, Revision, plural};
 
 impl StatusView {
@@ -36,7 +36,7 @@ impl StatusView {
 
     /// The lines under the table: messages of members, then members that do not answer, then members with trouble in
     /// their log.
-    pub fn faults(&self, moment: &Moment) -> Vec<String> {
+    pub fn faults(&self, display_time: &DisplayTime) -> Vec<String> {
         // Outdated problems may be over, and nothing can be done about them now.
         if self.outdated.is_some() {
             return Vec::new();
@@ -44,7 +44,7 @@ impl StatusView {
         let mut lines: Vec<String> = self.rows.iter().flat_map(|row| self.row_faults(row)).collect();
         lines.extend(self.stops());
         for (member, heard) in &self.silent {
-            lines.extend(self.silence(member, &moment.since(*heard)));
+            lines.extend(self.silence(member, &display_time.since(*heard)));
         }
         for (member, fault) in &self.log_faults {
             lines.extend(fault.condition(member).lines(member.as_str()));

@@ -17,7 +17,7 @@ use crate::plan::RolloutProgress;
 
 pub use cell::{Cell, State};
 pub use notice::StatusNotice;
-pub use time::{Moment, Skew, rfc3339, spoken};
+pub use time::{DisplayTime, Skew, rfc3339, spoken};
 
 /// The objects of one answer of a daemon.
 #[derive(Clone, Debug)]
@@ -158,8 +158,8 @@ impl StatusView {
     }
 
     /// The notices that are still valid at a moment.
-    pub fn notices_at(&self, moment: &Moment) -> impl Iterator<Item = &StatusNotice> {
-        self.notices.iter().filter(|notice| !notice.is_over(moment))
+    pub fn notices_at(&self, display_time: &DisplayTime) -> impl Iterator<Item = &StatusNotice> {
+        self.notices.iter().filter(|notice| !notice.is_over(display_time))
     }
 
     /// The number of placements that are done, and of all placements.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::Moment;
+use super::DisplayTime;
 use super::time::rfc3339;
 use crate::kinds::Resource as _;
 use crate::kinds::hold::{self, HoldSpec};
@@ -73,36 +73,41 @@ impl StatusNotice {
     }
 
     /// Whether the notice is over.
-    pub fn is_over(&self, moment: &Moment) -> bool {
+    pub fn is_over(&self, display_time: &DisplayTime) -> bool {
         match self {
-            Self::Hold { hold, .. } => moment.is_past(hold.until),
+            Self::Hold { hold, .. } => display_time.is_past(hold.until),
             Self::Source { .. } | Self::Webhook { .. } | Self::Pending(_) | Self::Left(_) => false,
         }
     }
 
     /// The notice in one or two lines.
-    pub fn lines(&self, moment: &Moment) -> Vec<String> {
+    pub fn lines(&self, display_time: &DisplayTime) -> Vec<String> {
         match self {
             Self::Source { name, status } => vec![
-                format!("source {name}: {:?} for {}: {}", status.state, moment.since(status.since), status.message),
+                format!(
+                    "source {name}: {:?} for {}: {}",
+                    status.state,
+                    display_time.since(status.since),
+                    status.message
+                ),
                 format!("  For details: seedbed source show {name}"),
             ],
             Self::Hold { key, hold } => vec![
-                format!("{key} is held until {}: {}", moment.when(hold.until), hold.description),
+                format!("{key} is held until {}: {}", display_time.when(hold.until), hold.description),
                 format!("  To end it: seedbed hold release {key}"),
             ],
             Self::Webhook { name, since, error } => vec![
-                format!("webhook {name} has accepted no messages for {}: {error}", moment.since(*since)),
+                format!("webhook {name} has accepted no messages for {}: {error}", display_time.since(*since)),
                 format!("  To try it: seedbed webhook test {name}"),
             ],
             Self::Pending(pending) => vec![
-                format!("At {} {} is rolled back.", moment.when(pending.until), pending.told()),
+                format!("At {} {} is rolled back.", display_time.when(pending.until), pending.description()),
                 "  To keep it: seedbed confirm. To roll it back now: seedbed confirm --revert".to_owned(),
             ],
             Self::Left(rest) => {
-                let told =
+                let described =
                     rest.iter().map(|RemainingChange { key, why }| format!("{key} could not be rolled back: {why}"));
-                told.chain(["  To hide this: seedbed confirm --dismiss".to_owned()]).collect()
+                described.chain(["  To hide this: seedbed confirm --dismiss".to_owned()]).collect()
             }
         }
     }
@@ -131,12 +136,12 @@ impl StatusNotice {
             Self::Pending(pending) => vec![json!({
                 "about": PendingConfirmation::key().to_string(),
                 "state": "Unconfirmed",
-                "message": pending.told(),
+                "message": pending.description(),
                 "until": rfc3339(pending.until),
             })],
             Self::Left(rest) => {
-                let told = |rest: &RemainingChange| json!({"about": rest.key.to_string(), "state": "Left", "message": rest.why});
-                rest.iter().map(told).collect()
+                let described = |rest: &RemainingChange| json!({"about": rest.key.to_string(), "state": "Left", "message": rest.why});
+                rest.iter().map(described).collect()
             }
         }
     }

@@ -11,7 +11,7 @@ const SKEW_MS_MIN: u64 = 1_000;
 
 /// The moment at which a screen is drawn, and the time zone of the reader.
 #[derive(Clone, Debug)]
-pub struct Moment {
+pub struct DisplayTime {
     now: Timestamp,
     zone: TimeZone,
     /// How far the cluster's clock is ahead of the reader's.
@@ -30,8 +30,8 @@ impl Skew {
     }
 
     /// The current moment.
-    pub fn moment(self) -> Moment {
-        Moment { now: Timestamp(here().0.saturating_add(self.0)), zone: TimeZone::system(), skew: self }
+    pub fn display_time(self) -> DisplayTime {
+        DisplayTime { now: Timestamp(here().0.saturating_add(self.0)), zone: TimeZone::system(), skew: self }
     }
 }
 
@@ -39,10 +39,10 @@ fn here() -> Timestamp {
     Timestamp(jiff::Timestamp::now().as_millisecond())
 }
 
-impl Moment {
+impl DisplayTime {
     /// The current moment by the local clock.
     pub fn here() -> Self {
-        Skew::default().moment()
+        Skew::default().display_time()
     }
 
     /// This moment, in UTC.
@@ -119,18 +119,18 @@ mod tests {
 
     #[test]
     fn a_time_says_how_long_and_since_when() {
-        let moment = Moment::utc(Timestamp(1_700_000_000_000));
-        assert_eq!(moment.since(Timestamp(1_699_999_962_000)), "38 s (since 22:12:42)");
-        assert_eq!(moment.since(Timestamp(1_699_700_000_000)), "3 days (since 2023-11-11 10:53)");
+        let display_time = DisplayTime::utc(Timestamp(1_700_000_000_000));
+        assert_eq!(display_time.since(Timestamp(1_699_999_962_000)), "38 s (since 22:12:42)");
+        assert_eq!(display_time.since(Timestamp(1_699_700_000_000)), "3 days (since 2023-11-11 10:53)");
         assert_eq!(rfc3339(Timestamp(0)), "1970-01-01T00:00:00Z");
     }
 
     #[test]
     fn times_of_another_clock_are_shown_on_the_readers() {
         let (hour, now) = (3_600_000, Timestamp(1_700_000_000_000));
-        let moment = Moment { skew: Skew(2 * hour), ..Moment::utc(Timestamp(now.0 + 2 * hour)) };
-        let until = moment.after(Duration::from_secs(60));
-        assert_eq!((moment.when(until), moment.until_ms(until)), ("22:14:20".to_owned(), 60_000));
-        assert_eq!(Moment::utc(now).when(Timestamp(now.0 + 60_000)), "22:14:20");
+        let display_time = DisplayTime { skew: Skew(2 * hour), ..DisplayTime::utc(Timestamp(now.0 + 2 * hour)) };
+        let until = display_time.after(Duration::from_secs(60));
+        assert_eq!((display_time.when(until), display_time.until_ms(until)), ("22:14:20".to_owned(), 60_000));
+        assert_eq!(DisplayTime::utc(now).when(Timestamp(now.0 + 60_000)), "22:14:20");
     }
 }

@@ -3,13 +3,13 @@
 use serde_json::{Map, Value, json};
 
 use super::time::rfc3339;
-use super::{Cell, Moment, Row, StatusNotice, StatusView, WaveProgress};
+use super::{Cell, DisplayTime, Row, StatusNotice, StatusView, WaveProgress};
 use crate::api::RunningStep;
 use crate::model::Outdated;
 
 impl StatusView {
     /// The status as JSON at a moment.
-    pub fn json(&self, moment: &Moment) -> Value {
+    pub fn json(&self, display_time: &DisplayTime) -> Value {
         let member = |name: &crate::model::MemberName| {
             let silent_since = self.silent.get(name).map(|heard| rfc3339(*heard));
             let is_known = self.outdated.as_ref().is_none_or(|outdated| outdated.member == *name);
@@ -29,7 +29,7 @@ impl StatusView {
             "converged": self.is_converged(),
             "members": self.members.iter().map(member).collect::<Vec<_>>(),
             "objects": self.rows.iter().map(Row::json).collect::<Vec<_>>(),
-            "notices": self.notices_at(moment).flat_map(StatusNotice::json).collect::<Vec<_>>(),
+            "notices": self.notices_at(display_time).flat_map(StatusNotice::json).collect::<Vec<_>>(),
         });
         if let Some(Outdated { member, lack, age_ms, as_of, voters }) = &self.outdated {
             let as_of = as_of.map(rfc3339);

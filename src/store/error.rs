@@ -63,14 +63,14 @@ pub enum StoreError {
         path: PathBuf,
     },
     /// The directory belongs to another member.
-    #[error("the database in `{}` belongs to member {found}, not to member {asked}: use the state directory of this member", .path.display())]
+    #[error("the database in `{}` belongs to member {found}, not to member {requested}: use the state directory of this member", .path.display())]
     OtherMember {
         /// The directory.
         path: PathBuf,
         /// The member that it belongs to.
         found: MemberId,
         /// The member that tried to open it.
-        asked: MemberId,
+        requested: MemberId,
     },
     /// A file is corrupt.
     #[error("`{}` is damaged ({detail}): stop the daemon, move the `database` directory away and join the cluster again, or restore a backup", .path.display())]

@@ -10,9 +10,9 @@ use tokio::time::Instant;
 
 use super::error::StoreError;
 use super::inner::Inner;
-use super::leader_contact::Moments;
+use super::leader_contact::ContactTimes;
 use super::raft::types::Config;
-use crate::model::{Lack, SILENT_MS_MAX};
+use crate::model::{SILENT_MS_MAX, StaleReason};
 
 /// How old a member's copy of the state is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub struct Freshness {
     /// How long the store has been open.
     pub open_for: Duration,
     /// What is missing for a current copy; `None` while it is current.
-    pub lack: Option<Lack>,
+    pub lack: Option<StaleReason>,
 }
 
 /// The commit index of an append, if it is reliable. A leader that has not committed an entry of its own does not know
@@ -35,7 +35,7 @@ pub(super) fn committed(request: &AppendEntriesRequest<Config>) -> Option<u64> {
 pub(super) fn heard(store: &Inner, committed: Option<u64>, answer: &AppendEntriesResponse<Config>) {
     if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
         let applied = store.machine.progress().borrow().index();
-        store.contact.lock().hear(Instant::now(), committed, applied);
+        store.contact.lock().record_append(Instant::now(), committed, applied);
     }
 }
 
@@ -49,19 +49,19 @@ pub(super) fn freshness(store: &Inner) -> Freshness {
     // Until it has applied an entry of its own, a leader may lack what its predecessors had committed.
     let has_all = applied.is_some_and(|id| (id.leader_id.term, id.leader_id.node_id) == (term, store.me.id.0));
     let acknowledged = if leads && has_all { acknowledged(&store.metrics()) } else { None };
-    let Moments { heard, present, .. } = {
-        let mut moments = store.contact.lock();
-        moments.settle(applied.map_or(0, |id| id.index));
-        acknowledged.into_iter().for_each(|at| moments.lead(at));
-        *moments
+    let ContactTimes { heard, present, .. } = {
+        let mut times = store.contact.lock();
+        times.settle(applied.map_or(0, |id| id.index));
+        acknowledged.into_iter().for_each(|at| times.lead(at));
+        *times
     };
     let is_recent = |at: Instant| at.elapsed() <= Duration::from_millis(SILENT_MS_MAX);
     let lack = match present {
-        _ if store.failure.check().is_err() => Some(Lack::Store),
+        _ if store.failure.check().is_err() => Some(StaleReason::Store),
         Some(at) if is_recent(at) => None,
-        _ if leads => Some(Lack::Quorum),
-        _ if heard.is_some_and(is_recent) => Some(Lack::Entries),
-        _ => Some(Lack::Leader),
+        _ if leads => Some(StaleReason::Quorum),
+        _ if heard.is_some_and(is_recent) => Some(StaleReason::Entries),
+        _ => Some(StaleReason::Leader),
     };
     Freshness { age: present.map(|at| at.elapsed()), open_for: store.contact.opened.elapsed(), lack }
 }
@@ -86,9 +86,9 @@ fn acknowledged(metrics: &RaftMetrics<Config>) -> Option<Instant> {
             .and_then(|at| now.checked_sub(at.into_inner().elapsed())),
     };
     let most = |voters: &std::collections::BTreeSet<u64>| {
-        let mut moments: Vec<Option<Instant>> = voters.iter().map(at).collect();
-        moments.sort_unstable_by(|one, other| other.cmp(one));
-        moments.get(voters.len() / 2).copied().flatten()
+        let mut times: Vec<Option<Instant>> = voters.iter().map(at).collect();
+        times.sort_unstable_by(|one, other| other.cmp(one));
+        times.get(voters.len() / 2).copied().flatten()
     };
     metrics.membership_config.membership().get_joint_config().iter().map(most).min().flatten()
 }

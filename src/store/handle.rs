@@ -63,11 +63,12 @@ impl Store {
         };
         let (lock, log, machine) = opened.map_err(|panic| failure.error(panic))??;
         let (addresses, replicas) = (Addresses::default(), Replicas::default());
-        let network = PeerClients { me: me.id, transport, addresses, replicas, untold: Arc::default(), io: io.clone() };
+        let (unreachable_successor, workers) = (Arc::default(), io.clone());
+        let network = PeerClients { me: me.id, transport, addresses, replicas, unreachable_successor, io: workers };
         let config = Arc::new(config::of(&timing)?);
         let raft = Raft::new(me.id.0, config, network.clone(), log.clone(), machine.clone()).await;
         let raft = raft.map_err(|fatal| failure.error(fatal))?;
-        let (parcels, parcels_out) = mpsc::unbounded_channel();
+        let (proposals_in, proposals_out) = mpsc::unbounded_channel();
         let (readers, readers_out) = mpsc::unbounded_channel();
         let inner = Arc::new(Inner {
             me,
@@ -81,7 +82,7 @@ impl Store {
             network,
             failure,
             leadership: watch::Sender::new(Leadership::nobody()),
-            parcels,
+            proposals_in,
             readers,
             tasks: Mutex::default(),
             contact: LeaderContact::new(),
@@ -91,7 +92,7 @@ impl Store {
             is_closing: AtomicBool::new(false),
             changing: tokio::sync::Mutex::default(),
         });
-        tasks::start(&inner, parcels_out, readers_out);
+        tasks::start(&inner, proposals_out, readers_out);
         let store = Store { inner };
         store.elect_if_alone().await?;
         Ok(store)

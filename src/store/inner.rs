@@ -49,7 +49,7 @@ pub(super) struct Inner {
     pub(super) network: PeerClients,
     pub(super) failure: FatalFailure,
     pub(super) leadership: watch::Sender<Leadership>,
-    pub(super) parcels: mpsc::UnboundedSender<PendingProposal>,
+    pub(super) proposals_in: mpsc::UnboundedSender<PendingProposal>,
     pub(super) readers: mpsc::UnboundedSender<oneshot::Sender<Option<u64>>>,
     pub(super) tasks: Mutex<Vec<tokio::task::JoinHandle<()>>>,
     /// Whether the owner is closing the store: a task that ends from then on has not failed.

@@ -76,7 +76,7 @@ async fn send(store: &Inner, proposal: Proposal, is_sent: &mut bool) -> Result<R
 async fn attempt(store: &Inner, leader: Peer, proposal: Proposal) -> Result<ProposalOutcome, TransportError> {
     let (outcome, answer) = oneshot::channel();
     let gone = || TransportError::Unreachable("this member is stopping".to_owned());
-    store.parcels.send(PendingProposal { leader, proposal, outcome }).map_err(|_| gone())?;
+    store.proposals_in.send(PendingProposal { leader, proposal, outcome }).map_err(|_| gone())?;
     answer.await.map_err(|_| gone())?
 }
 
@@ -106,16 +106,16 @@ pub(super) async fn propose(store: &Inner, proposals: Vec<Result<Proposal, Strin
 }
 
 /// Group commit: passes the commands of this member to the leader in batches, until the store closes.
-pub(super) async fn forward(store: std::sync::Weak<Inner>, mut parcels: mpsc::UnboundedReceiver<PendingProposal>) {
+pub(super) async fn forward(store: std::sync::Weak<Inner>, mut queue: mpsc::UnboundedReceiver<PendingProposal>) {
     let calls = Arc::new(Semaphore::new(CALLS_MAX));
     let mut batch = Vec::new();
-    while parcels.recv_many(&mut batch, BATCH_MAX).await > 0 {
+    while queue.recv_many(&mut batch, BATCH_MAX).await > 0 {
         let leads = store.upgrade().is_some_and(|store| store.leadership.borrow().is_me);
         let Ok(permit) = calls.clone().acquire_many_owned(if leads { LOCAL_WEIGHT } else { 1 }).await else { return };
         // Adds the commands that arrived while all calls were running.
         while batch.len() < BATCH_MAX {
-            match parcels.try_recv() {
-                Ok(parcel) => batch.push(parcel),
+            match queue.try_recv() {
+                Ok(pending) => batch.push(pending),
                 Err(_) => break,
             }
         }
@@ -130,9 +130,9 @@ pub(super) async fn forward(store: std::sync::Weak<Inner>, mut parcels: mpsc::Un
 
 async fn deliver(store: &Inner, mut batch: Vec<PendingProposal>) {
     // A caller that has given up has queued its command again, or has reported a failure.
-    batch.retain(|parcel| !parcel.outcome.is_closed());
-    while let Some(leader) = batch.first().map(|parcel| parcel.leader.clone()) {
-        let (mine, others): (Vec<_>, Vec<_>) = batch.into_iter().partition(|parcel| parcel.leader == leader);
+    batch.retain(|pending| !pending.outcome.is_closed());
+    while let Some(leader) = batch.first().map(|pending| pending.leader.clone()) {
+        let (mine, others): (Vec<_>, Vec<_>) = batch.into_iter().partition(|pending| pending.leader == leader);
         batch = others;
         let outcomes = tokio::select! {
             biased;
@@ -142,31 +142,27 @@ async fn deliver(store: &Inner, mut batch: Vec<PendingProposal>) {
         };
         match outcomes {
             Ok(outcomes) => {
-                for (parcel, outcome) in mine.into_iter().zip(outcomes) {
+                for (pending, outcome) in mine.into_iter().zip(outcomes) {
                     // The caller may have timed out; its outcome is dropped.
-                    let _gone = parcel.outcome.send(Ok(outcome));
+                    let _gone = pending.outcome.send(Ok(outcome));
                 }
             }
             Err(error) => {
-                for parcel in mine {
-                    let _gone = parcel.outcome.send(Err(error.clone()));
+                for pending in mine {
+                    let _gone = pending.outcome.send(Err(error.clone()));
                 }
             }
         }
     }
 }
 
-async fn call(
-    store: &Inner,
-    leader: &Peer,
-    parcels: &[PendingProposal],
-) -> Result<Vec<ProposalOutcome>, TransportError> {
+async fn call(store: &Inner, leader: &Peer, batch: &[PendingProposal]) -> Result<Vec<ProposalOutcome>, TransportError> {
     if leader.id == store.me.id {
-        let proposals = parcels.iter().map(|parcel| Ok(parcel.proposal.clone())).collect();
+        let proposals = batch.iter().map(|pending| Ok(pending.proposal.clone())).collect();
         return timeout(ATTEMPT, propose(store, proposals)).await.map_err(|_| TransportError::Timeout);
     }
     let failed = |error: StoreError| TransportError::Failed(error.to_string());
-    let body = wire::submit(leader.id, parcels.iter().map(|parcel| &parcel.proposal)).map_err(failed)?;
+    let body = wire::submit(leader.id, batch.iter().map(|pending| &pending.proposal)).map_err(failed)?;
     let answer = store.network.transport.call(leader, Rpc::Submit, body, ATTEMPT).await?;
     wire::read(&answer).map_err(failed)
 }

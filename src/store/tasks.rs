@@ -11,12 +11,12 @@ use super::{read_index, submit};
 /// Starts the tasks of the store beside those of openraft.
 pub(super) fn start(
     inner: &Arc<Inner>,
-    parcels: mpsc::UnboundedReceiver<PendingProposal>,
+    queue: mpsc::UnboundedReceiver<PendingProposal>,
     readers: mpsc::UnboundedReceiver<oneshot::Sender<Option<u64>>>,
 ) {
     let tasks = [
         tokio::spawn(metrics::follow(Arc::downgrade(inner), inner.raft.server_metrics())),
-        tokio::spawn(submit::forward(Arc::downgrade(inner), parcels)),
+        tokio::spawn(submit::forward(Arc::downgrade(inner), queue)),
         tokio::spawn(read_index::serve(Arc::downgrade(inner), readers)),
         tokio::spawn(heartbeat::keep(Arc::downgrade(inner))),
     ];

@@ -109,7 +109,7 @@ async fn begin_hold(visit: &Visit) -> Result<Value, ApiError> {
     let (key, reason) = (visit.fields.parsed::<Key>("key")?, visit.fields.parsed::<String>("reason")?);
     let (path, until) = (hold_path(&key), until(visit)?);
     // A hold that has ended is listed for another day.
-    if visit.get::<HoldSpec>(&path).await.is_ok_and(|earlier| visit.moment.is_past(earlier.until)) {
+    if visit.get::<HoldSpec>(&path).await.is_ok_and(|earlier| visit.display_time.is_past(earlier.until)) {
         visit.delete(&path).await?;
     }
     let body = json!({"name": hold::name_of(&key), "key": key.to_string(), "description": reason, "until": until});
@@ -122,7 +122,8 @@ fn hold_path(key: &Key) -> String {
 
 fn until(visit: &Visit) -> Result<Timestamp, ApiError> {
     let time = read_duration(visit.fields.text("for"));
-    time.map(|time| visit.moment.after(time)).ok_or_else(|| ApiError::bad_request("the field `for` is no time like 4h"))
+    time.map(|time| visit.display_time.after(time))
+        .ok_or_else(|| ApiError::bad_request("the field `for` is no time like 4h"))
 }
 
 fn confirm_ms(visit: &Visit) -> Result<Option<u64>, ApiError> {

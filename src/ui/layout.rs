@@ -68,7 +68,7 @@ impl Page {
             main id="main" data-version=[self.is_live.then_some(&visit.version)] {
                 div { (outdated(visit)) }
                 (self.body)
-                p class="as-of" { "Read from " (visit.here) " at " (visit.moment.clock()) ". All times are UTC." }
+                p class="as-of" { "Read from " (visit.here) " at " (visit.display_time.clock()) ". All times are UTC." }
             }
             (footer(visit))
         };
@@ -121,7 +121,7 @@ fn outdated(visit: &Visit) -> Markup {
         @if let Some(outdated) = &visit.outdated {
             p class="banner warning" role="alert" {
                 (outdated) ": what follows is "
-                @if let Some(at) = outdated.as_of { "as of " (visit.moment.when(at)) } @else { "its last known state" }
+                @if let Some(at) = outdated.as_of { "as of " (visit.display_time.when(at)) } @else { "its last known state" }
                 ". Nothing can be changed now: " (outdated.remedy()) "."
             }
         }

@@ -7,7 +7,7 @@ use super::links;
 use super::visit::Visit;
 use crate::kinds::records::saved_plan::SavedPlan;
 use crate::model::{Timestamp, is_sha256_hex};
-use crate::status::{Moment, rfc3339};
+use crate::status::{DisplayTime, rfc3339};
 
 /// How bad a state is, the worst first. Each has a colour and a shape of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -141,8 +141,8 @@ pub fn facts(facts: &[(&str, String)]) -> Markup {
 }
 
 /// A moment.
-pub fn time(moment: &Moment, at: Timestamp) -> Markup {
-    html! { time datetime=(rfc3339(at)) { (moment.when(at)) } }
+pub fn time(display_time: &DisplayTime, at: Timestamp) -> Markup {
+    html! { time datetime=(rfc3339(at)) { (display_time.when(at)) } }
 }
 
 /// Reads a moment in RFC 3339.

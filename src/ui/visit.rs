@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::backend::Backend;
 use crate::api::ApiError;
 use crate::model::{MemberName, Outdated};
-use crate::status::Moment;
+use crate::status::DisplayTime;
 
 /// Who asks which member for what.
 pub struct Visit {
@@ -29,7 +29,7 @@ pub struct Visit {
     /// A text that changes when pages should be read again.
     pub version: String,
     /// Now.
-    pub moment: Moment,
+    pub display_time: DisplayTime,
     /// The path below `/ui/`, decoded.
     pub path: String,
     /// The query, or the form of an action.

@@ -9,12 +9,12 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::hints::Hints;
 use super::tracker::{Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
-use super::tree::{Digest, ReadOutcome, Tree, TreeRead, look};
+use super::tree::{Digest, ReadOutcome, Tree, TreeRead, scan};
 
 /// How often a tree is read in a row because new directories keep appearing. The next round covers the rest.
-const LOOKS_MAX: usize = 3;
+const READS_MAX: usize = 3;
 /// A file system that takes longer counts as absent.
-const LOOK_LIMIT: Duration = Duration::from_secs(60);
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A result of [`Follower::next`].
 #[derive(Debug)]
@@ -41,21 +41,21 @@ pub struct Roots {
 
 impl Roots {
     /// Reads the roots, with a time limit.
-    pub async fn look(&self) -> Option<TreeRead> {
-        match timeout(LOOK_LIMIT, self.begin()).await {
-            Ok(look) => look.ok(),
+    pub async fn scan(&self) -> Option<TreeRead> {
+        match timeout(READ_TIMEOUT, self.begin()).await {
+            Ok(scan) => scan.ok(),
             Err(_) => Some(too_slow()),
         }
     }
 
     fn begin(&self) -> JoinHandle<TreeRead> {
         let Self { paths, top } = self.clone();
-        tokio::task::spawn_blocking(move || look(&paths, top.as_deref()))
+        tokio::task::spawn_blocking(move || scan(&paths, top.as_deref()))
     }
 }
 
 fn too_slow() -> TreeRead {
-    let why = format!("its file system did not answer within {} s", LOOK_LIMIT.as_secs());
+    let why = format!("its file system did not answer within {} s", READ_TIMEOUT.as_secs());
     TreeRead { watch: BTreeSet::new(), outcome: ReadOutcome::Nothing(why) }
 }
 
@@ -85,7 +85,7 @@ impl Follower {
             hints: Hints::new(),
             tracker: Tracker::new(timing, known),
             start: Instant::now(),
-            due: TrackerAction::Look,
+            due: TrackerAction::Scan,
             tree: None,
             reported: None,
             moving_since: None,
@@ -106,7 +106,7 @@ impl Follower {
     }
 
     /// Requests a round now, even if nothing changed.
-    pub fn ask(&mut self) {
+    pub fn request_round(&mut self) {
         self.reported = None;
         self.step(TrackerEvent::Requested);
     }
@@ -120,8 +120,8 @@ impl Follower {
     pub async fn next(&mut self) -> FollowerEvent {
         loop {
             match self.due {
-                TrackerAction::Look => {
-                    if let Some(round) = self.look().await {
+                TrackerAction::Scan => {
+                    if let Some(round) = self.scan().await {
                         return round;
                     }
                 }
@@ -148,10 +148,10 @@ impl Follower {
         self.due = self.tracker.step(self.start.elapsed(), event);
     }
 
-    async fn look(&mut self) -> Option<FollowerEvent> {
+    async fn scan(&mut self) -> Option<FollowerEvent> {
         let (mut seen, was_armed) = (self.read().await?, self.hints.is_armed());
         // Changes between a read and the start of its watches raise no notification, so the tree is read again.
-        for _ in 0..LOOKS_MAX {
+        for _ in 0..READS_MAX {
             if !self.hints.arm(&seen.watch) {
                 break;
             }
@@ -176,12 +176,12 @@ impl Follower {
             }
             ReadOutcome::Moving(why) => {
                 self.step(TrackerEvent::Seen(Observation::Moving));
-                (self.has_moved_for_long() && self.is_news(&why)).then_some(FollowerEvent::Moving(why))
+                (self.has_moved_for_long() && self.is_new(&why)).then_some(FollowerEvent::Moving(why))
             }
             ReadOutcome::Nothing(why) => {
                 self.moving_since = None;
                 self.step(TrackerEvent::Seen(Observation::Nothing));
-                self.is_news(&why).then_some(FollowerEvent::Nothing(why))
+                self.is_new(&why).then_some(FollowerEvent::Nothing(why))
             }
         }
     }
@@ -193,19 +193,19 @@ impl Follower {
 
     async fn read(&mut self) -> Option<TreeRead> {
         let pending_read = self.pending_read.get_or_insert_with(|| self.roots.begin());
-        let done = timeout(LOOK_LIMIT, pending_read).await;
+        let done = timeout(READ_TIMEOUT, pending_read).await;
         if done.is_ok() {
             self.pending_read = None;
         }
         match done {
-            Ok(look) => look.ok(),
+            Ok(scan) => scan.ok(),
             Err(_) => Some(too_slow()),
         }
     }
 
-    fn is_news(&mut self, why: &str) -> bool {
-        let is_news = self.reported.as_deref() != Some(why);
+    fn is_new(&mut self, why: &str) -> bool {
+        let is_new = self.reported.as_deref() != Some(why);
         self.reported = Some(why.to_owned());
-        is_news
+        is_new
     }
 }

@@ -16,26 +16,26 @@ pub struct Hints {
     watcher: Option<RecommendedWatcher>,
     /// The watched directories, each with the identity that tells it from a later one at the same path.
     watched: BTreeMap<PathBuf, Identity>,
-    news: Arc<Notify>,
+    wake: Arc<Notify>,
 }
 
 impl Hints {
     /// Starts without watches. If the system gives no notifications, the directories are only polled.
     pub fn new() -> Self {
-        let news = Arc::new(Notify::new());
-        let sender = Arc::clone(&news);
+        let wake = Arc::new(Notify::new());
+        let sender = Arc::clone(&wake);
         let watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| {
             if event.is_ok_and(|event| !is_harmless(&event)) {
                 sender.notify_one();
             }
         });
         let watcher = watcher.inspect_err(|error| tracing::warn!(%error, "no notifications: directories are polled"));
-        Self { watcher: watcher.ok(), watched: BTreeMap::new(), news }
+        Self { watcher: watcher.ok(), watched: BTreeMap::new(), wake }
     }
 
     /// Waits for a hint; one from before this call counts.
     pub async fn next(&self) {
-        self.news.notified().await;
+        self.wake.notified().await;
     }
 
     /// Whether any directory is watched.

@@ -268,7 +268,7 @@ mod tests {
         std::os::unix::fs::symlink("../shadow", top.join("secrets/link")).expect("a link");
         let (given, files) = (["TRUST".to_owned()], SecretFiles::Below(vec![top.join("secrets")]));
         let env = |name: &str| Some(format!("value of {name}"));
-        let ask = async |password: String| {
+        let resolve_one = async |password: String| {
             let mut desired = desired(&password);
             let names = SecretNames::Only(&given);
             let resolver = Resolver { names, files: files.clone(), ..for_a_command(&env) };
@@ -277,14 +277,14 @@ mod tests {
             findings.first().map(|finding| finding.message.clone()).or(value).unwrap_or_default()
         };
         let file = |name: &str| format!("file:{}", top.join(name).display());
-        assert_eq!(ask(file("secrets/pw")).await, "inside");
-        assert_eq!(ask("env:TRUST".to_owned()).await, "value of TRUST");
+        assert_eq!(resolve_one(file("secrets/pw")).await, "inside");
+        assert_eq!(resolve_one("env:TRUST".to_owned()).await, "value of TRUST");
         let others = ["shadow", "absent", "secrets/link", "secrets/../shadow"].map(file);
         for refused in others.into_iter().chain(["env:HOME".to_owned(), "file:/dev/ptmx".to_owned()]) {
-            let why = ask(refused.clone()).await;
+            let why = resolve_one(refused.clone()).await;
             assert!(why.contains("may not be used here") && !why.contains("outside"), "{refused}: {why}");
         }
-        assert!(ask(file("secrets/absent")).await.contains("No such file"));
+        assert!(resolve_one(file("secrets/absent")).await.contains("No such file"));
     }
 
     #[tokio::test]

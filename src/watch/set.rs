@@ -23,15 +23,15 @@ pub fn load(tree: Tree, recipe: &Recipe) -> Loaded {
     load_with_progress(tree.roots, recipe, &|_| ())
 }
 
-/// [`load`] for the files of each root, with progress: `tell` gets the path of each file before it is parsed, perhaps
+/// [`load`] for the files of each root, with progress: `on_progress` gets the path of each file before it is parsed, perhaps
 /// more than once and from several threads, and an empty path before the rules for the whole set.
-pub fn load_with_progress(roots: Vec<Vec<RawSource>>, recipe: &Recipe, tell: &(dyn Fn(&str) + Sync)) -> Loaded {
+pub fn load_with_progress(roots: Vec<Vec<RawSource>>, recipe: &Recipe, on_progress: &(dyn Fn(&str) + Sync)) -> Loaded {
     let mut findings = Vec::new();
-    let mut roots: Vec<Vec<Source>> = roots.into_iter().map(|root| decoded(root, &mut findings, tell)).collect();
+    let mut roots: Vec<Vec<Source>> = roots.into_iter().map(|root| decoded(root, &mut findings, on_progress)).collect();
     let overlays = roots.split_off(roots.len().saturating_sub(recipe.overlays));
     let layers: Vec<Vec<Source>> = std::iter::once(roots.into_iter().flatten().collect()).chain(overlays).collect();
     let layers = Layers { layers: &layers, variables: recipe.variables.as_ref() };
-    let mut loaded = manifest::load_layers_with_progress(&layers, &Options::default(), tell);
+    let mut loaded = manifest::load_layers_with_progress(&layers, &Options::default(), on_progress);
     loaded.findings.splice(0..0, findings);
     if loaded.is_usable() && loaded.desired.objects.is_empty() {
         let finding = Finding::error("SB003", "the manifests declare nothing at all");
@@ -40,9 +40,9 @@ pub fn load_with_progress(roots: Vec<Vec<RawSource>>, recipe: &Recipe, tell: &(d
     loaded
 }
 
-fn decoded(root: Vec<RawSource>, findings: &mut Vec<Finding>, tell: &dyn Fn(&str)) -> Vec<Source> {
+fn decoded(root: Vec<RawSource>, findings: &mut Vec<Finding>, on_progress: &dyn Fn(&str)) -> Vec<Source> {
     let text = |RawSource { path, bytes }| {
-        tell(&path);
+        on_progress(&path);
         match manifest::decode(&path, bytes) {
             Ok(text) => Some(Source::new(path, text)),
             Err(finding) => {

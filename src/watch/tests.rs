@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 use tokio::time::timeout;
 
 use super::scan::is_temporary;
-use super::tree::look;
+use super::tree::scan;
 use super::{Follower, FollowerEvent, ReadOutcome, Recipe, Roots, Tree, Verdict, WatchTiming, load};
 
 /// Time limit for a result that must come.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 /// The wait for a result that must not come: many times the quiet time.
 const SILENCE: Duration = Duration::from_millis(600);
 
@@ -62,7 +62,7 @@ fn shown(tree: &Tree) -> String {
 }
 
 async fn next(follower: &mut Follower) -> FollowerEvent {
-    timeout(PATIENCE, follower.next()).await.expect("a result")
+    timeout(TIMEOUT, follower.next()).await.expect("a result")
 }
 
 /// The next set, which is reported as good.
@@ -273,7 +273,7 @@ async fn polling_goes_on_without_notifications() {
 #[test]
 fn names_and_contents_make_the_digest_and_times_do_not() {
     let fixture = Fixture::new();
-    let digest = |name: &str| match look(&[fixture.path(name)], None).outcome {
+    let digest = |name: &str| match scan(&[fixture.path(name)], None).outcome {
         ReadOutcome::Whole(tree) => tree.digest,
         other => panic!("{other:?}"),
     };
@@ -292,7 +292,7 @@ fn a_file_that_is_no_text_is_a_finding_and_keeps_its_place_in_the_digest() {
     let fixture = Fixture::new();
     fs::create_dir_all(fixture.path("site")).expect("a directory");
     fs::write(fixture.path("site/a.yaml"), b"caf\xe9").expect("a file");
-    let ReadOutcome::Whole(tree) = look(&[fixture.path("site")], None).outcome else { panic!("no tree") };
+    let ReadOutcome::Whole(tree) = scan(&[fixture.path("site")], None).outcome else { panic!("no tree") };
     let findings = load(tree, &Recipe::default()).findings;
     let reported: Vec<_> = findings.iter().map(|it| (it.code.as_str(), it.is_error())).collect();
     assert_eq!(reported.first(), Some(&("SB002", true)), "{reported:?}");
@@ -316,7 +316,7 @@ fn files_in_a_seedbedignore_are_not_read() {
     }
     fixture.write("site/.seedbedignore", "k8s.yaml\ndrafts/\nsub/*\n");
     fixture.write("site/sub/.seedbedignore", "!keep.yaml\n");
-    let read = || match look(&[fixture.path("site")], None).outcome {
+    let read = || match scan(&[fixture.path("site")], None).outcome {
         ReadOutcome::Whole(tree) => tree
             .roots
             .iter()
@@ -338,7 +338,7 @@ fn links_are_followed_below_the_root_and_nowhere_else() {
     fixture.write("site/.git/config", "token");
     fixture.write("shadow", "root:$6$hash");
     fixture.write("base/b.yaml", "base");
-    let read = |top: Option<&Path>| match look(&[fixture.path("site")], top).outcome {
+    let read = |top: Option<&Path>| match scan(&[fixture.path("site")], top).outcome {
         ReadOutcome::Whole(tree) => shown(&tree),
         ReadOutcome::Moving(why) | ReadOutcome::Nothing(why) => why,
     };
@@ -375,11 +375,11 @@ fn a_root_of_a_source_does_not_lead_out_of_it() {
     symlink(fixture.path("other"), fixture.path("site/prod")).expect("a link");
     symlink(fixture.path("other/a.yaml"), fixture.path("site/b.yaml")).expect("a link");
     for name in ["prod", "b.yaml"] {
-        let seen = look(&[fixture.path("site/base"), fixture.path("site").join(name)], Some(&fixture.path("site")));
+        let seen = scan(&[fixture.path("site/base"), fixture.path("site").join(name)], Some(&fixture.path("site")));
         let ReadOutcome::Nothing(why) = seen.outcome else { panic!("{name} was read") };
         assert!(why.contains("leads out of"), "{why}");
     }
-    let own = look(&[fixture.path("site/b.yaml")], Some(&fixture.path("site/b.yaml")));
+    let own = scan(&[fixture.path("site/b.yaml")], Some(&fixture.path("site/b.yaml")));
     assert!(matches!(own.outcome, ReadOutcome::Nothing(_)), "a link must not widen what a source may read");
 }
 
@@ -389,6 +389,6 @@ fn a_file_without_end_is_not_read_to_its_end() {
     let path = fixture.path("site/a.yaml");
     fs::create_dir_all(fixture.path("site")).expect("a directory");
     fs::File::create(&path).expect("a file").set_len(300 << 20).expect("a sparse file");
-    let ReadOutcome::Nothing(why) = look(&[fixture.path("site")], None).outcome else { panic!("it was read") };
+    let ReadOutcome::Nothing(why) = scan(&[fixture.path("site")], None).outcome else { panic!("it was read") };
     assert_eq!(why, "the manifests are larger than 64 MiB together");
 }

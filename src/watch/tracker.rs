@@ -77,7 +77,7 @@ pub enum Verdict {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TrackerAction {
     /// Start the watches and read the tree; then pass [`TrackerEvent::Seen`].
-    Look,
+    Scan,
     /// Load and apply the last read; then pass [`TrackerEvent::Took`].
     Load,
     /// Wait for a hint, at most until this time; then pass [`TrackerEvent::Clock`].
@@ -113,8 +113,8 @@ pub struct TrackerCounters {
 enum State {
     /// No change is known.
     Resting { until: Elapsed },
-    /// A change was seen: the tracker waits for the quiet time. `news` is the time of the last change.
-    Settling { since: Elapsed, news: Elapsed, rest: Rest },
+    /// A change was seen: the tracker waits for the quiet time. `last_event` is the time of the last change.
+    Settling { since: Elapsed, last_event: Elapsed, rest: Rest },
     /// The tree is being read. `is_stale` after a hint in the meantime.
     Looking { since: Elapsed, rest: Rest, is_stale: bool },
     /// The last read is being loaded. `is_stale` after a hint in the meantime.
@@ -154,7 +154,7 @@ impl Tracker {
             TrackerEvent::Clock => self.next(now),
             TrackerEvent::Requested => {
                 self.is_requested = true;
-                self.ask(now)
+                self.request_round(now)
             }
             TrackerEvent::Seen(seen) => self.seen(now, seen),
             TrackerEvent::Took(verdict) => self.took(now, verdict),
@@ -163,14 +163,14 @@ impl Tracker {
 
     fn hint(&mut self, now: Elapsed) -> TrackerAction {
         match &mut self.state {
-            State::Resting { .. } => self.state = State::Settling { since: now, news: now, rest: Rest::ByEvents },
-            State::Settling { news, rest, .. } => (*news, *rest) = (now, Rest::ByEvents),
+            State::Resting { .. } => self.state = State::Settling { since: now, last_event: now, rest: Rest::ByEvents },
+            State::Settling { last_event, rest, .. } => (*last_event, *rest) = (now, Rest::ByEvents),
             State::Looking { is_stale, .. } | State::Loading { is_stale, .. } => *is_stale = true,
         }
         self.next(now)
     }
 
-    fn ask(&mut self, now: Elapsed) -> TrackerAction {
+    fn request_round(&mut self, now: Elapsed) -> TrackerAction {
         if let State::Resting { until } = &mut self.state {
             *until = now;
         }
@@ -179,25 +179,25 @@ impl Tracker {
 
     fn next(&mut self, now: Elapsed) -> TrackerAction {
         match &self.state {
-            State::Resting { until } if now >= *until => self.look(now, Rest::ByDigest(None)),
+            State::Resting { until } if now >= *until => self.scan(now, Rest::ByDigest(None)),
             State::Resting { until } => TrackerAction::Wait(*until),
-            State::Settling { since, news, rest } => {
-                let due = (*news + self.timing.quiet).min(*since + self.timing.settle_max);
+            State::Settling { since, last_event, rest } => {
+                let due = (*last_event + self.timing.quiet).min(*since + self.timing.settle_max);
                 if now < due {
                     return TrackerAction::Wait(due);
                 }
                 let (since, rest) = (*since, rest.clone());
-                self.look(since, rest)
+                self.scan(since, rest)
             }
-            State::Looking { .. } => TrackerAction::Look,
+            State::Looking { .. } => TrackerAction::Scan,
             State::Loading { .. } => TrackerAction::Load,
         }
     }
 
-    fn look(&mut self, since: Elapsed, rest: Rest) -> TrackerAction {
+    fn scan(&mut self, since: Elapsed, rest: Rest) -> TrackerAction {
         self.counters.reads += 1;
         self.state = State::Looking { since, rest, is_stale: false };
-        TrackerAction::Look
+        TrackerAction::Scan
     }
 
     fn seen(&mut self, now: Elapsed, seen: Observation) -> TrackerAction {
@@ -219,7 +219,7 @@ impl Tracker {
             }
             Observation::Whole(digest) => match rest {
                 Rest::ByDigest(before) if before.as_ref() != Some(&digest) && self.known.as_ref() != Some(&digest) => {
-                    self.state = State::Settling { since: now, news: now, rest: Rest::ByDigest(Some(digest)) };
+                    self.state = State::Settling { since: now, last_event: now, rest: Rest::ByDigest(Some(digest)) };
                     self.next(now)
                 }
                 Rest::ByDigest(_) | Rest::ByEvents => {
@@ -234,7 +234,7 @@ impl Tracker {
     // After `settle_max` the wait starts again: a tree that changes during every read is never loaded in part.
     fn settle_again(&mut self, now: Elapsed, since: Elapsed, rest: Rest) -> TrackerAction {
         let since = if now >= since + self.timing.settle_max { now } else { since };
-        self.state = State::Settling { since, news: now, rest };
+        self.state = State::Settling { since, last_event: now, rest };
         self.next(now)
     }
 
@@ -254,8 +254,8 @@ impl Tracker {
                 self.failures += 1;
                 let since = now + wait.saturating_sub(self.timing.quiet);
                 self.state = match is_stale {
-                    true => State::Settling { since: now, news: now, rest: Rest::ByEvents },
-                    false => State::Settling { since, news: since, rest: Rest::ByDigest(Some(digest)) },
+                    true => State::Settling { since: now, last_event: now, rest: Rest::ByEvents },
+                    false => State::Settling { since, last_event: since, rest: Rest::ByDigest(Some(digest)) },
                 };
                 self.next(now)
             }
@@ -264,7 +264,7 @@ impl Tracker {
 
     fn rest(&mut self, now: Elapsed, is_stale: bool) -> TrackerAction {
         self.state = match is_stale {
-            true => State::Settling { since: now, news: now, rest: Rest::ByEvents },
+            true => State::Settling { since: now, last_event: now, rest: Rest::ByEvents },
             false => State::Resting { until: now + self.timing.poll },
         };
         self.next(now)
@@ -290,7 +290,7 @@ mod tests {
     /// A tracker with `content` applied, at rest since 0.
     fn resting(content: &str) -> Tracker {
         let mut tracker = Tracker::new(WatchTiming::default(), Some(digest(content)));
-        assert_eq!(tracker.step(ms(0), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(0), TrackerEvent::Clock), TrackerAction::Scan);
         assert_eq!(tracker.step(ms(0), whole(content)), TrackerAction::Wait(ms(20_000)));
         tracker
     }
@@ -308,7 +308,7 @@ mod tests {
             play(&mut tracker, &[(1_000, TrackerEvent::Hint), (1_100, TrackerEvent::Hint)]),
             TrackerAction::Wait(ms(1_800))
         );
-        assert_eq!(tracker.step(ms(1_800), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(1_800), TrackerEvent::Clock), TrackerAction::Scan);
         assert_eq!(tracker.step(ms(1_810), whole("new")), TrackerAction::Load);
         assert_eq!(tracker.step(ms(1_900), TrackerEvent::Took(Verdict::Good)), TrackerAction::Wait(ms(21_900)));
     }
@@ -325,12 +325,12 @@ mod tests {
     #[test]
     fn a_tree_that_never_rests_is_read_after_eight_seconds() {
         let mut tracker = resting("old");
-        let mut last = TrackerAction::Look;
+        let mut last = TrackerAction::Scan;
         for at in (1_000..9_000).step_by(100) {
             last = tracker.step(ms(at), TrackerEvent::Hint);
         }
         assert_eq!(last, TrackerAction::Wait(ms(9_000)));
-        assert_eq!(tracker.step(ms(9_000), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(9_000), TrackerEvent::Clock), TrackerAction::Scan);
         assert_eq!(play(&mut tracker, &[(9_000, TrackerEvent::Hint), (9_001, whole("new"))]), TrackerAction::Load);
     }
 
@@ -339,7 +339,7 @@ mod tests {
         let mut tracker = resting("old");
         tracker.step(ms(1_000), TrackerEvent::Hint);
         for at in (2_000..60_000).step_by(1_000) {
-            assert_eq!(tracker.step(ms(at), TrackerEvent::Clock), TrackerAction::Look, "at {at}");
+            assert_eq!(tracker.step(ms(at), TrackerEvent::Clock), TrackerAction::Scan, "at {at}");
             assert_eq!(
                 tracker.step(ms(at), TrackerEvent::Seen(Observation::Moving)),
                 TrackerAction::Wait(ms(at + 700))
@@ -350,9 +350,9 @@ mod tests {
     #[test]
     fn a_change_without_notifications_must_read_the_same_twice() {
         let mut tracker = resting("old");
-        assert_eq!(tracker.step(ms(20_000), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(20_000), TrackerEvent::Clock), TrackerAction::Scan);
         assert_eq!(tracker.step(ms(20_000), whole("half")), TrackerAction::Wait(ms(20_700)));
-        assert_eq!(tracker.step(ms(20_700), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(20_700), TrackerEvent::Clock), TrackerAction::Scan);
         assert_eq!(tracker.step(ms(20_700), whole("whole")), TrackerAction::Wait(ms(21_400)));
         assert_eq!(play(&mut tracker, &[(21_400, TrackerEvent::Clock), (21_400, whole("whole"))]), TrackerAction::Load);
     }
@@ -360,7 +360,7 @@ mod tests {
     #[test]
     fn the_first_look_must_read_the_same_twice_too() {
         let mut tracker = Tracker::new(WatchTiming::default(), None);
-        assert_eq!(tracker.step(ms(0), TrackerEvent::Clock), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(0), TrackerEvent::Clock), TrackerAction::Scan);
         assert_eq!(tracker.step(ms(0), whole("new")), TrackerAction::Wait(ms(700)));
         assert_eq!(play(&mut tracker, &[(700, TrackerEvent::Clock), (700, whole("new"))]), TrackerAction::Load);
     }
@@ -399,7 +399,7 @@ mod tests {
         for wait in [1_000, 2_000, 4_000, 8_000, 16_000, 20_000, 20_000] {
             assert_eq!(tracker.step(ms(now), TrackerEvent::Took(Verdict::Later)), TrackerAction::Wait(ms(now + wait)));
             now += wait;
-            assert_eq!(tracker.step(ms(now), TrackerEvent::Clock), TrackerAction::Look);
+            assert_eq!(tracker.step(ms(now), TrackerEvent::Clock), TrackerAction::Scan);
             assert_eq!(tracker.step(ms(now), whole("new")), TrackerAction::Load);
         }
     }
@@ -421,7 +421,7 @@ mod tests {
     #[test]
     fn a_request_starts_a_round_at_once_even_without_a_change() {
         let mut tracker = resting("same");
-        assert_eq!(tracker.step(ms(1_000), TrackerEvent::Requested), TrackerAction::Look);
+        assert_eq!(tracker.step(ms(1_000), TrackerEvent::Requested), TrackerAction::Scan);
         assert_eq!(tracker.step(ms(1_000), whole("same")), TrackerAction::Load);
         assert_eq!(tracker.step(ms(1_800), TrackerEvent::Took(Verdict::Good)), TrackerAction::Wait(ms(21_800)));
     }

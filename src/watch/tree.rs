@@ -119,14 +119,14 @@ impl From<ScanFailure> for ReadOutcome {
 
 /// Reads all manifests below these roots (directories or files) as one snapshot. A file outside of `top` is never read,
 /// not even through links. Without `top`, the limit is each root that is a directory. Blocks.
-pub fn look(roots: &[PathBuf], top: Option<&Path>) -> TreeRead {
-    match try_look(roots, top) {
+pub fn scan(roots: &[PathBuf], top: Option<&Path>) -> TreeRead {
+    match try_scan(roots, top) {
         Ok((watch, tree)) => TreeRead { watch, outcome: ReadOutcome::Whole(tree) },
         Err((watch, unread)) => TreeRead { watch, outcome: unread.into() },
     }
 }
 
-fn try_look(roots: &[PathBuf], top: Option<&Path>) -> Result<(BTreeSet<PathBuf>, Tree), Failed> {
+fn try_scan(roots: &[PathBuf], top: Option<&Path>) -> Result<(BTreeSet<PathBuf>, Tree), Failed> {
     let before = Scan::of(roots, top)?;
     let watch = before.watch();
     let fail = |unread| (watch.clone(), unread);

@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::lab::{Lab, wait_for, with};
 use crate::sources::{Repository, status, wait_state};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// One member, whose source `evil` follows a repository that anybody may commit to.
 fn with_evil(test: impl FnOnce(&Lab, &Repository)) {
@@ -26,7 +26,7 @@ fn with_evil(test: impl FnOnce(&Lab, &Repository)) {
 /// Commits a set, and waits until it is refused for the reason with this code.
 fn refused(lab: &Lab, repository: &Repository, text: &str, code: &str) {
     repository.commit(text, false);
-    wait_for(&format!("{code} for {text}"), PATIENCE, || {
+    wait_for(&format!("{code} for {text}"), TIMEOUT, || {
         let status = status(&lab.nodes[0], "evil");
         status["state"] == "Stalled" && status["findings"][0]["code"] == code
     });
@@ -50,7 +50,7 @@ fn a_commit_does_not_become_root() {
         let redirect = format!("sources:\n- {{name: ops, path: {}}}\n", other.display());
         refused(lab, repository, &redirect, "SB195");
         node.run_ok(&["source", "set", "evil", "--allow-raw"]);
-        wait_for("the redirection to be refused", PATIENCE, || {
+        wait_for("the redirection to be refused", TIMEOUT, || {
             let findings = status(node, "evil")["findings"].to_string();
             findings.contains("SB194") || findings.contains("SB069")
         });

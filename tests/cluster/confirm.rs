@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::lab::{Lab, Node, wait_for, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 const FIRST: &str = "profiles:\n- name: web\n  config: {limits.cpu: 1}\n";
 /// The HTTPS address of the member that reads it moves, too.
 const SECOND: &str = "config: {core.https_address: \":8443\"}\nprofiles:\n- name: web\n  config: {limits.cpu: 2}\n";
@@ -32,13 +32,13 @@ fn waits(node: &Node) -> bool {
 }
 
 fn wait_taken_back(node: &Node) {
-    wait_for("the apply to be taken back", PATIENCE, || newest(node)["why"] == "not confirmed in time");
-    wait_for("all of it to be as before", PATIENCE, || cpus(node) == "1");
+    wait_for("the apply to be taken back", TIMEOUT, || newest(node)["why"] == "not confirmed in time");
+    wait_for("all of it to be as before", TIMEOUT, || cpus(node) == "1");
 }
 
 /// A member that was just started may not know a leader yet.
 fn wait_unchanged(node: &Node, file: &str) {
-    wait_for("the next plan to be empty", PATIENCE, || {
+    wait_for("the next plan to be empty", TIMEOUT, || {
         let plan = node.run(&["plan", file]);
         plan.status.success() && String::from_utf8_lossy(&plan.stdout).contains("nothing to change")
     });
@@ -65,8 +65,8 @@ fn what_nobody_confirms_is_taken_back_although_the_leader_died() {
         lab.nodes[leader].kill9();
         // Where the voters were just changing nobody else can lead until it is back.
         let begun = Instant::now();
-        wait_for("another leader to take it back", PATIENCE, || {
-            if begun.elapsed() > PATIENCE / 3 && !lab.nodes[leader].is_running() {
+        wait_for("another leader to take it back", TIMEOUT, || {
+            if begun.elapsed() > TIMEOUT / 3 && !lab.nodes[leader].is_running() {
                 lab.nodes[leader].start();
             }
             newest(&lab.nodes[other])["why"] == "not confirmed in time"
@@ -79,7 +79,7 @@ fn what_nobody_confirms_is_taken_back_although_the_leader_died() {
         }
         lab.nodes[leader].wait_ready();
         for node in &lab.nodes {
-            wait_for("every member to have it as before", PATIENCE, || cpus(node) == "1");
+            wait_for("every member to have it as before", TIMEOUT, || cpus(node) == "1");
             wait_unchanged(node, &one);
         }
         let audit = lab.nodes[other].run_ok(&["audit", "list", "--format", "csv"]);
@@ -108,17 +108,17 @@ fn what_is_confirmed_on_any_member_stays_and_frees_the_way() {
     with_three(|lab| {
         let (one, two) = begin(lab);
         lab.nodes[0].run_ok(&["apply", &two, "--confirm", "1h"]);
-        wait_for("every member to know", PATIENCE, || lab.nodes.iter().all(waits));
+        wait_for("every member to know", TIMEOUT, || lab.nodes.iter().all(waits));
         let refused = lab.nodes[2].run_exit(&["apply", &one], 5);
         assert!(refused.contains("waits to be confirmed until"), "{refused}");
         let other = (lab.leader() + 1) % 3;
         // An election may be under way: the answer may be lost, and the confirmation is not.
-        wait_for("the confirmation", PATIENCE, || {
+        wait_for("the confirmation", TIMEOUT, || {
             lab.nodes[other].run(&["confirm"]).status.success() || !waits(&lab.nodes[other])
         });
         assert_eq!(cpus(&lab.nodes[other]), "2");
-        wait_for("the next apply", PATIENCE, || lab.nodes[2].run(&["apply", &one]).status.success());
-        wait_for("the next apply to be everywhere", PATIENCE, || lab.nodes.iter().all(|node| cpus(node) == "1"));
+        wait_for("the next apply", TIMEOUT, || lab.nodes[2].run(&["apply", &one]).status.success());
+        wait_for("the next apply to be everywhere", TIMEOUT, || lab.nodes.iter().all(|node| cpus(node) == "1"));
     });
 }
 
@@ -145,13 +145,11 @@ fn what_cuts_a_member_off_is_told_before_and_taken_back_without_it() {
         );
         assert!(plan.contains("apply --confirm 60s rolls it back automatically"), "{plan}");
         lab.nodes[asked].run(&["apply", &file, "--confirm", "6s"]);
-        wait_for("the apply to be taken back", PATIENCE, || {
-            newest(&lab.nodes[asked])["why"] == "not confirmed in time"
-        });
+        wait_for("the apply to be taken back", TIMEOUT, || newest(&lab.nodes[asked])["why"] == "not confirmed in time");
         let has_bridge = |node: &Node| node.shell("ip -o link show br4 2>&1").contains("mtu");
-        wait_for("the bridge to be gone everywhere", PATIENCE, || !lab.nodes.iter().any(has_bridge));
+        wait_for("the bridge to be gone everywhere", TIMEOUT, || !lab.nodes.iter().any(has_bridge));
         lab.nodes[asked].wait_members(3, "Online");
-        wait_for("nothing to be left", PATIENCE, || {
+        wait_for("nothing to be left", TIMEOUT, || {
             let state = lab.nodes[second].get("/1.0/seedbed/confirm").unwrap_or_default();
             state["pending"].is_null()
                 && state["left"].is_null()
@@ -180,7 +178,7 @@ fn a_clock_that_is_wrong_makes_no_deadline_longer_or_shorter() {
             lab.nodes[asked].run(&["apply", &two, "--confirm", "15s", "--timeout", "1s"]);
             assert!(waits(&lab.nodes[2]) || begun.elapsed() > Duration::from_secs(14), "taken back at once");
             let other = 1 - asked;
-            wait_for("the apply to be taken back", PATIENCE, || !waits(&lab.nodes[other]));
+            wait_for("the apply to be taken back", TIMEOUT, || !waits(&lab.nodes[other]));
             let took = begun.elapsed();
             assert!(took >= Duration::from_secs(14), "too early, after {took:?}");
             assert!(took < Duration::from_secs(75), "too late, after {took:?}");
@@ -213,7 +211,7 @@ fn what_happens_meanwhile_leaves_the_countdown_as_it_was() {
         let leader = lab.leader();
         lab.nodes[leader].kill9();
         let other = (leader + 1) % 3;
-        wait_for("another leader to take it back", PATIENCE, || {
+        wait_for("another leader to take it back", TIMEOUT, || {
             newest(&lab.nodes[other])["why"] == "not confirmed in time"
         });
         let took = begun.elapsed();

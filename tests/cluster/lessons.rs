@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::lab::{Node, wait_for, with, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 fn phase_on(node: &Node, network: &str, member: &str) -> String {
     let path = format!("/1.0/networks/{network}?target={member}");
@@ -56,7 +56,7 @@ fn a_network_that_fails_on_one_member_is_mended_there_and_nowhere_else() {
         lab.nodes[0].run(&["apply", &file]);
         lab.nodes[0].wait_status("/1.0/networks/sbl7", "Errored");
         for member in ["node1", "node3"] {
-            wait_for(&format!("the network on {member}"), PATIENCE, || {
+            wait_for(&format!("the network on {member}"), TIMEOUT, || {
                 phase_on(&lab.nodes[0], "sbl7", member) == "Created"
             });
         }

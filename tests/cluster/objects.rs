@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::lab::{Node, wait_for, with, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 fn has_link(node: &Node, name: &str) -> bool {
     node.shell(&format!("ip -o link show {name} 2>&1")).contains("mtu")
@@ -60,7 +60,7 @@ fn what_a_silent_member_holds_is_removed_elsewhere_and_can_be_called_back() {
         let (here, away) = (leader, (leader + 1) % 3);
         lab.nodes[away].kill9();
         let name = lab.nodes[away].name.clone();
-        wait_for(&format!("{name} to be missed"), PATIENCE, || {
+        wait_for(&format!("{name} to be missed"), TIMEOUT, || {
             let objects = lab.nodes[here].get("/1.0/seedbed/objects").unwrap_or_default();
             objects["liveness"][name.as_str()]["reachable"] == false
         });
@@ -69,7 +69,7 @@ fn what_a_silent_member_holds_is_removed_elsewhere_and_can_be_called_back() {
         assert!(told.contains("seedbed undelete network/br9"), "{told}");
         assert!(!has_link(&lab.nodes[here], "br9"), "it is gone where it can be");
         lab.nodes[here].run_ok(&["undelete", "network/br9"]);
-        wait_for("it to stand again", PATIENCE, || has_link(&lab.nodes[here], "br9"));
+        wait_for("it to stand again", TIMEOUT, || has_link(&lab.nodes[here], "br9"));
         lab.nodes[away].start();
         lab.nodes[away].wait_ready();
         lab.nodes[here].wait_status("/1.0/networks/br9", "Created");

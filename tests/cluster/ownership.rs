@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::lab::{Lab, Node, wait_for, with, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn profiles(names: &[&str]) -> String {
     let items: String = names.iter().map(|name| format!("- {{name: {name}, config: {{user.x: y}}}}\n")).collect();
@@ -44,7 +44,7 @@ fn wait_message(node: &Node, source: &str, state: &str, words: &str) -> Value {
             println!("{source}: {now}");
             last = now;
         }
-        assert!(begun.elapsed() < PATIENCE, "{source} is never {state} with `{words}`: {last}");
+        assert!(begun.elapsed() < TIMEOUT, "{source} is never {state} with `{words}`: {last}");
         std::thread::sleep(Duration::from_millis(50));
     }
 }
@@ -60,13 +60,13 @@ fn owner(node: &Node, key: &str) -> Option<String> {
 
 /// A member may be a moment behind the one that answered.
 fn wait_owner(node: &Node, key: &str, source: Option<&str>) {
-    wait_for(&format!("{key} to belong to {source:?} on {}", node.name), PATIENCE, || {
+    wait_for(&format!("{key} to belong to {source:?} on {}", node.name), TIMEOUT, || {
         object(node, key).is_some() && owner(node, key).as_deref() == source
     });
 }
 
 fn wait_gone(node: &Node, key: &str) {
-    wait_for(&format!("{key} to go"), PATIENCE, || object(node, key).is_none());
+    wait_for(&format!("{key} to go"), TIMEOUT, || object(node, key).is_none());
 }
 
 fn alone(test: impl FnOnce(&mut Lab)) {
@@ -98,7 +98,7 @@ fn a_second_owner_is_refused_until_the_object_is_handed_over() {
 
         third.run_ok(&["protect", "member/node1"]);
         for node in [first, second, third] {
-            wait_for("the protection", PATIENCE, || {
+            wait_for("the protection", TIMEOUT, || {
                 object(node, "member/node1").is_some_and(|member| member["management"]["protect"] == true)
             });
         }
@@ -176,7 +176,7 @@ fn what_leaves_the_files_is_deleted_only_with_prune_and_never_when_the_files_are
         for gone in ["profile/a", "profile/b", "profile/c"] {
             wait_gone(&lab.nodes[1], gone);
         }
-        wait_for("the new profile", PATIENCE, || object(node, "profile/new").is_some());
+        wait_for("the new profile", TIMEOUT, || object(node, "profile/new").is_some());
         assert!(object(node, "profile/by-hand").is_some());
     });
 }
@@ -256,7 +256,7 @@ fn a_deletion_that_a_member_cannot_do_stays_owned_and_is_told_until_it_is_done()
         lab.nodes[reader].wait_status("/1.0/networks/br9", "Created");
         lab.nodes[away].kill9();
         let leader = lab.leader();
-        wait_for("the silence to be noticed", PATIENCE, || {
+        wait_for("the silence to be noticed", TIMEOUT, || {
             let members = lab.nodes[leader].get("/1.0/cluster/members?recursion=1").unwrap_or_default();
             let all = members.as_array().cloned().unwrap_or_default();
             all.iter().any(|member| member["status"] == "Offline")
@@ -268,7 +268,7 @@ fn a_deletion_that_a_member_cannot_do_stays_owned_and_is_told_until_it_is_done()
         lab.nodes[away].start();
         lab.nodes[away].wait_ready();
         wait_gone(&lab.nodes[reader], "network/br9");
-        wait_for("the bridge to go from the member that was away", PATIENCE, || {
+        wait_for("the bridge to go from the member that was away", TIMEOUT, || {
             !lab.nodes[away].shell("ip link").contains("br9")
         });
     });

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::lab::{Node, wait_for, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn profile(cpus: u32) -> String {
     format!("profiles:\n- name: web\n  config: {{limits.cpu: {cpus}}}\n")
@@ -35,11 +35,11 @@ fn the_way_back_is_open_on_another_member_after_the_leader_was_killed() {
         lab.nodes[leader].kill9();
         let other = (leader + 1) % 3;
         lab.leader();
-        wait_for("both applies to be known", PATIENCE, || revisions(&lab.nodes[other]).len() == 2);
+        wait_for("both applies to be known", TIMEOUT, || revisions(&lab.nodes[other]).len() == 2);
         let made = revisions(&lab.nodes[other]);
         assert_eq!(cpus(&lab.nodes[other]), "2");
         let away = lab.nodes[leader].name.clone();
-        wait_for(&format!("{away} to be missed"), PATIENCE, || {
+        wait_for(&format!("{away} to be missed"), TIMEOUT, || {
             let objects = lab.nodes[other].get("/1.0/seedbed/objects").unwrap_or_default();
             objects["liveness"][away.as_str()]["reachable"] == false
         });
@@ -51,7 +51,7 @@ fn the_way_back_is_open_on_another_member_after_the_leader_was_killed() {
 
         lab.nodes[leader].start();
         lab.nodes[leader].wait_ready();
-        wait_for("the last member to let go", PATIENCE, || lab.nodes[other].get("/1.0/storage-pools/extra").is_none());
+        wait_for("the last member to let go", TIMEOUT, || lab.nodes[other].get("/1.0/storage-pools/extra").is_none());
         let after = revisions(&lab.nodes[other]);
         assert_eq!(after[1..], made, "the way back is remembered too");
         lab.nodes[other].run_ok(&["apply", "--revision", &back]);
@@ -74,7 +74,7 @@ fn a_saved_plan_is_carried_out_once_and_exactly_on_whichever_member() {
         lab.nodes[leader].kill9();
         let other = (leader + 1) % 3;
         lab.leader();
-        wait_for("a member to be missed", PATIENCE, || {
+        wait_for("a member to be missed", TIMEOUT, || {
             let objects = lab.nodes[other].get("/1.0/seedbed/objects").unwrap_or_default();
             objects["liveness"][format!("node{}", leader + 1)]["reachable"] == false
         });
@@ -82,7 +82,7 @@ fn a_saved_plan_is_carried_out_once_and_exactly_on_whichever_member() {
         assert!(stale.contains("answered when the plan was made and does not now"), "{stale}");
         lab.nodes[leader].start();
         lab.nodes[leader].wait_ready();
-        wait_for("the plan to be good again", PATIENCE, || lab.nodes[other].run(&["apply", &file]).status.success());
+        wait_for("the plan to be good again", TIMEOUT, || lab.nodes[other].run(&["apply", &file]).status.success());
         assert_eq!(cpus(&lab.nodes[other]), "2");
         // What was chosen when the plan was made is what is there now.
         let fields = shown["changes"][0]["fields"].as_array().expect("fields");

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use crate::chaos::SplitMix;
 use crate::lab::{Lab, Node, wait_for, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// How long a run is when nobody says.
 const SECONDS: u64 = 45;
 /// The seed when nobody says: the same in every run, so that a change is what makes it fail.
@@ -208,19 +208,19 @@ impl Soak<'_> {
         for node in &self.lab.nodes {
             for (name, cpus) in &self.good.profiles {
                 let wanted = cpus.to_string();
-                wait_for(&format!("profile {name} with {wanted} on {}", node.name), PATIENCE, || {
+                wait_for(&format!("profile {name} with {wanted} on {}", node.name), TIMEOUT, || {
                     let shown = node.get(&format!("/1.0/profiles/{name}"));
                     shown.is_some_and(|profile| profile["config"]["limits.cpu"] == wanted.as_str())
                 });
             }
             for (name, description) in &self.good.networks {
-                wait_for(&format!("bridge {name} on {}", node.name), PATIENCE, || {
+                wait_for(&format!("bridge {name} on {}", node.name), TIMEOUT, || {
                     let shown = node.get(&format!("/1.0/networks/{name}")).unwrap_or_default();
                     shown["description"] == description.as_str() && shown["status"] == "Created" && has_link(node, name)
                 });
             }
             for name in PROFILES.iter().filter(|name| !self.good.profiles.contains_key(**name)) {
-                wait_for(&format!("profile {name} to go from {}", node.name), PATIENCE, || {
+                wait_for(&format!("profile {name} to go from {}", node.name), TIMEOUT, || {
                     node.request("GET", &format!("/1.0/profiles/{name}"), None).0 == 404
                 });
             }
@@ -250,7 +250,7 @@ impl Soak<'_> {
                 excused += 1;
             } else {
                 told += 1;
-                wait_for(&format!("an entry on {harm:?}"), PATIENCE, || is_told(log, &harm.network, member, harm.at));
+                wait_for(&format!("an entry on {harm:?}"), TIMEOUT, || is_told(log, &harm.network, member, harm.at));
             }
         }
         println!("{} bridges taken away: {told} told, {excused} made anew otherwise", self.harms.len());
@@ -261,7 +261,7 @@ impl Soak<'_> {
         let mut harms = Vec::new();
         for (member, node) in self.lab.nodes.iter().enumerate() {
             for network in self.good.networks.keys() {
-                wait_for(&format!("{network} to be as made on {}", node.name), PATIENCE, || {
+                wait_for(&format!("{network} to be as made on {}", node.name), TIMEOUT, || {
                     is_made(node, network) && has_link(node, network)
                 });
                 harms.push(Harm { network: network.clone(), member, at: now_ms() });
@@ -270,12 +270,12 @@ impl Soak<'_> {
         }
         for Harm { network, member, at } in &harms {
             let node = &self.lab.nodes[*member];
-            wait_for(&format!("{network} on {} to be told as put right", node.name), PATIENCE, || {
+            wait_for(&format!("{network} on {} to be told as put right", node.name), TIMEOUT, || {
                 is_told(&self.lab.nodes[self.reader], network, &node.name, *at) && has_link(node, network)
             });
         }
         for node in &self.lab.nodes {
-            wait_for(&format!("{} to find the audit log whole", node.name), PATIENCE, || {
+            wait_for(&format!("{} to find the audit log whole", node.name), TIMEOUT, || {
                 node.run(&["audit", "verify"]).status.success()
             });
         }

@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::lab::{Lab, Node, wait_for, with};
 use crate::sources::{status, wait_state};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 /// More than measuring is inexact by, and less than any of the texts here.
 const RSS_KIB_MORE: u64 = 48 << 10;
 
@@ -70,7 +70,7 @@ fn manifests_that_only_root_may_read_are_parsed_by_somebody_else_and_a_reader_th
         let node = &lab.nodes[0];
         node.run_ok(&["source", "add", "site", "--path", &site.to_string_lossy(), "--interval", "1s"]);
         let mut pid = None;
-        wait_for("a reader", PATIENCE, || {
+        wait_for("a reader", TIMEOUT, || {
             pid = reader(node);
             pid.is_some()
         });
@@ -89,8 +89,8 @@ fn manifests_that_only_root_may_read_are_parsed_by_somebody_else_and_a_reader_th
         }
         assert_ne!(uid, "0");
         Command::new("kill").args(["-9", &pid.to_string()]).status().expect("kill");
-        wait_for("its end to be told", PATIENCE, || node.log().contains("was killed, by a user"));
-        wait_for("the set to be read by another one", PATIENCE, || has_cpus(node, 1));
+        wait_for("its end to be told", TIMEOUT, || node.log().contains("was killed, by a user"));
+        wait_for("the set to be read by another one", TIMEOUT, || has_cpus(node, 1));
         let ready = wait_state(node, "site", "Ready");
         assert!(ready.get("findings").is_none_or(|findings| findings == &Value::Array(Vec::new())), "{ready}");
         assert!(field(node.pid(), "Uid").is_some_and(|uid| uid.starts_with("0 ")), "the daemon is root as before");
@@ -126,7 +126,7 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         write(&new.join("a.yaml"), &profile(2));
         fs::rename(site.join("base"), lab.dir.path().join("old")).expect("renamed");
         fs::rename(&new, site.join("base")).expect("renamed");
-        wait_for("the set to be given up", PATIENCE, || status(node, "site")["reason"] == "Unread");
+        wait_for("the set to be given up", TIMEOUT, || status(node, "site")["reason"] == "Unread");
         let stalled = status(node, "site");
         assert_eq!((&stalled["state"], &stalled["findings"][0]["code"]), (&"Stalled".into(), &"SB197".into()));
         let told = stalled["message"].as_str().unwrap_or_default();
@@ -140,7 +140,7 @@ fn a_set_that_takes_more_memory_than_it_may_stalls_its_source_and_leaves_the_dae
         fs::rename(site.join("base"), &new).expect("renamed");
         fs::rename(lab.dir.path().join("old"), site.join("base")).expect("renamed");
         write(&site.join("base/a.yaml"), &profile(3));
-        wait_for("the next set", PATIENCE, || has_cpus(node, 3));
+        wait_for("the next set", TIMEOUT, || has_cpus(node, 3));
         wait_state(node, "site", "Ready");
     });
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::lab::{Lab, Node, wait_for, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 fn profile(cpus: u32) -> String {
     format!("profiles:\n- name: web\n  config: {{limits.cpu: {cpus}}}\n")
@@ -20,7 +20,7 @@ pub fn status(node: &Node, source: &str) -> Value {
 }
 
 pub fn wait_state(node: &Node, source: &str, state: &str) -> Value {
-    wait_for(&format!("{source} {state} on {}", node.name), PATIENCE, || status(node, source)["state"] == state);
+    wait_for(&format!("{source} {state} on {}", node.name), TIMEOUT, || status(node, source)["state"] == state);
     status(node, source)
 }
 
@@ -28,7 +28,7 @@ pub fn wait_state(node: &Node, source: &str, state: &str) -> Value {
 fn wait_cpus(lab: &Lab, cpus: u32) {
     let wanted = Value::String(cpus.to_string());
     for node in lab.nodes.iter().filter(|node| node.is_running()) {
-        wait_for(&format!("limits.cpu={cpus} on {}", node.name), PATIENCE, || {
+        wait_for(&format!("limits.cpu={cpus} on {}", node.name), TIMEOUT, || {
             node.get("/1.0/profiles/web").is_some_and(|web| web["config"]["limits.cpu"] == wanted)
         });
     }
@@ -67,7 +67,7 @@ fn a_directory_of_a_follower_is_followed_and_a_bad_set_changes_nothing() {
         wait_cpus(lab, 1);
 
         fs::rename(&site, lab.dir.path().join("gone")).expect("renamed");
-        wait_for("the directory to be missed", PATIENCE, || {
+        wait_for("the directory to be missed", TIMEOUT, || {
             status(&lab.nodes[reader], "site")["reason"] == "SourceMissing"
         });
         wait_cpus(lab, 1);
@@ -88,7 +88,7 @@ fn a_file_that_was_emptied_deletes_nothing_until_it_is_removed_or_says_something
         let has_other = || node.get("/1.0/profiles/other").is_some();
         fs::write(&other, "profiles: [{name: other}]\n").expect("a file");
         node.run_ok(&["source", "add", "site", "--path", &site.to_string_lossy(), "--prune"]);
-        wait_for("what both files declare", PATIENCE, has_other);
+        wait_for("what both files declare", TIMEOUT, has_other);
         wait_state(node, "site", "Ready");
         fs::write(&other, "").expect("it is emptied");
         fs::write(site.join("a.yaml"), profile(2)).expect("a good file beside it");
@@ -97,7 +97,7 @@ fn a_file_that_was_emptied_deletes_nothing_until_it_is_removed_or_says_something
         assert!(has_other(), "it was deleted");
         wait_cpus(lab, 1);
         fs::write(&other, "# nothing for now\n").expect("it says something");
-        wait_for("the deletion", PATIENCE, || !has_other());
+        wait_for("the deletion", TIMEOUT, || !has_other());
         wait_cpus(lab, 2);
         wait_state(node, "site", "Ready");
     });
@@ -126,7 +126,7 @@ fn a_directory_is_followed_again_after_its_reader_was_killed_and_while_suspended
         other.run_ok(&["source", "resume", "site"]);
         wait_cpus(lab, 3);
         other.run_ok(&["source", "remove", "site"]);
-        wait_for("the status to go", PATIENCE, || {
+        wait_for("the status to go", TIMEOUT, || {
             let objects = other.get("/1.0/seedbed/objects?key=source-status/site").expect("objects");
             objects["objects"].as_array().is_some_and(Vec::is_empty)
         });
@@ -165,7 +165,7 @@ fn a_source_has_layers_variables_and_a_secret_that_is_kept_elsewhere() {
             "{stalled}"
         );
         node.run_ok(&["source", "set", "site", "--secrets-dir", &secrets]);
-        wait_for("the key to be refused", PATIENCE, || status(node, "site")["findings"][0]["code"] == "SB195");
+        wait_for("the key to be refused", TIMEOUT, || status(node, "site")["findings"][0]["code"] == "SB195");
         node.run_ok(&["source", "set", "site", "--allow-raw"]);
         wait_cpus(lab, 3);
         wait_state(node, "site", "Ready");
@@ -266,7 +266,7 @@ fn a_repository_is_followed_by_whoever_leads_and_only_signed_commits_count() {
         wait_cpus(lab, 1);
 
         repository.commit(&profile(7), false);
-        wait_for("the signature to be missed", PATIENCE, || status(&lab.nodes[0], "ops")["reason"] == "VerifyFailed");
+        wait_for("the signature to be missed", TIMEOUT, || status(&lab.nodes[0], "ops")["reason"] == "VerifyFailed");
         wait_cpus(lab, 1);
         repository.commit(&profile(2), true);
         wait_cpus(lab, 2);
@@ -277,7 +277,7 @@ fn a_repository_is_followed_by_whoever_leads_and_only_signed_commits_count() {
         wait_cpus(lab, 3);
         let other = &lab.nodes[(leader + 1) % 3];
         // What it has put in force shows before it has told so.
-        wait_for("a reader that lives", PATIENCE, || {
+        wait_for("a reader that lives", TIMEOUT, || {
             let status = status(other, "ops");
             status["state"] == "Ready" && status["reader"] != lab.nodes[leader].name.as_str()
         });
@@ -306,12 +306,12 @@ fn what_another_client_changes_or_deletes_is_put_back_unless_healing_is_off() {
         assert!(told.matches("source:site").count() >= 3, "made once and put back twice:\n{told}");
 
         other.run_ok(&["source", "set", "site", "--heal", "off"]);
-        wait_for("the new setting to be read", PATIENCE, || {
+        wait_for("the new setting to be read", TIMEOUT, || {
             let shown = other.get("/1.0/seedbed/objects?key=profile/web").unwrap_or_default();
             shown["objects"][0]["management"]["heal"] == "off"
         });
         assert_eq!(other.request("PATCH", "/1.0/profiles/web", Some(&edit)).0, 200);
-        wait_for("the drift to be told", PATIENCE, || other.run(&["drift"]).status.code() == Some(2));
+        wait_for("the drift to be told", TIMEOUT, || other.run(&["drift"]).status.code() == Some(2));
         other.run_ok(&["source", "sync", "site"]);
         wait_cpus(lab, 1);
     });

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::lab::{Lab, Node, wait_for, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 fn bridge(mtu: u32, members: &str) -> String {
     let network = format!("{{bridge.mtu: {mtu}, ipv4.address: none, ipv6.address: none}}");
@@ -49,7 +49,7 @@ fn what_fails_on_the_first_member_leaves_the_others_as_they_are_and_goes_on_once
             "{said}"
         );
         for node in &lab.nodes {
-            wait_for(&format!("{} to see it", node.name), PATIENCE, || waves(node)["stopped"] == true);
+            wait_for(&format!("{} to see it", node.name), TIMEOUT, || waves(node)["stopped"] == true);
             assert_eq!(waves(node)["failed"], serde_json::json!(["node1"]));
         }
         assert_eq!(mtus(lab)[1..], ["1500", "1500"], "nobody else has begun");
@@ -58,7 +58,7 @@ fn what_fails_on_the_first_member_leaves_the_others_as_they_are_and_goes_on_once
         lab.nodes[2].shell("ip link del br7");
         lab.nodes[2].start();
         lab.nodes[2].wait_ready();
-        wait_for("node3 to have its bridge again", PATIENCE, || mtu(&lab.nodes[2]) == "1500");
+        wait_for("node3 to have its bridge again", TIMEOUT, || mtu(&lab.nodes[2]) == "1500");
 
         // A mended manifest comes in the same order, asked for again or not.
         let mended = lab.write("mended.yaml", &bridge(1450, ""));
@@ -89,9 +89,9 @@ fn what_has_stopped_goes_back_or_goes_on_in_spite_of_the_failure_or_when_the_mem
 
         lab.nodes[0].run_exit(&["apply", &broken, "--canary=node2"], 4);
         lab.nodes[0].run_exit(&["apply", &broken, "--resume"], 4);
-        wait_for("the others to take it up", PATIENCE, || [mtu(&lab.nodes[0]), mtu(&lab.nodes[2])] == ["1400", "1400"]);
+        wait_for("the others to take it up", TIMEOUT, || [mtu(&lab.nodes[0]), mtu(&lab.nodes[2])] == ["1400", "1400"]);
         lab.nodes[1].shell("ip link del ext9 && ip link add ext9 type veth peer name ext9-peer");
-        wait_for("node2 to take it up, too", PATIENCE, || waves(&lab.nodes[1]) == Value::Null);
+        wait_for("node2 to take it up, too", TIMEOUT, || waves(&lab.nodes[1]) == Value::Null);
         assert_eq!(mtus(lab), ["1400", "1400", "1400"]);
     });
 }

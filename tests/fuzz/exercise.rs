@@ -6,8 +6,8 @@ use seedbed::kinds::Rng;
 use seedbed::manifest::report::{ReportFormat, Run, markdown, report};
 use seedbed::manifest::{Colour, InputLimits, Layers, Loaded, Options, Source, Variables, load, load_layers, render};
 use seedbed::model::{
-    Assignment, Change, Claim, ClusterState, Command, Condition, Finding, Generation, Key, LastSeen, Liveness,
-    MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy, Put, Revision, Spec, Timestamp,
+    Assignment, Change, ClusterState, Command, Condition, Finding, Generation, Key, LastSeen, Liveness, MemberName,
+    Object, Phase, Placement, PlacementPhase, PlacementPolicy, Put, Revision, Spec, SyncPolicy, Timestamp,
 };
 use seedbed::plan::{Context, Mode, plan as plan_of};
 
@@ -84,8 +84,12 @@ pub fn plan(bytes: &[u8]) {
         }
         let here = MemberName::from("node1");
         let liveness = liveness();
-        let context =
-            Context { here: &here, liveness: &liveness, mode: Mode::Declarative, claim: Some(&Claim::default()) };
+        let context = Context {
+            here: &here,
+            liveness: &liveness,
+            mode: Mode::Declarative,
+            sync_policy: Some(&SyncPolicy::default()),
+        };
         let Ok(planned) = plan_of(&loaded.desired, &state, &context, &mut Zeros) else { return };
         let write = planned.write("fuzz".to_owned(), Timestamp(2), "fuzz".to_owned());
         let Command::Write(write) = write else { return };
@@ -175,7 +179,7 @@ fn apply(change: &Change, state: &mut ClusterState) {
         config: config.clone(),
         phase: PlacementPhase::Created,
         observed: made.generation,
-        realised: made.generation,
+        applied_generation: made.generation,
         inputs: String::new(),
         condition: Condition::ready(Timestamp(3)),
     };

@@ -43,7 +43,7 @@ impl Actuator for DepotNode {
     type Step = PoolStep;
 
     async fn observe(&self, host: &Host, local: &Local<DepotSpec>) -> Result<Option<ObservedPool>, HostError> {
-        host.storage.look(&ask(local)).await
+        host.storage.observe(&ask(local)).await
     }
 
     fn steps(

@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use questions::Said;
+use questions::Verdict;
 use seedbed::kinds::tables::dialect::Product;
 use seedbed::kinds::tables::key_table;
 use server::Server;
@@ -69,9 +69,9 @@ fn every_value_is_judged_as_the_servers_have_judged_it() {
                 let theirs =
                     if signs == "unknown" { '?' } else { signs.chars().nth(index).expect("an answer for each value") };
                 let (ours, why) = match questions::is_taken_here(product, entity, &written, &value) {
-                    Said::Taken => ('+', String::new()),
-                    Said::Refused(why) => ('-', why),
-                    Said::Unknown | Said::Hindered(_) => ('?', String::new()),
+                    Verdict::Taken => ('+', String::new()),
+                    Verdict::Refused(why) => ('-', why),
+                    Verdict::Unknown | Verdict::Hindered(_) => ('?', String::new()),
                 };
                 compared += 1;
                 // Who does not know a key does not take it either.
@@ -180,13 +180,13 @@ fn row(server: &Server, entity: &str, key: &str, log: &mut String) -> String {
     let own: Vec<String> = questions::words(entity, key).collect();
     for value in values().into_iter().chain(own) {
         match questions::ask(server, entity, &written, &value) {
-            Said::Unknown => return "unknown".to_owned(),
-            Said::Taken => row.push('+'),
-            said @ (Said::Hindered(_) | Said::Refused(_)) => {
+            Verdict::Unknown => return "unknown".to_owned(),
+            Verdict::Taken => row.push('+'),
+            said @ (Verdict::Hindered(_) | Verdict::Refused(_)) => {
                 let (sign, why) = match said {
-                    Said::Hindered(why) => ('!', why),
-                    Said::Refused(why) => ('-', why),
-                    Said::Taken | Said::Unknown => ('+', String::new()),
+                    Verdict::Hindered(why) => ('!', why),
+                    Verdict::Refused(why) => ('-', why),
+                    Verdict::Taken | Verdict::Unknown => ('+', String::new()),
                 };
                 row.push(sign);
                 writeln!(log, "{entity}\t{key}\t{value}\t{}", why.replace(['\n', '\t'], " ")).expect("a text");

@@ -12,7 +12,7 @@ use crate::server::Server;
 
 /// What a server says of one value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Said {
+pub enum Verdict {
     /// It is stored.
     Taken,
     /// It is not, for its form or for what the server is.
@@ -212,7 +212,7 @@ fn body(entity: &str, key: &str, value: &str) -> Value {
 }
 
 /// Gives the server one value of one key, and says what it answers.
-pub fn ask(server: &Server, entity: &str, key: &str, value: &str) -> Said {
+pub fn ask(server: &Server, entity: &str, key: &str, value: &str) -> Verdict {
     let mut body = body(entity, key, value);
     let answer = match place(entity, key).expect("an entity of the list") {
         Place::Server => {
@@ -248,13 +248,13 @@ pub fn ask(server: &Server, entity: &str, key: &str, value: &str) -> Said {
 }
 
 /// Whether Seedbed takes the value where a product is to read it: as `seedbed validate --dialect` and its daemon have it.
-pub fn is_taken_here(product: Product, entity: &str, key: &str, value: &str) -> Said {
+pub fn is_taken_here(product: Product, entity: &str, key: &str, value: &str) -> Verdict {
     let is_device = matches!(place(entity, key), Some(Place::Device(_)));
     if gap_of_key(entity, key).is_some_and(|gap| gap.is_in(product)) {
-        return Said::Unknown;
+        return Verdict::Unknown;
     }
     if gap_of_value(entity, key, value).is_some_and(|gap| gap.is_in(product)) {
-        return Said::Refused("by the product".to_owned());
+        return Verdict::Refused("by the product".to_owned());
     }
     let body = body(entity, key, value);
     let (kind, name, fields) = match place(entity, key).expect("an entity of the list") {
@@ -284,23 +284,23 @@ pub fn is_taken_here(product: Product, entity: &str, key: &str, value: &str) -> 
     let unsupported = ["SB047", "SB050"];
     let fault =
         problems.iter().find(|problem| problem.severity == Severity::Error && !unsupported.contains(&problem.code));
-    fault.map_or(Said::Taken, |fault| Said::Refused(fault.message.clone()))
+    fault.map_or(Verdict::Taken, |fault| Verdict::Refused(fault.message.clone()))
 }
 
 fn is_error(answer: &Value) -> bool {
     answer["error"].as_str().is_some_and(|error| !error.is_empty())
 }
 
-fn said(answer: &Value) -> Said {
-    let Some(error) = answer["error"].as_str().filter(|error| !error.is_empty()) else { return Said::Taken };
+fn said(answer: &Value) -> Verdict {
+    let Some(error) = answer["error"].as_str().filter(|error| !error.is_empty()) else { return Verdict::Taken };
     let has = |words: &[&str]| words.iter().any(|word| error.contains(word));
     // What LXD says of a value that it refuses names the key with nearly the same words.
     if has(&UNKNOWN) && !error.contains(" value") {
-        Said::Unknown
+        Verdict::Unknown
     } else if has(&HINDERED) {
-        Said::Hindered(error.to_owned())
+        Verdict::Hindered(error.to_owned())
     } else {
-        Said::Refused(error.to_owned())
+        Verdict::Refused(error.to_owned())
     }
 }
 

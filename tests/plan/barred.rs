@@ -1,6 +1,6 @@
 //! What is in the way is shown among the changes, and nothing is committed then.
 
-use seedbed::model::{Change, Claim, Command};
+use seedbed::model::{Change, Command, SyncPolicy};
 use seedbed::plan::{Action, Context, Mode, Plan, RenderOptions, preview};
 
 use crate::world::{Lcg, World, manifest};
@@ -12,9 +12,13 @@ profiles: [{name: web, devices: {root: {type: disk, path: /, pool: data}}}]
 ";
 
 fn planned(world: &World, text: &str) -> Plan {
-    let claim = Claim::default();
-    let context =
-        Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, claim: Some(&claim) };
+    let sync_policy = SyncPolicy::default();
+    let context = Context {
+        here: &world.here,
+        liveness: &world.liveness,
+        mode: Mode::Declarative,
+        sync_policy: Some(&sync_policy),
+    };
     preview(&manifest(text), world.state(), &context, &mut Lcg(7))
 }
 
@@ -67,7 +71,7 @@ fn what_belongs_to_somebody_else_is_a_row_without_values() {
         seedbed::model::PlacementPolicy::Record,
         serde_json::json!({"path": "/site"}),
     );
-    let site = Claim { source: Some("site".to_owned()), take_over: true, ..Claim::default() };
+    let site = SyncPolicy { source: Some("site".to_owned()), take_over: true, ..SyncPolicy::default() };
     world.apply_as(&site, &manifest("profiles: [{name: web, description: theirs}]"), Mode::Declarative);
     let plan = planned(&world, "profiles: [{name: web, description: ours}, {name: other}]");
     insta::assert_snapshot!(plan.render(&RenderOptions::plain("site.yaml")), @r"

@@ -114,8 +114,8 @@ fn a_source_is_exported_as_it_was_given_and_what_members_chose_is_not() {
     let key = Key::new("storage-pool", "data");
     world.apply(&Desired { objects: [(key.clone(), pool)].into() }, Mode::Declarative);
     world.settle();
-    let learned = [("source", "/dev/vdb"), ("volatile.initial_source", "/dev/disk/by-id/x")];
-    world.learn("storage-pool/data", "node1", Config::from(learned));
+    let computed = [("source", "/dev/vdb"), ("volatile.initial_source", "/dev/disk/by-id/x")];
+    world.learn("storage-pool/data", "node1", Config::from(computed));
     world.learn(
         "storage-pool/data",
         "node2",

@@ -1,6 +1,6 @@
 //! What a source may declare: what it was given by hand, and nothing that hands rights on.
 
-use seedbed::model::{Claim, Key, PlacementPolicy};
+use seedbed::model::{Key, PlacementPolicy, SyncPolicy};
 use seedbed::plan::Mode;
 use serde_json::{Value, json};
 
@@ -21,8 +21,8 @@ fn world(given: Value) -> World {
 
 /// What a set of the source `site` is refused for; nothing when it is taken.
 fn refused(world: &mut World, text: &str) -> Vec<String> {
-    let claim = Claim { source: Some("site".to_owned()), take_over: true, ..Claim::default() };
-    let findings = world.plan_as(&claim, &manifest(text), Mode::Declarative).err().unwrap_or_default();
+    let sync_policy = SyncPolicy { source: Some("site".to_owned()), take_over: true, ..SyncPolicy::default() };
+    let findings = world.plan_as(&sync_policy, &manifest(text), Mode::Declarative).err().unwrap_or_default();
     findings
         .iter()
         .map(|finding| format!("{} {}", finding.code, finding.place.as_ref().map_or("", |it| &it.pointer)))
@@ -31,8 +31,8 @@ fn refused(world: &mut World, text: &str) -> Vec<String> {
 
 /// The same set applied by a person.
 fn is_taken_from_people(world: &mut World, text: &str) -> bool {
-    let claim = Claim { take_over: true, ..Claim::default() };
-    world.plan_as(&claim, &manifest(text), Mode::Declarative).is_ok()
+    let sync_policy = SyncPolicy { take_over: true, ..SyncPolicy::default() };
+    world.plan_as(&sync_policy, &manifest(text), Mode::Declarative).is_ok()
 }
 
 const MIGHTY: [(&str, &str); 9] = [
@@ -73,8 +73,9 @@ fn keys_that_amount_to_root_must_be_given_by_hand() {
 
 #[test]
 fn the_refusal_says_what_to_do() {
-    let claim = Claim { source: Some("site".to_owned()), ..Claim::default() };
-    let findings = world(json!({})).plan_as(&claim, &manifest(MIGHTY[0].0), Mode::Declarative).expect_err("refused");
+    let sync_policy = SyncPolicy { source: Some("site".to_owned()), ..SyncPolicy::default() };
+    let findings =
+        world(json!({})).plan_as(&sync_policy, &manifest(MIGHTY[0].0), Mode::Declarative).expect_err("refused");
     assert!(findings[0].help.iter().any(|help| help.contains("seedbed source set site --allow-raw")), "{findings:?}");
 }
 
@@ -103,10 +104,10 @@ fn no_source_gives_rights_redirects_what_has_them_or_weakens_signatures() {
 /// What a source is refused after a person has applied `before`, and handed it over.
 fn refused_after(before: &str, text: &str) -> Vec<String> {
     let mut world = world(json!({}));
-    world.apply_as(&Claim::default(), &manifest(before), Mode::Declarative);
+    world.apply_as(&SyncPolicy::default(), &manifest(before), Mode::Declarative);
     world.settle();
-    let claim = Claim { source: Some("site".to_owned()), take_over: true, ..Claim::default() };
-    let findings = world.plan_as(&claim, &manifest(text), Mode::Declarative).err().unwrap_or_default();
+    let sync_policy = SyncPolicy { source: Some("site".to_owned()), take_over: true, ..SyncPolicy::default() };
+    let findings = world.plan_as(&sync_policy, &manifest(text), Mode::Declarative).err().unwrap_or_default();
     findings.iter().map(|finding| finding.code.to_string()).collect()
 }
 

@@ -40,10 +40,14 @@ fn past(world: &World, revision: Revision) -> PriorState {
 /// The way back, on all of the state and on the part that is asked for, which must come to the same.
 fn rollback_plan(world: &World, revision: Revision) -> Result<Plan, Vec<Finding>> {
     let past = past(world, revision);
-    let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, claim: None };
+    let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, sync_policy: None };
     let part = world.state().part(&|known| {
-        let mut extent =
-            read_set::of_plan(&past.desired(&known.state), Mode::Declarative, &seedbed::model::Claim::default(), known);
+        let mut extent = read_set::of_plan(
+            &past.desired(&known.state),
+            Mode::Declarative,
+            &seedbed::model::SyncPolicy::default(),
+            known,
+        );
         extent.extend(of_revert(known));
         extent
     });
@@ -166,7 +170,7 @@ fn what_others_did_by_hand_since_is_named() {
     }));
     let past = past(&world, last);
     let applies: Vec<PriorObjects> = vec![typed(&world.state().objects[&before_of(&world, last)])];
-    let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, claim: None };
+    let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, sync_policy: None };
     let plan = rollback_plan(&world, last).expect("a way");
     assert!(plan.is_empty());
     let plan = plan.with_changes_by_hand((&past, &applies), world.state(), &context, &mut Lcg(5));

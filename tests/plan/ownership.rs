@@ -3,8 +3,8 @@
 use seedbed::kinds::tables::key_table;
 use seedbed::kinds::{self, SeededRng};
 use seedbed::model::{
-    ApplyMode, Change, Claim, ClusterState, Command, Config, Declared, Desired, Finding, Generation, Key, Phase,
-    PlacementPolicy, Policy, Timestamp, Write,
+    ApplyMode, Change, ClusterState, Command, Config, Declared, Desired, Finding, Generation, Key, Phase,
+    PlacementPolicy, Policy, SyncPolicy, Timestamp, Write,
 };
 use seedbed::plan::lxd::{ApiRequest, Refusal, Stamp, delete};
 use seedbed::plan::{self, Action, Mode, Plan, RenderOptions, read_set};
@@ -18,12 +18,12 @@ profiles:
 - {name: web, config: {limits.cpu: 2}, devices: {eth0: {type: nic, network: br0}}}
 ";
 
-fn by(source: &str) -> Claim {
-    Claim { source: Some(source.to_owned()), ..Claim::default() }
+fn by(source: &str) -> SyncPolicy {
+    SyncPolicy { source: Some(source.to_owned()), ..SyncPolicy::default() }
 }
 
-fn pruning(source: &str) -> Claim {
-    Claim { prune: Some(10), ..by(source) }
+fn pruning(source: &str) -> SyncPolicy {
+    SyncPolicy { prune: Some(10), ..by(source) }
 }
 
 /// Two members, and two sources that somebody has added.
@@ -35,18 +35,18 @@ fn world() -> World {
     world
 }
 
-fn applied(world: &mut World, claim: &Claim, text: &str) -> Plan {
-    let plan = world.apply_as(claim, &manifest(text), Mode::Declarative);
+fn applied(world: &mut World, sync_policy: &SyncPolicy, text: &str) -> Plan {
+    let plan = world.apply_as(sync_policy, &manifest(text), Mode::Declarative);
     world.settle();
     plan
 }
 
-fn planned(world: &mut World, claim: &Claim, text: &str) -> Result<Plan, Vec<Finding>> {
-    world.plan_as(claim, &manifest(text), Mode::Declarative)
+fn planned(world: &mut World, sync_policy: &SyncPolicy, text: &str) -> Result<Plan, Vec<Finding>> {
+    world.plan_as(sync_policy, &manifest(text), Mode::Declarative)
 }
 
-fn refusals(world: &mut World, claim: &Claim, text: &str) -> Vec<String> {
-    let findings = planned(world, claim, text).expect_err("it is refused");
+fn refusals(world: &mut World, sync_policy: &SyncPolicy, text: &str) -> Vec<String> {
+    let findings = planned(world, sync_policy, text).expect_err("it is refused");
     findings.iter().map(|finding| format!("{} {}", finding.code, finding.message)).collect()
 }
 
@@ -86,8 +86,8 @@ fn what_a_source_applies_belongs_to_it_and_nobody_else_declares_it() {
     let other = "profiles: [{name: web, config: {limits.cpu: 9}}]";
     let wanted = ["SB069 profile/web belongs to the source `site`"];
     assert_eq!(refusals(&mut world, &by("other"), other), wanted);
-    assert_eq!(refusals(&mut world, &Claim::default(), other), wanted);
-    assert_eq!(refusals(&mut world, &Claim::default(), SITE).len(), 2, "not even the same twice");
+    assert_eq!(refusals(&mut world, &SyncPolicy::default(), other), wanted);
+    assert_eq!(refusals(&mut world, &SyncPolicy::default(), SITE).len(), 2, "not even the same twice");
     assert!(planned(&mut world, &by("site"), SITE).expect("a plan").is_empty());
 }
 
@@ -98,7 +98,7 @@ fn a_refusal_says_how_to_take_over() {
     let helps = |findings: Vec<Finding>| findings[0].help.join("\n");
     let by_other = helps(planned(&mut world, &by("other"), SITE).expect_err("refused"));
     assert!(by_other.contains("seedbed adopt network/br0 --source other"), "{by_other}");
-    let by_hand = helps(planned(&mut world, &Claim::default(), SITE).expect_err("refused"));
+    let by_hand = helps(planned(&mut world, &SyncPolicy::default(), SITE).expect_err("refused"));
     assert!(by_hand.contains("--take-over") && by_hand.contains("--release"), "{by_hand}");
 }
 
@@ -106,18 +106,18 @@ fn a_refusal_says_how_to_take_over() {
 fn taking_over_is_asked_for_and_hands_the_object_to_whoever_asks() {
     let mut world = world();
     applied(&mut world, &by("site"), SITE);
-    let take = |claim: Claim| Claim { take_over: true, ..claim };
+    let take = |sync_policy: SyncPolicy| SyncPolicy { take_over: true, ..sync_policy };
     applied(&mut world, &take(by("other")), SITE);
     assert_eq!(owner(&world, "profile/web"), Some("other"));
     assert_eq!(refusals(&mut world, &by("site"), SITE).len(), 2);
-    applied(&mut world, &take(Claim::default()), SITE);
+    applied(&mut world, &take(SyncPolicy::default()), SITE);
     assert_eq!(owner(&world, "profile/web"), None);
 }
 
 #[test]
 fn what_nobody_owns_is_taken_as_it_is_and_what_a_client_edits_stays_owned() {
     let mut world = world();
-    applied(&mut world, &Claim::default(), SITE);
+    applied(&mut world, &SyncPolicy::default(), SITE);
     let plan = applied(&mut world, &by("site"), SITE);
     assert!(plan.changes.iter().all(|change| change.action == Action::Adopt), "{:?}", plan.changes);
     // Another client writes it, as `lxc profile set` does.
@@ -188,7 +188,7 @@ fn an_object_that_is_only_to_be_there_is_created_once_and_never_changed() {
 #[test]
 fn an_object_that_was_there_before_is_neither_changed_nor_owned_when_it_is_only_to_be_there() {
     let mut world = world();
-    applied(&mut world, &Claim::default(), SITE);
+    applied(&mut world, &SyncPolicy::default(), SITE);
     let text = with_policy(SITE, "apply: if-not-present").replace("limits.cpu: 2", "limits.cpu: 7");
     applied(&mut world, &by("site"), &text);
     assert_eq!(owner(&world, "profile/web"), None);
@@ -224,12 +224,12 @@ fn a_merged_object_keeps_what_the_manifest_says_no_more_and_its_neighbours_do_no
 #[test]
 fn a_protection_outlives_the_file_and_only_an_explicit_word_lifts_it() {
     let mut world = world();
-    applied(&mut world, &Claim::default(), &with_policy(SITE, "protect: true"));
-    applied(&mut world, &Claim::default(), SITE);
+    applied(&mut world, &SyncPolicy::default(), &with_policy(SITE, "protect: true"));
+    applied(&mut world, &SyncPolicy::default(), SITE);
     let refusal = remove(&mut world, "profile/web").expect_err("it is protected");
     assert_eq!((refusal.status, refusal.message.as_str()), (403, "The profile web is protected"));
     assert_eq!(refusal.hint.as_deref(), Some("to lift that: seedbed protect profile/web --off"));
-    applied(&mut world, &Claim::default(), &with_policy(SITE, "protect: false"));
+    applied(&mut world, &SyncPolicy::default(), &with_policy(SITE, "protect: false"));
     remove(&mut world, "profile/web").expect("removed");
 }
 
@@ -237,7 +237,7 @@ fn a_protection_outlives_the_file_and_only_an_explicit_word_lifts_it() {
 fn a_project_does_not_take_a_protected_default_profile_along() {
     let mut world = world();
     let text = "projects: [{name: shop}]\nprofiles: [{name: default, project: shop, protect: true}]";
-    applied(&mut world, &Claim::default(), text);
+    applied(&mut world, &SyncPolicy::default(), text);
     assert_eq!(remove(&mut world, "project/shop").expect_err("refused").status, 403);
     assert!(exists(&world, "project/shop"));
 }
@@ -245,7 +245,7 @@ fn a_project_does_not_take_a_protected_default_profile_along() {
 #[test]
 fn nothing_is_pruned_unless_that_is_asked_for_and_then_only_what_the_source_owns() {
     let mut world = world();
-    applied(&mut world, &Claim::default(), "profiles: [{name: by-hand}]");
+    applied(&mut world, &SyncPolicy::default(), "profiles: [{name: by-hand}]");
     applied(&mut world, &by("other"), "profiles: [{name: of-other}]");
     applied(&mut world, &by("site"), &format!("{SITE}- name: more\n"));
     assert!(planned(&mut world, &by("site"), "profiles: [{name: web}]").is_ok_and(|plan| deletions(&plan).is_empty()));
@@ -274,7 +274,7 @@ fn a_plan_shows_its_deletions_in_their_order() {
 fn what_somebody_else_uses_stays_and_says_who_uses_it() {
     let mut world = world();
     applied(&mut world, &by("site"), SITE);
-    applied(&mut world, &Claim::default(), "profiles: [{name: mine, devices: {eth0: {type: nic, network: br0}}}]");
+    applied(&mut world, &SyncPolicy::default(), "profiles: [{name: mine, devices: {eth0: {type: nic, network: br0}}}]");
     let plan = applied(&mut world, &pruning("site"), "profiles: [{name: web}]");
     assert_eq!(deletions(&plan), [""; 0]);
     assert_eq!(kept(&plan), ["network/br0 is no longer declared, but stays: profile/mine uses it"]);
@@ -345,17 +345,17 @@ fn an_empty_set_prunes_nothing() {
 fn more_deletions_than_are_allowed_stop_the_whole_set_and_are_named() {
     let mut world = world();
     applied(&mut world, &by("site"), SITE);
-    let claim = Claim { prune: Some(1), ..by("site") };
+    let sync_policy = SyncPolicy { prune: Some(1), ..by("site") };
     let text = "profiles: [{name: new}]";
     assert_eq!(
-        refusals(&mut world, &claim, text),
+        refusals(&mut world, &sync_policy, text),
         [
             "SB070 2 objects of site are no longer declared, and at most 1 may be deleted at once: network/br0, profile/web"
         ]
     );
     assert!(!exists(&world, "profile/new"));
-    let claim = Claim { prune: Some(2), ..by("site") };
-    assert_eq!(deletions(&planned(&mut world, &claim, text).expect("a plan")).len(), 2);
+    let sync_policy = SyncPolicy { prune: Some(2), ..by("site") };
+    assert_eq!(deletions(&planned(&mut world, &sync_policy, text).expect("a plan")).len(), 2);
 }
 
 #[test]
@@ -391,7 +391,7 @@ fn a_project_goes_with_what_is_in_it_and_stays_with_what_others_have_put_there()
     applied(&mut world, &by("site"), text);
     let plan = planned(&mut world, &pruning("site"), "profiles: [{name: a}]").expect("a plan");
     assert_eq!(deletions(&plan), ["profile/shop:web", "profile/shop:default", "project/shop"]);
-    applied(&mut world, &Claim::default(), "profiles: [{name: mine, project: shop}]");
+    applied(&mut world, &SyncPolicy::default(), "profiles: [{name: mine, project: shop}]");
     let plan = planned(&mut world, &pruning("site"), "profiles: [{name: a}]").expect("a plan");
     assert_eq!(deletions(&plan), ["profile/shop:web"]);
     assert_eq!(kept(&plan), ["project/shop is no longer declared, but stays: profile/shop:mine uses it"]);
@@ -410,27 +410,30 @@ fn members_and_the_server_configuration_are_never_pruned() {
 // Every kind that manifests declare, with every driver and type that this version takes, in every mode.
 #[test]
 fn after_an_apply_the_next_plan_is_empty_for_every_driver_in_every_mode_and_for_every_owner() {
-    let claims = [Claim::default(), by("site"), pruning("site"), Claim { take_over: true, ..Claim::default() }];
+    let policies =
+        [SyncPolicy::default(), by("site"), pruning("site"), SyncPolicy { take_over: true, ..SyncPolicy::default() }];
     let mut drivers = 0;
     for (kind, spec) in variants() {
         let name = if kind == "network" { "br9" } else { "some" };
         let key = Key::new(kind, name);
         let modes = ApplyMode::ALL.iter().flat_map(|(_, mode)| [None, Some(true), Some(false)].map(|on| (*mode, on)));
         let mut is_taken = false;
-        for ((apply, protect), claim) in modes.flat_map(|mode| claims.iter().map(move |claim| (mode, claim))) {
+        for ((apply, protect), sync_policy) in
+            modes.flat_map(|mode| policies.iter().map(move |sync_policy| (mode, sync_policy)))
+        {
             let policy = Policy { apply: Some(apply), protect, delete: None };
             let object = Declared { policy, ..declared(spec.clone(), &[]) };
             let desired = Desired { objects: [(key.clone(), object)].into() };
             let mut world = world();
-            if world.plan_as(claim, &desired, Mode::Declarative).is_err() {
+            if world.plan_as(sync_policy, &desired, Mode::Declarative).is_err() {
                 continue;
             }
             is_taken = true;
-            world.apply_as(claim, &desired, Mode::Declarative);
-            let words = format!("{key} {spec} {policy:?} {claim:?}");
-            assert_eq!(changes(&mut world, claim, &desired), "", "before the members have acted: {words}");
+            world.apply_as(sync_policy, &desired, Mode::Declarative);
+            let words = format!("{key} {spec} {policy:?} {sync_policy:?}");
+            assert_eq!(changes(&mut world, sync_policy, &desired), "", "before the members have acted: {words}");
             world.settle();
-            assert_eq!(changes(&mut world, claim, &desired), "", "after they have: {words}");
+            assert_eq!(changes(&mut world, sync_policy, &desired), "", "after they have: {words}");
             let is_there = world.state().get(&key).is_some();
             assert_eq!(is_there, apply != ApplyMode::Ignore, "{words}");
             let is_protected = world.state().get(&key).is_some_and(|object| object.management.protect);
@@ -441,8 +444,9 @@ fn after_an_apply_the_next_plan_is_empty_for_every_driver_in_every_mode_and_for_
     assert!(drivers >= 8, "only {drivers} drivers were taken");
 }
 
-fn changes(world: &mut World, claim: &Claim, desired: &Desired) -> String {
-    let plan = world.plan_as(claim, desired, Mode::Declarative).unwrap_or_else(|findings| panic!("{findings:#?}"));
+fn changes(world: &mut World, sync_policy: &SyncPolicy, desired: &Desired) -> String {
+    let plan =
+        world.plan_as(sync_policy, desired, Mode::Declarative).unwrap_or_else(|findings| panic!("{findings:#?}"));
     plan.changes.iter().map(|change| format!("{change:?}\n")).collect()
 }
 

@@ -117,8 +117,8 @@ fn what_a_member_has_worked_out_does_not_differ() {
     let mut world = World::with_members(2);
     world.apply(&manifest(POOL), Mode::Declarative);
     world.settle();
-    let learned = Config::from([("source", "/dev/disk/by-uuid/1"), ("volatile.initial_source", "/srv/one")]);
-    world.learn("storage-pool/data", "node1", learned);
+    let computed = Config::from([("source", "/dev/disk/by-uuid/1"), ("volatile.initial_source", "/srv/one")]);
+    world.learn("storage-pool/data", "node1", computed);
     assert!(world.plan(&manifest(POOL), Mode::Declarative).expect("a plan").is_empty());
 }
 

@@ -3,8 +3,8 @@
 
 use seedbed::kinds::{self, Rng};
 use seedbed::model::{
-    Claim, ClusterState, Command, Config, Desired, FailedPrecondition, Key, Object, Phase, ProjectName, Reply, Spec,
-    Write,
+    ClusterState, Command, Config, Desired, FailedPrecondition, Key, Object, Phase, ProjectName, Reply, Spec,
+    SyncPolicy, Write,
 };
 use seedbed::plan::lxd::{self, ApiRequest, Refusal, Stamp};
 use seedbed::plan::{Mode, read_set};
@@ -152,7 +152,7 @@ fn decision(world: &mut World, dice: &mut Lcg, step: usize) -> Option<Command> {
 fn applied(world: &mut World, key: &Key, spec: Spec, stamp: Stamp) -> Option<Command> {
     let declared = declared(Value::Object(spec.0), &[("node1", Config::default())]);
     let desired = Desired { objects: [(key.clone(), declared)].into() };
-    let plan = world.plan_as(&Claim::default(), &desired, Mode::Declarative).ok()?;
+    let plan = world.plan_as(&SyncPolicy::default(), &desired, Mode::Declarative).ok()?;
     let Stamp { request, at, by } = stamp;
     (!plan.is_empty()).then(|| plan.write(request, at, by))
 }

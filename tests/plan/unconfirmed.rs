@@ -2,7 +2,7 @@
 
 use seedbed::kinds::records::confirmation::{AppliedObjects, IncompleteRollback, PendingConfirmation};
 use seedbed::kinds::records::history::{ApplyRecord, PriorObjects};
-use seedbed::model::{Claim, Command, Desired, Key, Reply, Revision, Timestamp};
+use seedbed::model::{Command, Desired, Key, Reply, Revision, SyncPolicy, Timestamp};
 use seedbed::plan::lxd::Stamp;
 use seedbed::plan::{
     Action, Confirm, Context, Mode, Occasion, PriorState, Rollback, expect_no_pending, of_revert, read_set, roll_back,
@@ -42,12 +42,12 @@ fn go_back(world: &mut World) -> Rollback {
     let past = PriorState::before([before.clone()]);
     let part = world.state().part(&|known| {
         let desired = past.desired(&known.state);
-        let mut extent = read_set::of_plan(&desired, Mode::Declarative, &Claim::default(), known);
+        let mut extent = read_set::of_plan(&desired, Mode::Declarative, &SyncPolicy::default(), known);
         extent.keys.extend(before.objects.iter().map(|was| was.key.clone()));
         extent.extend(of_revert(known));
         extent
     });
-    let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, claim: None };
+    let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, sync_policy: None };
     let on_all = roll_back(before.clone(), &written, world.state(), &context, &mut Lcg(5)).expect("a way");
     let taken = roll_back(before, &written, &part, &context, &mut Lcg(5)).expect("a way");
     assert_eq!((&taken.plan, &taken.left), (&on_all.plan, &on_all.left));

@@ -1,6 +1,6 @@
 //! Changes that come to the members in waves.
 
-use seedbed::model::{Canary, Claim, Config, Object, PlacementPhase, Waves};
+use seedbed::model::{Canary, Config, Object, PlacementPhase, SyncPolicy, Waves};
 use seedbed::plan::{Mode, Plan, PriorState, RenderOptions, revert};
 
 use crate::world::{Lcg, World, manifest, name};
@@ -11,12 +11,12 @@ networks: [{name: br0, type: bridge, description: first, config: {ipv4.address: 
 profiles: [{name: web, description: first}]
 ";
 
-fn canary(waves: &str, max_failures: usize) -> Claim {
-    Claim { canary: Some(Canary { waves: waves.to_owned(), max_failures }), ..Claim::default() }
+fn canary(waves: &str, max_failures: usize) -> SyncPolicy {
+    SyncPolicy { canary: Some(Canary { waves: waves.to_owned(), max_failures }), ..SyncPolicy::default() }
 }
 
-fn apply(world: &mut World, claim: &Claim, text: &str) -> Plan {
-    world.apply_as(claim, &manifest(text), Mode::Declarative)
+fn apply(world: &mut World, sync_policy: &SyncPolicy, text: &str) -> Plan {
+    world.apply_as(sync_policy, &manifest(text), Mode::Declarative)
 }
 
 fn waves<'a>(world: &'a World, key: &str) -> Option<&'a Waves> {
@@ -26,7 +26,7 @@ fn waves<'a>(world: &'a World, key: &str) -> Option<&'a Waves> {
 /// Three members that hold the site, and a first one that cannot take up the change of it.
 fn stopped() -> World {
     let mut world = World::with_members(3);
-    apply(&mut world, &Claim::default(), SITE);
+    apply(&mut world, &SyncPolicy::default(), SITE);
     world.settle();
     apply(&mut world, &canary("1", 0), &SITE.replace("first", "two"));
     world.report(&name("node1"), PlacementPhase::Errored);
@@ -68,8 +68,9 @@ fn what_is_no_wave_is_refused_with_what_would_be_one() {
 #[test]
 fn a_plan_made_again_while_members_take_it_up_changes_nothing() {
     let mut world = stopped();
-    for claim in [Claim::default(), canary("1", 0), canary("2", 1)] {
-        let again = world.plan_as(&claim, &manifest(&SITE.replace("first", "two")), Mode::Declarative).expect("a plan");
+    for sync_policy in [SyncPolicy::default(), canary("1", 0), canary("2", 1)] {
+        let again =
+            world.plan_as(&sync_policy, &manifest(&SITE.replace("first", "two")), Mode::Declarative).expect("a plan");
         assert!(again.is_empty(), "{:?}", again.changes);
     }
 }
@@ -80,7 +81,7 @@ fn a_mended_change_comes_in_the_same_order_and_one_with_an_order_of_its_own_in_t
     let before = waves(&world, "network/br0").cloned().expect("waves");
     assert_eq!(waves(&world, "storage-pool/data").expect("waves").id, before.id, "one entry");
     assert_eq!(waves(&world, "profile/web"), None, "a record");
-    let plan = apply(&mut world, &Claim::default(), &SITE.replace("first", "three"));
+    let plan = apply(&mut world, &SyncPolicy::default(), &SITE.replace("first", "three"));
     assert_eq!(plan.waves.map(|waves| waves.order), Some(before.order.clone()));
     let after = waves(&world, "network/br0").expect("waves");
     assert!(after.id > before.id);
@@ -104,7 +105,7 @@ fn who_joined_since_comes_last_and_who_left_is_forgotten() {
 fn what_has_stopped_goes_on_in_spite_of_the_failures_that_there_are() {
     let mut world = stopped();
     let desired = manifest(&SITE.replace("first", "two"));
-    let resume = Claim { resume: true, ..Claim::default() };
+    let resume = SyncPolicy { resume: true, ..SyncPolicy::default() };
     let plan = world.apply_as(&resume, &desired, Mode::Declarative);
     let keys: Vec<String> = plan.changes.iter().map(|change| change.key.to_string()).collect();
     assert_eq!(keys, ["storage-pool/data", "network/br0"]);
@@ -120,13 +121,13 @@ fn what_has_stopped_goes_on_in_spite_of_the_failures_that_there_are() {
 #[test]
 fn what_failed_may_stand_in_another_file_than_what_is_resumed() {
     let mut world = World::with_members(3);
-    apply(&mut world, &Claim::default(), SITE);
+    apply(&mut world, &SyncPolicy::default(), SITE);
     world.settle();
     apply(&mut world, &canary("1", 0), &SITE.replace("first", "two"));
     world.learn("network/br0", "node1", Config::default());
     world.report(&name("node1"), PlacementPhase::Errored);
     let network = SITE.lines().find(|line| line.starts_with("networks:")).expect("a line").replace("first", "two");
-    let resume = Claim { resume: true, ..Claim::default() };
+    let resume = SyncPolicy { resume: true, ..SyncPolicy::default() };
     let plan = world.plan_as(&resume, &manifest(&network), Mode::Declarative).expect("a plan");
     let keys: Vec<String> = plan.changes.iter().map(|change| change.key.to_string()).collect();
     assert_eq!(keys, ["network/br0"], "the pool is what has failed");
@@ -149,7 +150,8 @@ fn the_way_back_is_taken_by_all_at_once() {
         seedbed::kinds::records::history::PriorObjects { objects: vec![was("network/br0"), was("storage-pool/data")] };
     let liveness = world.liveness.clone();
     let here = world.here.clone();
-    let context = seedbed::plan::Context { here: &here, liveness: &liveness, mode: Mode::Declarative, claim: None };
+    let context =
+        seedbed::plan::Context { here: &here, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
     let plan = revert(&PriorState::before([before]), world.state(), &context, &mut Lcg(7)).expect("a way back");
     assert_eq!(plan.waves, None);
     world.commit(&plan.write("back".to_owned(), seedbed::model::Timestamp(9), "test".to_owned()));

@@ -2,7 +2,7 @@
 
 use seedbed::kinds::instance::{LAST_POWER, PowerState};
 use seedbed::manifest::{self, EmitOptions};
-use seedbed::model::{Canary, Claim, Config, Key, PlacementPolicy};
+use seedbed::model::{Canary, Config, Key, PlacementPolicy, SyncPolicy};
 use seedbed::plan::lxd::{ApiRequest, Stamp, set_power};
 use seedbed::plan::{self, Action, Mode, Plan};
 use serde_json::json;
@@ -13,15 +13,15 @@ use crate::world::{World, manifest};
 const SHOP: &str = include_str!("../../examples/three-tier.yaml");
 const POOL: &str = "storage_pools: [{name: data, driver: dir}]\n";
 
-fn applied(world: &mut World, claim: &Claim, text: &str) -> Plan {
-    let plan = world.apply_as(claim, &manifest(text), Mode::Declarative);
+fn applied(world: &mut World, sync_policy: &SyncPolicy, text: &str) -> Plan {
+    let plan = world.apply_as(sync_policy, &manifest(text), Mode::Declarative);
     world.settle();
     plan
 }
 
 fn shop() -> World {
     let mut world = World::with_members(3);
-    applied(&mut world, &Claim::default(), SHOP);
+    applied(&mut world, &SyncPolicy::default(), SHOP);
     world
 }
 
@@ -36,15 +36,15 @@ fn a_declaration_stands_for_a_volume_on_each_of_its_members() {
     {
         let mut world = World::with_members(3);
         let text = |members: &str| format!("{POOL}storage_volumes: [{{name: a, pool: data, members: {members}}}]");
-        let created = keys(&applied(&mut world, &Claim::default(), &text(members)), Action::Create);
+        let created = keys(&applied(&mut world, &SyncPolicy::default(), &text(members)), Action::Create);
         let on: String =
             created.iter().filter_map(|key| key.strip_prefix("storage-volume/data/custom/a@node")).collect();
         assert_eq!(on, expected);
         for again in [members, "{}"] {
-            assert!(applied(&mut world, &Claim::default(), &text(again)).is_empty(), "{members}, then {again}");
+            assert!(applied(&mut world, &SyncPolicy::default(), &text(again)).is_empty(), "{members}, then {again}");
         }
         let exported = manifest::emit(&plan::export(world.state()).desired, &EmitOptions::default());
-        let copy = applied(&mut World::with_members(3), &Claim::default(), &exported);
+        let copy = applied(&mut World::with_members(3), &SyncPolicy::default(), &exported);
         assert_eq!(keys(&copy, Action::Create), created, "{exported}");
     }
 }
@@ -58,7 +58,7 @@ fn an_instance_goes_where_its_declared_volume_is() {
 fn what_is_for_a_member_that_has_not_joined_waits_for_it() {
     let members = "cluster: {enabled: true, members: {node2: {address: '10.0.0.2:8443'}}}";
     let text = format!("{POOL}storage_volumes: [{{name: a, pool: data, members: {{node2: {{}}}}}}]\n{members}");
-    let plan = applied(&mut World::with_members(1), &Claim::default(), &text);
+    let plan = applied(&mut World::with_members(1), &SyncPolicy::default(), &text);
     assert_eq!(keys(&plan, Action::Create), ["storage-pool/data"]);
     assert!(plan.notes.iter().any(|note| note.message.contains("a@node2 is not created")), "{:?}", plan.notes);
 }
@@ -67,10 +67,10 @@ fn what_is_for_a_member_that_has_not_joined_waits_for_it() {
 fn data_is_pruned_only_where_the_last_declaration_allowed_it() {
     let mut world = World::with_members(3);
     world.put(&Key::new("source", "site"), PlacementPolicy::Record, json!({"path": "/srv", "config": {}}));
-    let claim = Claim { source: Some("site".to_owned()), prune: Some(10), ..Claim::default() };
+    let sync_policy = SyncPolicy { source: Some("site".to_owned()), prune: Some(10), ..SyncPolicy::default() };
     let text = SHOP.replace("protect: true", "delete: allow");
-    applied(&mut world, &claim, &text);
-    applied(&mut world, &claim, &text.replace("delete: allow, members: {node2", "members: {node2"));
+    applied(&mut world, &sync_policy, &text);
+    applied(&mut world, &sync_policy, &text.replace("delete: allow, members: {node2", "members: {node2"));
     let on = |member: &str| {
         format!("storage_volumes:\n- {{name: a, pool: data, delete: allow, members: {{{member}: {{}}}}}}")
     };
@@ -78,12 +78,12 @@ fn data_is_pruned_only_where_the_last_declaration_allowed_it() {
     other.put(&Key::new("source", "site"), PlacementPolicy::Record, json!({"path": "/srv", "config": {}}));
     for (volumes, deleted) in [(on("node1"), 0), (on("node2"), 0), (String::new(), 2)] {
         assert_eq!(
-            keys(&applied(&mut other, &claim, &format!("{POOL}{volumes}")), Action::Delete).len(),
+            keys(&applied(&mut other, &sync_policy, &format!("{POOL}{volumes}")), Action::Delete).len(),
             deleted,
             "{volumes}"
         );
     }
-    let plan = applied(&mut world, &claim, POOL);
+    let plan = applied(&mut world, &sync_policy, POOL);
     assert_eq!(keys(&plan, Action::Delete), ["instance/web1"]);
     let notes: Vec<&str> = plan.notes.iter().map(|note| note.message.as_str()).collect();
     for (what, why) in [("instance/web2", "`delete: allow`"), ("storage-volume/", "instance/db uses it")] {
@@ -111,8 +111,13 @@ fn a_change_names_the_instances_that_it_reaches_and_those_that_need_a_restart() 
 #[test]
 fn waves_go_over_instances_and_what_a_person_asks_of_one_waits_for_none() {
     let mut world = shop();
-    let claim = Claim { canary: Some(Canary { waves: "node1,1".to_owned(), max_failures: 0 }), ..Claim::default() };
-    world.apply_as(&claim, &manifest(&SHOP.replace("delete: allow", "config: {limits.cpu: 1}")), Mode::Declarative);
+    let sync_policy =
+        SyncPolicy { canary: Some(Canary { waves: "node1,1".to_owned(), max_failures: 0 }), ..SyncPolicy::default() };
+    world.apply_as(
+        &sync_policy,
+        &manifest(&SHOP.replace("delete: allow", "config: {limits.cpu: 1}")),
+        Mode::Declarative,
+    );
     let waits = |world: &World| {
         world.object("instance/web2").management.waves.as_ref().is_some_and(|it| it.kept.contains_key("node2"))
     };

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use seedbed::kinds::{self, Rng};
 use seedbed::manifest::{self, Options, Source};
 use seedbed::model::{
-    Change, Claim, ClusterState, Command, Condition, Config, Declared, Desired, Finding, Key, LastSeen, Liveness,
-    MemberName, PlacementPhase, PlacementPolicy, PlacementReport, Put, Reply, Report, Revision, Spec, Stage, Timestamp,
+    Change, ClusterState, Command, Condition, Config, Declared, Desired, Finding, Key, LastSeen, Liveness, MemberName,
+    PlacementPhase, PlacementPolicy, PlacementReport, Put, Reply, Report, Revision, Spec, Stage, SyncPolicy, Timestamp,
     Write,
 };
 use seedbed::plan::lxd::{self, ApiRequest, Stamp};
@@ -139,18 +139,18 @@ impl World {
     }
 
     pub fn plan(&mut self, desired: &Desired, mode: Mode) -> Result<Plan, Vec<Finding>> {
-        self.plan_as(&Claim::default(), desired, mode)
+        self.plan_as(&SyncPolicy::default(), desired, mode)
     }
 
     /// What plans depend on beside the state, in nobody's name.
     pub fn context(&self, mode: Mode) -> Context<'_> {
-        Context { here: &self.here, liveness: &self.liveness, mode, claim: None }
+        Context { here: &self.here, liveness: &self.liveness, mode, sync_policy: None }
     }
 
     /// Plans in the name of somebody.
-    pub fn plan_as(&mut self, claim: &Claim, desired: &Desired, mode: Mode) -> Result<Plan, Vec<Finding>> {
-        let context = Context { here: &self.here, liveness: &self.liveness, mode, claim: Some(claim) };
-        let part = self.ledger.state.part(&|known| read_set::of_plan(desired, mode, claim, known));
+    pub fn plan_as(&mut self, sync_policy: &SyncPolicy, desired: &Desired, mode: Mode) -> Result<Plan, Vec<Finding>> {
+        let context = Context { here: &self.here, liveness: &self.liveness, mode, sync_policy: Some(sync_policy) };
+        let part = self.ledger.state.part(&|known| read_set::of_plan(desired, mode, sync_policy, known));
         let on_part = plan(desired, &part, &context, &mut Lcg(self.dice.0));
         let on_all = plan(desired, &self.ledger.state, &context, &mut self.dice);
         assert_eq!(on_part, on_all, "a plan must not depend on what it does not ask for");
@@ -159,12 +159,12 @@ impl World {
 
     /// Plans and commits; members have not acted yet.
     pub fn apply(&mut self, desired: &Desired, mode: Mode) -> Plan {
-        self.apply_as(&Claim::default(), desired, mode)
+        self.apply_as(&SyncPolicy::default(), desired, mode)
     }
 
     /// The same in the name of somebody.
-    pub fn apply_as(&mut self, claim: &Claim, desired: &Desired, mode: Mode) -> Plan {
-        let plan = self.plan_as(claim, desired, mode).unwrap_or_else(|findings| panic!("{findings:#?}"));
+    pub fn apply_as(&mut self, sync_policy: &SyncPolicy, desired: &Desired, mode: Mode) -> Plan {
+        let plan = self.plan_as(sync_policy, desired, mode).unwrap_or_else(|findings| panic!("{findings:#?}"));
         let request = format!("apply-{}", self.revision);
         self.commit(&plan.write(request, Timestamp(2), "test".to_owned()));
         plan
@@ -196,7 +196,7 @@ impl World {
                 generation: object.generation,
                 phase: (!is_leaving(object, member)).then_some(phase),
                 condition: Condition::ready(Timestamp(3)),
-                learned: BTreeMap::new(),
+                computed: BTreeMap::new(),
                 inputs: String::new(),
             })
             .collect();
@@ -204,7 +204,7 @@ impl World {
     }
 
     /// What a member has worked out itself.
-    pub fn learn(&mut self, key: &str, member: &str, learned: Config) {
+    pub fn learn(&mut self, key: &str, member: &str, computed: Config) {
         let object = &self.ledger.state.objects[&key.parse::<Key>().expect("a key")];
         let entry = PlacementReport {
             key: object.key.clone(),
@@ -213,7 +213,7 @@ impl World {
             generation: object.generation,
             phase: Some(PlacementPhase::Created),
             condition: Condition::ready(Timestamp(3)),
-            learned: learned.0,
+            computed: computed.0,
             inputs: String::new(),
         };
         self.commit(&Command::Report(Report { at: Timestamp(3), entries: vec![entry] }));

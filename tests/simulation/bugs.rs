@@ -220,7 +220,7 @@ pub static ALL: &[Bug] = &[
         name: "a member speaks before it acts",
         caught_by: &["created", "deletion"],
         acts: false,
-        reports: |me, objects, _| objects.iter().filter_map(|object| claim(me, object)).collect(),
+        reports: |me, objects, _| objects.iter().filter_map(|object| success_report(me, object)).collect(),
         ..NONE
     },
     Bug {
@@ -254,7 +254,7 @@ pub static ALL: &[Bug] = &[
         reports: |me, objects, mut reports| {
             reports.retain(|report| report.phase.is_some());
             let gone = objects.iter().filter(|object| object.phase == Phase::Deleting);
-            reports.extend(gone.filter_map(|object| claim(me, object)));
+            reports.extend(gone.filter_map(|object| success_report(me, object)));
             reports
         },
         objects: |objects| objects.into_iter().filter(|object| object.phase != Phase::Deleting).collect(),
@@ -284,7 +284,7 @@ pub static ALL: &[Bug] = &[
         caught_by: &["quiet"],
         reports: |me, objects, mut reports| {
             let settled = objects.iter().filter(|object| object.is_converged());
-            reports.extend(settled.filter_map(|object| claim(me, object)));
+            reports.extend(settled.filter_map(|object| success_report(me, object)));
             reports
         },
         ..NONE
@@ -331,7 +331,7 @@ fn has_placements(state: &ClusterState, key: &Key) -> bool {
 }
 
 /// What a member would say if all had gone well.
-fn claim(me: &MemberName, object: &Object) -> Option<PlacementReport> {
+fn success_report(me: &MemberName, object: &Object) -> Option<PlacementReport> {
     let placement = object.placements.get(me)?;
     let phase = match object.phase {
         Phase::Pending => return None,
@@ -341,6 +341,6 @@ fn claim(me: &MemberName, object: &Object) -> Option<PlacementReport> {
     let condition = seedbed::model::Condition::ready(placement.condition.since);
     let (key, uid, member) = (object.key.clone(), object.uid, me.clone());
     let generation: Generation = object.generation;
-    let (learned, inputs) = Default::default();
-    Some(PlacementReport { key, uid, member, generation, phase, condition, learned, inputs })
+    let (computed, inputs) = Default::default();
+    Some(PlacementReport { key, uid, member, generation, phase, condition, computed, inputs })
 }

@@ -153,7 +153,7 @@ impl Machine {
     fn look(&self, me: &MemberName, object: &Object, intent: Intent) -> Option<ActOutcome> {
         let node = kinds::of(&object.key)?.actuator()?;
         let config = object.placements.get(me).map(|placement| placement.config.clone()).unwrap_or_default();
-        let known = object.placements.get(me).is_some_and(|placement| placement.realised > Generation(0));
+        let known = object.placements.get(me).is_some_and(|placement| placement.applied_generation > Generation(0));
         let (key, uid, spec) = (object.key.clone(), object.uid, object.spec.clone());
         let (member, declared, inputs) = (me.clone(), object.applied.clone(), Default::default());
         let local = Local { key, uid, member, spec, config, known, declared, inputs };

@@ -72,7 +72,7 @@ fn with_all_instances_on(member: &MemberName, state: &ClusterState) -> ClusterSt
     let runs = |object: &&mut Object| object.spec.text("state") == "running" && object.has_arrived();
     for instance in state.objects.values_mut().filter(runs) {
         let Some(mut placement) = instance.placements.values().next().cloned() else { continue };
-        (placement.observed, placement.realised, placement.config) = Default::default();
+        (placement.observed, placement.applied_generation, placement.config) = Default::default();
         instance.placements.entry(member.clone()).or_insert(placement);
     }
     state
@@ -156,7 +156,7 @@ impl Member {
         if bug.acts {
             let mistaken = bug.ignores_placement.then(|| with_all_instances_on(&self.name, &self.replica));
             let seen = Seen { state: mistaken.as_ref().unwrap_or(&self.replica), bug };
-            controller.look(&seen, trigger).expect("memory can be read");
+            controller.sync(&seen, trigger).expect("memory can be read");
             controller.start(&seen);
             let _ = poll_once(&mut Box::pin(controller.ended(dice)));
             controller.start(&seen);

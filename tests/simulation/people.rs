@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use seedbed::kinds::{self, Prune, Rng};
 use seedbed::model::{
-    Canary, Change, Claim, ClusterState, Command, Config, Declared, Desired, Expect, Finding, Key, Liveness,
-    MemberName, Object, Phase, PlacementPolicy, Put, Spec, Stage, Timestamp, Write,
+    Canary, Change, ClusterState, Command, Config, Declared, Desired, Expect, Finding, Key, Liveness, MemberName,
+    Object, Phase, PlacementPolicy, Put, Spec, Stage, SyncPolicy, Timestamp, Write,
 };
 use seedbed::plan::lxd::{self, ApiRequest, Refusal, Stamp};
 use seedbed::plan::{self, Context, Mode, Plan, read_set};
@@ -76,16 +76,20 @@ impl People {
         }
     }
 
-    fn planned(&mut self, known: &Known<'_>, claim: &Claim) -> Result<Plan, Vec<Finding>> {
-        let context =
-            Context { here: known.here, liveness: known.liveness, mode: Mode::Declarative, claim: Some(claim) };
-        let part = known.state.part(&|known| read_set::of_plan(&self.manifest, context.mode, claim, known));
+    fn planned(&mut self, known: &Known<'_>, sync_policy: &SyncPolicy) -> Result<Plan, Vec<Finding>> {
+        let context = Context {
+            here: known.here,
+            liveness: known.liveness,
+            mode: Mode::Declarative,
+            sync_policy: Some(sync_policy),
+        };
+        let part = known.state.part(&|known| read_set::of_plan(&self.manifest, context.mode, sync_policy, known));
         plan::plan(&self.manifest, &part, &context, &mut self.dice)
     }
 
     /// Applies the manifest as it is. `None` when nothing is to do, or when it cannot be done now.
     pub fn apply(&mut self, known: &Known<'_>) -> Option<Command> {
-        self.apply_as(known, &Claim::default())
+        self.apply_as(known, &SyncPolicy::default())
     }
 
     /// The same, and members take it up in waves. Now and then what has stopped goes on in spite of the failures.
@@ -94,11 +98,11 @@ impl People {
         let canary = Canary { waves, max_failures: self.dice.index(2) };
         let canary = (!self.dice.percent(20)).then_some(canary);
         let resume = canary.is_none();
-        self.apply_as(known, &Claim { canary, resume, ..Claim::default() })
+        self.apply_as(known, &SyncPolicy { canary, resume, ..SyncPolicy::default() })
     }
 
-    fn apply_as(&mut self, known: &Known<'_>, claim: &Claim) -> Option<Command> {
-        match self.planned(known, claim) {
+    fn apply_as(&mut self, known: &Known<'_>, sync_policy: &SyncPolicy) -> Option<Command> {
+        match self.planned(known, sync_policy) {
             Ok(plan) if plan.is_empty() => None,
             Ok(plan) => {
                 let Stamp { request, at, by } = self.stamp(known);
@@ -113,7 +117,7 @@ impl People {
 
     /// What a second apply would still change, or why it is refused.
     pub fn still_to_do(&mut self, known: &Known<'_>) -> Result<(), String> {
-        match self.planned(known, &Claim::default()) {
+        match self.planned(known, &SyncPolicy::default()) {
             Ok(plan) if plan.is_empty() => Ok(()),
             Ok(plan) => Err(format!("applying the manifest again would change {:?}", plan.changes)),
             Err(findings) => Err(format!("the manifest cannot be applied again: {findings:?}")),

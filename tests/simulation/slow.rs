@@ -39,11 +39,11 @@ impl Storage for SlowStorage {
         self.inner.drivers()
     }
 
-    fn look<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
+    fn observe<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("look at pool `{}`", pool.name), Acts::No)?;
-            let mut seen = self.inner.look(pool).await?;
+            let mut seen = self.inner.observe(pool).await?;
             let foreign = |seen: &&mut ObservedPool| matches!(seen.medium, PoolMedium::Foreign { .. });
             if let Some(seen) = seen.as_mut().filter(foreign).filter(|_| self.covets) {
                 seen.medium = PoolMedium::Unmade;
@@ -78,11 +78,11 @@ struct SlowNetwork {
 }
 
 impl HostNetwork for SlowNetwork {
-    fn look<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>> {
+    fn observe<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("look at bridge `{}`", bridge.name), Acts::No)?;
-            let mut seen = self.inner.look(bridge).await?;
+            let mut seen = self.inner.observe(bridge).await?;
             let foreign = |seen: &&mut ObservedBridge| matches!(seen.medium, BridgeMedium::Foreign { .. });
             if let Some(seen) = seen.as_mut().filter(foreign).filter(|_| self.covets) {
                 seen.medium = BridgeMedium::Absent;
@@ -148,11 +148,11 @@ impl Volumes for SlowVolumes {
         self.inner.list(pool)
     }
 
-    fn look<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
+    fn observe<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("look at volume `{}`", volume.id), Acts::No)?;
-            self.inner.look(volume).await
+            self.inner.observe(volume).await
         })
     }
 
@@ -204,11 +204,11 @@ impl Containers for SlowContainers {
         self.inner.list()
     }
 
-    fn look<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
+    fn observe<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
         Box::pin(async move {
             breathe().await;
             self.weather.check(&format!("look at container `{}`", container.name), Acts::No)?;
-            self.inner.look(container).await
+            self.inner.observe(container).await
         })
     }
 

@@ -97,7 +97,7 @@ impl Case {
             generation: object.generation,
             phase: Some(phase),
             condition: Condition::plain(ConditionState::Ready, "Said", Timestamp(0)),
-            learned: BTreeMap::new(),
+            computed: BTreeMap::new(),
             inputs: String::new(),
         };
         let mine = work.iter().filter(|object| may_act(object, member, &all));

@@ -40,7 +40,7 @@ fn a_member_that_gives_a_root_up_too_early_is_caught() {
         objects: |mut objects| {
             for object in objects.iter_mut().filter(|object| object.is_moving()) {
                 for next in object.placements.values_mut().filter(|it| it.assignment != Assignment::Withdrawn) {
-                    (next.phase, next.observed, next.realised) =
+                    (next.phase, next.observed, next.applied_generation) =
                         (PlacementPhase::Created, object.generation, object.generation);
                 }
             }
@@ -86,7 +86,7 @@ impl Workloads {
             (world.somebody(), ImageMetadata { architecture: "x86_64".to_owned(), ..Default::default() });
         let machine = &world.members[&first].machine;
         let fingerprint = machine.fake.images.add(says);
-        let files = machine.now(machine.fake.host().images.look(&fingerprint)).ok().flatten().expect("it was added");
+        let files = machine.now(machine.fake.host().images.observe(&fingerprint)).ok().flatten().expect("it was added");
         let (instance, image) = (Key::new("instance", "sample"), Key::new("image", fingerprint.as_str()));
         let mut story = Self { world, instance, image };
         let import = story.place_image(spec_of(json!({"architecture": "x86_64", "metadata": files.metadata})), [first]);

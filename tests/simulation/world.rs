@@ -8,7 +8,7 @@ use seedbed::reconcile::Trigger;
 
 use crate::bugs::Bug;
 use crate::faults;
-use crate::invariants::{self, Moment, Violation};
+use crate::invariants::{self, Checkpoint, Violation};
 use crate::log::Log;
 use crate::member::Member;
 use crate::people::{Known, People};
@@ -96,7 +96,7 @@ impl World {
         member.start(&self.log);
         self.run_to_the_end(&name, Trigger::Resync);
         let entry = self.log.after(0).last().expect("members have joined");
-        let checked = invariants::leftovers::check(&Moment { entry, log: &self.log, members: &self.members });
+        let checked = invariants::leftovers::check(&Checkpoint { entry, log: &self.log, members: &self.members });
         checked.map_err(|detail| Violation { invariant: "leftovers", detail })
     }
 
@@ -251,7 +251,7 @@ impl World {
         self.pass_time(1);
         self.log.commit(command, self.bug);
         let entry = self.log.after(self.log.len() - 1).first().expect("it was just committed");
-        invariants::check(&Moment { entry, log: &self.log, members: &self.members })
+        invariants::check(&Checkpoint { entry, log: &self.log, members: &self.members })
     }
 
     /// Without faults everything converges, and then nothing is written any more.

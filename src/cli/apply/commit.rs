@@ -14,7 +14,7 @@ use crate::cli::failure::Failure;
 use crate::cli::follow::{Ended, Followed, Goal, follow};
 use crate::cli::input::plural;
 use crate::cli::session::Session;
-use crate::cli::status_view::{Moment, StatusView, rfc3339};
+use crate::cli::status_view::{DisplayTime, StatusView, rfc3339};
 use crate::model::{Key, Revision, Timestamp, millis};
 use crate::plan::Plan;
 
@@ -68,7 +68,7 @@ async fn send(plan: &Plan, invocation: &Invocation, session: &Session) -> Result
         merge: invocation.is_merge,
         selection: invocation.selection.clone(),
         back_to: invocation.back_to,
-        claim: invocation.claim.clone(),
+        sync_policy: invocation.sync_policy.clone(),
         confirm_ms: invocation.confirm.map(millis),
         reason: invocation.reason.clone(),
         ..ApplyRequest::default()
@@ -90,14 +90,14 @@ pub fn report(done: &Done, session: &Session) -> Result<Exit, Failure> {
             "plan": plan,
             "revision": revision,
             "elapsed_ms": millis(*elapsed),
-            "status": view.json(&Moment::here()),
+            "status": view.json(&DisplayTime::here()),
         });
         if let Some(until) = confirm_until {
             value["confirm_until"] = json!(rfc3339(*until));
         }
         screen.write_value(&value)?;
     } else if exit != Exit::Done {
-        screen.write(&view.open().render(screen.data, &Moment::here()))?;
+        screen.write(&view.open().render(screen.data, &DisplayTime::here()))?;
     }
     match (exit, revision) {
         (Exit::Done, None) => {}

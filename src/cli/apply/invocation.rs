@@ -7,7 +7,7 @@ use clap::Args;
 use crate::api::PlanRequest;
 use crate::kinds::source::DELETES_MAX;
 use crate::manifest::Source;
-use crate::model::{Canary, Claim, Desired, Revision, Selection};
+use crate::model::{Canary, Desired, Revision, Selection, SyncPolicy};
 
 /// How manifests are applied.
 #[derive(Args, Clone, Debug, Default)]
@@ -40,8 +40,8 @@ pub struct How {
 
 impl How {
     /// The owner of the applied objects, and what it may do to others.
-    pub fn claim(&self) -> Claim {
-        Claim {
+    pub fn sync_policy(&self) -> SyncPolicy {
+        SyncPolicy {
             source: self.source.clone(),
             take_over: self.take_over,
             prune: self.prune.then_some(self.max_deletes),
@@ -74,8 +74,8 @@ pub struct Invocation {
     pub title: String,
     /// See [`How::merge`].
     pub is_merge: bool,
-    /// See [`How::claim`].
-    pub claim: Claim,
+    /// See [`How::sync_policy`].
+    pub sync_policy: SyncPolicy,
     /// The selected part of `desired`.
     pub selection: Selection,
     /// Instead of `desired`: roll back to this revision.
@@ -89,13 +89,13 @@ pub struct Invocation {
 impl Invocation {
     /// Applies a desired state; the paths are the title.
     pub fn new(desired: Desired, sources: Vec<Source>, paths: &[String], how: &How) -> Self {
-        let (title, selection, claim) = (paths.join(" "), Selection::default(), how.claim());
+        let (title, selection, sync_policy) = (paths.join(" "), Selection::default(), how.sync_policy());
         Self {
             desired,
             sources,
             title,
             is_merge: how.merge,
-            claim,
+            sync_policy,
             selection,
             back_to: None,
             confirm: None,
@@ -111,8 +111,15 @@ impl Invocation {
 
     /// The request for a plan.
     pub fn request(&self) -> PlanRequest {
-        let (selection, claim, back_to) = (self.selection.clone(), self.claim.clone(), self.back_to);
-        PlanRequest { desired: self.desired.clone(), merge: self.is_merge, selection, claim, back_to, whole: true }
+        let (selection, sync_policy, back_to) = (self.selection.clone(), self.sync_policy.clone(), self.back_to);
+        PlanRequest {
+            desired: self.desired.clone(),
+            merge: self.is_merge,
+            selection,
+            sync_policy,
+            back_to,
+            whole: true,
+        }
     }
 
     /// Applies only the selected objects.

@@ -11,7 +11,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::Table;
 use crate::cli::session::{Session, failure};
-use crate::cli::status_view::Moment;
+use crate::cli::status_view::DisplayTime;
 use crate::model::{AuditedChange, Key, is_sha256_hex};
 
 /// The arguments of `seedbed audit`.
@@ -60,13 +60,13 @@ pub async fn run(args: &AuditArgs, session: &Session) -> Result<Exit, Failure> {
 }
 
 async fn list(args: &ListArgs, session: &Session) -> Result<Exit, Failure> {
-    let moment = Moment::here();
+    let display_time = DisplayTime::here();
     let mut path = format!("{}?limit={}", paths::AUDIT, args.limit);
     if let Some(key) = &args.object {
         path.push_str(&format!("&object={}", paths::escape(&key.to_string())));
     }
     if let Some(since) = args.since {
-        path.push_str(&format!("&since={}", moment.before(since).0));
+        path.push_str(&format!("&since={}", display_time.before(since).0));
     }
     let (value, _) = session.fetch(&path).await?;
     let records: Vec<AuditRecord> =
@@ -74,7 +74,7 @@ async fn list(args: &ListArgs, session: &Session) -> Result<Exit, Failure> {
     let mut table = Table::new(["REVISION", "WHEN", "WHO", "FROM", "WHAT"]);
     for record in &records {
         let what = shown(&record.what, args.object.as_ref());
-        table.push([record.revision.to_string(), moment.when(record.at), who(record), from(record), what]);
+        table.push([record.revision.to_string(), display_time.when(record.at), who(record), from(record), what]);
     }
     session.screen.write_table(&table, &value)?;
     if records.is_empty() && !session.screen.format.is_for_programs() {

@@ -134,7 +134,7 @@ fn capital(text: &str) -> String {
 
 fn when(text: &str, skew: Skew) -> String {
     let at = text.parse::<jiff::Timestamp>().ok();
-    at.map_or_else(|| text.to_owned(), |at| skew.moment().when(Timestamp(at.as_millisecond())))
+    at.map_or_else(|| text.to_owned(), |at| skew.display_time().when(Timestamp(at.as_millisecond())))
 }
 
 /// Asks for the confirmation of a committed apply at a terminal. Elsewhere it says how to confirm.
@@ -144,7 +144,7 @@ fn when(text: &str, skew: Skew) -> String {
 pub async fn ask(until: Timestamp, is_asking: bool, exit: Exit, session: &Session) -> Result<Exit, Failure> {
     let screen = session.screen;
     let skew = session.skew().await;
-    let clock = skew.moment().when(until);
+    let clock = skew.display_time().when(until);
     let is_terminal = std::io::stdin().is_terminal() && screen.is_live;
     if !is_asking || !is_terminal || screen.is_quiet || screen.format.is_for_programs() {
         screen.say(&format!("It is rolled back at {clock} unless you confirm it: seedbed confirm"));
@@ -193,7 +193,7 @@ async fn wait(until: Timestamp, skew: Skew, session: &Session) -> UserAnswer {
             line = lines.recv() => return if line == Some(true) { UserAnswer::Yes } else { UserAnswer::Left },
             _ = tokio::signal::ctrl_c() => return UserAnswer::Left,
             _ = tick.tick() => {
-                let seconds = skew.moment().until_ms(until).div_ceil(1000);
+                let seconds = skew.display_time().until_ms(until).div_ceil(1000);
                 if seconds == 0 {
                     session.screen.print_talk("\n");
                     return UserAnswer::Late;

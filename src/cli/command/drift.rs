@@ -11,7 +11,7 @@ use crate::cli::failure::Failure;
 use crate::cli::input::{Input, plural};
 use crate::cli::screen::{Screen, Table};
 use crate::cli::session::{Session, failure};
-use crate::cli::status_view::Moment;
+use crate::cli::status_view::DisplayTime;
 use crate::model::Key;
 use expect::Expectations;
 
@@ -59,7 +59,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     };
     let request = DriftRequest { desired, source: args.source.clone() };
     let mut report: DriftReport = session.client.post(paths::DRIFT, &request).await.map_err(failure)?;
-    let messages = expectations.mark(&mut report.drift, Moment::here().day());
+    let messages = expectations.mark(&mut report.drift, DisplayTime::here().day());
     show(&report, session.screen)?;
     if !session.screen.format.is_for_programs() {
         summarize(&report, session.screen);
@@ -84,10 +84,10 @@ fn show(report: &DriftReport, screen: Screen) -> Result<(), Failure> {
     if report.drift.is_empty() && !screen.format.is_for_programs() && screen.list.is_none() {
         return Ok(());
     }
-    let moment = Moment::here();
+    let display_time = DisplayTime::here();
     let mut table = Table::new(["OBJECT", "FIELD", "DECLARED", "FOUND", "SINCE", "BY"]);
     for item in &report.drift {
-        let since = item.since.map(|since| moment.when(since)).unwrap_or_default();
+        let since = item.since.map(|since| display_time.when(since)).unwrap_or_default();
         let by = match (&item.expected, &item.by) {
             (Some(reason), _) => format!("expected: {reason}"),
             (None, Some(by)) => by.chars().take(24).collect(),

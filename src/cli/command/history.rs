@@ -8,7 +8,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::{Format, Screen, Table};
 use crate::cli::session::Session;
-use crate::cli::status_view::Moment;
+use crate::cli::status_view::DisplayTime;
 use crate::model::Timestamp;
 use crate::plan::AppliedChange;
 
@@ -112,7 +112,7 @@ fn number(value: &Value) -> String {
 
 fn when(apply: &Value) -> String {
     let at = apply["at"].as_str().and_then(|text| text.parse::<jiff::Timestamp>().ok());
-    let since = at.map_or_else(String::new, |at| Moment::here().since(Timestamp(at.as_millisecond())));
+    let since = at.map_or_else(String::new, |at| DisplayTime::here().since(Timestamp(at.as_millisecond())));
     // The time of day is only of use for what is still going on.
     format!("{} ago", since.split(" (").next().unwrap_or_default())
 }

@@ -73,16 +73,16 @@ fn path(key: &Key) -> String {
 }
 
 async fn hold(key: &Key, time: Duration, reason: &str, session: &Session) -> Result<(), Failure> {
-    let moment = session.skew().await.moment();
-    let until = moment.after(time);
+    let display_time = session.skew().await.display_time();
+    let until = display_time.after(time);
     let held = all(session).await?;
     match held.iter().find(|hold| hold["key"] == key.to_string()) {
         // A hold that has ended is replaced.
-        Some(hold) if moment.is_past(end(hold)) => {
+        Some(hold) if display_time.is_past(end(hold)) => {
             session.change(Method::DELETE, &path(key), &Value::Null, None).await?;
         }
         Some(hold) => {
-            let (until, why) = (moment.when(end(hold)), hold["description"].as_str().unwrap_or_default());
+            let (until, why) = (display_time.when(end(hold)), hold["description"].as_str().unwrap_or_default());
             return Err(Failure::new(Exit::Refused, format!("{key} is held already until {until}: {why}"))
                 .hint(format!("to change that, release it first: seedbed hold release {key}")));
         }
@@ -92,7 +92,7 @@ async fn hold(key: &Key, time: Duration, reason: &str, session: &Session) -> Res
     session.change(Method::POST, HOLDS, &body, None).await?;
     session.screen.say(&format!(
         "{key} is held until {}: no source changes or deletes it, and its members repair nothing. To end it: seedbed hold release {key}",
-        moment.when(until)
+        display_time.when(until)
     ));
     Ok(())
 }
@@ -122,13 +122,13 @@ fn end(hold: &Value) -> Timestamp {
 /// # Errors
 /// An error of the daemon, or an object that is not held.
 pub async fn list(only: Option<&str>, session: &Session) -> Result<(), Failure> {
-    let moment = session.skew().await.moment();
+    let display_time = session.skew().await.display_time();
     let mut table = Table::new(["OBJECT", "UNTIL", "REASON"]);
     let mut values = Vec::new();
     for hold in selected(only, session).await? {
         let text = |field: &str| hold[field].as_str().unwrap_or_default().to_owned();
-        let is_over = moment.is_past(end(&hold));
-        let until = if is_over { "ended".to_owned() } else { moment.when(end(&hold)) };
+        let is_over = display_time.is_past(end(&hold));
+        let until = if is_over { "ended".to_owned() } else { display_time.when(end(&hold)) };
         table.push([text("key"), until, text("description")]);
         values.push(json!({
             "key": hold["key"], "until": rfc3339(end(&hold)), "reason": hold["description"], "ended": is_over,

@@ -12,7 +12,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::{Format, Screen, Table};
 use crate::cli::session::{Session, failure};
-use crate::cli::status_view::{Moment, Skew, rfc3339};
+use crate::cli::status_view::{DisplayTime, Skew, rfc3339};
 use crate::model::{MemberName, Timestamp, printable_json};
 
 /// The pause between two questions with `--follow`.
@@ -52,7 +52,7 @@ pub async fn run(args: &LogsArgs, session: &Session) -> Result<Exit, Failure> {
     // A log is current without a leader.
     session.hush();
     let skew = session.skew().await;
-    let since = args.since.map(|since| skew.moment().before(since));
+    let since = args.since.map(|since| skew.display_time().before(since));
     let mut reader = Reader { args, session, skew, since, cursors: BTreeMap::new(), missing: BTreeSet::new() };
     let limit = args.lines.or(since.is_none().then_some(LINES));
     let logs = reader.fetch(limit).await?;
@@ -63,7 +63,11 @@ pub async fn run(args: &LogsArgs, session: &Session) -> Result<Exit, Failure> {
     reader.print(&logs, limit)?;
     for log in &logs {
         if let Some(oldest) = log.oldest.filter(|oldest| since.is_some_and(|since| since < *oldest)) {
-            session.screen.say(&format!("{} has no lines from before {}.", log.member, skew.moment().when(oldest)));
+            session.screen.say(&format!(
+                "{} has no lines from before {}.",
+                log.member,
+                skew.display_time().when(oldest)
+            ));
         }
     }
     if !args.follow {
@@ -112,9 +116,10 @@ impl Reader<'_> {
         let mut records: Vec<(&MemberName, &LogRecord)> =
             logs.iter().flat_map(|log| log.records.iter().map(move |record| (&log.member, record))).collect();
         records.sort_by_key(|(_, record)| record.at);
-        let (first, moment) = (limit.map_or(0, |limit| records.len().saturating_sub(limit)), self.skew.moment());
+        let (first, display_time) =
+            (limit.map_or(0, |limit| records.len().saturating_sub(limit)), self.skew.display_time());
         for (member, record) in &records[first..] {
-            write(member, record, &moment, self.session.screen)?;
+            write(member, record, &display_time, self.session.screen)?;
         }
         logs.iter().for_each(|log| self.report_gaps(log));
         Ok(())
@@ -147,7 +152,7 @@ impl Reader<'_> {
     }
 }
 
-fn write(member: &MemberName, record: &LogRecord, moment: &Moment, screen: Screen) -> Result<(), Failure> {
+fn write(member: &MemberName, record: &LogRecord, display_time: &DisplayTime, screen: Screen) -> Result<(), Failure> {
     let LogRecord { at, level, target, message } = record;
     let value = json!({"at": rfc3339(*at), "member": member, "level": level, "target": target, "message": message});
     // A line break in a message must not pass for another record.
@@ -167,7 +172,7 @@ fn write(member: &MemberName, record: &LogRecord, moment: &Moment, screen: Scree
                 LogLevel::Warn => screen.data.warning(&word),
                 LogLevel::Info | LogLevel::Debug => screen.data.dim(&word),
             };
-            screen.write(&format!("{}  {member}  {word}  {message}\n", moment.when(*at)))
+            screen.write(&format!("{}  {member}  {word}  {message}\n", display_time.when(*at)))
         }
     }
 }

@@ -50,7 +50,6 @@ pub mod source;
 pub mod status;
 pub mod template;
 pub mod top;
-mod total;
 mod trust;
 pub mod ui;
 pub mod undelete;

@@ -53,6 +53,6 @@ pub async fn run(args: &MonitorArgs, session: &Session) -> Result<Exit, Failure>
 
 fn line(event: &Event) -> String {
     let fields = ["/action", "/source", "/description", "/resources/instances/0", "/status", "/err"];
-    let told = fields.iter().filter_map(|field| event.metadata.pointer(field)?.as_str()).filter(|it| !it.is_empty());
-    format!("{}  {}  {}\n", event.timestamp, event.location, told.collect::<Vec<_>>().join("  "))
+    let values = fields.iter().filter_map(|field| event.metadata.pointer(field)?.as_str()).filter(|it| !it.is_empty());
+    format!("{}  {}  {}\n", event.timestamp, event.location, values.collect::<Vec<_>>().join("  "))
 }

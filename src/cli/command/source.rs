@@ -205,7 +205,7 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
         }
         SourceVerb::Sync { name, timeout } => return sync(name, *timeout, session).await,
         SourceVerb::Suspend { name, time } => {
-            let until = session.skew().await.moment().after(*time);
+            let until = session.skew().await.display_time().after(*time);
             let path = format!("{}/suspend", path(name));
             session.change(Method::POST, &path, &json!({ "until": until }), None).await?;
             session.screen.say(&format!("Source {name} is suspended; to end it: seedbed source resume {name}"));

@@ -10,7 +10,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::{Format, Screen};
 use crate::cli::session::{Session, failure};
-use crate::cli::status_view::{Moment, StatusView};
+use crate::cli::status_view::{DisplayTime, StatusView};
 use crate::client::Waited;
 use crate::model::Key;
 
@@ -61,7 +61,7 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
             );
         }
     }
-    show(&view, &session.skew().await.moment(), session)?;
+    show(&view, &session.skew().await.display_time(), session)?;
     if !session.screen.format.is_for_programs() {
         session.screen.say(&view.summary());
     }
@@ -73,21 +73,21 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
 ///
 /// # Errors
 /// When standard output cannot be written.
-pub fn show(view: &StatusView, moment: &Moment, session: &Session) -> Result<(), Failure> {
+pub fn show(view: &StatusView, display_time: &DisplayTime, session: &Session) -> Result<(), Failure> {
     let screen = session.screen;
     match screen.format {
         _ if screen.list.is_some() => {
             let format = if screen.format == Format::Table { Format::Compact } else { screen.format };
             Screen { format, ..screen }.write_table(&view.table(screen.data), &serde_json::Value::Null)?;
-            view.problems(moment).iter().for_each(|line| screen.say(line));
+            view.problems(display_time).iter().for_each(|line| screen.say(line));
             Ok(())
         }
         Format::Table | Format::Compact => screen.write(&match screen.columns {
-            Some(width) => view.render_in(screen.data, moment, width),
-            None => view.render(screen.data, moment),
+            Some(width) => view.render_in(screen.data, display_time, width),
+            None => view.render(screen.data, display_time),
         }),
         Format::Csv => screen.write(&view.table(crate::cli::screen::Palette::plain()).csv()),
-        Format::Json | Format::Yaml => screen.write_value(&view.json(moment)),
+        Format::Json | Format::Yaml => screen.write_value(&view.json(display_time)),
     }
 }
 
@@ -112,18 +112,18 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
         if is_terminal {
             session.screen.clear()?;
         }
-        show(&view, &skew.moment(), session)?;
+        show(&view, &skew.display_time(), session)?;
         if !is_for_programs {
             session.screen.say(&format!("{} · Ctrl-C ends this, not the cluster", view.summary()));
         }
         loop {
             let limit = if view.is_in_progress() { PROGRESS_LIMIT } else { POLL_LIMIT };
-            let (news, has_changed) =
+            let (update, has_changed) =
                 match session.client.objects_after(keys, reply.revision, limit).await.map_err(failure)? {
-                    Waited::Changed(news) => (news, true),
-                    Waited::Unchanged(news) => (news, false),
+                    Waited::Changed(update) => (update, true),
+                    Waited::Unchanged(update) => (update, false),
                 };
-            reply.update(news);
+            reply.update(update);
             let steps = view.steps;
             view = with_steps(&reply, keys, session).await;
             // Without an entry in the log a member can become unreachable, and steps go on. A log is spared the latter.

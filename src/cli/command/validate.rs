@@ -10,7 +10,6 @@ use clap::{Args, ValueEnum};
 
 use super::against::Against;
 use super::checkout;
-use super::total::{LeftOut, Total, trimmed};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::input::{Input, count, nothing, plural};
@@ -18,6 +17,7 @@ use crate::cli::layers::LayerArgs;
 use crate::cli::parallel;
 use crate::cli::screen::{Palette, Screen};
 use crate::cli::session::Session;
+use crate::cli::total::{LeftOut, Total, trimmed};
 use crate::kinds::tables::dialect::Product;
 use crate::manifest::report::{ReportFormat, Run, markdown, report};
 use crate::manifest::{Colour, Dialect, Options, render};

@@ -10,7 +10,7 @@ use crate::cli::duration;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::session::{Session, failure, header};
-use crate::cli::status_view::Moment;
+use crate::cli::status_view::DisplayTime;
 use crate::client::ClientError;
 use crate::model::Outdated;
 
@@ -64,7 +64,7 @@ async fn catch_up(args: &WaitreadyArgs, start: Instant, session: &Session) -> Re
         ping(session).await.map_err(failure)?;
     }
     if let Some(outdated) = session.outdated() {
-        session.screen.say(&session.screen.talk.warning(&header(&outdated, &Moment::here())));
+        session.screen.say(&session.screen.talk.warning(&header(&outdated, &DisplayTime::here())));
     }
     Ok(Exit::Done)
 }

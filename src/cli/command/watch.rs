@@ -15,7 +15,7 @@ use crate::cli::follow::Ended;
 use crate::cli::input::{count, plural};
 use crate::cli::layers::LayerArgs;
 use crate::cli::session::{Session, failure_in};
-use crate::cli::status_view::Moment;
+use crate::cli::status_view::DisplayTime;
 use crate::client::ClientError;
 use crate::manifest::{self, Loaded, Source};
 use crate::model::Severity;
@@ -51,9 +51,9 @@ pub struct WatchArgs {
 /// # Errors
 /// When standard output cannot be written. Errors of a set or of the daemon are reported, and the apply is tried again.
 pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
-    let pace = WatchTiming { poll: args.interval.max(Duration::from_millis(500)), ..WatchTiming::default() };
+    let timing = WatchTiming { poll: args.interval.max(Duration::from_millis(500)), ..WatchTiming::default() };
     let paths = args.paths.iter().chain(&args.layers.overlays).map(PathBuf::from).collect();
-    let mut follower = Follower::new(Roots { paths, top: None }, pace, None);
+    let mut follower = Follower::new(Roots { paths, top: None }, timing, None);
     let mut watch = Watch { args, session, last_shown: String::new() };
     loop {
         let round = tokio::select! {
@@ -128,11 +128,11 @@ impl Watch<'_> {
             return Ok(RoundOutcome::Round(Verdict::Bad, Exit::Failed));
         }
         let invocation = Invocation::new(loaded.desired, texts(tree), &self.args.paths, &self.args.how);
-        let claim = invocation.claim.clone();
+        let sync_policy = invocation.sync_policy.clone();
         let request = PlanRequest {
             desired: invocation.desired.clone(),
             merge: invocation.is_merge,
-            claim,
+            sync_policy,
             ..PlanRequest::default()
         };
         let plan: Plan = match self.session.client.plan(&request).await {
@@ -181,7 +181,7 @@ impl Watch<'_> {
                 format!("applied {changes}, {converged} of {all} converged; to follow it: seedbed status --watch")
             }
         };
-        let status = view.json(&Moment::here());
+        let status = view.json(&DisplayTime::here());
         let value = json!({ "outcome": "applied", "plan": done.plan, "revision": done.revision, "status": status });
         self.write_outcome(tree, value, &line)?;
         let exit = match ended {
@@ -239,7 +239,7 @@ impl Watch<'_> {
     }
 
     fn line(&self, text: &str) {
-        self.session.screen.say(&format!("{}  {text}", Moment::here().clock()));
+        self.session.screen.say(&format!("{}  {text}", DisplayTime::here().clock()));
     }
 
     fn end(&self, follower: &Follower, exit: Exit) -> Exit {

@@ -14,7 +14,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::{Format, Table};
 use crate::cli::session::Session;
-use crate::cli::status_view::{Moment, rfc3339};
+use crate::cli::status_view::{DisplayTime, rfc3339};
 use crate::kinds::webhook::{EventKind, SECRET, SECRET_PREFIX, WebhookSpec, WebhookStatus};
 
 const WEBHOOKS: &str = "/1.0/webhooks";
@@ -183,15 +183,15 @@ impl Shown {
 /// An error of the daemon.
 pub async fn list(session: &Session) -> Result<(), Failure> {
     let (objects, _) = session.fetch(&format!("{WEBHOOKS}?recursion=1")).await?;
-    let moment = Moment::here();
+    let display_time = DisplayTime::here();
     let mut table = Table::new(["NAME", "TO", "EVENTS", "STATE", "LAST DELIVERY", "MESSAGE"]);
     let mut values = Vec::new();
     for object in objects.as_array().cloned().unwrap_or_default() {
         let shown = Shown::of(object, session).await?;
         let name = shown.object["name"].as_str().unwrap_or_default();
-        let last = shown.status.last_delivery.map(|at| moment.when(at)).unwrap_or_default();
+        let last = shown.status.last_delivery.map(|at| display_time.when(at)).unwrap_or_default();
         let message = match shown.status.failing_since {
-            Some(since) => format!("for {}: {}", moment.since(since), shown.status.error),
+            Some(since) => format!("for {}: {}", display_time.since(since), shown.status.error),
             None => String::new(),
         };
         table.push([name, &shown.spec.shown(), &shown.events(), &shown.state(session), &last, &message]);
@@ -210,7 +210,7 @@ pub async fn show(name: &str, session: &Session) -> Result<(), Failure> {
     if session.screen.format != Format::Table {
         return session.screen.write_value(&shown.json());
     }
-    let moment = Moment::here();
+    let display_time = DisplayTime::here();
     let Shown { spec, status, .. } = &shown;
     let mut lines = vec![format!("{name}  {}", spec.url)];
     lines.extend(Some(format!("  {}", spec.description)).filter(|_| !spec.description.is_empty()));
@@ -220,10 +220,10 @@ pub async fn show(name: &str, session: &Session) -> Result<(), Failure> {
     }
     lines.push(format!("  {}", shown.state(session)));
     if let Some(since) = status.failing_since {
-        lines.push(format!("  has accepted no messages for {}: {}", moment.since(since), status.error));
+        lines.push(format!("  has accepted no messages for {}: {}", display_time.since(since), status.error));
     }
     if let Some(at) = status.last_delivery {
-        lines.push(format!("  last message accepted: {}", moment.when(at)));
+        lines.push(format!("  last message accepted: {}", display_time.when(at)));
     }
     if status.dropped > 0 {
         lines.push(format!("  {} messages were dropped, because too many waited", status.dropped));

@@ -11,7 +11,7 @@ use super::member::SandboxMember;
 use crate::cli::failure::Failure;
 
 /// Time limit for a daemon to end by itself.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Starts the daemon of a member, in its namespace when it has one, and out of reach of this terminal's Ctrl-C.
 ///
@@ -58,7 +58,7 @@ pub async fn end(daemons: &[(u32, &Path)]) {
         send(*pid, Signal::TERM);
     }
     let start = Instant::now();
-    while start.elapsed() < PATIENCE && ours.iter().any(|pid| is_alive(*pid)) {
+    while start.elapsed() < TIMEOUT && ours.iter().any(|pid| is_alive(*pid)) {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     for pid in ours.into_iter().filter(|pid| is_alive(*pid)) {

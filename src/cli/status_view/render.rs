@@ -3,30 +3,30 @@
 use crate::api::RunningStep;
 use crate::cli::screen::{Palette, Table};
 use crate::model::{MemberName, Phase};
-use crate::status::{Cell, DEGRADED, Moment, Row, State, StatusView};
+use crate::status::{Cell, DEGRADED, DisplayTime, Row, State, StatusView};
 
 /// With more members than this, one column has their number: a row of a hundred words would help nobody.
 const COLUMNS_MAX: usize = 8;
 
 impl StatusView {
     /// The table, with long steps, problems and notices below it.
-    pub(in crate::cli) fn render(&self, palette: Palette, moment: &Moment) -> String {
-        above(self.table(palette).aligned(palette), &self.notes(moment))
+    pub(in crate::cli) fn render(&self, palette: Palette, display_time: &DisplayTime) -> String {
+        above(self.table(palette).aligned(palette), &self.notes(display_time))
     }
 
     /// The same for a terminal of this width.
-    pub(in crate::cli) fn render_in(&self, palette: Palette, moment: &Moment, width: usize) -> String {
-        above(self.table_in(palette, width).aligned_in(palette, width), &self.notes(moment))
+    pub(in crate::cli) fn render_in(&self, palette: Palette, display_time: &DisplayTime, width: usize) -> String {
+        above(self.table_in(palette, width).aligned_in(palette, width), &self.notes(display_time))
     }
 
-    fn notes(&self, moment: &Moment) -> Vec<String> {
-        self.steps.iter().map(progress).chain(self.problems(moment)).collect()
+    fn notes(&self, display_time: &DisplayTime) -> Vec<String> {
+        self.steps.iter().map(progress).chain(self.problems(display_time)).collect()
     }
 
     /// Problems and notices. Indented lines say what to do about the line above.
-    pub(in crate::cli) fn problems(&self, moment: &Moment) -> Vec<String> {
-        let mut lines = self.faults(moment);
-        lines.extend(self.notices_at(moment).flat_map(|notice| notice.lines(moment)));
+    pub(in crate::cli) fn problems(&self, display_time: &DisplayTime) -> Vec<String> {
+        let mut lines = self.faults(display_time);
+        lines.extend(self.notices_at(display_time).flat_map(|notice| notice.lines(display_time)));
         lines
     }
 

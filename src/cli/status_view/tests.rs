@@ -22,7 +22,7 @@ fn placement(observed: u64, phase: PlacementPhase, condition: Condition) -> Plac
         config: Config::default(),
         phase,
         observed: Generation(observed),
-        realised: Generation(observed),
+        applied_generation: Generation(observed),
         inputs: String::new(),
         condition,
     }
@@ -56,7 +56,7 @@ fn reply(objects: Vec<Object>, silent: &[&str]) -> ObjectsReply {
 
 fn screen(objects: Vec<Object>, silent: &[&str]) -> String {
     let view = StatusView::of(&reply(objects, silent), &[]);
-    format!("{}{}\n", view.render(Palette::plain(), &Moment::utc(NOW)), view.summary())
+    format!("{}{}\n", view.render(Palette::plain(), &DisplayTime::utc(NOW)), view.summary())
 }
 
 fn ready() -> Placement {
@@ -174,7 +174,7 @@ fn a_member_of_a_later_wave_waits() {
     let old = || placement(1, PlacementPhase::Created, Condition::ready(NOW));
     let network = in_waves("br7", vec![("node1", ready()), ("node2", old()), ("node3", old())], &["node3"]);
     assert!(!StatusView::of(&reply(vec![network.clone()], &[]), &[]).is_blocked());
-    let json = StatusView::of(&reply(vec![network.clone()], &[]), &[]).json(&Moment::utc(NOW));
+    let json = StatusView::of(&reply(vec![network.clone()], &[]), &[]).json(&DisplayTime::utc(NOW));
     assert_eq!(json["objects"][0]["waves"]["wave"], 1);
     assert_eq!(json["objects"][0]["waves"]["stopped"], false);
     insta::assert_snapshot!(screen(vec![network], &[]), @r"
@@ -240,7 +240,7 @@ fn stalled_sources_and_held_objects_are_notices_and_records_are_no_rows() {
     4 objects: 4 converged · 3 members · revision 12
     ");
     // The notices for programs are the same: the hold on profile/db has ended.
-    let json = StatusView::of(&reply(objects, &[]), &[]).json(&Moment::utc(NOW));
+    let json = StatusView::of(&reply(objects, &[]), &[]).json(&DisplayTime::utc(NOW));
     assert_eq!(about(&json), ["source/site", "source/lost", "profile/web"]);
 }
 
@@ -275,7 +275,7 @@ fn pending_confirmations_and_incomplete_rollbacks_are_notices() {
       To hide this: seedbed confirm --dismiss
     1 object: 0 converged, 1 waits · 3 members · revision 12
     ");
-    let json = StatusView::of(&reply(objects, &[]), &[]).json(&Moment::utc(NOW));
+    let json = StatusView::of(&reply(objects, &[]), &[]).json(&DisplayTime::utc(NOW));
     assert_eq!(about(&json), ["confirmation/pending", "network/br0", "storage-pool/data"]);
     assert_eq!(json["notices"][0]["until"], "2023-11-14T22:14:02Z");
 }
@@ -295,7 +295,7 @@ fn long_steps_say_how_far_they_are() {
     };
     let elsewhere = step(&Key::new("storage-pool", "other"), "node1", None);
     let view = view.with_steps(vec![step(&key, "node1", None), step(&key, "node2", Some(90)), elsewhere]);
-    let shown = view.render(Palette::plain(), &Moment::utc(NOW));
+    let shown = view.render(Palette::plain(), &DisplayTime::utc(NOW));
     let lines: Vec<&str> = shown.lines().skip(3).collect();
     assert_eq!(
         lines,
@@ -304,7 +304,7 @@ fn long_steps_say_how_far_they_are() {
     let expected = serde_json::json!({
         "key": "storage-pool/data", "member": "node2", "text": "copying the files", "done": 45, "total": 90,
     });
-    assert_eq!(view.json(&Moment::utc(NOW))["steps"][1], expected);
+    assert_eq!(view.json(&DisplayTime::utc(NOW))["steps"][1], expected);
 }
 
 #[test]
@@ -328,25 +328,25 @@ fn outdated_data_is_shown_as_outdated() {
     );
     let outdated = model::Outdated {
         member: "node3".into(),
-        lack: model::Lack::Leader,
+        lack: model::StaleReason::Leader,
         age_ms: 67_000,
         as_of: Some(Timestamp(NOW.0 - 67_000)),
         voters: ["node1", "node2", "node3"].map(MemberName::from).to_vec(),
     };
     let reply = ObjectsReply { outdated: Some(outdated), ..reply(vec![pool], &["node1", "node2"]) };
     let view = StatusView::of(&reply, &[]);
-    let moment = Moment::utc(NOW);
-    let shown = format!("{}{}\n", view.render(Palette::plain(), &moment), view.summary());
+    let display_time = DisplayTime::utc(NOW);
+    let shown = format!("{}{}\n", view.render(Palette::plain(), &display_time), view.summary());
     insta::assert_snapshot!(shown, @r"
     OBJECT             STATUS   NODE1  NODE2  NODE3
     storage-pool/data  unknown  ?      ?      ready
     1 object, as node3 last knew it · revision 12
     ");
     assert!(!view.is_converged() && view.is_blocked());
-    let json = view.json(&moment);
+    let json = view.json(&display_time);
     assert_eq!((json["converged"].as_bool(), json["outdated"]["lack"].as_str()), (Some(false), Some("leader")));
     assert_eq!((&json["members"][0]["reachable"], &json["members"][2]["reachable"]), (&Value::Null, &true.into()));
-    let header = crate::cli::session::header(view.outdated.as_ref().expect("it is old"), &moment);
+    let header = crate::cli::session::header(view.outdated.as_ref().expect("it is old"), &display_time);
     insta::assert_snapshot!(header, @r"
     ! node3 has heard no leader, for 67 s: what follows is as of 22:12:13.
       Nothing can be changed now: 2 of the voters must be up and reach each other: node1, node2, node3.

@@ -12,7 +12,7 @@ use crate::store::{Store, StoreError};
 const BATCH: usize = 500;
 
 /// Sends events for new entries of the audit log while there are listeners, until `stop`.
-pub async fn tell_changes(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
+pub async fn publish_changes(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
     let mut applied = node.store.applied();
     let mut sent = *applied.borrow_and_update();
     while !*stop.borrow() {
@@ -23,7 +23,7 @@ pub async fn tell_changes(server: Arc<Server>, node: Arc<LocalMember>, mut stop:
             _ = stop.changed() => return,
         }
         let now = *applied.borrow_and_update();
-        if server.events.is_heard()
+        if server.events.has_subscribers()
             && let Err(error) = send(&server, &node.store, &node.name, &mut sent)
         {
             tracing::warn!(%error, "listeners miss events: the audit log cannot be read");

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::ApiError;
-use crate::model::{Claim, Desired, Revision};
+use crate::model::{Desired, Revision, SyncPolicy};
 use crate::plan::Mode;
 use crate::service::{ApplyOptions, PlanOptions, Server};
 
@@ -20,7 +20,7 @@ pub async fn apply(
     timeout_ms: Option<u64>,
 ) -> Result<Option<Revision>, ApiError> {
     service::hide_secrets(server, &mut desired).await?;
-    let terms = PlanOptions { mode: Mode::Merge, claim: &Claim::default() };
+    let terms = PlanOptions { mode: Mode::Merge, sync_policy: &SyncPolicy::default() };
     let applied = service::apply(server, &desired, terms, ApplyOptions::by(by)).await?;
     service::settle(&server.replica.store(), &applied.keys, limit(timeout_ms)).await?;
     Ok(applied.revision)

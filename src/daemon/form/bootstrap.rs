@@ -12,7 +12,7 @@ use crate::daemon::context::DaemonContext;
 use crate::daemon::initial_records::{self, Clustering};
 use crate::kinds::member::Member;
 use crate::model::{
-    Change, Claim, ClusterState, Command, Config, Desired, Expect, Key, MemberName, Reply, Revision, Write,
+    Change, ClusterState, Command, Config, Desired, Expect, Key, MemberName, Reply, Revision, SyncPolicy, Write,
 };
 use crate::plan::{Context, Mode, Plan, plan};
 use crate::service::objects::records;
@@ -112,12 +112,13 @@ fn dry_run(
     naming: &Write,
 ) -> Result<Plan, ApiError> {
     let revision = Revision(state.revision.0 + 1);
-    let mut ledger = MemoryState::default();
-    ledger.state = state;
-    ledger.apply(revision, &Command::Write(naming.clone()));
+    let mut memory = MemoryState::default();
+    memory.state = state;
+    memory.apply(revision, &Command::Write(naming.clone()));
     let liveness = server.replica.liveness();
-    let context = Context { here: &part.name, liveness: &liveness, mode: Mode::Merge, claim: Some(&Claim::default()) };
-    plan(desired, &ledger.state, &context, &mut SystemRng).map_err(|findings| {
+    let context =
+        Context { here: &part.name, liveness: &liveness, mode: Mode::Merge, sync_policy: Some(&SyncPolicy::default()) };
+    plan(desired, &memory.state, &context, &mut SystemRng).map_err(|findings| {
         ApiError::bad_request("the manifest cannot be applied: nothing was changed").with_findings(findings)
     })
 }

@@ -32,7 +32,7 @@ enum OtherMember {
 /// When the state of a member is unknown, or when the cluster exists and this member has no credential for it.
 pub async fn decide(list: List, is_new: bool, identity: &Identity) -> Result<FormationRequest, ApiError> {
     let List { others, known, password } = list;
-    let found = join_all(others.iter().map(|(_, address)| ask(address, identity))).await;
+    let found = join_all(others.iter().map(|(_, address)| probe(address, identity))).await;
     let found: Vec<(&(MemberName, String), OtherMember)> = others.iter().zip(found).collect();
     let clustered = found.iter().filter(|(_, found)| matches!(found, OtherMember::Clustered));
     let clustered: Vec<&(MemberName, String)> = clustered.map(|(other, _)| *other).collect();
@@ -79,7 +79,7 @@ fn refuse_beside(clustered: &[&(MemberName, String)], is_new: bool, is_locked_ou
     Ok(())
 }
 
-async fn ask(address: &str, identity: &Identity) -> OtherMember {
+async fn probe(address: &str, identity: &Identity) -> OtherMember {
     match timeout(CONNECT_LIMIT, TcpStream::connect(address)).await {
         Ok(Ok(_)) => {}
         Ok(Err(cause)) if cause.kind() == ErrorKind::ConnectionRefused => return OtherMember::Alone,

@@ -19,11 +19,11 @@ use crate::kinds::member::id_of;
 use crate::model::{Key, LivenessReport, Phase, Revision};
 use crate::service::{Channel, Failpoint, HeardReport, LocalMember, Server, store_failed};
 
-const ASK_EVERY: Duration = Duration::from_millis(500);
-const ASK_LIMIT: Duration = Duration::from_secs(5);
+const QUERY_INTERVAL: Duration = Duration::from_millis(500);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Heartbeats come several times a second.
-const HEAR_LIMIT: Duration = Duration::from_secs(2);
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const CONTACT_TIMEOUT: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The second store has applied the join already, and applies it again after it was moved.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(20);
 
@@ -45,9 +45,9 @@ pub async fn stand_by(daemon: &DaemonContext, server: &Arc<Server>, prepared: &P
     Ok(())
 }
 
-/// Waits for the outcome of the join, and asks the cluster for it from `ask_from` on. `None` when the daemon stops
+/// Waits for the outcome of the join, and asks the cluster for it from `query_from` on. `None` when the daemon stops
 /// first.
-pub async fn end(server: &Server, prepared: &Prepared, ask_from: Instant) -> Option<JoinEnd> {
+pub async fn end(server: &Server, prepared: &Prepared, query_from: Instant) -> Option<JoinEnd> {
     let mut joining = server.joining.subscribe();
     loop {
         let node = joining.borrow_and_update().clone()?;
@@ -56,17 +56,17 @@ pub async fn end(server: &Server, prepared: &Prepared, ask_from: Instant) -> Opt
         if is_member(&node) {
             return Some(JoinEnd::Member);
         }
-        let mut asked = None;
-        if Instant::now() >= ask_from {
-            asked = ask(server, prepared).await;
+        let mut answer = None;
+        if Instant::now() >= query_from {
+            answer = query_members(server, prepared).await;
         }
-        if asked == Some(JoinEnd::Undone) {
-            return asked;
+        if answer == Some(JoinEnd::Undone) {
+            return answer;
         }
         tokio::select! {
             _ = applied.changed() => {}
             _ = joining.changed() => {}
-            () = sleep(ASK_EVERY) => {}
+            () = sleep(QUERY_INTERVAL) => {}
         }
     }
 }
@@ -78,11 +78,11 @@ fn is_member(node: &LocalMember) -> bool {
 }
 
 /// Asks the members in turn. Each answers with its own certificate, which no other server has.
-async fn ask(server: &Server, prepared: &Prepared) -> Option<JoinEnd> {
+async fn query_members(server: &Server, prepared: &Prepared) -> Option<JoinEnd> {
     let undo = JoinUndo { id: prepared.owner.id, server_name: prepared.contacts.name.clone() };
     for member in &prepared.contacts.members {
         let Ok(client) = server.peers.client(&member.address, Channel::Calls) else { continue };
-        match client.with_timeout(ASK_LIMIT).post::<JoinEnd>(internal::JOIN_UNDO, &undo).await {
+        match client.with_timeout(QUERY_TIMEOUT).post::<JoinEnd>(internal::JOIN_UNDO, &undo).await {
             Ok(end) => return Some(end),
             Err(error) => tracing::debug!(member = %member.name, %error, "does not know the outcome of the join"),
         }
@@ -151,17 +151,17 @@ async fn move_in(daemon: &DaemonContext, server: &Arc<Server>, prepared: &Prepar
     take_certificate(server).await;
     // A replacement has instances at once, and asks only members that it knows to be online for their images.
     if let Some(leader) = leader {
-        crate::daemon::liveness::ask(server, &leader.address).await;
+        crate::daemon::liveness::fetch_report(server, &leader.address).await;
     }
     daemon.restart_loops(server).await;
     // A client that learns that this member has joined must find a current state here. For that, the leader's calls
     // have to reach this store.
     let present = async {
         while store.freshness().lack.is_some() {
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
-    if timeout(HEAR_LIMIT, present).await.is_err() {
+    if timeout(CONTACT_TIMEOUT, present).await.is_err() {
         tracing::warn!("no leader was heard yet since the join");
     }
     Ok(())

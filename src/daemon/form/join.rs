@@ -43,7 +43,8 @@ pub async fn join(
 ) -> Result<InitReply, ApiError> {
     let (contact, request, preview) = examine(server, part, endpoints, desired).await?;
     let JoinPreview { preflight: JoinPreflight { findings, .. }, placements } = preview;
-    let offer = if findings.is_empty() { contact.ask(&request).await } else { Err(preflight::refusal(findings)) };
+    let offer =
+        if findings.is_empty() { contact.request_offer(&request).await } else { Err(preflight::refusal(findings)) };
     let outcome = match offer {
         Ok(offer) => enter(daemon, server, &contact, request, offer, &placements).await,
         Err(error) => Err(error),
@@ -160,14 +161,14 @@ async fn enter(
     }
     let commit = JoinCommit { id: prepared.owner.id, request };
     let client = contact.client.with_timeout(COMMIT_LIMIT);
-    let asked = client.post::<Revision>(internal::JOIN_COMMIT, &commit).await.map_err(join_client::refused);
+    let committed = client.post::<Revision>(internal::JOIN_COMMIT, &commit).await.map_err(join_client::refused);
     // After a success the cluster's state is on its way. After an error it is unknown what was committed.
-    let patience = if asked.is_ok() { ARRIVE_LIMIT } else { Duration::ZERO };
-    let end = timeout(DECIDE_LIMIT, in_doubt::end(server, &prepared, Instant::now() + patience)).await;
+    let wait_max = if committed.is_ok() { ARRIVE_LIMIT } else { Duration::ZERO };
+    let end = timeout(DECIDE_LIMIT, in_doubt::end(server, &prepared, Instant::now() + wait_max)).await;
     match end {
         Ok(Some(end)) => {
             in_doubt::conclude(daemon, server, &prepared, end).await?;
-            match (end, asked) {
+            match (end, committed) {
                 (JoinEnd::Member, _) => Ok(()),
                 (JoinEnd::Undone, Err(error)) => Err(error),
                 (JoinEnd::Undone, Ok(_)) => Err(ApiError::conflict("this member was removed again at once")),

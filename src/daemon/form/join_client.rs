@@ -103,7 +103,7 @@ async fn connect(
 
 impl JoinClient {
     /// Requests to join.
-    pub async fn ask(&self, request: &JoinRequest) -> Result<JoinOffer, ApiError> {
+    pub async fn request_offer(&self, request: &JoinRequest) -> Result<JoinOffer, ApiError> {
         self.client.post(internal::JOIN_OFFER, request).await.map_err(refused)
     }
 }

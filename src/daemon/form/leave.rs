@@ -93,8 +93,8 @@ fn refuse_if_needed(server: &Server) -> Result<(), ApiError> {
     let state =
         server.replica.store().part(&|_| ReadSet { placed: true, ..ReadSet::default() }).map_err(store_failed)?;
     let has_node = |key: &Key| kinds::of(key).is_none_or(|kind| kind.actuator().is_some());
-    let stands = |object: &&Object| object.placement_policy != PlacementPolicy::Record && has_node(&object.key);
-    let kept: Vec<String> = state.objects.values().filter(stands).map(|object| object.key.to_string()).collect();
+    let is_on_host = |object: &&Object| object.placement_policy != PlacementPolicy::Record && has_node(&object.key);
+    let kept: Vec<String> = state.objects.values().filter(is_on_host).map(|object| object.key.to_string()).collect();
     if kept.is_empty() {
         return Ok(());
     }

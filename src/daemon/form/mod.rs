@@ -49,21 +49,21 @@ pub async fn init(
     if server.replica.is_clustered()? {
         return again(server, &part, desired, by, timeout_ms).await;
     }
-    let ask = match part.ask.clone() {
+    let formation = match part.formation.clone() {
         FormationRequest::Found(list) => {
             let password = list.password.clone();
-            let ask = found::decide(list, new_cluster, &server.credentials.identity()?).await?;
-            if matches!(ask, FormationRequest::Bootstrap) {
+            let formation = found::decide(list, new_cluster, &server.credentials.identity()?).await?;
+            if matches!(formation, FormationRequest::Bootstrap) {
                 part::set_password(&mut desired, &password);
             }
-            ask
+            formation
         }
-        ask @ (FormationRequest::Bootstrap | FormationRequest::Join(_)) => ask,
+        formation @ (FormationRequest::Bootstrap | FormationRequest::Join(_)) => formation,
     };
-    if !new_cluster && !matches!(ask, FormationRequest::Join(_)) {
+    if !new_cluster && !matches!(formation, FormationRequest::Join(_)) {
         second_cluster::refuse(&daemon.dir, server, &part).await?;
     }
-    match ask {
+    match formation {
         FormationRequest::Bootstrap | FormationRequest::Found(_) => {
             bootstrap::bootstrap(daemon, server, &part, desired, by, timeout_ms).await
         }
@@ -84,15 +84,15 @@ async fn check_join(
     let InitRequest { mut desired, cluster, .. } = request;
     let no_join = || ApiError::bad_request("the request names no cluster to join");
     let part = part::read(&cluster.ok_or_else(no_join)?, &desired)?;
-    let FormationRequest::Join(endpoints) = &part.ask else { return Err(no_join()) };
+    let FormationRequest::Join(endpoints) = &part.formation else { return Err(no_join()) };
     part.write_into(&mut desired);
     join::dry_run(server, &part, endpoints, desired).await
 }
 
 /// Whether a token has neither the certificate of this member's cluster nor the address of a member. Either may have
 /// changed since this member joined with it.
-fn is_for_another_cluster(server: &Server, ask: &FormationRequest) -> Result<bool, ApiError> {
-    let FormationRequest::Join(endpoints) = ask else { return Ok(false) };
+fn is_for_another_cluster(server: &Server, formation: &FormationRequest) -> Result<bool, ApiError> {
+    let FormationRequest::Join(endpoints) = formation else { return Ok(false) };
     let ClusterIdentity::Fingerprint(fingerprint) = &endpoints.known else { return Ok(false) };
     let members = server.replica.members()?;
     let is_known = members.iter().any(|member| endpoints.addresses.iter().any(|it| it == member.spec.text("address")));
@@ -153,14 +153,14 @@ async fn again(
     if part.address != address {
         differences.push(format!("the file puts this member at {}, the cluster knows it at {address}", part.address));
     }
-    if is_for_another_cluster(server, &part.ask)? {
+    if is_for_another_cluster(server, &part.formation)? {
         differences.push("the token is that of another cluster".to_owned());
     }
     if !differences.is_empty() {
         let text = differences.join("; ");
         return Err(ApiError::conflict(format!("This server is already clustered, and its file differs: {text}")));
     }
-    if matches!(part.ask, FormationRequest::Join(_)) && !part.is_whole_cluster {
+    if matches!(part.formation, FormationRequest::Join(_)) && !part.is_whole_cluster {
         service::check_agreement(
             &server.replica,
             &desired,

@@ -17,7 +17,7 @@ pub struct MemberFormation {
     /// Its other settings in the file.
     pub declared: DeclaredMember,
     /// Whether it forms or joins a cluster.
-    pub ask: FormationRequest,
+    pub formation: FormationRequest,
     /// Member-specific keys of this member, as LXD's preseed writes them. Empty values are left to the system.
     pub member_config: Vec<MemberConfigKey>,
     /// Whether the file describes all members. Its objects are then applied, and not only compared.
@@ -139,9 +139,16 @@ pub fn read(section: &ClusterSection, desired: &Desired) -> Result<MemberFormati
     let configured = configured_address(section, desired, given);
     let (name, declared) = find(section, given, configured.as_deref())?;
     let address = address(section, &declared, configured.as_deref())?;
-    let ask = ask(section, token, &name, &address)?;
+    let formation = formation(section, token, &name, &address)?;
     let member_config = section.member_config.iter().filter(|entry| !entry.value.is_empty()).cloned().collect();
-    Ok(MemberFormation { name, address, declared, ask, member_config, is_whole_cluster: !section.members.is_empty() })
+    Ok(MemberFormation {
+        name,
+        address,
+        declared,
+        formation,
+        member_config,
+        is_whole_cluster: !section.members.is_empty(),
+    })
 }
 
 /// The address of this member in the file.
@@ -219,7 +226,7 @@ fn address(section: &ClusterSection, declared: &DeclaredMember, configured: Opti
     Ok(address)
 }
 
-fn ask(
+fn formation(
     section: &ClusterSection,
     token: Option<JoinToken>,
     name: &MemberName,

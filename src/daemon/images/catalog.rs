@@ -57,8 +57,8 @@ impl ImageCatalog for ClusterImages {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
         for_image(&alias.name, async move {
-            let (server, tell) = (self.server()?, |done, total| context.tell(PULLING, done, Some(total)));
-            Pull::new(&server, BY, &alias.project, &tell)?.declare(&alias.name, wanted).await.map(drop)
+            let (server, on_progress) = (self.server()?, |done, total| context.report(PULLING, done, Some(total)));
+            Pull::new(&server, BY, &alias.project, &on_progress)?.declare(&alias.name, wanted).await.map(drop)
         })
     }
 
@@ -76,8 +76,8 @@ impl ImageCatalog for ClusterImages {
 
     fn resolve<'a>(&'a self, instance: &'a Key, name: &'a str, context: &'a StepContext) -> HostFuture<'a, ()> {
         for_image(name, async move {
-            let (server, tell) = (self.server()?, |done, total| context.tell(PULLING, done, Some(total)));
-            base_image::resolve(&server, BY, (instance, name), &tell).await
+            let (server, on_progress) = (self.server()?, |done, total| context.report(PULLING, done, Some(total)));
+            base_image::resolve(&server, BY, (instance, name), &on_progress).await
         })
     }
 }

@@ -21,7 +21,7 @@ const AGAIN: Duration = Duration::from_secs(60);
 pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
     let mut images = node.store.changes(&[Image::KIND]);
     loop {
-        images.look();
+        images.mark_seen();
         let is_done = tidy(&server, &node).await;
         tokio::select! {
             changed = images.changed() => if changed.is_err() { return },

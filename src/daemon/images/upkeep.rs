@@ -45,7 +45,7 @@ async fn keep(server: &Server, node: &LocalMember) {
     let has_any = |kind: &str| node.store.keys(kind, None).is_ok_and(|keys| !keys.is_empty());
     loop {
         sleep(SETTLE).await;
-        changes.look();
+        changes.mark_seen();
         if has_any(Image::KIND) || has_any(DeclaredImage::KIND) {
             warn("delete expired images", expiry::delete_expired(server, BY).await);
             warn("restore the replicas of images", replicas::restore(server, BY).await);
@@ -58,29 +58,29 @@ async fn keep(server: &Server, node: &LocalMember) {
 
 async fn update(server: &Server) {
     // It is not stored: a new leader asks the servers once more.
-    let mut asked_at = BTreeMap::new();
+    let mut requested_at = BTreeMap::new();
     sleep(SETTLE).await;
     loop {
-        warn("look for newer images", update_due(server, &mut asked_at).await);
+        warn("look for newer images", update_due(server, &mut requested_at).await);
         sleep(EVERY).await;
     }
 }
 
-async fn update_due(server: &Server, asked_at: &mut BTreeMap<Key, Timestamp>) -> Result<(), ApiError> {
+async fn update_due(server: &Server, requested_at: &mut BTreeMap<Key, Timestamp>) -> Result<(), ApiError> {
     let images = server.replica.store().list(Image::KIND).map_err(store_failed)?;
-    asked_at.retain(|key, _| images.iter().any(|image| image.key == *key));
+    requested_at.retain(|key, _| images.iter().any(|image| image.key == *key));
     for image in &images {
         let (key, now) = (&image.key, server.replica.now());
         let follows = image.spec.read::<ImageSpec>().is_ok_and(|spec| spec.follows_its_server());
         if !follows || image.phase == Phase::Deleting {
             continue;
         }
-        let since_ms = now.0 - asked_at.get(key).unwrap_or(&image.created_at).0;
+        let since_ms = now.0 - requested_at.get(key).unwrap_or(&image.created_at).0;
         if ImageSettings::of(&server.replica, &key.project)?
             .update_interval_ms()
             .is_some_and(|due_ms| since_ms >= due_ms)
         {
-            asked_at.insert(key.clone(), now);
+            requested_at.insert(key.clone(), now);
             let pull = Pull::new(server, BY, &key.project, &|_, _| {})?;
             let late = |_| Err(ApiError::new(504, "its server is too slow"));
             warn(&format!("update {key}"), timeout(UPDATE_MAX, pull.refresh(image, true)).await.unwrap_or_else(late));

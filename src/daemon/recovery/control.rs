@@ -22,7 +22,7 @@ pub async fn begin(daemon: &DaemonContext, server: &Arc<Server>) -> Result<(), D
     durable::remove_tree(&daemon.dir.path(SCRATCH))?;
     server.peers.address_changes.send_replace(addresses::read(&daemon.dir).map_err(DaemonError::Api)?);
     renumber::forget_stored(&daemon.dir, server).await.map_err(DaemonError::Api)?;
-    Box::pin(follow::look(daemon, server, follow::others(server))).await.map_err(DaemonError::Api)
+    Box::pin(follow::follow_newer_epoch(daemon, server, follow::others(server))).await.map_err(DaemonError::Api)
 }
 
 /// Starts the tasks that outlive a store. They run until `stop`.

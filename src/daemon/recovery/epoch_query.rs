@@ -21,11 +21,11 @@ pub struct EpochReply {
 /// The answers that come within `limit`, from those that are in the cluster with this id.
 pub async fn query_epochs(members: Vec<(MemberName, Client)>, cluster: &str, limit: Duration) -> Vec<EpochReply> {
     let path = format!("{}{}", internal::EPOCH, paths::escape(cluster));
-    let asked: Vec<_> = members.into_iter().map(|(member, client)| ask(member, client, &path, limit)).collect();
-    join_all(asked).await.into_iter().flatten().collect()
+    let calls: Vec<_> = members.into_iter().map(|(member, client)| query_one(member, client, &path, limit)).collect();
+    join_all(calls).await.into_iter().flatten().collect()
 }
 
-async fn ask(member: MemberName, client: Client, path: &str, limit: Duration) -> Option<EpochReply> {
+async fn query_one(member: MemberName, client: Client, path: &str, limit: Duration) -> Option<EpochReply> {
     let status = client.with_timeout(limit).get::<EpochStatus>(path).await.ok()?;
     Some(EpochReply { member, client, status })
 }

@@ -21,21 +21,21 @@ use crate::service::{Channel, LeaveReason, Server};
 use crate::store::Epoch;
 
 /// A member that is switched off delays the start of the others by this time.
-const ASK_LIMIT: Duration = Duration::from_secs(2);
-const LOOK_EVERY: Duration = Duration::from_secs(3);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Runs for ever.
 pub async fn run(daemon: &DaemonContext, server: &Arc<Server>) {
     loop {
         let store = server.replica.store();
-        let was_called = timeout(LOOK_EVERY, store.superseded()).await.is_ok();
-        let asked = if was_called { others(server) } else { missed(server) };
-        if !asked.is_empty()
-            && let Err(error) = look(daemon, server, asked).await
+        let was_called = timeout(POLL_INTERVAL, store.superseded()).await.is_ok();
+        let candidates = if was_called { others(server) } else { missed(server) };
+        if !candidates.is_empty()
+            && let Err(error) = follow_newer_epoch(daemon, server, candidates).await
         {
             tracing::error!(error = %error.message, "cannot follow the recovered cluster; trying again");
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
         if was_called {
             sleep(PAUSE).await;
@@ -55,31 +55,31 @@ fn missed(server: &Server) -> Vec<(MemberName, Client)> {
     others(server).into_iter().filter(|(name, _)| !liveness.is_reachable(name)).collect()
 }
 
-/// Follows the latest epoch, if one of the `asked` members is in a later one.
+/// Follows the latest epoch, if one of the `candidates` members is in a later one.
 ///
 /// # Errors
 /// When there is one, and this member is not in it yet. It stays paused then.
-pub async fn look(
+pub async fn follow_newer_epoch(
     daemon: &DaemonContext,
     server: &Arc<Server>,
-    asked: Vec<(MemberName, Client)>,
+    candidates: Vec<(MemberName, Client)>,
 ) -> Result<(), ApiError> {
     let Ok(cluster) = server.replica.cluster_id() else { return Ok(()) };
-    let answers = query_epochs(asked, &cluster, ASK_LIMIT).await;
+    let answers = query_epochs(candidates, &cluster, QUERY_TIMEOUT).await;
     let is_later = |epoch: u64| Epoch(epoch) > server.replica.store().epoch();
     let latest = answers.into_iter().max_by_key(|answer| answer.status.epoch);
     let Some(EpochReply { member, client, status }) = latest.filter(|it| is_later(it.status.epoch)) else {
         return Ok(());
     };
     if !status.is_member {
-        tracing::error!(told_by = %member, "the cluster was recovered, and this is no member of it any more: it leaves");
+        tracing::error!(reported_by = %member, "the cluster was recovered, and this is no member of it any more: it leaves");
         return server.lifecycle.leave(LeaveReason::RemovedWhileOffline, "daemon").await;
     }
     let _one_at_a_time = daemon.busy.lock().await;
     if !is_later(status.epoch) || server.replica.cluster_id()? != cluster {
         return Ok(());
     }
-    tracing::warn!(told_by = %member, "the cluster was recovered or restored: this member sets its database aside, and follows");
+    tracing::warn!(reported_by = %member, "the cluster was recovered or restored: this member sets its database aside, and follows");
     switch::pause(daemon, server).await;
     let (staged, _) = fetch(&daemon.dir, server.credentials.server(), &member, &client).await?;
     switch::replace(daemon, server, staged).await?;

@@ -21,7 +21,7 @@ use crate::service::recovery::rewrite::{cancel_open_requests, changed, members, 
 use crate::service::{CLUSTER_CERTIFICATE, CLUSTER_ID, Pair, store_failed};
 use crate::store::{DatabaseCopy, Epoch, Peer, block_in_place};
 
-const ASK_LIMIT: Duration = Duration::from_secs(5);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 /// The least number of revisions that are skipped: the lost history may have used them.
 const SKIPPED_MIN: u64 = 1_000_000;
 /// What is lost when there is no present state to compare with.
@@ -70,7 +70,7 @@ impl Preparer<'_> {
         if members(&draft.state).len() < 2 && draft.copy.n_voters() < 2 {
             return Err(ApiError::conflict("this member has no others, and needs no quorum: start its daemon"));
         }
-        let answers = self.ask_others(&mut draft).await?;
+        let answers = self.query_others(&mut draft).await?;
         draft.losses.push(format!("Changes after entry {last}, if the others have any, also acknowledged ones."));
         for EpochReply { member, status, .. } in &answers {
             if status.has_leader {
@@ -92,7 +92,7 @@ impl Preparer<'_> {
     /// Goes on from a backup.
     pub async fn restore(&self, file: &Path, options: &RestoreOptions) -> Result<PreparedRecovery, ApiError> {
         let mut draft = block_in_place(|| self.read(file))?;
-        let answers = self.ask_others(&mut draft).await?;
+        let answers = self.query_others(&mut draft).await?;
         match self.me(&draft.state).map(name_of) {
             None => self.take_place(&mut draft, options)?,
             Some(me) if options.address.is_some() || options.member.as_ref().is_some_and(|it| *it != me) => {
@@ -154,7 +154,7 @@ impl Preparer<'_> {
     }
 
     /// Refuses when a member runs that would not follow this machine.
-    async fn ask_others(&self, draft: &mut Draft) -> Result<Vec<EpochReply>, ApiError> {
+    async fn query_others(&self, draft: &mut Draft) -> Result<Vec<EpochReply>, ApiError> {
         let answers = self.query_epochs(&draft.state).await?;
         if let Some(EpochReply { member, .. }) = answers.iter().find(|answer| !answer.status.is_member) {
             return Err(ApiError::conflict(format!(
@@ -169,7 +169,7 @@ impl Preparer<'_> {
     /// The answers of the other members of `state`.
     pub(super) async fn query_epochs(&self, state: &ClusterState) -> Result<Vec<EpochReply>, ApiError> {
         let others = self.clients(state)?;
-        Ok(query_epochs(others, of_cluster(state, CLUSTER_ID), ASK_LIMIT).await)
+        Ok(query_epochs(others, of_cluster(state, CLUSTER_ID), QUERY_TIMEOUT).await)
     }
 
     fn clients(&self, state: &ClusterState) -> Result<Vec<(MemberName, Client)>, ApiError> {
@@ -186,14 +186,14 @@ impl Preparer<'_> {
 
     /// What the other members will do.
     fn outlook(&self, state: &ClusterState, answers: &[EpochReply]) -> Vec<String> {
-        let told = |name: MemberName| match answers.iter().any(|answer| answer.member == name) {
+        let describe = |name: MemberName| match answers.iter().any(|answer| answer.member == name) {
             true => format!("{name} answers, and follows by itself."),
             false => format!(
                 "{name} does not answer, and follows when it is back. Make sure that it is off, and not just cut off. \
                  If it is lost for good: seedbed cluster remove {name} --force"
             ),
         };
-        members(state).into_iter().filter(|member| !self.is_me(member)).map(name_of).map(told).collect()
+        members(state).into_iter().filter(|member| !self.is_me(member)).map(name_of).map(describe).collect()
     }
 
     /// Gives a new machine the record of a member.

@@ -23,10 +23,10 @@ use crate::service::{CLUSTER_ADDRESS, Failpoint, HTTPS_ADDRESS, Server, configur
 use crate::store::{Peer, Role};
 
 const PROBE_LIMIT: Duration = Duration::from_secs(4);
-const TELL_LIMIT: Duration = Duration::from_secs(6);
+const NOTIFY_TIMEOUT: Duration = Duration::from_secs(6);
 const FINISH_LIMIT: Duration = Duration::from_secs(15);
 const AGAIN: Duration = Duration::from_millis(500);
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Moves this member, if most voters and all members that are online reach it at the new address.
 pub async fn renumber(dir: &StateDir, server: &Server, address: &str, by: &str) -> Result<(), ApiError> {
@@ -49,8 +49,8 @@ pub async fn renumber(dir: &StateDir, server: &Server, address: &str, by: &str) 
         return Err(error);
     }
     server.crash.at(Failpoint::RenumberNoted);
-    tell(online(server), &to, RunMode::Real).await;
-    server.crash.at(Failpoint::RenumberTold);
+    announce(online(server), &to, RunMode::Real).await;
+    server.crash.at(Failpoint::RenumberAnnounced);
     let unfinished = |why: &str| {
         ApiError::unavailable(format!("{name} listens on {to}, and stores that by itself when it can: {why}"))
     };
@@ -68,7 +68,7 @@ async fn begin(dir: &StateDir, server: &Server, me: &Object, own: &Config, to: &
         let spare = if covers(from) { CLUSTER_ADDRESS } else { HTTPS_ADDRESS };
         server.lifecycle.listen(&own.overlaid(&Config::from([(spare, to)]))).await?;
     }
-    let mut refusals = tell(follow::others(server), to, RunMode::Dry).await;
+    let mut refusals = announce(follow::others(server), to, RunMode::Dry).await;
     if has_quorum_without(server, &refusals)? {
         // Those that give no answer at all learn the address when they are back.
         refusals.retain(|_, error| error.status().is_some());
@@ -94,7 +94,7 @@ fn has_quorum_without(server: &Server, refusals: &BTreeMap<MemberName, ClientErr
 async fn finished(server: &Server, to: &str) {
     let store = server.replica.store();
     while addresses::own_change(server).is_some() || store.peers().iter().all(|it| it.peer.address != to) {
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -123,7 +123,7 @@ pub async fn run(dir: &StateDir, server: &Server) {
     loop {
         let store = server.replica.store();
         let (mut records, mut leadership) = (store.changes(&[Key::MEMBER]), store.leadership());
-        records.look();
+        records.mark_seen();
         let is_done = finish(dir, server)
             .await
             .inspect_err(|error| tracing::debug!(%error, "an address is not stored yet"))
@@ -145,7 +145,7 @@ async fn finish(dir: &StateDir, server: &Server) -> Result<(), ApiError> {
     }
     forget_stored(dir, server).await?;
     if let Some(change) = addresses::own_change(server) {
-        tell(follow::others(server), &change.to, RunMode::Real).await;
+        announce(follow::others(server), &change.to, RunMode::Real).await;
         commit(server, &change.to, "daemon").await?;
     }
     let store = server.replica.store();
@@ -209,14 +209,23 @@ fn online(server: &Server) -> Vec<(MemberName, Client)> {
 }
 
 /// Tells members the new address, and returns why some do not take it.
-async fn tell(members: Vec<(MemberName, Client)>, address: &str, run: RunMode) -> BTreeMap<MemberName, ClientError> {
-    let calls: Vec<_> = members.into_iter().map(|(name, client)| tell_one(name, client, address, run)).collect();
+async fn announce(
+    members: Vec<(MemberName, Client)>,
+    address: &str,
+    run: RunMode,
+) -> BTreeMap<MemberName, ClientError> {
+    let calls: Vec<_> = members.into_iter().map(|(name, client)| announce_to(name, client, address, run)).collect();
     join_all(calls).await.into_iter().flatten().collect()
 }
 
-async fn tell_one(name: MemberName, client: Client, address: &str, run: RunMode) -> Option<(MemberName, ClientError)> {
+async fn announce_to(
+    name: MemberName,
+    client: Client,
+    address: &str,
+    run: RunMode,
+) -> Option<(MemberName, ClientError)> {
     let path = format!("{}?confirm={}", internal::ADDRESS, run == RunMode::Real);
     let put = MemberAddressPut { address: address.to_owned() };
-    let error = client.with_timeout(TELL_LIMIT).put::<Value>(&path, &put).await.err()?;
+    let error = client.with_timeout(NOTIFY_TIMEOUT).put::<Value>(&path, &put).await.err()?;
     Some((name, error))
 }

@@ -30,7 +30,7 @@ pub async fn run(daemon: &DaemonContext, server: &Server) {
     let mut nodes = server.replica.node.subscribe();
     loop {
         let mut configured = server.replica.store().changes(&[Key::server().kind.as_str()]);
-        configured.look();
+        configured.mark_seen();
         let outcome = back_up_if_due(daemon, server).await;
         server.backup_has_failed.store(outcome.is_err(), Ordering::Relaxed);
         if let Err(error) = outcome {

@@ -16,14 +16,14 @@ use crate::service::roles::shutdown::secure_quorum;
 use crate::service::{Server, commit_once};
 
 /// How often the member checks whether the others can do without it.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// What the member does next.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Next {
     /// It is not its turn.
     Idle,
-    LookAgain,
+    Poll,
     Restart,
 }
 
@@ -36,17 +36,17 @@ pub async fn until_restart(server: &Server) {
         let mut changes = store.changes(&[RollingRestart::KIND, Evacuation::KIND, Key::MEMBER]);
         // A join or a departure must be able to close it.
         drop(store);
-        changes.look();
+        changes.mark_seen();
         let next = advance(server, &incarnation).await.unwrap_or_else(|error| {
             tracing::debug!(error = %error.message, "the next step of the rolling restart is tried again");
-            Next::LookAgain
+            Next::Poll
         });
         if next == Next::Restart {
             return;
         }
         tokio::select! {
             Ok(()) = changes.changed() => {}
-            () = sleep(LOOK_EVERY), if next == Next::LookAgain => {}
+            () = sleep(POLL_INTERVAL), if next == Next::Poll => {}
             _ = nodes.changed() => {}
         }
     }
@@ -73,7 +73,7 @@ async fn advance(server: &Server, incarnation: &str) -> Result<Next, ApiError> {
             take_step(server, &named, &restart, incarnation).await?;
         }
     }
-    Ok(Next::LookAgain)
+    Ok(Next::Poll)
 }
 
 async fn take_step(

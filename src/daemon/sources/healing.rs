@@ -27,7 +27,7 @@ pub enum DriftCheck {
 
 impl Healing {
     /// Checks the objects of the source `name`.
-    pub fn look(&mut self, server: &Server, name: &str) -> DriftCheck {
+    pub fn check(&mut self, server: &Server, name: &str) -> DriftCheck {
         let revision = *server.replica.store().applied().borrow();
         let before = std::mem::replace(&mut self.revision, revision);
         if before == revision || !self.may_concern(server, name, before) {

@@ -47,7 +47,7 @@ struct Running {
     version: (Revision, Generation, bool),
     task: JoinHandle<()>,
     /// The newest round that a client has requested.
-    asked: watch::Sender<u64>,
+    requests: watch::Sender<u64>,
 }
 
 /// Keeps the readers of this member running until `stop`.
@@ -57,9 +57,9 @@ pub async fn run(readers: Readers, node: Arc<LocalMember>, mut stop: watch::Rece
     let mut running = BTreeMap::new();
     let mut is_swept = false;
     while !*stop.borrow() {
-        changes.look();
+        changes.mark_seen();
         let is_leader = leadership.borrow_and_update().is_me;
-        match look(&readers, &node, is_leader, &mut running).await {
+        match reconcile(&readers, &node, is_leader, &mut running).await {
             Ok(names) if !is_swept => {
                 sweep(readers.homes.clone(), names);
                 is_swept = true;
@@ -78,7 +78,7 @@ pub async fn run(readers: Readers, node: Arc<LocalMember>, mut stop: watch::Rece
 }
 
 /// Starts and ends readers, and returns the names of all sources.
-async fn look(
+async fn reconcile(
     readers: &Readers,
     node: &Arc<LocalMember>,
     is_leader: bool,
@@ -117,13 +117,13 @@ async fn look(
     for (name, (object, spec, is_lost)) in wanted {
         let requested = requested(&statuses, &name);
         let reader = running.entry(name.clone()).or_insert_with(|| {
-            let (asked, news) = watch::channel(requested);
+            let (requests, receiver) = watch::channel(requested);
             let home = homes.join(&name);
-            let reader = Reader::new(Arc::clone(server), Arc::clone(loader), object, spec, home, news);
+            let reader = Reader::new(Arc::clone(server), Arc::clone(loader), object, spec, home, receiver);
             let task = tokio::spawn(async move { if is_lost { reader.lost().await } else { reader.run().await } });
-            Running { version: version(object, is_lost), task, asked }
+            Running { version: version(object, is_lost), task, requests }
         });
-        reader.asked.send_if_modified(|known| std::mem::replace(known, requested) != requested);
+        reader.requests.send_if_modified(|known| std::mem::replace(known, requested) != requested);
     }
     if is_leader {
         forget_orphans(server, &statuses, &names).await;

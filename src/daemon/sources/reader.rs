@@ -19,7 +19,7 @@ use crate::watch::{Digest, Follower, FollowerEvent, ReadOutcome, Roots, Tree, Ve
 /// The pause before a status is written again.
 const RETRY: Duration = Duration::from_secs(1);
 /// How often drift is checked at least. This costs nothing while the state is unchanged.
-const HEAL_LOOK: Duration = Duration::from_secs(5);
+const HEAL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Reads one source.
 pub struct Reader {
@@ -29,7 +29,7 @@ pub struct Reader {
     generation: Generation,
     spec: SourceSpec,
     home: PathBuf,
-    asked: watch::Receiver<u64>,
+    requests: watch::Receiver<u64>,
     /// The status of the source, as this reader last wrote it.
     status: SourceStatus,
     /// The status after the last set that was evaluated. It is restored when that set is back.
@@ -46,12 +46,12 @@ impl Reader {
         object: &Object,
         spec: SourceSpec,
         home: PathBuf,
-        asked: watch::Receiver<u64>,
+        requests: watch::Receiver<u64>,
     ) -> Self {
         let (name, generation) = (object.key.name.clone(), object.generation);
         let status = SourceStatus::default();
         let healing = Healing::default();
-        Self { server, loader, name, generation, spec, home, asked, evaluated: status.clone(), status, healing }
+        Self { server, loader, name, generation, spec, home, requests, evaluated: status.clone(), status, healing }
     }
 
     /// Reads until it is aborted.
@@ -76,7 +76,7 @@ impl Reader {
         let names: Vec<String> = members.iter().map(|member| member.key.name.clone()).collect();
         let why =
             format!("no member is named that has `{}`: set `member` to one of {}", self.spec.path, names.join(", "));
-        self.stand(self.status.clone(), SourceState::Stalled, Reason::SourceMissing, &why).await;
+        self.set_state(self.status.clone(), SourceState::Stalled, Reason::SourceMissing, &why).await;
     }
 
     async fn suspended(&mut self) {
@@ -97,30 +97,30 @@ impl Reader {
         let known = Digest::read(&self.status.digest).filter(|_| is_known);
         let top = PathBuf::from(&self.spec.path);
         let mut follower = Follower::new(self.roots(&top), WatchTiming { poll, ..WatchTiming::default() }, known);
-        let mut tick = interval(poll.min(HEAL_LOOK));
+        let mut tick = interval(poll.min(HEAL_INTERVAL));
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            if *self.asked.borrow_and_update() > self.status.handled {
-                follower.ask();
+            if *self.requests.borrow_and_update() > self.status.handled {
+                follower.request_round();
             }
-            let told = tokio::select! {
-                told = follower.next() => told,
+            let event = tokio::select! {
+                event = follower.next() => event,
                 _ = tick.tick() => {
                     if self.needs_round().await {
-                        follower.ask();
+                        follower.request_round();
                     }
                     continue;
                 }
-                changed = self.asked.changed() => match changed {
+                changed = self.requests.changed() => match changed {
                     Ok(()) => continue,
                     Err(_) => return,
                 },
             };
             let status = self.status.clone();
-            match told {
+            match event {
                 FollowerEvent::Load(tree) => match emptied(&tree).filter(|_| self.spec.prune) {
                     Some(why) => {
-                        self.stand(status, SourceState::Stalled, Reason::Unsettled, &why).await;
+                        self.set_state(status, SourceState::Stalled, Reason::Unsettled, &why).await;
                         follower.took(Verdict::Bad);
                     }
                     None => {
@@ -129,10 +129,10 @@ impl Reader {
                     }
                 },
                 FollowerEvent::Nothing(why) => {
-                    self.stand(status, SourceState::Stalled, Reason::SourceMissing, &why).await
+                    self.set_state(status, SourceState::Stalled, Reason::SourceMissing, &why).await
                 }
                 FollowerEvent::Moving(why) => {
-                    self.stand(status, SourceState::Reconciling, Reason::Unsettled, &why).await
+                    self.set_state(status, SourceState::Reconciling, Reason::Unsettled, &why).await
                 }
                 FollowerEvent::Unchanged(_) => self.restore().await,
             }
@@ -144,8 +144,8 @@ impl Reader {
         let mut evaluated = if is_known { self.status.commit.clone() } else { String::new() };
         let mut failures = 0;
         loop {
-            let is_asked = *self.asked.borrow_and_update() > self.status.handled;
-            let is_needed = is_asked || self.needs_round().await;
+            let is_requested = *self.requests.borrow_and_update() > self.status.handled;
+            let is_needed = is_requested || self.needs_round().await;
             let is_done = match self.fetch().await {
                 Ok(checkout) if checkout.commit == evaluated && !is_needed => {
                     self.restore().await;
@@ -169,7 +169,7 @@ impl Reader {
             let wait = self.until_window().filter(|_| is_done).map_or(wait, |left| left.max(RETRY).min(wait));
             tokio::select! {
                 () = sleep(wait) => {}
-                changed = self.asked.changed() => if changed.is_err() { return },
+                changed = self.requests.changed() => if changed.is_err() { return },
             }
         }
     }
@@ -192,7 +192,7 @@ impl Reader {
 
     /// Evaluates a commit that was checked out. `None` when there is nothing to evaluate.
     async fn evaluate_commit(&mut self, checkout: &Checkout) -> Option<Verdict> {
-        let seen = self.roots(&checkout.dir).look().await?;
+        let seen = self.roots(&checkout.dir).scan().await?;
         match seen.outcome {
             ReadOutcome::Whole(tree) => {
                 let tree = tree.shown_below(&checkout.dir);
@@ -201,7 +201,7 @@ impl Reader {
             // Only this reader writes to the checkout, so a set that keeps changing counts as missing.
             ReadOutcome::Moving(why) | ReadOutcome::Nothing(why) => {
                 let why = why.replace(&checkout.dir.display().to_string(), &checkout.commit[..12]);
-                self.stand(self.status.clone(), SourceState::Stalled, Reason::SourceMissing, &why).await;
+                self.set_state(self.status.clone(), SourceState::Stalled, Reason::SourceMissing, &why).await;
                 None
             }
         }
@@ -214,27 +214,27 @@ impl Reader {
             GitError::Unusable { .. } => (SourceState::Stalled, Reason::Invalid),
             GitError::Disk { .. } => (SourceState::Reconciling, Reason::FetchFailed),
         };
-        self.stand(self.status.clone(), state, reason, &error.to_string()).await;
+        self.set_state(self.status.clone(), state, reason, &error.to_string()).await;
     }
 
     async fn evaluate(&mut self, tree: Tree, commit: &str, top: &Path) -> Verdict {
-        let asked = *self.asked.borrow();
+        let requests = *self.requests.borrow();
         let Self { server, loader, name, generation, spec, .. } = &*self;
         let round = Round { server, loader, name, generation: *generation, spec, top };
         let digest = tree.digest.short().to_owned();
         let (verdict, status) = round.take(tree, commit, self.status.clone()).await;
         let why = &status.message;
-        let is_news = *why != self.status.message || status.last_success != self.status.last_success;
+        let has_changed = *why != self.status.message || status.last_success != self.status.last_success;
         match verdict {
             // A round is repeated while objects are on hold or cannot be pruned yet.
-            _ if !is_news => tracing::debug!(source = %self.name, why, "as before"),
+            _ if !has_changed => tracing::debug!(source = %self.name, why, "as before"),
             Verdict::Good => tracing::info!(source = %self.name, digest, commit, "in force"),
             Verdict::Bad | Verdict::Later => tracing::warn!(source = %self.name, why, "not applied"),
         }
         if verdict != Verdict::Later {
             self.evaluated = status.clone();
         }
-        self.write(SourceStatus { handled: asked, ..status }).await;
+        self.write(SourceStatus { handled: requests, ..status }).await;
         verdict
     }
 
@@ -250,14 +250,14 @@ impl Reader {
         if self.status.state != SourceState::Ready || self.spec.heal() == Heal::Off {
             return false;
         }
-        match self.healing.look(&self.server, &self.name) {
+        match self.healing.check(&self.server, &self.name) {
             DriftCheck::AsApplied => false,
             DriftCheck::Drifted => true,
             DriftCheck::Severe(why) => {
                 let message = format!("{}; not healed, as something would stop: {why}", self.evaluated.message);
                 if message != self.status.message {
                     let status = self.status.clone();
-                    self.stand(status, SourceState::Ready, Reason::Applied, &message).await;
+                    self.set_state(status, SourceState::Ready, Reason::Applied, &message).await;
                 }
                 false
             }
@@ -278,11 +278,11 @@ impl Reader {
         }
         let SourceStatus { state, reason, message, findings, .. } = self.evaluated.clone();
         let status = SourceStatus { findings, ..self.status.clone() };
-        self.stand(status, state, reason, &message).await;
+        self.set_state(status, state, reason, &message).await;
     }
 
     /// Writes a new status. Findings of an earlier set are dropped when the reason is not about a set.
-    async fn stand(&mut self, status: SourceStatus, state: SourceState, reason: Reason, message: &str) {
+    async fn set_state(&mut self, status: SourceStatus, state: SourceState, reason: Reason, message: &str) {
         let is_of_set = matches!(
             reason,
             Reason::Applied | Reason::Invalid | Reason::Unread | Reason::Refused | Reason::ApplyFailed
@@ -292,7 +292,7 @@ impl Reader {
         if self.status.message != message {
             tracing::info!(source = %self.name, ?state, message, "source status");
         }
-        let handled = *self.asked.borrow();
+        let handled = *self.requests.borrow();
         let status = SourceStatus { observed: self.generation, handled, ..status };
         self.write(status.state(state, reason, message, self.server.replica.now())).await;
     }

@@ -7,7 +7,7 @@ use super::loader::Loader;
 use super::unread::Unread;
 use crate::api::{ApiError, ApplyRequest};
 use crate::kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use crate::model::{Claim, Desired, Finding, Generation, MemberName, Origin, Timestamp};
+use crate::model::{Desired, Finding, Generation, MemberName, Origin, SyncPolicy, Timestamp};
 use crate::plan::{HELD, NOT_PRUNED};
 use crate::service::peers::request_origin;
 use crate::service::{Server, hand_over, rfc3339};
@@ -62,8 +62,8 @@ impl Round<'_> {
             return (Verdict::Bad, with_findings(status, found));
         }
         let (source, prune, heal) = (Some(self.name.to_owned()), self.spec.deletes_max(), Some(self.spec.heal()));
-        let claim = Claim { source, prune, heal, canary: self.spec.canary(), ..Claim::default() };
-        let request = ApplyRequest { desired, merge: self.spec.merge, claim, ..ApplyRequest::default() };
+        let sync_policy = SyncPolicy { source, prune, heal, canary: self.spec.canary(), ..SyncPolicy::default() };
+        let request = ApplyRequest { desired, merge: self.spec.merge, sync_policy, ..ApplyRequest::default() };
         let revision = if commit.is_empty() { digest.short().to_owned() } else { commit.to_owned() };
         let from = Origin { source: self.name.to_owned(), revision, ..Origin::default() };
         let by = format!("source:{}", self.name);

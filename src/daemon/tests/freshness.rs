@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::{Away, Machine, three};
 use crate::api::paths;
 use crate::client::BufferedResponse;
-use crate::model::{Lack, MemberName, Outdated};
+use crate::model::{MemberName, Outdated, StaleReason};
 
 async fn ask(machine: &Machine, path: &str) -> BufferedResponse {
     machine.client.send(hyper::Method::GET, path, bytes::Bytes::new()).await.expect("an answer")
@@ -45,7 +45,7 @@ async fn every_answer_of_a_member_without_a_quorum_says_that_it_is_old() {
     let before: serde_json::Value = third.client.get("/1.0/storage-pools?recursion=1").await.expect("the pools");
     let (first, second) = (first.stop().await, second.stop().await);
     let told = outdated_within(&third, Duration::from_secs(4)).await;
-    assert!(matches!(told.lack, Lack::Leader | Lack::Quorum), "{told:?}");
+    assert!(matches!(told.lack, StaleReason::Leader | StaleReason::Quorum), "{told:?}");
     assert!(told.as_of.is_some() && told.age_ms >= 1_500, "{told:?}");
     assert_eq!((told.member.as_str(), told.voters.len()), ("node3", 3));
     for path in ["/1.0", "/1.0/cluster", "/1.0/storage-pools", "/1.0/sources", paths::METRICS, paths::OBJECTS] {
@@ -79,7 +79,7 @@ async fn every_answer_of_a_member_without_a_quorum_says_that_it_is_old() {
 async fn says_that_it_has_started(away: Away) -> Machine {
     let machine = away.start().await;
     let told = outdated_within(&machine, Duration::ZERO).await;
-    assert_eq!((told.lack, told.as_of), (Lack::Leader, None));
+    assert_eq!((told.lack, told.as_of), (StaleReason::Leader, None));
     assert_eq!(told.to_string(), "node3 has started and heard no leader yet");
     machine
 }

@@ -51,7 +51,7 @@ async fn copies(machines: &[Machine], image: &str) -> usize {
     let image: Fingerprint = image.parse().expect("a fingerprint");
     let mut count = 0;
     for machine in machines {
-        let found = machine.daemon.server().host.images.look(&image).await.expect("looked");
+        let found = machine.daemon.server().host.images.observe(&image).await.expect("looked");
         count += usize::from(found.is_some());
     }
     count

@@ -60,7 +60,7 @@ async fn any_member_tells_how_far_the_long_steps_of_all_are() {
     let key = Key::new("guest", "g");
     let (_cancel, cancelled) = watch::channel(false);
     let context = StepContext::new(key.clone(), second.daemon.server().steps.clone(), cancelled);
-    context.tell("unpacking", 1, Some(2));
+    context.report("unpacking", 1, Some(2));
     let expected = RunningStep { member: "node2".into(), key, text: "unpacking".to_owned(), done: 1, total: Some(2) };
     for machine in [&first, &second] {
         assert_eq!(machine.client.steps().await.expect("steps"), std::slice::from_ref(&expected));

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::SETTLE;
 use super::outbox::{Outbox, record_of};
-use super::retry::{News, hold_ms, wait_ms};
+use super::retry::{StatusChange, hold_ms, wait_ms};
 use super::watched_status::statuses;
 use crate::api::ApiError;
 use crate::client::ExternalServer;
@@ -19,7 +19,7 @@ use crate::service::{LocalMember, Server, SystemRng, set_webhook_status, store_f
 use crate::store::StoreError;
 
 /// How often the status of members and sources is checked, because silence causes no entry in the log.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The most entries of the log that are read at once.
 const BATCH: usize = 500;
 /// The time limit for storing the progress, which must not delay messages for long.
@@ -89,7 +89,7 @@ impl Delivery {
         while !*self.stop.borrow() {
             applied.borrow_and_update();
             let Some((webhook, spec)) = self.webhook() else { return };
-            if let Err(error) = self.look(&spec) {
+            if let Err(error) = self.poll(&spec) {
                 tracing::warn!(webhook = %self.key.name, error = %error.message, "cannot read the events for a webhook");
             }
             let sent = self.deliver(&webhook, &spec).await;
@@ -107,7 +107,7 @@ impl Delivery {
                 _ = self.stop.changed() => {}
             }
         }
-        if let Some((webhook, _)) = self.webhook().filter(|_| self.news() != News::None) {
+        if let Some((webhook, _)) = self.webhook().filter(|_| self.status_change() != StatusChange::None) {
             self.write(&webhook).await;
         }
     }
@@ -119,7 +119,7 @@ impl Delivery {
         Some((object, spec))
     }
 
-    fn look(&mut self, spec: &WebhookSpec) -> Result<(), ApiError> {
+    fn poll(&mut self, spec: &WebhookSpec) -> Result<(), ApiError> {
         let store = &self.node.store;
         loop {
             let applied = *store.applied().borrow();
@@ -189,25 +189,25 @@ impl Delivery {
         Sent::Failed
     }
 
-    fn news(&self) -> News {
+    fn status_change(&self) -> StatusChange {
         if self.status.failing_since.is_some() != self.kept.status.failing_since.is_some() {
-            News::Turn
+            StatusChange::Turn
         } else if self.status != self.kept.status {
-            News::Progress
+            StatusChange::Progress
         } else {
-            News::None
+            StatusChange::None
         }
     }
 
     /// How long a change of the status must not be stored yet; `None` when there is no change.
     fn pause(&self) -> Option<Duration> {
         let written_ms = self.kept.at.map(|at| millis(at.elapsed()));
-        hold_ms(self.news(), written_ms).map(Duration::from_millis)
+        hold_ms(self.status_change(), written_ms).map(Duration::from_millis)
     }
 
     fn wait(&self) -> Duration {
         let attempt = self.outbox.first().map(|_| self.due.saturating_duration_since(Instant::now()));
-        [Some(LOOK), attempt, self.pause()].into_iter().flatten().min().unwrap_or(LOOK)
+        [Some(POLL_INTERVAL), attempt, self.pause()].into_iter().flatten().min().unwrap_or(POLL_INTERVAL)
     }
 
     async fn write(&mut self, webhook: &Object) {

@@ -36,11 +36,11 @@ pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::R
     let mut leadership = node.store.leadership();
     let mut running = BTreeMap::new();
     while !*stop.borrow() {
-        changes.look();
+        changes.mark_seen();
         let is_leader = leadership.borrow_and_update().is_me;
         if !is_leader {
             end(&mut running);
-        } else if let Err(error) = look(&server, &node, &mut running).await {
+        } else if let Err(error) = reconcile(&server, &node, &mut running).await {
             tracing::warn!(%error, "cannot read the webhooks");
         }
         sleep(SETTLE).await;
@@ -68,7 +68,7 @@ fn end(running: &mut BTreeMap<String, Running>) -> Vec<JoinHandle<()>> {
 }
 
 /// Starts and ends delivery tasks.
-async fn look(
+async fn reconcile(
     server: &Arc<Server>,
     node: &Arc<LocalMember>,
     running: &mut BTreeMap<String, Running>,

@@ -61,7 +61,7 @@ impl Outbox {
     /// The outbox after all messages that were delivered.
     pub fn after(status: &WebhookStatus) -> Self {
         // Events before the webhook was created are not reported.
-        Self { read: status.told.max(status.of), turns: status.turns.clone(), waiting: VecDeque::new() }
+        Self { read: status.delivered_through.max(status.of), turns: status.turns.clone(), waiting: VecDeque::new() }
     }
 
     /// The last entry of the log that was read.
@@ -82,7 +82,7 @@ impl Outbox {
     /// Removes the next message, which was accepted or is dropped.
     pub fn done(&mut self, status: &mut WebhookStatus) {
         match self.waiting.pop_front().map(|waiting| waiting.mark) {
-            Some(Mark::Entry(revision)) => status.told = revision,
+            Some(Mark::Entry(revision)) => status.delivered_through = revision,
             Some(Mark::Turn(subject, count)) => drop(status.turns.insert(subject, count)),
             Some(Mark::Part) | None => {}
         }
@@ -252,9 +252,9 @@ mod tests {
         assert_eq!(ids(&outbox), ["4-drift", "4-heal"]);
         let mut status = WebhookStatus::default();
         outbox.done(&mut status);
-        assert_eq!(status.told, Revision(0));
+        assert_eq!(status.delivered_through, Revision(0));
         outbox.done(&mut status);
-        assert_eq!(status.told, Revision(4));
+        assert_eq!(status.delivered_through, Revision(4));
     }
 
     #[test]
@@ -301,7 +301,7 @@ mod tests {
         let count = u64::try_from(WAITING_MAX).expect("a small number") + 2;
         (1..=count).for_each(|revision| outbox.take_entry(&apply(revision), None, &all()));
         outbox.shorten(&mut status);
-        assert_eq!((status.dropped, status.told), (2, Revision(2)));
+        assert_eq!((status.dropped, status.delivered_through), (2, Revision(2)));
         assert_eq!(outbox.first().map(|message| message.id.as_str()), Some("3-apply"));
     }
 }

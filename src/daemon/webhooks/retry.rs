@@ -23,7 +23,7 @@ pub fn wait_ms(failures: u32, rng: &mut dyn Rng) -> u64 {
 
 /// The part of the status that is not stored yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum News {
+pub enum StatusChange {
     /// Everything is stored.
     None,
     /// More messages were delivered.
@@ -34,11 +34,11 @@ pub enum News {
 
 /// How long a change of the status has to wait when the last one was stored so long ago; `None` when there is no
 /// change.
-pub fn hold_ms(news: News, written_ms: Option<u64>) -> Option<u64> {
-    let pause = match news {
-        News::None => return None,
-        News::Progress => PROGRESS_MS,
-        News::Turn => TURN_MS,
+pub fn hold_ms(status_change: StatusChange, written_ms: Option<u64>) -> Option<u64> {
+    let pause = match status_change {
+        StatusChange::None => return None,
+        StatusChange::Progress => PROGRESS_MS,
+        StatusChange::Turn => TURN_MS,
     };
     Some(written_ms.map_or(0, |ago| pause.saturating_sub(ago)))
 }
@@ -57,10 +57,10 @@ mod tests {
 
     #[test]
     fn transitions_are_stored_soon_and_progress_rarely() {
-        assert_eq!(hold_ms(News::None, None), None);
-        assert_eq!(hold_ms(News::Progress, None), Some(0));
-        assert_eq!(hold_ms(News::Progress, Some(10_000)), Some(20_000));
-        assert_eq!(hold_ms(News::Turn, Some(500)), Some(1_500));
-        assert_eq!(hold_ms(News::Turn, Some(60_000)), Some(0));
+        assert_eq!(hold_ms(StatusChange::None, None), None);
+        assert_eq!(hold_ms(StatusChange::Progress, None), Some(0));
+        assert_eq!(hold_ms(StatusChange::Progress, Some(10_000)), Some(20_000));
+        assert_eq!(hold_ms(StatusChange::Turn, Some(500)), Some(1_500));
+        assert_eq!(hold_ms(StatusChange::Turn, Some(60_000)), Some(0));
     }
 }

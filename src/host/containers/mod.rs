@@ -35,7 +35,7 @@ pub trait Containers: Send + Sync {
     fn list(&self) -> HostFuture<'_, Vec<ContainerEntry>>;
 
     /// What exists under the container's name, compared with what is asked for; `None` when there is nothing.
-    fn look<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>>;
+    fn observe<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>>;
 
     /// Does one step. Doing it again after a crash is harmless.
     fn act<'a>(&'a self, container: &'a DesiredContainer, step: &'a ContainerStep) -> HostFuture<'a, ()>;

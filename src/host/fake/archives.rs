@@ -15,8 +15,8 @@ pub fn write(export: &VolumeExport, kind: VolumeKind) -> io::Result<ByteStream> 
     for (path, text) in &export.texts {
         archive.text(path, text)?;
     }
-    if let Some(says) = &export.image {
-        archive.text(Path::new("metadata.yaml"), &serde_json::to_string(says)?)?;
+    if let Some(image_metadata) = &export.image {
+        archive.text(Path::new("metadata.yaml"), &serde_json::to_string(image_metadata)?)?;
     }
     let files = if kind == VolumeKind::Custom { "" } else { "rootfs" };
     for section in &export.sections {

@@ -28,7 +28,7 @@ pub struct FakeContainers {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct FakeContainer {
-    asked: DesiredContainer,
+    created_from: DesiredContainer,
     started: Option<DesiredContainer>,
     power: Power,
     ended: Option<Ending>,
@@ -63,16 +63,16 @@ impl FakeContainers {
         }
     }
 
-    fn look_now(&self, desired: &DesiredContainer) -> Result<Option<ObservedContainer>, HostError> {
+    fn observe_now(&self, desired: &DesiredContainer) -> Result<Option<ObservedContainer>, HostError> {
         self.faults.check("containers.look", &desired.name)?;
         Ok(self.containers.get().get(&desired.name).map(|container| {
-            let desired = &desired.with_ids_of(Some(&container.asked));
+            let desired = &desired.with_ids_of(Some(&container.created_from));
             let needs = container.started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
             ObservedContainer {
                 medium: container.medium(desired),
-                root: Some(container.asked.root.clone()),
+                root: Some(container.created_from.root.clone()),
                 power: container.power,
-                is_configured: container.asked == *desired,
+                is_configured: container.created_from == *desired,
                 is_limited: container.started.as_ref().is_none_or(|started| started.limits == desired.limits),
                 has_devices: container.started.as_ref().is_none_or(|started| started.devices == desired.devices),
                 needs_restart: needs.into_iter().map(str::to_owned).collect(),
@@ -88,7 +88,7 @@ impl FakeContainers {
             if let Some(container) = there {
                 container.medium(desired).refuse(&doing)?;
             }
-            let desired = &desired.with_ids_of(there.map(|container| &container.asked));
+            let desired = &desired.with_ids_of(there.map(|container| &container.created_from));
             match step {
                 ContainerStep::Configure => configure(all, desired, &doing),
                 ContainerStep::Remove if all.get(&desired.name).is_some_and(|it| it.power != Power::Stopped) => {
@@ -136,29 +136,29 @@ fn configure(
     doing: &str,
 ) -> Result<(), HostError> {
     let others: Vec<&DesiredContainer> =
-        all.values().map(|it| &it.asked).filter(|it| it.name != desired.name).collect();
+        all.values().map(|it| &it.created_from).filter(|it| it.name != desired.name).collect();
     let taken: Vec<IdRange> = others.iter().map(|other| other.ids).collect();
     let Some(ids) = desired.ids.chosen(IDS, &taken) else { return Err(IdRange::exhausted(doing)) };
     if let Some(other) = others.iter().find(|other| other.ids.overlaps(ids)) {
         let cause = format!("the container `{}` has the numbers {} for its users", other.name, other.ids);
         return Err(HostError::lasting(doing, "IdsInUse", cause).hinting("give it other numbers"));
     }
-    let asked = DesiredContainer { ids, ..desired.clone() };
+    let created_from = DesiredContainer { ids, ..desired.clone() };
     let new = || FakeContainer {
-        asked: asked.clone(),
+        created_from: created_from.clone(),
         started: None,
         power: Power::Stopped,
         ended: None,
         files: FakeFiles::default(),
         console: String::new(),
     };
-    all.entry(desired.name.clone()).or_insert_with(new).asked = asked.clone();
+    all.entry(desired.name.clone()).or_insert_with(new).created_from = created_from.clone();
     Ok(())
 }
 
 impl FakeContainer {
     fn medium(&self, desired: &DesiredContainer) -> ContainerMedium {
-        match self.asked.uid == desired.uid {
+        match self.created_from.uid == desired.uid {
             true => ContainerMedium::Ours,
             false => ContainerMedium::Foreign {
                 what: format!("an earlier container `{}` is still there", desired.name),
@@ -175,7 +175,7 @@ impl FakeContainer {
 
     fn change(&mut self, desired: &DesiredContainer, step: &ContainerStep, doing: &str) -> Result<(), HostError> {
         match (step, self.power) {
-            (ContainerStep::Start, Power::Stopped) if self.asked != *desired => {
+            (ContainerStep::Start, Power::Stopped) if self.created_from != *desired => {
                 let cause = "it is not configured as it is to be started";
                 return Err(HostError::passing(doing, "OutOfOrder", cause));
             }
@@ -251,15 +251,15 @@ impl Containers for FakeContainers {
             self.faults.check("containers.list", Faults::ANY)?;
             let entry = |(name, container): (&String, &FakeContainer)| ContainerEntry {
                 name: name.clone(),
-                uid: Some(container.asked.uid),
+                uid: Some(container.created_from.uid),
                 power: container.power,
             };
             Ok(self.containers.get().iter().map(entry).collect())
         })
     }
 
-    fn look<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
-        Box::pin(async { self.look_now(container) })
+    fn observe<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
+        Box::pin(async { self.observe_now(container) })
     }
 
     fn act<'a>(&'a self, container: &'a DesiredContainer, step: &'a ContainerStep) -> HostFuture<'a, ()> {
@@ -278,8 +278,8 @@ impl Containers for FakeContainers {
 
     fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution> {
         Box::pin(async {
-            let FakeContainer { asked, .. } = self.running("exec", name)?;
-            let (hostname, mut environment) = (asked.hostname, asked.environment);
+            let FakeContainer { created_from, .. } = self.running("exec", name)?;
+            let (hostname, mut environment) = (created_from.hostname, created_from.environment);
             environment.extend(program.environment.clone());
             Ok(programs::run(program, ProgramContext { hostname, environment }))
         })
@@ -287,9 +287,9 @@ impl Containers for FakeContainers {
 
     fn console<'a>(&'a self, name: &'a str, size: TerminalSize) -> HostFuture<'a, Execution> {
         Box::pin(async move {
-            let FakeContainer { asked, .. } = self.running("console", name)?;
+            let FakeContainer { created_from, .. } = self.running("console", name)?;
             let echo = ExecRequest { command: vec!["cat".to_owned()], terminal: Some(size), ..ExecRequest::default() };
-            Ok(programs::run(&echo, ProgramContext { hostname: asked.hostname, environment: BTreeMap::new() }))
+            Ok(programs::run(&echo, ProgramContext { hostname: created_from.hostname, environment: BTreeMap::new() }))
         })
     }
 

@@ -25,7 +25,7 @@ pub struct FakeImages {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct FakeImage {
     files: ImageFiles,
-    says: ImageMetadata,
+    image_metadata: ImageMetadata,
     #[serde(with = "bytes")]
     metadata: Vec<u8>,
     #[serde(with = "bytes")]
@@ -39,9 +39,9 @@ impl FakeImages {
     }
 
     /// Puts an image there that says this of itself, and has nothing in it.
-    pub fn add(&self, says: ImageMetadata) -> Fingerprint {
-        let metadata = archive_of(&says);
-        let image = FakeImage { files: files_of(&metadata, None), says, metadata, root: Vec::new() };
+    pub fn add(&self, image_metadata: ImageMetadata) -> Fingerprint {
+        let metadata = archive_of(&image_metadata);
+        let image = FakeImage { files: files_of(&metadata, None), image_metadata, metadata, root: Vec::new() };
         let fingerprint = image.files.fingerprint.clone();
         self.images.get().insert(fingerprint.clone(), image);
         fingerprint
@@ -75,8 +75,9 @@ impl FakeUpload {
         if let Some(difference) = expected.differs_from(&files) {
             return Err(HostError::lasting("take in the image", "WrongFingerprint", difference));
         }
-        let says = says(&metadata).map_err(|cause| HostError::lasting("take in the image", "BadImage", cause))?;
-        let image = FakeImage { files: files.clone(), says, metadata, root: root.unwrap_or_default() };
+        let image_metadata =
+            image_metadata(&metadata).map_err(|cause| HostError::lasting("take in the image", "BadImage", cause))?;
+        let image = FakeImage { files: files.clone(), image_metadata, metadata, root: root.unwrap_or_default() };
         images.change(|images| Ok(images.insert(files.fingerprint.clone(), image)))?;
         Ok(files)
     }
@@ -89,8 +90,8 @@ fn digest(parts: &[&[u8]]) -> Fingerprint {
 }
 
 /// An archive that says this, and has nothing else in it. Memory takes all that is written.
-fn archive_of(says: &ImageMetadata) -> Vec<u8> {
-    let text = serde_json::to_vec(says).unwrap_or_default();
+fn archive_of(image_metadata: &ImageMetadata) -> Vec<u8> {
+    let text = serde_json::to_vec(image_metadata).unwrap_or_default();
     let mut header = tar::Header::new_gnu();
     header.set_size(text.len() as u64);
     header.set_mode(0o644);
@@ -111,7 +112,7 @@ fn files_of(metadata: &[u8], root: Option<&[u8]>) -> ImageFiles {
     }
 }
 
-fn says(metadata: &[u8]) -> Result<ImageMetadata, ArchiveError> {
+fn image_metadata(metadata: &[u8]) -> Result<ImageMetadata, ArchiveError> {
     let form = archive::form(&mut &*metadata)?;
     let form = form.ok_or_else(|| ArchiveError::refused("it is no archive of a known form"))?;
     archive::read_metadata(&mut form.entries(Cursor::new(metadata.to_vec()))?)
@@ -146,7 +147,7 @@ impl Images for FakeImages {
         Box::pin(async { Ok(self.images.get().values().map(|image| image.files.clone()).collect()) })
     }
 
-    fn look<'a>(&'a self, image: &'a Fingerprint) -> HostFuture<'a, Option<ImageFiles>> {
+    fn observe<'a>(&'a self, image: &'a Fingerprint) -> HostFuture<'a, Option<ImageFiles>> {
         Box::pin(async {
             self.faults.check("images.look", image.as_str())?;
             Ok(self.images.get().get(image).map(|image| image.files.clone()))
@@ -160,7 +161,7 @@ impl Images for FakeImages {
     }
 
     fn metadata<'a>(&'a self, image: &'a Fingerprint) -> HostFuture<'a, ImageMetadata> {
-        Box::pin(async { self.find("metadata", image).map(|image| image.says) })
+        Box::pin(async { self.find("metadata", image).map(|image| image.image_metadata) })
     }
 
     fn read<'a>(&'a self, image: &'a Fingerprint, part: ImagePart, from: u64) -> HostFuture<'a, ByteStream> {
@@ -183,7 +184,7 @@ impl Images for FakeImages {
 /// A fake machine gives its images to others, when they have it as their source.
 impl ImageSource for FakeImages {
     fn find<'a>(&'a self, image: &'a Fingerprint) -> HostFuture<'a, Option<ImageFiles>> {
-        Images::look(self, image)
+        Images::observe(self, image)
     }
 
     fn read<'a>(&'a self, image: &'a Fingerprint, part: ImagePart, from: u64) -> HostFuture<'a, ByteStream> {

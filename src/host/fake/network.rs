@@ -118,7 +118,7 @@ impl FakeNetwork {
         self.machine.lock()
     }
 
-    fn look_now(&self, desired: &DesiredBridge) -> Result<Option<ObservedBridge>, HostError> {
+    fn observe_now(&self, desired: &DesiredBridge) -> Result<Option<ObservedBridge>, HostError> {
         self.faults.check("network.look", &desired.name)?;
         let machine = self.machine();
         let none = FakeBridge::default();
@@ -301,8 +301,8 @@ fn operation(step: &BridgeStep) -> &'static str {
 }
 
 impl HostNetwork for FakeNetwork {
-    fn look<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>> {
-        Box::pin(async move { self.look_now(bridge) })
+    fn observe<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>> {
+        Box::pin(async move { self.observe_now(bridge) })
     }
 
     fn act<'a>(&'a self, bridge: &'a DesiredBridge, step: &'a BridgeStep) -> HostFuture<'a, ()> {

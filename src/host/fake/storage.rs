@@ -85,7 +85,7 @@ impl FakeStorage {
         self.pools.lock()
     }
 
-    fn look_now(&self, desired: &DesiredPool) -> Result<Option<ObservedPool>, HostError> {
+    fn observe_now(&self, desired: &DesiredPool) -> Result<Option<ObservedPool>, HostError> {
         self.faults.check("storage.look", &desired.name)?;
         Ok(self.pools().get(&desired.name).map(|pool| {
             let mut observed = pool.observed.clone();
@@ -216,8 +216,8 @@ impl Storage for FakeStorage {
         Box::pin(std::future::ready(Ok(known.map(state).to_vec())))
     }
 
-    fn look<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
-        Box::pin(async move { self.look_now(pool) })
+    fn observe<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
+        Box::pin(async move { self.observe_now(pool) })
     }
 
     fn judge<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, ()> {
@@ -258,13 +258,13 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let storage = FakeStorage::new(Faults::default(), Some(dir.path()));
         storage.act(&desired(), &PoolStep::Make).await.expect("made");
-        let before = storage.look(&desired()).await.expect("seen");
+        let before = storage.observe(&desired()).await.expect("seen");
         let again = FakeStorage::new(Faults::default(), Some(dir.path()));
-        assert_eq!(again.look(&desired()).await.expect("seen"), before);
+        assert_eq!(again.observe(&desired()).await.expect("seen"), before);
         assert!(before.is_some());
         again.act(&desired(), &PoolStep::Remove).await.expect("removed");
         let last = FakeStorage::new(Faults::default(), Some(dir.path()));
-        assert_eq!(last.look(&desired()).await.expect("seen"), None);
+        assert_eq!(last.observe(&desired()).await.expect("seen"), None);
     }
 
     #[tokio::test]

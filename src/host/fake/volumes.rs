@@ -59,7 +59,7 @@ impl FakeVolumes {
         }
     }
 
-    fn look_now(&self, desired: &DesiredVolume) -> Result<Option<ObservedVolume>, HostError> {
+    fn observe_now(&self, desired: &DesiredVolume) -> Result<Option<ObservedVolume>, HostError> {
         self.faults.check("volumes.look", &desired.id.name)?;
         self.abilities_now(&desired.id.pool)?;
         Ok(self.volumes.get().get(&desired.id.to_string()).map(|volume| {
@@ -76,7 +76,7 @@ impl FakeVolumes {
 
     fn import_now(&self, desired: &DesiredVolume, import: VolumeImport) -> Result<(), HostError> {
         let doing = format!("receive the volume `{}`", desired.id);
-        if let Some(there) = self.look_now(desired)? {
+        if let Some(there) = self.observe_now(desired)? {
             return there.medium.refuse(doing);
         }
         if let Some(size) = desired.size
@@ -225,8 +225,8 @@ impl Volumes for FakeVolumes {
         })
     }
 
-    fn look<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
-        Box::pin(async move { self.look_now(volume) })
+    fn observe<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
+        Box::pin(async move { self.observe_now(volume) })
     }
 
     fn act<'a>(
@@ -236,7 +236,7 @@ impl Volumes for FakeVolumes {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
         Box::pin(async move {
-            context.tell("imagining", 0, None);
+            context.report("imagining", 0, None);
             self.faults.meet(&format!("volumes.{}", operation(step)), &volume.id.name).await?;
             if let VolumeStep::Make(VolumeSource::Image(image)) = step {
                 self.images.metadata(image).await?;
@@ -251,7 +251,7 @@ impl Volumes for FakeVolumes {
             let doing = format!("pack the volume `{}`", volume.id);
             let mut snapshots = export.sections.iter().filter_map(|section| section.snapshot.as_ref());
             let observed =
-                self.look_now(volume)?.filter(|observed| snapshots.all(|name| observed.snapshots.contains(name)));
+                self.observe_now(volume)?.filter(|observed| snapshots.all(|name| observed.snapshots.contains(name)));
             let observed =
                 observed.ok_or_else(|| HostError::lasting(&doing, "VolumeMissing", "not all of it is there"))?;
             observed.medium.refuse(&doing)?;
@@ -267,7 +267,7 @@ impl Volumes for FakeVolumes {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
         Box::pin(async move {
-            context.tell("imagining", 0, None);
+            context.report("imagining", 0, None);
             self.faults.meet("volumes.import", &volume.id.name).await?;
             archives::read(&import, archive).await.map_err(bad_archive)?;
             self.import_now(volume, import)

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::host::{HostError, StepContext};
 
-const TELL_EVERY: Duration = Duration::from_millis(200);
+const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What the work is told, and what it tells.
 #[derive(Debug, Default)]
@@ -52,9 +52,9 @@ pub async fn in_background<T: Send + 'static>(
     let task = Arc::clone(&waiting.0);
     let mut running = tokio::task::spawn_blocking(move || work(&task));
     loop {
-        match tokio::time::timeout(TELL_EVERY, &mut running).await {
+        match tokio::time::timeout(REPORT_INTERVAL, &mut running).await {
             Ok(ended) => return ended.map_err(|cause| HostError::passing(text, "Panicked", cause))?,
-            Err(_) => context.tell(text, waiting.0.done.load(Ordering::Relaxed), None),
+            Err(_) => context.report(text, waiting.0.done.load(Ordering::Relaxed), None),
         }
     }
 }

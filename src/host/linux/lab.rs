@@ -106,7 +106,7 @@ impl Lab {
 
     /// Makes a container of busybox in the pool `data`, and starts it.
     pub async fn launch(&self, name: &str) -> DesiredContainer {
-        if self.host.storage.look(&pool("data", "dir")).await.expect("looked").is_none() {
+        if self.host.storage.observe(&pool("data", "dir")).await.expect("looked").is_none() {
             self.pool("data", "dir").await;
         }
         let desired = desired(name);

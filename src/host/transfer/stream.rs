@@ -29,7 +29,7 @@ struct Head {
 /// When it is not here, and when a container runs with it.
 pub async fn send_volume(host: &Host, volume: &DesiredVolume, part: VolumePart) -> Result<ByteStream, HostError> {
     let doing = format!("send the volume `{}`", volume.id);
-    let Some(observed) = host.volumes.look(volume).await?.filter(|observed| observed.is_made) else {
+    let Some(observed) = host.volumes.observe(volume).await?.filter(|observed| observed.is_made) else {
         return Err(HostError::lasting(doing, "VolumeMissing", "it is not on this member"));
     };
     let snapshots = observed.snapshots.iter().filter(|_| part == VolumePart::WithSnapshots);

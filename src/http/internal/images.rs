@@ -21,12 +21,12 @@ use crate::service::server::Server;
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {
     Router::new()
-        .route(&format!("{}/{{fingerprint}}", internal::IMAGES), get(look))
+        .route(&format!("{}/{{fingerprint}}", internal::IMAGES), get(show))
         .route(&format!("{}/{{fingerprint}}/{{part}}", internal::IMAGES), get(read))
 }
 
 /// `GET /internal/images/FINGERPRINT`: the files, if this member has all of them.
-async fn look(
+async fn show(
     State(server): State<Arc<Server>>,
     Extension(caller): Extension<Caller>,
     Path(image): Path<Fingerprint>,
@@ -64,7 +64,7 @@ async fn read(
 }
 
 async fn files_of(server: &Server, image: &Fingerprint) -> Result<ImageFiles, ApiError> {
-    server.host.images.look(image).await.map_err(failed)?.ok_or_else(missing)
+    server.host.images.observe(image).await.map_err(failed)?.ok_or_else(missing)
 }
 
 fn missing() -> ApiError {

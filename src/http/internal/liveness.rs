@@ -46,8 +46,8 @@ pub async fn liveness(State(server): State<Arc<Server>>, Extension(caller): Exte
     caller.member()?;
     // A joiner asks this last, and then waits until it has heard its leader.
     server.replica.store().heartbeat_now().await;
-    let told = server.replica.liveness_report.borrow().report.clone();
-    ApiResponse::of(&LivenessReport { at: server.replica.now(), ..told })
+    let accepted = server.replica.liveness_report.borrow().report.clone();
+    ApiResponse::of(&LivenessReport { at: server.replica.now(), ..accepted })
 }
 
 /// `POST /internal/cluster/reset`: this member was removed. It takes its objects down and runs without a cluster from

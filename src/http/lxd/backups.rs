@@ -85,8 +85,8 @@ pub async fn import(
     };
     let kind = if pool.is_some() { BackupType::Custom } else { BackupType::Container };
     let (name, pool) = (header("x-lxd-name"), pool.or_else(|| header("x-lxd-pool")));
-    let asked = ImportRequest { kind, project: query.project(), name, pool };
-    let begun = Import::begin(&server, &caller, &asked, stream_of(StreamedBody(body))).await?;
+    let import_request = ImportRequest { kind, project: query.project(), name, pool };
+    let begun = Import::begin(&server, &caller, &import_request, stream_of(StreamedBody(body))).await?;
     let (subject, here) = (subject(&server, "Restoring backup", &begun.key, &query), Arc::clone(&server));
     let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(|()| Map::new());
     Ok(ApiResponse::operation(&server.operations.start(subject, finish))?.into_response())

@@ -82,10 +82,10 @@ fn listed(server: &Server, caller: &Caller, (pool, kind): (&str, Option<&str>), 
     let project = (!query.is_set("all-projects")).then(|| query.project());
     let mut shown = Vec::new();
     for volume in volumes::list(&server.replica, pool, project.as_ref(), caller.scope())? {
-        let is_asked = kind.is_none_or(|kind| volume.kind == kind)
+        let is_selected = kind.is_none_or(|kind| volume.kind == kind)
             && target.as_ref().is_none_or(|target| volume.location == target.as_str());
         let value = json!(volume);
-        if is_asked && filter.passes(&value) {
+        if is_selected && filter.passes(&value) {
             shown.push(if query.wants_objects() { value } else { json!(path_of(pool, &volume)) });
         }
     }
@@ -155,7 +155,10 @@ fn following(server: &Arc<Server>, subject: Subject, key: Key) -> ApiResult {
 }
 
 /// The custom volume that a request names.
-fn asked((pool, kind, name): (String, String, String), query: &RequestQuery) -> Result<VolumeRequest, ApiError> {
+fn volume_request(
+    (pool, kind, name): (String, String, String),
+    query: &RequestQuery,
+) -> Result<VolumeRequest, ApiError> {
     if kind != CUSTOM {
         let text = format!("volumes of the type {kind} belong to their instances and images: change those instead");
         return Err(ApiError::bad_request(text));
@@ -169,7 +172,7 @@ async fn show((State(server), Extension(caller), Path(names), query): OneRequest
         return show_other(&server, &names, &query);
     }
     let (store, is_clustered) = (server.replica.store(), server.replica.is_clustered()?);
-    let volume = asked(names, &query)?.find(&store)?.object(&store)?;
+    let volume = volume_request(names, &query)?.find(&store)?.object(&store)?;
     let shown = volumes::show(&volume, &Usage::of(&server.replica, [&volume])?.within(caller.scope()), is_clustered);
     // The tag is that of what a change is compared with.
     let editable = view::editable(&view::show(&Kind, &volume, None, &Usage::default()));
@@ -191,7 +194,7 @@ async fn replace(
     body: Bytes,
 ) -> ApiResult {
     caller.trusted()?;
-    let request = asked(names, &query)?;
+    let request = volume_request(names, &query)?;
     let mut fields: Map<String, Value> = parse(&body)?;
     let path = request.current(&server).await?;
     if let Some(snapshot) = fields.get("restore").and_then(Value::as_str).filter(|snapshot| !snapshot.is_empty()) {
@@ -207,7 +210,7 @@ async fn replace(
 
 async fn remove((State(server), Extension(caller), Path(names), query): OneRequest) -> ApiResult {
     caller.trusted()?;
-    let path = asked(names, &query)?.current(&server).await?;
+    let path = volume_request(names, &query)?.current(&server).await?;
     change::delete(&server, &caller, &path).await?;
     ApiResponse::done()
 }
@@ -218,7 +221,7 @@ async fn rename((State(server), Extension(caller), Path(names), query): OneReque
     caller.trusted()?;
     let StorageVolumePost { name, pool, project, migration, source, target: receiver } = parse(&body)?;
     let target = if source.location.is_empty() { query.target() } else { Some(MemberName(source.location)) };
-    let request = VolumeRequest { target, ..asked(names, &query)? };
+    let request = VolumeRequest { target, ..volume_request(names, &query)? };
     let from = request.current(&server).await?;
     if receiver.is_some() {
         return Err(migration::other_server());
@@ -258,7 +261,7 @@ async fn state(
         (pool, kind, name) if kind == ROOT => {
             VolumeRequest { project: query.project(), pool, name, target: None }.root_on_machine(&store)?
         }
-        names => asked(names, &query)?.on_machine(&store)?,
+        names => volume_request(names, &query)?.on_machine(&store)?,
     };
     if let Some(member) = member.filter(|member| *member != server.replica.node().name) {
         return forwarding::to_member(&server, &member, &caller, request).await;

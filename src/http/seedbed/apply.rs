@@ -50,20 +50,20 @@ pub async fn named_objects((State(server), Extension(caller), query): Collection
 async fn objects_reply(server: &Server, query: &RequestQuery, keys: &BTreeSet<Key>) -> ApiResult {
     let after = query.number("after").map(Revision);
     if let Some(after) = after {
-        wait_for_news(server, query, after).await;
+        wait_for_changes(server, query, after).await;
     }
     blocking::block_in_place(|| {
         let store = server.replica.store();
-        let news = after.map(|after| store.changes_since(after)).transpose().map_err(store_failed)?.flatten();
-        let reply = match news {
-            Some(news) => changed_objects(news, after, keys),
+        let changed = after.map(|after| store.changes_since(after)).transpose().map_err(store_failed)?.flatten();
+        let reply = match changed {
+            Some(changed) => changed_objects(changed, after, keys),
             None => all_objects(&store, keys)?,
         };
         ApiResponse::of(&completed(server, reply)?)
     })
 }
 
-async fn wait_for_news(server: &Server, query: &RequestQuery, after: Revision) {
+async fn wait_for_changes(server: &Server, query: &RequestQuery, after: Revision) {
     let limit = query.number("timeout_ms").unwrap_or(30_000).min(WAIT_MS_MAX);
     let mut applied = server.replica.store().applied();
     let newer = applied.wait_for(|revision| *revision > after);
@@ -80,20 +80,20 @@ fn all_objects(store: &Store, keys: &BTreeSet<Key>) -> Result<ObjectsReply, ApiE
     let state = state.map_err(store_failed)?;
     Ok(ObjectsReply {
         revision: state.revision,
-        objects: state.objects.into_values().filter(|object| is_asked(&object.key, keys)).collect(),
+        objects: state.objects.into_values().filter(|object| is_selected(&object.key, keys)).collect(),
         ..ObjectsReply::default()
     })
 }
 
 /// A key without a location stands for its namesakes on all members.
-fn is_asked(key: &Key, keys: &BTreeSet<Key>) -> bool {
+fn is_selected(key: &Key, keys: &BTreeSet<Key>) -> bool {
     keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated())
 }
 
 /// The changed objects, of all or of those with these keys.
-fn changed_objects(news: ChangesSince, since: Option<Revision>, keys: &BTreeSet<Key>) -> ObjectsReply {
-    let mut reply = ObjectsReply { revision: news.revision, since, ..ObjectsReply::default() };
-    for (key, object) in news.objects.into_iter().filter(|(key, _)| is_asked(key, keys)) {
+fn changed_objects(changed: ChangesSince, since: Option<Revision>, keys: &BTreeSet<Key>) -> ObjectsReply {
+    let mut reply = ObjectsReply { revision: changed.revision, since, ..ObjectsReply::default() };
+    for (key, object) in changed.objects.into_iter().filter(|(key, _)| is_selected(key, keys)) {
         match object {
             Some(object) => reply.objects.push(object),
             None => reply.gone.push(key),

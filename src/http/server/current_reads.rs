@@ -10,7 +10,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
 use crate::api::{ApiError, paths};
-use crate::model::{Lack, SILENT_MS_MAX};
+use crate::model::{SILENT_MS_MAX, StaleReason};
 use crate::service::access::caller::Caller;
 use crate::service::server::Server;
 use crate::store::Freshness;
@@ -41,7 +41,7 @@ pub async fn catch_up(State(server): State<Arc<Server>>, request: Request, next:
     }
     if reads && server.replica.store().leadership().borrow().leader.is_some() {
         let store = server.replica.store();
-        let read_index = tokio::time::timeout(patience(&store.freshness()), store.read_index()).await;
+        let read_index = tokio::time::timeout(wait_max(&store.freshness()), store.read_index()).await;
         if !matches!(read_index, Ok(Ok(_))) {
             tracing::debug!(path = request.uri().path(), "read without the leader");
         }
@@ -57,13 +57,13 @@ async fn wait_for_missed_entries(server: &Server) -> Result<(), ApiError> {
         let _no_leader = tokio::time::timeout(FIRST_CONTACT - copy.open_for, store.read_index()).await;
         copy = store.freshness();
     }
-    if copy.lack == Some(Lack::Entries) { server.replica.require_current().await } else { Ok(()) }
+    if copy.lack == Some(StaleReason::Entries) { server.replica.require_current().await } else { Ok(()) }
 }
 
 /// The time limit for catching up. It is the full one when the member receives entries or has just started.
-fn patience(copy: &Freshness) -> Duration {
+fn wait_max(copy: &Freshness) -> Duration {
     match copy.age {
-        Some(age) if copy.lack != Some(Lack::Entries) => LIMIT.min(OLD.saturating_sub(age)),
+        Some(age) if copy.lack != Some(StaleReason::Entries) => LIMIT.min(OLD.saturating_sub(age)),
         Some(_) | None => LIMIT,
     }
 }
@@ -88,12 +88,12 @@ mod tests {
     fn nobody_is_kept_waiting_longer_than_until_the_answer_says_that_it_is_old() {
         let of_age = |age_ms: Option<u64>, lack| {
             let copy = Freshness { age: age_ms.map(Duration::from_millis), open_for: Duration::from_secs(60), lack };
-            patience(&copy).as_millis()
+            wait_max(&copy).as_millis()
         };
         assert_eq!(of_age(Some(250), None), 500, "a heartbeat ago");
         assert_eq!(of_age(Some(1_300), None), 200);
-        assert_eq!(of_age(Some(60_000), Some(Lack::Leader)), 0);
-        assert_eq!(of_age(Some(60_000), Some(Lack::Entries)), 500, "it catches up");
-        assert_eq!(of_age(None, Some(Lack::Leader)), 500, "it has just started");
+        assert_eq!(of_age(Some(60_000), Some(StaleReason::Leader)), 0);
+        assert_eq!(of_age(Some(60_000), Some(StaleReason::Entries)), 500, "it catches up");
+        assert_eq!(of_age(None, Some(StaleReason::Leader)), 500, "it has just started");
     }
 }

@@ -17,7 +17,7 @@ where
     F: Future<Output = ()> + Send + 'static,
 {
     let headers = request.headers();
-    let key = headers.get(SEC_WEBSOCKET_KEY).filter(|_| asks_for_one(headers));
+    let key = headers.get(SEC_WEBSOCKET_KEY).filter(|_| is_upgrade(headers));
     let key = key.ok_or_else(|| ApiError::bad_request("this path needs a websocket upgrade"))?;
     let accepted = websocket_accept(key.as_bytes());
     let upgrade = hyper::upgrade::on(&mut request);
@@ -37,7 +37,7 @@ where
     Ok(response)
 }
 
-fn asks_for_one(headers: &HeaderMap) -> bool {
+fn is_upgrade(headers: &HeaderMap) -> bool {
     let names = |header: HeaderName, wanted: &str| {
         let values = headers.get_all(header).into_iter().filter_map(|value| value.to_str().ok());
         values.flat_map(|value| value.split(',')).any(|word| word.trim().eq_ignore_ascii_case(wanted))

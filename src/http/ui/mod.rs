@@ -25,7 +25,7 @@ use percent_encoding::percent_decode_str;
 use crate::api::ApiError;
 use crate::service::access::scope::AccessScope;
 use crate::service::server::Server;
-use crate::status::Moment;
+use crate::status::DisplayTime;
 use crate::ui::links::{EVENTS, HOME, SIGN_IN, SIGN_OUT};
 use crate::ui::{self, Fields, Page, Visit};
 use backend::RouterBackend;
@@ -122,7 +122,7 @@ fn visit_of(site: &Site, visitor: Visitor, path: &str, fields: Fields) -> Visit 
             AccessScope::Projects(projects) => Some(projects),
             AccessScope::Metrics => Some(Default::default()),
         },
-        moment: Moment::utc(replica.now()),
+        display_time: DisplayTime::utc(replica.now()),
         path: percent_decode_str(below).decode_utf8_lossy().into_owned(),
         fields,
         backend: Box::new(RouterBackend {

@@ -106,13 +106,13 @@ pub fn gpu(name: &str, config: &Config) -> Vec<Problem> {
 /// Conflicts between the keys of a routed interface: its routes need an address of its own.
 pub fn routed(name: &str, config: &Config) -> Vec<Problem> {
     let pairs = [("ipv4.routes", "ipv4.address"), ("ipv6.routes", "ipv6.address")];
-    let lonely =
+    let without_address =
         pairs.into_iter().filter(|(routes, address)| config.value(routes).is_some() && config.value(address).is_none());
     let problem = |(routes, address): (&str, &str)| {
         let text = format!("`{routes}` needs `{address}`: they lead to it");
         Problem::at_key("SB022", &["devices", name, routes], text)
     };
-    lonely.map(problem).collect()
+    without_address.map(problem).collect()
 }
 
 /// Reports interfaces of an instance with the same name.

@@ -30,8 +30,8 @@ impl Actuator for ImageActuator {
     type Step = Fetch;
 
     async fn observe(&self, host: &Host, local: &Local<ImageSpec>) -> Result<Option<ImageFiles>, HostError> {
-        match &asked(local)?.fingerprint {
-            Some(image) => host.images.look(image).await,
+        match &expected_image(local)?.fingerprint {
+            Some(image) => host.images.observe(image).await,
             None => Ok(None),
         }
     }
@@ -43,7 +43,7 @@ impl Actuator for ImageActuator {
         have: Option<&ImageFiles>,
     ) -> Result<Vec<Fetch>, HostError> {
         let is_there = match have {
-            Some(files) => asked(local)?.differs_from(files).is_none(),
+            Some(files) => expected_image(local)?.differs_from(files).is_none(),
             None => false,
         };
         // What a member need not keep any more is removed by whoever sees all projects.
@@ -58,7 +58,7 @@ impl Actuator for ImageActuator {
         _: &Fetch,
         context: &StepContext,
     ) -> Result<(), HostError> {
-        fetch_image(host, &asked(local)?, context).await.map(|_| ())
+        fetch_image(host, &expected_image(local)?, context).await.map(|_| ())
     }
 
     fn is_cancellable(&self, _: &Fetch) -> bool {
@@ -70,7 +70,7 @@ impl Actuator for ImageActuator {
     }
 }
 
-fn asked(local: &Local<ImageSpec>) -> Result<ExpectedImage, HostError> {
+fn expected_image(local: &Local<ImageSpec>) -> Result<ExpectedImage, HostError> {
     expected(&local.spec, &local.key.name)
 }
 
@@ -97,7 +97,7 @@ mod tests {
             assignment: Assignment::Assigned,
             phase: PlacementPhase::Pending,
             observed: Generation(0),
-            realised: Generation(0),
+            applied_generation: Generation(0),
             inputs: String::new(),
             condition: Condition::waiting(Timestamp(0)),
         };
@@ -118,14 +118,14 @@ mod tests {
     async fn a_member_fetches_what_it_is_to_keep_and_leaves_it_to_others_to_remove_it() {
         let (first, second) = (FakeHost::new(), FakeHost::new());
         let image = first.images.add(ImageMetadata { architecture: "x86_64".to_owned(), ..ImageMetadata::default() });
-        let files = first.images.look(&image).await.expect("looked").expect("files");
+        let files = first.images.observe(&image).await.expect("looked").expect("files");
         let host = Host { image_source: Arc::clone(&first.images) as _, ..second.host() };
         for fetches in [1, 0] {
             let outcome = converge(&host, &object(&files), Intent::Present).await;
             let ActOutcome::Converged { steps, .. } = outcome else { panic!("{outcome:?}") };
             assert_eq!(steps.len(), fetches, "{steps:?}");
         }
-        assert_eq!(second.images.look(&image).await, Ok(Some(files.clone())));
+        assert_eq!(second.images.observe(&image).await, Ok(Some(files.clone())));
         let gone = converge(&host, &object(&files), Intent::Absent).await;
         assert!(matches!(gone, ActOutcome::Gone), "{gone:?}");
         assert_eq!(second.images.list().await.map(|all| all.len()), Ok(1), "another project may have it");
@@ -136,7 +136,7 @@ mod tests {
     async fn files_that_are_cut_elsewhere_are_not_those_of_the_image() {
         let host = FakeHost::new();
         let image = host.images.add(ImageMetadata { architecture: "x86_64".to_owned(), ..ImageMetadata::default() });
-        let mut files = host.images.look(&image).await.expect("looked").expect("files");
+        let mut files = host.images.observe(&image).await.expect("looked").expect("files");
         files.metadata.sha256 = crate::host::Fingerprint::of_digest(&[7; 32]);
         let outcome = converge(&host.host(), &object(&files), Intent::Present).await;
         assert!(matches!(&outcome, ActOutcome::Failed(error) if error.reason == "WrongFingerprint"), "{outcome:?}");

@@ -39,7 +39,7 @@ impl Actuator for InstanceActuator {
     }
 
     async fn observe(&self, host: &Host, local: &Local<InstanceSpec>) -> Result<Option<ObservedInstance>, HostError> {
-        let container = host.containers.look(&findable(local)).await?;
+        let container = host.containers.observe(&findable(local)).await?;
         // The configuration is written down first and removed last: without it there is no root either, unless the member has
         // had one.
         let other = other(host, local).await?;
@@ -55,7 +55,7 @@ impl Actuator for InstanceActuator {
             (None, Err(_)) if container.is_none() => DesiredVolume { id: bare(local).root, uid: local.uid, size: None },
             (None, Err(error)) => return Err(error),
         };
-        let root = match host.volumes.look(&volume).await {
+        let root = match host.volumes.observe(&volume).await {
             // The root is removed before the configuration, so a pool that cannot be read holds nothing of the instance.
             Err(_) if container.is_none() => None,
             found => found?,
@@ -153,7 +153,7 @@ impl Actuator for InstanceActuator {
         Some(Autostart::of(local).order())
     }
 
-    fn learned(&self, local: &Local<InstanceSpec>, have: &ObservedInstance) -> Config {
+    fn computed(&self, local: &Local<InstanceSpec>, have: &ObservedInstance) -> Config {
         Config::from([(LAST_POWER, desired_power(local).followed(have.power()))])
     }
 
@@ -189,7 +189,7 @@ async fn fetch(host: &Host, image: &Fingerprint, context: &StepContext) -> Resul
 /// When the machine cannot be asked.
 pub async fn written_root(host: &Host, instance: &Object, member: &MemberName) -> Result<Option<VolumeId>, HostError> {
     let Some(local) = Local::of(instance, member) else { return Ok(None) };
-    let found = host.containers.look(&bare(&typed::<InstanceActuator>(&local)?)).await?;
+    let found = host.containers.observe(&bare(&typed::<InstanceActuator>(&local)?)).await?;
     Ok(found.filter(|found| found.medium == ContainerMedium::Ours).and_then(|found| found.root))
 }
 
@@ -199,7 +199,7 @@ async fn other(host: &Host, local: &Local<InstanceSpec>) -> Result<Option<Observ
     if local.known && matches!(origin, RootOrigin::Copy { .. }) {
         return Ok(None);
     }
-    let found = host.containers.look(&bare_other(local, origin.other())).await?;
+    let found = host.containers.observe(&bare_other(local, origin.other())).await?;
     // A later instance may have the name by now.
     Ok(found.filter(|found| found.medium == ContainerMedium::Ours))
 }

@@ -45,8 +45,8 @@ impl EvacuationPolicy {
                 ));
             }
         };
-        let asked = all.config.value("boot.host_shutdown_timeout").and_then(|text| text.parse::<u32>().ok());
-        let timeout_s = if mode == "force-stop" { 0 } else { asked.unwrap_or(SHUTDOWN_S).min(SHUTDOWN_S_MAX) };
+        let requested = all.config.value("boot.host_shutdown_timeout").and_then(|text| text.parse::<u32>().ok());
+        let timeout_s = if mode == "force-stop" { 0 } else { requested.unwrap_or(SHUTDOWN_S).min(SHUTDOWN_S_MAX) };
         Ok(Self { stays, must_move: mode == "migrate", timeout_s })
     }
 }

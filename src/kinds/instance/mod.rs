@@ -174,7 +174,7 @@ impl Resource for Instance {
     const SCOPE: Scope = Scope::OWN_PROJECT;
     // No image: as in LXD it can be deleted once the root is made.
     const NAMES: &'static [&'static str] = &["profile", "storage-pool", "storage-volume", "network"];
-    const LOOKS_AT: &'static [&'static str] = &["image", "remote-image", "storage-volume"];
+    const READS: &'static [&'static str] = &["image", "remote-image", "storage-volume"];
     const HANDLING: Handling = Handling {
         // What is in it may be nowhere else.
         prune: Prune::UntilMade,

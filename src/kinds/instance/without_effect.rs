@@ -10,7 +10,7 @@ use crate::kinds::tables::value::read_bool;
 use crate::model::Config;
 
 /// So many keys are told.
-const TOLD_MAX: usize = 100;
+const REPORTED_MAX: usize = 100;
 
 /// Keys of instances that work, or are only notes. A final dot stands for all that begin so.
 const OF_INSTANCES: &[&str] = &[
@@ -74,7 +74,7 @@ pub fn warnings(config: &Config, devices: &BTreeMap<String, Config>) -> Vec<Prob
         let text = format!("`{}` is kept and has no effect on containers", path[1..].join("."));
         Problem::at_key("SB032", &path, text).as_warning()
     };
-    own.chain(of_devices).take(TOLD_MAX).map(warn).collect()
+    own.chain(of_devices).take(REPORTED_MAX).map(warn).collect()
 }
 
 /// Unknown keys are errors elsewhere. What is not there is off, except for the use of swap.

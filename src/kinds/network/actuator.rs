@@ -30,7 +30,7 @@ impl Actuator for NetworkActuator {
 
     async fn observe(&self, host: &Host, local: &Local<NetworkSpec>) -> Result<Option<ObservedNetwork>, HostError> {
         if local.spec.kind == NetworkType::Bridge {
-            return Ok(host.network.look(&findable(local)).await?.map(ObservedNetwork::Bridge));
+            return Ok(host.network.observe(&findable(local)).await?.map(ObservedNetwork::Bridge));
         }
         match parent(local) {
             Some(name) => Ok(host.network.link(&name).await?.map(|_| ObservedNetwork::Parent)),

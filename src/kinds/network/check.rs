@@ -62,7 +62,7 @@ fn bridge(key: &Key, config: &Config, members: &BTreeMap<MemberName, Config>) ->
     }
     problems.extend([Family::V4, Family::V6].into_iter().flat_map(|family| subnets(settings, family)));
     problems.extend(unsupported(config));
-    problems.extend(unrealised(config));
+    problems.extend(not_implemented(config));
     problems.extend(raw_settings(config));
     problems
 }
@@ -185,7 +185,7 @@ pub fn unsupported(config: &Config) -> Vec<Problem> {
     problems
 }
 
-fn unrealised(config: &Config) -> Vec<Problem> {
+fn not_implemented(config: &Config) -> Vec<Problem> {
     let is_record =
         |key: &&String| key.starts_with("bgp.") || key.starts_with("dns.zone.") || key.ends_with(".ovn.ranges");
     let warn = |key: &String| {

@@ -26,14 +26,14 @@ pub fn lint(network: &dyn DeclaredObject) -> Vec<Finding> {
 // One finding for each disabled feature, however many keys depend on it.
 fn ineffective_keys(network: &dyn DeclaredObject, config: &Config, family: &str) -> Option<Finding> {
     let own = |key: &String| key.strip_prefix(family).and_then(|rest| rest.strip_prefix('.')).map(str::to_owned);
-    let says_something = |value: &str| read_bool(value) != Some(false) && !value.is_empty();
+    let is_enabled = |value: &str| read_bool(value) != Some(false) && !value.is_empty();
     let is_off = |key: &str| config.value(&format!("{family}.{key}")).and_then(read_bool) == Some(false);
     let (switch, wanted): (&str, fn(&str) -> bool) = match () {
         () if config.value(&format!("{family}.address")) == Some("none") => ("address: none", |key| key != "address"),
         () if is_off("dhcp") => ("dhcp: false", |key| OF_DHCP.contains(&key)),
         () => return None,
     };
-    let ineffective_keys = config.iter().filter(|(_, value)| says_something(value)).map(|(key, _)| key);
+    let ineffective_keys = config.iter().filter(|(_, value)| is_enabled(value)).map(|(key, _)| key);
     let ineffective_keys: Vec<String> =
         ineffective_keys.filter(|key| own(key).is_some_and(|rest| wanted(&rest))).cloned().collect();
     let (first, others) = ineffective_keys.split_first()?;

@@ -108,7 +108,7 @@ impl Resource for Network {
         KindNames { kind: "network", section: "networks", collection: "networks", noun: "network", spoken: "network" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Everywhere;
     const SCOPE: Scope = Scope::Project { feature: "features.networks" };
-    const LOOKS_AT: &'static [&'static str] = &["network", "member"];
+    const READS: &'static [&'static str] = &["network", "member"];
     const HANDLING: Handling =
         Handling { rename: Rename::Alone, empty_below: &["forwards"], subnets: &SUBNETS, ..Handling::USUAL };
     const TEXTS: Texts = Texts {

@@ -113,7 +113,7 @@ pub trait Actuator: Send + Sync + 'static {
     }
 
     /// Member-specific keys that the member determined itself, such as the source of a pool.
-    fn learned(&self, local: &Local<Self::Spec>, have: &Self::Observed) -> Config {
+    fn computed(&self, local: &Local<Self::Spec>, have: &Self::Observed) -> Config {
         let _ = (local, have);
         Config::default()
     }
@@ -174,7 +174,7 @@ impl Local<Spec> {
             member: member.clone(),
             spec: object.spec.clone(),
             config: placement.config.clone(),
-            known: placement.realised > Generation(0),
+            known: placement.applied_generation > Generation(0),
             declared: object.applied.clone(),
             inputs: Inputs::default(),
         })
@@ -196,7 +196,7 @@ pub enum ActOutcome {
     /// The host is as desired.
     Converged {
         /// Member-specific keys that the member determined itself.
-        learned: Config,
+        computed: Config,
         /// The executed steps; empty when there was nothing to do.
         steps: Vec<String>,
         /// What people should know nevertheless.
@@ -347,7 +347,7 @@ async fn drive<A: Actuator>(
             done = acting => done?,
             () = context.cancelled(), if actuator.is_cancellable(step) => return Ok(ActOutcome::Cancelled),
         }
-        host.after_step.iter().for_each(|tell| tell(&format!("{}: {step}", local.key)));
+        host.after_step.iter().for_each(|hook| hook(&format!("{}: {step}", local.key)));
     }
     if !steps.is_empty() {
         have = actuator.observe(host, &local).await?;
@@ -356,10 +356,10 @@ async fn drive<A: Actuator>(
     let steps = steps.iter().map(ToString::to_string).collect();
     Ok(match (work.intent, &have) {
         (Intent::Present, Some(have)) => {
-            let (learned, notice) = (actuator.learned(&local, have), actuator.notice(&local, have));
-            ActOutcome::Converged { learned, steps, notice }
+            let (computed, notice) = (actuator.computed(&local, have), actuator.notice(&local, have));
+            ActOutcome::Converged { computed, steps, notice }
         }
-        (Intent::Present, None) => ActOutcome::Converged { learned: Config::default(), steps, notice: None },
+        (Intent::Present, None) => ActOutcome::Converged { computed: Config::default(), steps, notice: None },
         (Intent::Absent, _) => ActOutcome::Gone,
     })
 }

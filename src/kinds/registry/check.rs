@@ -72,12 +72,12 @@ pub fn examine(
     problems.extend(invalid_name(kind, key));
     let found = by_kind(&*read, key, members, here);
     // The error of the kind is more specific than the one of the table, except for the rules in `OF_THIS_VERSION`.
-    let is_said = |problem: &Problem| {
+    let is_reported = |problem: &Problem| {
         found.iter().filter(|better| !OF_THIS_VERSION.contains(&better.code)).any(|better| {
             (&better.path, better.spot) == (&problem.path, problem.spot) && better.severity >= problem.severity
         })
     };
-    problems.retain(|problem| !is_said(problem));
+    problems.retain(|problem| !is_reported(problem));
     problems.extend(found);
     Examined { problems, needs: read.needs(key) }
 }

@@ -10,7 +10,7 @@ pub struct Completion<'a> {
     pub held: Option<&'a Spec>,
     /// The declaration of the last applied manifest, for which the stored values were chosen.
     pub applied: Option<&'a Spec>,
-    /// The stored and declared objects of the kinds in [`LOOKS_AT`](super::Resource::LOOKS_AT). Chosen values must not
+    /// The stored and declared objects of the kinds in [`READS`](super::Resource::READS). Chosen values must not
     /// conflict with them.
     pub around: &'a mut dyn OtherObjects,
     /// The random number generator. It is an argument, so that a simulation is reproducible.

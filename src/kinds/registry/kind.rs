@@ -33,8 +33,8 @@ pub trait Kind: Send + Sync {
     fn scope(&self) -> Scope;
     /// See [`Resource::NAMES`].
     fn names(&self) -> &'static [&'static str];
-    /// See [`Resource::LOOKS_AT`].
-    fn looks_at(&self) -> &'static [&'static str];
+    /// See [`Resource::READS`].
+    fn reads(&self) -> &'static [&'static str];
     /// See [`Resource::HANDLING`].
     fn handling(&self) -> Handling;
     /// See [`Resource::TEXTS`].
@@ -183,8 +183,8 @@ impl<R: Resource> Kind for R {
         R::NAMES
     }
 
-    fn looks_at(&self) -> &'static [&'static str] {
-        R::LOOKS_AT
+    fn reads(&self) -> &'static [&'static str] {
+        R::READS
     }
 
     fn handling(&self) -> Handling {

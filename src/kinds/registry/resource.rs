@@ -37,7 +37,7 @@ pub trait Resource: Send + Sync + 'static {
     /// The kinds that its objects may refer to; see [`Resource::needs`].
     const NAMES: &'static [&'static str] = &[];
     /// The kinds whose objects [`Resource::complete`] reads, in addition to the object itself.
-    const LOOKS_AT: &'static [&'static str] = &[];
+    const READS: &'static [&'static str] = &[];
     /// The settings that apply to all of its objects.
     const HANDLING: Handling = Handling::USUAL;
     /// Messages that LXD words differently for this kind.
@@ -83,7 +83,7 @@ pub trait Resource: Send + Sync + 'static {
     }
 
     /// Validates the object together with those that it takes content from, such as the profiles of an instance. They
-    /// are objects that it [needs](Resource::needs), or of a kind that it [looks at](Resource::LOOKS_AT). Few kinds have
+    /// are objects that it [needs](Resource::needs), or of a kind that it [looks at](Resource::READS). Few kinds have
     /// such a check, so the spec is not parsed for it.
     fn check_with_others(&self, key: &Key, spec: &Spec, others: &mut dyn OtherObjects) -> Vec<Problem> {
         let _ = (key, spec, others);

@@ -20,7 +20,7 @@ impl Actuator for PoolActuator {
     type Step = PoolStep;
 
     async fn observe(&self, host: &Host, local: &Local<StoragePoolSpec>) -> Result<Option<ObservedPool>, HostError> {
-        host.storage.look(&desired(local)).await
+        host.storage.observe(&desired(local)).await
     }
 
     fn steps(
@@ -74,14 +74,14 @@ impl Actuator for PoolActuator {
             .collect()
     }
 
-    fn learned(&self, local: &Local<StoragePoolSpec>, have: &ObservedPool) -> Config {
-        let mut learned = have.keys.clone();
+    fn computed(&self, local: &Local<StoragePoolSpec>, have: &ObservedPool) -> Config {
+        let mut computed = have.keys.clone();
         if let Some(size) = have.size {
-            learned.insert("size".to_owned(), ByteSize(size).to_string());
+            computed.insert("size".to_owned(), ByteSize(size).to_string());
         }
         // A declared value is kept as written, so that it does not differ from the manifest.
-        learned.retain(|key, _| local.config.value(key).is_none());
-        learned
+        computed.retain(|key, _| local.config.value(key).is_none());
+        computed
     }
 }
 
@@ -151,11 +151,11 @@ fn earlier(desired: &DesiredPool, volume: &str) -> HostError {
 }
 
 fn must_be_unchanged(desired: &DesiredPool, have: &ObservedPool) -> Result<(), HostError> {
-    for (key, stands) in have.keys.iter().filter(|(key, _)| *key != "volatile.initial_source") {
-        let Some(wanted) = desired.config.value(key).filter(|wanted| wanted != stands) else { continue };
-        let cause = format!("`{key}` cannot be changed from `{stands}` to `{wanted}` once the pool is made");
+    for (key, observed) in have.keys.iter().filter(|(key, _)| *key != "volatile.initial_source") {
+        let Some(wanted) = desired.config.value(key).filter(|wanted| wanted != observed) else { continue };
+        let cause = format!("`{key}` cannot be changed from `{observed}` to `{wanted}` once the pool is made");
         return Err(HostError::lasting(format!("change storage pool `{}`", desired.name), "CannotChange", cause)
-            .hinting(format!("set {key} back to `{stands}`, or make another pool")));
+            .hinting(format!("set {key} back to `{observed}`, or make another pool")));
     }
     Ok(())
 }

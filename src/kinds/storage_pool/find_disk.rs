@@ -12,7 +12,7 @@ static CHOOSING: Mutex<()> = Mutex::const_new(());
 pub async fn make(host: &Host, pool: &DesiredPool, filter: &str) -> Result<(), HostError> {
     let _turn = CHOOSING.lock().await;
     // An interrupted attempt frees its disk first. It has never held a volume.
-    let observed = host.storage.look(pool).await?;
+    let observed = host.storage.observe(pool).await?;
     if observed.is_some_and(|observed| observed.recorded && observed.medium == PoolMedium::Unmade) {
         host.storage.act(pool, &PoolStep::Remove).await?;
     }

@@ -30,7 +30,7 @@ pub async fn lacking(host: &Host, pool: &Local<Spec>, taken: &mut Vec<String>) -
         lacks.push(HostError::lasting(format!("make storage pool `{}`", pool.name), "MissingTool", cause));
     }
     if let Some(filter) = open_filter(&local)
-        && !matches!(host.storage.look(&pool).await, Ok(Some(_)))
+        && !matches!(host.storage.observe(&pool).await, Ok(Some(_)))
     {
         let found = find_disk::find(host, &pool, filter, taken).await;
         match found {
@@ -48,7 +48,8 @@ pub async fn lacking(host: &Host, pool: &Local<Spec>, taken: &mut Vec<String>) -
 /// When the pool cannot be mounted, or a volume cannot be renamed.
 pub async fn set_volumes_aside(host: &Host, pool: &Local<Spec>, id: MemberId) -> Result<(), HostError> {
     let pool = desired(&typed::<PoolActuator>(pool)?);
-    let Some(observed) = host.storage.look(&pool).await?.filter(|observed| observed.medium == PoolMedium::Ours) else {
+    let Some(observed) = host.storage.observe(&pool).await?.filter(|observed| observed.medium == PoolMedium::Ours)
+    else {
         return Ok(());
     };
     if !observed.mounted {
@@ -66,7 +67,7 @@ pub async fn set_volumes_aside(host: &Host, pool: &Local<Spec>, id: MemberId) ->
 }
 
 async fn is_auxiliary(host: &Host, volume: &VolumeId) -> Result<bool, HostError> {
-    let observed = host.volumes.look(&of_nobody(volume.clone())).await?;
+    let observed = host.volumes.observe(&of_nobody(volume.clone())).await?;
     Ok(volume.name.contains(ASIDE) && observed.is_some_and(|observed| observed.medium == VolumeMedium::Ours))
 }
 

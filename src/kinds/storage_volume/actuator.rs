@@ -53,7 +53,7 @@ impl Actuator for VolumeActuator {
         host: &Host,
         local: &Local<StorageVolumeSpec>,
     ) -> Result<Option<ObservedCustomVolume>, HostError> {
-        let own = match host.volumes.look(&desired(local)?).await {
+        let own = match host.volumes.observe(&desired(local)?).await {
             // Such a pool has nothing of it: making it fails by name, and deleting it has to work.
             Err(error) if error.reason == "VolumesUnsupported" => None,
             found => found?,
@@ -135,7 +135,7 @@ async fn other(host: &Host, local: &Local<StorageVolumeSpec>) -> Result<Option<D
     for volume in [other.clone(), DesiredVolume { uid: local.uid, ..other }] {
         if host
             .volumes
-            .look(&volume)
+            .observe(&volume)
             .await?
             .is_some_and(|observed| observed.is_made && observed.medium == VolumeMedium::Ours)
         {

@@ -90,7 +90,7 @@ impl Resource for StorageVolume {
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Fixed;
     const SCOPE: Scope = Scope::Project { feature: "features.storage.volumes" };
     const NAMES: &'static [&'static str] = &["storage-pool"];
-    const LOOKS_AT: &'static [&'static str] = &["storage-pool"];
+    const READS: &'static [&'static str] = &["storage-pool"];
     const HANDLING: Handling = Handling {
         // What is in it may be nowhere else.
         prune: Prune::UntilMade,

@@ -16,7 +16,8 @@ pub struct WebhookStatus {
     /// status.
     pub of: Revision,
     /// The last log entry whose events are delivered or were not selected.
-    pub told: Revision,
+    #[serde(rename = "told")]
+    pub delivered_through: Revision,
     /// The number of reported transitions by member or source. An odd number means that it is currently failing.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub turns: BTreeMap<String, u64>,
@@ -59,6 +60,6 @@ mod tests {
     #[test]
     fn a_status_of_a_later_version_is_still_read() {
         let status: WebhookStatus = serde_json::from_str(r#"{"told": 7, "colour": "blue"}"#).expect("a status");
-        assert_eq!((status.told, status.word()), (Revision(7), "Waiting"));
+        assert_eq!((status.delivered_through, status.word()), (Revision(7), "Waiting"));
     }
 }

@@ -79,9 +79,9 @@ impl Formation<'_> {
                 found.declared.here.insert(key.clone(), value.clone());
                 found.elsewhere.insert(vec!["config".to_owned(), key.clone()], place.clone());
             }
-            let told = join::of_object(&self.section, name, found);
-            found.has_error |= !told.is_empty();
-            set.findings.extend(told);
+            let problems = join::of_object(&self.section, name, found);
+            found.has_error |= !problems.is_empty();
+            set.findings.extend(problems);
         }
     }
 }

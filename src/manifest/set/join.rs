@@ -275,9 +275,9 @@ impl ClusterRules<'_, '_> {
         let joining = self.cluster.cluster_password.as_ref().filter(|_| !self.cluster.members.is_empty())?.reveal();
         let server = self.set.objects.get(&Key::server())?;
         let config = server.declared.spec.config();
-        let asked = config.value(TRUST_PASSWORD)?;
-        let is_known = [joining, asked].iter().all(|text| SecretReference::parse(text).is_none());
-        if joining == asked || !is_known {
+        let password = config.value(TRUST_PASSWORD)?;
+        let is_known = [joining, password].iter().all(|text| SecretReference::parse(text).is_none());
+        if joining == password || !is_known {
             return None;
         }
         let path = ["config".to_owned(), TRUST_PASSWORD.to_owned()];

@@ -267,13 +267,13 @@ impl ObjectDiff<'_> {
             problems.extend(restrict(self.key, spec, self.input.state, self.input.wanted));
         }
         let Some(stored) = self.stored.filter(|_| action != Action::Adopt) else { return problems };
-        if is_realised(stored) && stored.spec != *spec {
+        if is_created(stored) && stored.spec != *spec {
             problems.extend(self.kind.edit(&stored.spec, spec));
             problems.extend(refuse(self.key, &stored.spec, spec, self.input.state, self.input.wanted));
         }
         for (member, config) in &placed.placements {
             let Some(placement) = stored.placements.get(member) else { continue };
-            if placement.realised == Generation(0) || placement.config == *config {
+            if placement.applied_generation == Generation(0) || placement.config == *config {
                 continue;
             }
             let within = |mut problem: Problem| {
@@ -388,8 +388,8 @@ impl ObjectDiff<'_> {
 }
 
 /// Whether a host may hold a part of the object. A record exists as soon as it is stored.
-fn is_realised(object: &Object) -> bool {
+fn is_created(object: &Object) -> bool {
     object.placement_policy == PlacementPolicy::Record
         || object.phase == Phase::Created
-        || object.placements.values().any(|placement| placement.realised > Generation(0))
+        || object.placements.values().any(|placement| placement.applied_generation > Generation(0))
 }

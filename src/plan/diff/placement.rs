@@ -197,7 +197,7 @@ struct StoredConfig<'a> {
 impl<'a> StoredConfig<'a> {
     fn of(kind: &dyn Kind, key: &Key, placement: &'a Placement) -> Self {
         let config = &placement.config;
-        let is_created = placement.realised > Generation(0);
+        let is_created = placement.applied_generation > Generation(0);
         Self { config, declared: is_created.then(|| kind.declared_config(&key.name, config)) }
     }
 

@@ -172,8 +172,8 @@ fn finalize(
 fn overlaid(stored: &Spec, shared_spec: &Spec) -> Spec {
     let mut spec = stored.clone();
     let config = stored.config().overlaid(&shared_spec.config());
-    let said = shared_spec.0.iter().filter(|(_, value)| value.as_str() != Some(""));
-    spec.0.extend(said.map(|(field, value)| (field.clone(), value.clone())));
+    let declared = shared_spec.0.iter().filter(|(_, value)| value.as_str() != Some(""));
+    spec.0.extend(declared.map(|(field, value)| (field.clone(), value.clone())));
     spec.set_config(&config);
     spec
 }

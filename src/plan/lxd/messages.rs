@@ -88,12 +88,12 @@ impl<'a> Messages<'a> {
         Refusal::new(400, format!("{what} does not support member specific config"))
     }
 
-    pub fn other_variant_at_create(&self, asked: &str, stored: &str) -> Refusal {
+    pub fn other_variant_at_create(&self, requested: &str, stored: &str) -> Refusal {
         let word = self.field;
         Refusal::new(
             500,
             format!(
-                "Requested {} {word} \"{asked}\" doesn't match {word} in existing database record \"{stored}\"",
+                "Requested {} {word} \"{requested}\" doesn't match {word} in existing database record \"{stored}\"",
                 self.spoken
             ),
         )

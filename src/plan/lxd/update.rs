@@ -174,7 +174,7 @@ fn local_edits(
     spec: &Spec,
     placements: &BTreeMap<MemberName, Config>,
 ) -> Result<(), Refusal> {
-    let is_created = |placement: &&Placement| placement.realised > Generation(0);
+    let is_created = |placement: &&Placement| placement.applied_generation > Generation(0);
     let fixed = kind.texts().fixed_key;
     for (member, config) in placements {
         let Some(placement) = stored.placements.get(member).filter(is_created) else { continue };

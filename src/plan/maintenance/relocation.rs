@@ -81,7 +81,7 @@ impl Relocator<'_> {
             Ok(Destination::Stays(reason)) => return Some(self.finish(Some(reason))),
             Ok(Destination::Member(_)) if !self.answers() => return None,
             Ok(Destination::Member(to)) => match lxd::move_instance(&self.now.request(&self.current.key), &to) {
-                Ok(command) => return Some(self.ask(Stage::Moving, command)),
+                Ok(command) => return Some(self.step(Stage::Moving, command)),
                 Err(refusal) => refusal.message,
             },
             Err(cause) => cause,
@@ -121,14 +121,14 @@ impl Relocator<'_> {
             Some((to, _)) => self.error(&format!("cannot move to {to}"), self.lasting_failure()?),
         };
         let command = lxd::move_instance(&self.now.request(&self.current.key), from).ok()?;
-        Some(self.ask(Stage::Returning, command).failing(error))
+        Some(self.step(Stage::Returning, command).failing(error))
     }
 
     fn stop(&self, timeout_s: u32) -> Option<EvacuationStep> {
         // As part of a restart, so that an ephemeral instance is not deleted.
         let stop = StopRequest { force: timeout_s == 0, timeout_s: Some(timeout_s), restart: true };
         let command = lxd::set_power(&self.now.request(&self.current.key), PowerState::Stopped, Some(stop)).ok()?;
-        Some(self.ask(if stop.force { Stage::Killing } else { Stage::Stopping }, command))
+        Some(self.step(if stop.force { Stage::Killing } else { Stage::Stopping }, command))
     }
 
     fn start(&self) -> Option<EvacuationStep> {
@@ -136,10 +136,10 @@ impl Relocator<'_> {
             return Some(self.finish(None));
         }
         let command = lxd::set_power(&self.now.request(&self.current.key), self.current.power, None).ok()?;
-        Some(self.ask(Stage::Starting, command))
+        Some(self.step(Stage::Starting, command))
     }
 
-    fn ask(&self, stage: Stage, command: Command) -> EvacuationStep {
+    fn step(&self, stage: Stage, command: Command) -> EvacuationStep {
         let current = Some(Relocation { stage, since: self.now.stamp.at, ..self.current.clone() });
         EvacuationStep { evacuation: Some(Evacuation { current, ..self.evacuation.clone() }), command: Some(command) }
     }

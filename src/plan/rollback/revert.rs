@@ -165,8 +165,8 @@ fn removal(key: &Key, after: &ClusterState, context: &Context<'_>) -> Result<Wri
         return Err(lxd::Refusal::new(409, "it may contain data: delete it by hand"));
     }
     let stamp = Stamp { request: String::new(), at: Timestamp(0), by: String::new() };
-    let ask = ApiRequest { state: after, liveness: context.liveness, here: context.here, key, stamp };
-    match lxd::delete(&ask)? {
+    let request = ApiRequest { state: after, liveness: context.liveness, here: context.here, key, stamp };
+    match lxd::delete(&request)? {
         Command::Write(write) => Ok(write),
         Command::Report(_) => Err(lxd::Refusal::new(500, "a removal is a write")),
     }

@@ -7,14 +7,14 @@ use super::planned_waves::PlannedWaves;
 use super::progress::RolloutProgress;
 use crate::kinds;
 use crate::model::{
-    Change, Claim, ClusterState, Finding, Key, Management, MemberName, PlacementPolicy, Revision, Waves,
+    Change, ClusterState, Finding, Key, Management, MemberName, PlacementPolicy, Revision, SyncPolicy, Waves,
 };
 use crate::plan::change::{Action, PlannedChange};
 use crate::plan::context::PlanInput;
 
-/// The paused rollouts that continue: all of the state if the claim says `resume`.
-pub fn resumed(state: &ClusterState, claim: Option<&Claim>) -> BTreeSet<Revision> {
-    if !claim.is_some_and(|claim| claim.resume) {
+/// The paused rollouts that continue: all of the state if the sync policy says `resume`.
+pub fn resumed(state: &ClusterState, sync_policy: Option<&SyncPolicy>) -> BTreeSet<Revision> {
+    if !sync_policy.is_some_and(|sync_policy| sync_policy.resume) {
         return BTreeSet::new();
     }
     let all = RolloutProgress::of_all(state.objects.values());
@@ -30,8 +30,8 @@ pub fn arrange(
     input: &PlanInput<'_>,
     changes: &mut [(PlannedChange, Change)],
 ) -> Result<Option<PlannedWaves>, Box<Finding>> {
-    let Some(claim) = input.context.claim else { return Ok(None) };
-    let requested = match &claim.canary {
+    let Some(sync_policy) = input.context.sync_policy else { return Ok(None) };
+    let requested = match &sync_policy.canary {
         Some(canary) => Some((waves_of(canary, &input.members, &input.offline)?, canary.max_failures)),
         None => None,
     };
@@ -42,7 +42,7 @@ pub fn arrange(
     // One entry has one order, because two orders could wait for each other.
     let earlier = changes.iter().filter(|(change, _)| affects_members(change)).find_map(|(change, _)| {
         let waves = current_waves(input, &change.key)?;
-        Some(continued(waves, input, claim, &failed))
+        Some(continued(waves, input, sync_policy, &failed))
     });
     let mut planned_waves: Option<PlannedWaves> = None;
     for (planned, change) in changes {
@@ -75,7 +75,7 @@ fn current_waves<'a>(input: &PlanInput<'a>, key: &Key) -> Option<&'a Waves> {
 fn continued(
     waves: &Waves,
     input: &PlanInput<'_>,
-    claim: &Claim,
+    sync_policy: &SyncPolicy,
     failed: &BTreeMap<Revision, usize>,
 ) -> (Vec<Vec<MemberName>>, usize) {
     let mut order = waves.order.clone();
@@ -83,14 +83,14 @@ fn continued(
     let newer = input.members.iter().filter(|member| waves.wave_of(member).is_none()).cloned();
     order.push(newer.collect());
     order.retain(|wave| !wave.is_empty());
-    let failed = failed.get(&waves.id).copied().filter(|_| claim.resume).unwrap_or(0);
+    let failed = failed.get(&waves.id).copied().filter(|_| sync_policy.resume).unwrap_or(0);
     (order, waves.max_failures.max(failed))
 }
 
 // A record changes on all members as soon as it is stored. Copies wait for no wave: any member may need them in its own.
 fn affects_members(change: &PlannedChange) -> bool {
-    let is_realised = kinds::of(&change.key).is_some_and(|kind| {
+    let has_actuator = kinds::of(&change.key).is_some_and(|kind| {
         !matches!(kind.placement_policy(), PlacementPolicy::Replicas(_)) && kind.actuator().is_some()
     });
-    is_realised && matches!(change.action, Action::Create | Action::Resume | Action::Retry | Action::Update)
+    has_actuator && matches!(change.action, Action::Create | Action::Resume | Action::Retry | Action::Update)
 }

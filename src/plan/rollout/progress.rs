@@ -93,7 +93,7 @@ mod tests {
             config: Config::default(),
             phase,
             observed: Generation(observed),
-            realised: Generation(1),
+            applied_generation: Generation(1),
             inputs: String::new(),
             condition: Condition::waiting(Timestamp(0)),
         };

@@ -19,10 +19,10 @@ pub fn check<'a>(input: &PlanInput<'_>, changes: impl Iterator<Item = &'a Change
         return Vec::new();
     }
     let goes = |key: &Key| changes.clone().any(|change| matches!(change, Change::Delete { key: gone } if gone == key));
-    let stands =
+    let stored_subnets =
         |object: &&Object| object.phase != Phase::Deleting && !keys(&object.key).is_empty() && !goes(&object.key);
-    let stands = input.state.objects.values().filter(stands);
-    let mut all: BTreeMap<&Key, &Spec> = stands.map(|object| (&object.key, &object.spec)).collect();
+    let stored_subnets = input.state.objects.values().filter(stored_subnets);
+    let mut all: BTreeMap<&Key, &Spec> = stored_subnets.map(|object| (&object.key, &object.spec)).collect();
     all.extend(changing.clone());
     let before = |key: &Key| input.state.get(key).map(|object| subnets(key, &object.spec)).unwrap_or_default();
     let mut findings = Vec::new();
@@ -37,8 +37,9 @@ pub fn check<'a>(input: &PlanInput<'_>, changes: impl Iterator<Item = &'a Change
                 all.iter().filter(|(other, _)| *other < key || (*other != key && !changing.contains_key(*other)));
             let met = others.filter_map(|(other, theirs)| Some((*other, hits(other, theirs)?)));
             // An overlap between two declarations was reported when the files were read.
-            let news = met.filter(|(other, theirs)| !(declares(input, key, subnet) && declares(input, other, *theirs)));
-            findings.extend(news.map(|(other, theirs)| overlap(key, input, (subnet, other, theirs))));
+            let new_overlaps =
+                met.filter(|(other, theirs)| !(declares(input, key, subnet) && declares(input, other, *theirs)));
+            findings.extend(new_overlaps.map(|(other, theirs)| overlap(key, input, (subnet, other, theirs))));
         }
     }
     findings

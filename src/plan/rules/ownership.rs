@@ -4,8 +4,8 @@ use crate::kinds::hold::HoldSpec;
 use crate::kinds::source::SourceKind;
 use crate::kinds::{self, Resource as _};
 use crate::model::{
-    ApplyMode, Claim, ClusterState, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, Severity,
-    Stage,
+    ApplyMode, ClusterState, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, Severity, Stage,
+    SyncPolicy,
 };
 use crate::plan::context::{Mode, PlanInput};
 
@@ -45,7 +45,7 @@ pub fn decide(
 ) -> Result<Ownership, Box<Finding>> {
     let now = stored.map(|object| object.management.clone()).unwrap_or_default();
     let is_left_alone = is_left_alone(declared, stored);
-    let Some(Claim { source, take_over, heal, .. }) = input.context.claim else {
+    let Some(SyncPolicy { source, take_over, heal, .. }) = input.context.sync_policy else {
         return Ok(Ownership { management: now, is_left_alone });
     };
     let source = source.as_deref();
@@ -84,8 +84,8 @@ pub fn hold_notes(input: &PlanInput<'_>) -> Vec<Finding> {
         let note = Finding::warning(HELD, text).helping(format!("to end it: seedbed hold release {key}"));
         Finding { severity: Severity::Note, ..note }
     };
-    // A plan without a claim only displays differences, so the note would not help.
-    let is_for_change = input.context.claim.is_some();
+    // A plan without a sync policy only displays differences, so the note would not help.
+    let is_for_change = input.context.sync_policy.is_some();
     input.held.iter().filter(|(key, _)| is_for_change && is_met(key)).map(note).collect()
 }
 

@@ -1,4 +1,4 @@
-//! Pruning: deletes objects that a source owns but no longer declares, if the claim allows it. Data goes only with
+//! Pruning: deletes objects that a source owns but no longer declares, if the sync policy allows it. Data goes only with
 //! an object that says `delete: allow`.
 
 use std::collections::BTreeMap;
@@ -9,8 +9,8 @@ use super::references;
 use crate::kinds::source::SourceKind;
 use crate::kinds::{self, Prune, Resource as _};
 use crate::model::{
-    ApplyMode, Change, Claim, ClusterState, Declared, Desired, Finding, Key, Management, Object, Phase,
-    PlacementPolicy, Severity,
+    ApplyMode, Change, ClusterState, Declared, Desired, Finding, Key, Management, Object, Phase, PlacementPolicy,
+    Severity, SyncPolicy,
 };
 use crate::plan::change::{Action, PlannedChange};
 use crate::plan::context::PlanInput;
@@ -35,13 +35,13 @@ pub struct Pruned {
 /// Finds the objects to prune. `changes` are the other changes of the plan.
 ///
 /// # Errors
-/// When more objects would be deleted than the claim allows at once. Nothing of the manifest is applied then.
+/// When more objects would be deleted than the sync policy allows at once. Nothing of the manifest is applied then.
 pub fn prune(
     desired: &Desired,
     input: &PlanInput<'_>,
     changes: &[(PlannedChange, Change)],
 ) -> Result<Pruned, Box<Finding>> {
-    let Some(Claim { source: Some(source), prune: Some(deletes_max), .. }) = input.context.claim else {
+    let Some(SyncPolicy { source: Some(source), prune: Some(deletes_max), .. }) = input.context.sync_policy else {
         return Ok(Pruned::default());
     };
     let deletes_max = *deletes_max;
@@ -121,8 +121,8 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     if let Some(companion) = companion.filter(|companion| companion.management.protect) {
         return Some(format!("{} is protected; to lift that: seedbed protect {0} --off", companion.key));
     }
-    let is_realised = object.may_hold_data();
-    let keeps_data = kinds::of(&object.key).filter(|kind| kind.handling().prune == Prune::UntilMade && is_realised);
+    let may_hold_data = object.may_hold_data();
+    let keeps_data = kinds::of(&object.key).filter(|kind| kind.handling().prune == Prune::UntilMade && may_hold_data);
     if let Some(kind) = keeps_data.filter(|_| !object.management.may_delete) {
         let (noun, name) = (kind.words().noun, kind.arguments(&object.key));
         return Some(format!(

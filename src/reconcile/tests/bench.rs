@@ -64,8 +64,8 @@ impl Bench {
     }
 
     /// Starts all attempts that are ready, as the member's loop does.
-    pub fn look(&mut self, trigger: Trigger) {
-        self.controller.look(&self.store.state, trigger).expect("memory can be read");
+    pub fn sync(&mut self, trigger: Trigger) {
+        self.controller.sync(&self.store.state, trigger).expect("memory can be read");
         self.controller.start(&self.store.state);
     }
 
@@ -85,10 +85,10 @@ impl Bench {
 
     /// Works until there is nothing more to do.
     pub async fn settle(&mut self) {
-        self.look(Trigger::Change);
+        self.sync(Trigger::Change);
         while self.controller.is_working() {
             self.work(Duration::MAX).await;
-            self.look(Trigger::Change);
+            self.sync(Trigger::Change);
         }
     }
 

@@ -27,15 +27,15 @@ impl Bench {
     }
 
     async fn change(&mut self, object: &Object) -> Vec<PlacementReport> {
-        self.look(object, Trigger::Change).await
+        self.sync(object, Trigger::Change).await
     }
 
     /// Gives the controller a state with only this object, and works until there is nothing left to do.
-    async fn look(&mut self, object: &Object, trigger: Trigger) -> Vec<PlacementReport> {
+    async fn sync(&mut self, object: &Object, trigger: Trigger) -> Vec<PlacementReport> {
         self.revision = Revision(self.revision.0 + 1);
         let objects = [(object.key.clone(), object.clone())].into();
         let state = ClusterState { revision: self.revision, objects };
-        self.controller.look(&state, trigger).expect("memory can be read");
+        self.controller.sync(&state, trigger).expect("memory can be read");
         self.controller.start(&state);
         while self.controller.is_working() {
             self.controller.ended(&mut Lowest).await;
@@ -52,11 +52,11 @@ fn stored(mut object: Object, reports: &[PlacementReport]) -> Object {
         placement.phase = report.phase.expect("it is not removed");
         placement.observed = report.generation;
         if placement.phase == PlacementPhase::Created {
-            placement.realised = report.generation;
+            placement.applied_generation = report.generation;
             placement.inputs.clone_from(&report.inputs);
         }
         placement.condition = report.condition.clone();
-        placement.config.extend(report.learned.clone());
+        placement.config.extend(report.computed.clone());
     }
     object
 }
@@ -80,7 +80,7 @@ async fn a_created_object_is_reported_once() {
     assert_eq!(statuses(&reports), ["Some(Created) ready Ready: "]);
     let object = stored(object, &reports);
     assert_eq!(bench.change(&object).await, []);
-    assert_eq!(bench.look(&object, Trigger::Resync).await, []);
+    assert_eq!(bench.sync(&object, Trigger::Resync).await, []);
 }
 
 #[tokio::test]
@@ -147,12 +147,12 @@ async fn drift_is_repaired_and_reported_once() {
     let object = stored(object.clone(), &bench.change(&object).await);
     bench.machine.storage.disturb("data", |seen| seen.mounted = false);
     assert_eq!(bench.change(&object).await, [], "nothing asked for a resync");
-    let reports = bench.look(&object, Trigger::Resync).await;
+    let reports = bench.sync(&object, Trigger::Resync).await;
     assert_eq!(reports.len(), 1);
     assert_eq!(reports[0].condition.reason, "Restored");
     assert!(reports[0].condition.message.starts_with("had drifted, and was restored: "));
     let object = stored(object, &reports);
-    assert_eq!(bench.look(&object, Trigger::Resync).await, []);
+    assert_eq!(bench.sync(&object, Trigger::Resync).await, []);
 }
 
 #[tokio::test]
@@ -162,14 +162,14 @@ async fn each_repair_is_reported_even_with_the_same_text() {
     for round in 1..4 {
         bench.machine.clock.advance_ms(1_000);
         bench.machine.storage.disturb("data", |seen| seen.mounted = false);
-        let reports = bench.look(&object, Trigger::Resync).await;
+        let reports = bench.sync(&object, Trigger::Resync).await;
         assert_eq!(reports[0].condition.since, Timestamp(6_000 * round - 5_000));
         // The store has not accepted the report; meanwhile all is well.
         bench.machine.clock.advance_ms(5_000);
-        let again = bench.look(&object, Trigger::Resync).await;
+        let again = bench.sync(&object, Trigger::Resync).await;
         assert_eq!(again, reports, "a repair is reported until the store has it");
         object = stored(object, &again);
-        assert_eq!(bench.look(&object, Trigger::Resync).await, []);
+        assert_eq!(bench.sync(&object, Trigger::Resync).await, []);
     }
 }
 
@@ -178,14 +178,14 @@ async fn with_healing_off_drift_is_only_reported_until_the_next_change() {
     let (mut bench, mut object) = (Bench::new(), pool());
     object.management.heal = Heal::Off;
     let object = stored(object.clone(), &bench.change(&object).await);
-    assert_eq!(bench.look(&object, Trigger::Resync).await, []);
+    assert_eq!(bench.sync(&object, Trigger::Resync).await, []);
     bench.machine.storage.disturb("data", |seen| seen.mounted = false);
-    let reports = bench.look(&object, Trigger::Resync).await;
+    let reports = bench.sync(&object, Trigger::Resync).await;
     let words = statuses(&reports);
     let start = "Some(Created) drifted HealOff: has drifted, and healing is off; these steps would restore it: ";
     assert!(words[0].starts_with(start), "{words:?}");
     let mut object = stored(object, &reports);
-    assert_eq!(bench.look(&object, Trigger::Resync).await, [], "stored once");
+    assert_eq!(bench.sync(&object, Trigger::Resync).await, [], "stored once");
     assert!(bench.machine.storage.observed("data").is_some_and(|seen| !seen.mounted), "it was touched");
     object.generation = Generation(2);
     assert_eq!(statuses(&bench.change(&object).await), ["Some(Created) ready Ready: "]);
@@ -198,11 +198,11 @@ async fn drift_of_an_object_on_hold_is_only_reported_until_the_hold_ends() {
     let object = stored(object.clone(), &bench.change(&object).await);
     bench.controller.hold([object.key.clone()].into());
     bench.machine.storage.disturb("data", |seen| seen.mounted = false);
-    let reports = bench.look(&object, Trigger::Resync).await;
+    let reports = bench.sync(&object, Trigger::Resync).await;
     assert!(statuses(&reports)[0].starts_with("Some(Created) drifted Held: "), "{:?}", statuses(&reports));
     let object = stored(object, &reports);
     bench.controller.hold([].into());
-    let reports = bench.look(&object, Trigger::Resync).await;
+    let reports = bench.sync(&object, Trigger::Resync).await;
     assert_eq!(reports[0].condition.reason, "Restored");
 }
 
@@ -212,7 +212,7 @@ async fn drift_that_cannot_be_repaired_is_drifted() {
     let object = stored(object.clone(), &bench.change(&object).await);
     bench.machine.storage.disturb("data", |seen| seen.mounted = false);
     bench.machine.fail("storage.mount", "data", 1, refused());
-    let reports = bench.look(&object, Trigger::Resync).await;
+    let reports = bench.sync(&object, Trigger::Resync).await;
     assert_eq!(reports[0].condition.state.to_string(), "drifted");
     assert_eq!(reports[0].phase, Some(PlacementPhase::Errored));
 }
@@ -232,7 +232,7 @@ async fn a_deleted_object_is_removed_and_then_reported_gone() {
 async fn definitions_leave_the_host_alone() {
     let (mut bench, mut object) = (Bench::new(), pool());
     object.phase = Phase::Pending;
-    assert_eq!(bench.look(&object, Trigger::Resync).await, []);
+    assert_eq!(bench.sync(&object, Trigger::Resync).await, []);
     assert_eq!(bench.machine.storage.observed("data"), None);
 }
 

@@ -119,7 +119,7 @@ impl Actuator for GuestNode {
         match step {
             Step::Make(of) => {
                 for second in 0..local.spec.seconds {
-                    context.tell("unpacking", second, Some(local.spec.seconds));
+                    context.report("unpacking", second, Some(local.spec.seconds));
                     tokio::time::sleep(Duration::from_secs(1)).await;
                 }
                 made().insert(name, of.clone());

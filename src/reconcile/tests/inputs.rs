@@ -33,12 +33,12 @@ async fn a_change_of_an_input_is_taken_up_by_its_users() {
     // A change while the daemon is down is found by its first resync.
     bench.controller = Controller::with_kinds(me(), bench.machine.host(), bench.under_way.clone(), guest::registry);
     describe(&mut bench, "three");
-    bench.look(Trigger::Resync);
+    bench.sync(Trigger::Resync);
     bench.settle().await;
     assert_eq!(made().as_deref(), Some("three"));
     assert_ne!(bench.object(&key).placements[&me()].inputs, remembered);
     let revision = bench.store.state.revision;
-    bench.look(Trigger::Resync);
+    bench.sync(Trigger::Resync);
     bench.settle().await;
     assert_eq!(bench.store.state.revision, revision, "nothing has changed, and nothing is written");
 }

@@ -49,7 +49,7 @@ async fn an_object_that_is_added_during_a_long_step_does_not_wait_for_it() {
     let mut bench = Bench::new();
     bench.machine.faults.slow("storage.make", "slow", FIVE_MINUTES);
     bench.put(&pool("slow"), PlacementPolicy::Everywhere, &json!({"driver": "dir"}));
-    bench.look(Trigger::Resync);
+    bench.sync(Trigger::Resync);
     bench.work(Duration::from_secs(60)).await;
     bench.put(&pool("later"), PlacementPolicy::Everywhere, &json!({"driver": "dir"}));
     // An update of an object at work is made after the running attempt, never beside it.
@@ -66,7 +66,7 @@ async fn a_long_step_says_how_far_it_is_and_is_cancelled_when_its_object_changes
     let mut bench = Bench::new();
     let key = guest("cancelled");
     bench.put(&key, PlacementPolicy::Everywhere, &json!({"seconds": 300}));
-    bench.look(Trigger::Change);
+    bench.sync(Trigger::Change);
     bench.work(Duration::from_millis(100_500)).await;
     let progress = StepProgress { text: "unpacking".to_owned(), done: 100, total: Some(300) };
     assert_eq!(bench.under_way.borrow().get(&key), Some(&progress));
@@ -77,7 +77,7 @@ async fn a_long_step_says_how_far_it_is_and_is_cancelled_when_its_object_changes
     assert!(bench.under_way.borrow().is_empty());
     bench.put(&Key::new("profile", "other"), PlacementPolicy::Record, &json!({"description": "other"}));
     bench.put(&key, PlacementPolicy::Everywhere, &json!({"seconds": 300, "profile": "other"}));
-    bench.look(Trigger::Change);
+    bench.sync(Trigger::Change);
     assert_eq!(bench.work(Duration::from_secs(1)).await, []);
     bench.write(Change::Delete { key: key.clone() });
     bench.settle().await;
@@ -89,10 +89,10 @@ async fn a_resync_while_an_object_is_created_is_followed_by_another_attempt_at_i
     let mut bench = Bench::new();
     let key = guest("looked-after");
     bench.put(&key, PlacementPolicy::Everywhere, &json!({"seconds": 300}));
-    bench.look(Trigger::Change);
+    bench.sync(Trigger::Change);
     bench.work(Duration::from_secs(60)).await;
     // The host has lost something, perhaps of this object.
-    bench.look(Trigger::Resync);
+    bench.sync(Trigger::Resync);
     bench.put(&pool("other"), PlacementPolicy::Everywhere, &json!({"driver": "dir"}));
     bench.settle().await;
     let tally = bench.controller.take_tally();

@@ -34,7 +34,7 @@ fn pool() -> Object {
         config: Config::default(),
         phase: PlacementPhase::Pending,
         observed: Generation(0),
-        realised: Generation(0),
+        applied_generation: Generation(0),
         inputs: String::new(),
         condition: Condition::waiting(Timestamp(0)),
     };

@@ -30,7 +30,7 @@ const KIND: &str = Token::KIND;
 const TOKENS_MAX: usize = 100;
 
 /// Expiry makes no entry in the log, so a wait for the end of a token polls.
-const EXPIRY_LOOK: Duration = Duration::from_secs(1);
+const EXPIRY_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The changes that store a new token, and remove the one that it replaces and those that have expired.
 pub fn changes_for(replica: &Replica, spec: &TokenSpec) -> Result<Changes, ApiError> {
@@ -76,7 +76,7 @@ pub async fn wait(server: &Server, token: Operation, seconds: Option<u64>) -> Re
     let mut changes = server.replica.store().changes(&[KIND]);
     let deadline = Instant::now() + Duration::from_secs(seconds.unwrap_or(u64::MAX).min(u32::MAX.into()));
     while find_operation(server, &token.id)?.is_some() {
-        match timeout_at(deadline.min(Instant::now() + EXPIRY_LOOK), changes.changed()).await {
+        match timeout_at(deadline.min(Instant::now() + EXPIRY_POLL_INTERVAL), changes.changed()).await {
             Ok(Err(_)) => return Ok(token),
             Err(_) if Instant::now() >= deadline => return Ok(token),
             Ok(Ok(())) | Err(_) => {}

@@ -26,7 +26,7 @@ use crate::store::{Peer, Store, StoreError, TopicSubscription};
 pub const CLUSTER_CERTIFICATE: &str = "certificate";
 
 /// Certificates expire without an entry in the log, so open connections are checked this often.
-const EXPIRY_LOOK: Duration = Duration::from_secs(30);
+const EXPIRY_POLL_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The certificates that the store trusts.
 #[derive(Default)]
@@ -142,7 +142,7 @@ impl Trust {
             }
             tokio::select! {
                 _ = changes.changed() => {}
-                () = sleep(EXPIRY_LOOK) => {}
+                () = sleep(EXPIRY_POLL_INTERVAL) => {}
             }
         }
     }
@@ -155,7 +155,7 @@ impl Trust {
     }
 
     fn refresh_if_old(&self, store: &Store) {
-        if self.known().revision < changes(store).look() {
+        if self.known().revision < changes(store).mark_seen() {
             self.refresh(store);
         }
     }
@@ -175,7 +175,7 @@ impl Trust {
     pub fn refresh(&self, store: &Store) {
         let _refreshing = self.refreshing.lock();
         // The revision is read first, so that a change during the read causes another one.
-        let revision = changes(store).look();
+        let revision = changes(store).mark_seen();
         match read(store) {
             Ok(stored) => self.update(|known| (known.revision, known.stored) = (revision, stored)),
             Err(error) => tracing::warn!(%error, "cannot read the trusted certificates; the last ones stay"),

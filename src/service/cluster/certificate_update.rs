@@ -16,7 +16,7 @@ use crate::service::server::Server;
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 /// How long members may take to answer with a new certificate.
 const FOLLOW_LIMIT: Duration = Duration::from_secs(10);
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Replaces it, and returns the members that are offline: they take it when they are back.
 ///
@@ -44,8 +44,8 @@ async fn confirm(server: &Server, certificate: &str) -> Result<Vec<MemberName>, 
     let mut late = server.replica.members()?;
     late.retain(|member| member.key.name != me.as_str());
     loop {
-        let asked: Vec<_> = late.iter().map(|member| presents(member, certificate)).collect();
-        let (answers, liveness) = (join_all(asked).await, server.replica.liveness());
+        let calls: Vec<_> = late.iter().map(|member| presents(member, certificate)).collect();
+        let (answers, liveness) = (join_all(calls).await, server.replica.liveness());
         let (mut failing, mut offline) = (None, Vec::new());
         for (member, answer) in std::mem::take(&mut late).into_iter().zip(answers) {
             let name = MemberName(member.key.name.clone());
@@ -60,7 +60,7 @@ async fn confirm(server: &Server, certificate: &str) -> Result<Vec<MemberName>, 
         if Instant::now() > deadline {
             return Err(ApiError::failed(format!("{failing} does not answer with the new certificate: see its log")));
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -7,8 +7,8 @@ use super::configuration::offline_after_ms;
 use crate::api::ApiError;
 use crate::kinds::member::id_of;
 use crate::model::{
-    Key, Lack, LastSeen, Liveness, LivenessReport, LogFault, MemberConditions, MemberId, MemberName, Outdated,
-    SILENT_MS_MAX, Timestamp, millis,
+    Key, LastSeen, Liveness, LivenessReport, LogFault, MemberConditions, MemberId, MemberName, Outdated, SILENT_MS_MAX,
+    StaleReason, Timestamp, millis,
 };
 use crate::service::replica::{HeardReport, Replica};
 use crate::store::{Freshness, Role};
@@ -35,7 +35,7 @@ impl Replica {
         }
         match self.outdated() {
             // A leader receives heartbeats itself, also without a quorum.
-            None | Some(Outdated { lack: Lack::Quorum, .. }) => table,
+            None | Some(Outdated { lack: StaleReason::Quorum, .. }) => table,
             Some(Outdated { member, age_ms, .. }) => table.lost(&member, age_ms),
         }
     }

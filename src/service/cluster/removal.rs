@@ -26,7 +26,7 @@ const HAND_OVER_LIMIT: Duration = Duration::from_secs(5);
 /// A member whose last heartbeat is older than this is offline.
 const SILENT_MS_MAX: u64 = 2_000;
 
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 const RESET_LIMIT: Duration = Duration::from_secs(120);
 /// A member that was lost a moment ago still counts as reachable. If it lives, it finds out about its removal by itself.
@@ -146,7 +146,7 @@ pub async fn is_removed_soon(replica: &Replica, name: &MemberName) -> bool {
 async fn holds_soon(condition: impl Fn() -> bool) -> bool {
     let holds = async {
         while !condition() {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
     tokio::time::timeout(HAND_OVER_LIMIT, holds).await.is_ok()

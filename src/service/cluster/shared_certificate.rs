@@ -23,7 +23,7 @@ use crate::service::peers::connections::Channel;
 use crate::service::server::Server;
 use crate::store::Store;
 
-const ASK_LIMIT: Duration = Duration::from_secs(2);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Fetches the pair of the certificate in the log from another member, and uses it. Returns whether this member uses it
 /// now.
@@ -116,7 +116,7 @@ async fn fetch_from_members(server: &Server, wanted: &str) -> Result<Option<Pair
 
 async fn fetch_from(server: &Server, member: Object) -> Option<SharedPair> {
     let client = server.peers.client(member.spec.text("address"), Channel::Calls).ok()?;
-    let answer = client.with_timeout(ASK_LIMIT).get::<SharedPair>(internal::SHARED_CERTIFICATE).await;
+    let answer = client.with_timeout(QUERY_TIMEOUT).get::<SharedPair>(internal::SHARED_CERTIFICATE).await;
     answer.inspect_err(|error| tracing::debug!(member = %member.key.name, %error, "gives no certificate")).ok()
 }
 

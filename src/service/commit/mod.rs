@@ -16,4 +16,4 @@ mod settle;
 pub use decide::{Consistency, Decide, Decision, commit, commit_changes, commit_object};
 pub use entry::{Changes, Submitted, commit_once, entry, stamp, submit};
 pub use progress::{Progress, progress, progress_on};
-pub use settle::{news, settle, wait};
+pub use settle::{read_changes, settle, wait};

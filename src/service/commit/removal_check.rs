@@ -24,12 +24,15 @@ pub async fn check(server: &Server, objects: &[Object]) -> Result<(), ApiError> 
     let held: Vec<&Object> = objects.iter().filter(|object| is_on_hosts(object)).collect();
     let placed: BTreeSet<&MemberName> = held.iter().flat_map(|object| object.placements.keys()).collect();
     let (me, liveness) = (server.replica.node().name.clone(), server.replica.liveness());
-    let requests = placed.into_iter().filter(|member| **member == me || liveness.is_reachable(member)).map(|member| {
-        let part: Vec<Object> =
-            held.iter().filter(|object| object.placements.contains_key(member)).map(|it| (*it).clone()).collect();
-        let me = &me;
-        async move { if member == me { Ok(check_here(server, &part).await) } else { ask(server, member, &part).await } }
-    });
+    let requests =
+        placed.into_iter().filter(|member| **member == me || liveness.is_reachable(member)).map(|member| {
+            let part: Vec<Object> =
+                held.iter().filter(|object| object.placements.contains_key(member)).map(|it| (*it).clone()).collect();
+            let me = &me;
+            async move {
+                if member == me { Ok(check_here(server, &part).await) } else { check_on(server, member, &part).await }
+            }
+        });
     let mut obstacles = Vec::new();
     for answer in join_all(requests).await {
         obstacles.extend(answer?);
@@ -55,7 +58,7 @@ fn is_on_hosts(object: &Object) -> bool {
     object.phase != Phase::Pending && kinds::of(&object.key).is_some_and(|kind| kind.actuator().is_some())
 }
 
-async fn ask(server: &Server, member: &MemberName, objects: &[Object]) -> Result<Vec<String>, ApiError> {
+async fn check_on(server: &Server, member: &MemberName, objects: &[Object]) -> Result<Vec<String>, ApiError> {
     let address = server.replica.member(member)?.spec.text("address").to_owned();
     let client = server.peers.client(&address, Channel::Calls)?.with_timeout(LIMIT);
     client.post::<Vec<String>>(internal::REMOVAL_CHECK, &objects).await.map_err(|error| {

@@ -43,10 +43,10 @@ pub async fn wait(
     let (mut waiting, deadline): (BTreeSet<Key>, _) = (keys.iter().cloned().collect(), Instant::now() + limit);
     let (mut seen, mut errors) = (None, Vec::new());
     loop {
-        changes.look();
-        let news = news(store, &waiting, seen).map_err(store_failed)?;
-        seen = Some(news.revision);
-        for (key, object) in &news.objects {
+        changes.mark_seen();
+        let changed = read_changes(store, &waiting, seen).map_err(store_failed)?;
+        seen = Some(changed.revision);
+        for (key, object) in &changed.objects {
             if waiting.contains(key)
                 && let Some(outcome) = outcome(object.as_ref())
             {
@@ -73,7 +73,11 @@ pub async fn wait(
 ///
 /// # Errors
 /// When the replica cannot be read.
-pub fn news(store: &Store, waiting: &BTreeSet<Key>, seen: Option<Revision>) -> Result<ChangesSince, StoreError> {
+pub fn read_changes(
+    store: &Store,
+    waiting: &BTreeSet<Key>,
+    seen: Option<Revision>,
+) -> Result<ChangesSince, StoreError> {
     if let Some(after) = seen.filter(|_| waiting.len() > FEW)
         && let Some(since) = store.changes_since(after)?
     {

@@ -95,8 +95,8 @@ async fn commit_new(
     kept: ImageFiles,
     request: &ImageRequest,
 ) -> Result<(), ApiError> {
-    let says = server.host.images.metadata(image).await.map_err(failed)?;
-    commit_spec(server, by, key, &spec_of(kept, says, request, server.replica.now())).await
+    let image_metadata = server.host.images.metadata(image).await.map_err(failed)?;
+    commit_spec(server, by, key, &spec_of(kept, image_metadata, request, server.replica.now())).await
 }
 
 /// Adds an image whose files this member has.
@@ -143,19 +143,24 @@ fn decide(state: &ClusterState, key: &Key, spec: &ImageSpec) -> Result<(Vec<Expe
     Ok((vec![catalog.turn(), records::absent(key)], spec))
 }
 
-pub(super) fn spec_of(kept: ImageFiles, says: ImageMetadata, request: &ImageRequest, now: Timestamp) -> ImageSpec {
+pub(super) fn spec_of(
+    kept: ImageFiles,
+    image_metadata: ImageMetadata,
+    request: &ImageRequest,
+    now: Timestamp,
+) -> ImageSpec {
     let seconds = |count: i64| Timestamp(count.max(0).saturating_mul(1000));
-    let mut properties = says.properties;
+    let mut properties = image_metadata.properties;
     properties.extend(request.properties.clone());
     ImageSpec {
-        architecture: kernel_architecture(&says.architecture).to_owned(),
+        architecture: kernel_architecture(&image_metadata.architecture).to_owned(),
         public: request.public,
         auto_update: false,
         filename: request.filename.clone(),
         metadata: kept.metadata,
         root: kept.root,
-        created_at: seconds(says.creation_date),
-        expires_at: seconds(says.expiry_date),
+        created_at: seconds(image_metadata.creation_date),
+        expires_at: seconds(image_metadata.expiry_date),
         uploaded_at: now,
         properties,
         profiles: if request.profiles.is_empty() { usual_profiles() } else { request.profiles.clone() },
@@ -196,13 +201,13 @@ mod tests {
     fn new_spec(request: &ImageRequest) -> ImageSpec {
         let file = ImageFile { size: 7, sha256: Fingerprint::of_digest(&[1; 32]) };
         let files = ImageFiles { fingerprint: file.sha256.clone(), metadata: file, root: None };
-        let says = ImageMetadata {
+        let image_metadata = ImageMetadata {
             architecture: "x86_64".to_owned(),
             creation_date: 1_700_000_000,
             properties: [("os", "Debian"), ("release", "12")].map(|(key, it)| (key.to_owned(), it.to_owned())).into(),
             ..ImageMetadata::default()
         };
-        spec_of(files, says, request, Timestamp(9))
+        spec_of(files, image_metadata, request, Timestamp(9))
     }
 
     #[test]

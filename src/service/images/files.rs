@@ -22,7 +22,7 @@ use crate::store::Store;
 /// # Errors
 /// When no member that answers has it.
 pub async fn read(host: &Host, image: &Fingerprint, part: ImagePart) -> Result<ByteStream, ApiError> {
-    let is_here = host.images.look(image).await.map_err(failed)?.is_some();
+    let is_here = host.images.observe(image).await.map_err(failed)?.is_some();
     let stream = match is_here {
         true => host.images.read(image, part, 0).await,
         false => host.image_source.read(image, part, 0).await,

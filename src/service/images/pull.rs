@@ -192,10 +192,10 @@ impl<'a> Pull<'a> {
         remote.download(listed, upload.as_mut(), self.progress).await?;
         let _turn = host.image_locks.hold(image.as_str()).await;
         let kept = upload.finish(&listed.files.expected()).await.map_err(failed)?;
-        let says = host.images.metadata(image).await.map_err(failed)?;
+        let image_metadata = host.images.metadata(image).await.map_err(failed)?;
         let filename = listed.paths.first().and_then(|path| path.rsplit('/').next()).unwrap_or_default().to_owned();
         let (request, now) = (add::ImageRequest { filename, ..Default::default() }, self.server.replica.now());
-        let spec = ImageSpec { cached: true, last_used_at: now, ..add::spec_of(kept, says, &request, now) };
+        let spec = ImageSpec { cached: true, last_used_at: now, ..add::spec_of(kept, image_metadata, &request, now) };
         match add::commit_spec(self.server, self.by, key, &spec).await {
             // Another member was faster.
             Err(error) if error.status == 409 && self.stored(key).await?.is_some() => Ok(()),

@@ -33,7 +33,8 @@ pub async fn restore(server: &Server, by: &str) -> Result<(), ApiError> {
 /// Whether a member has the files without having to: it has fetched them for an instance.
 async fn is_anywhere(host: &Host, image: &Key) -> bool {
     let Ok(image) = image.name.parse() else { return false };
-    matches!(host.images.look(&image).await, Ok(Some(_))) || matches!(host.image_source.find(&image).await, Ok(Some(_)))
+    matches!(host.images.observe(&image).await, Ok(Some(_)))
+        || matches!(host.image_source.find(&image).await, Ok(Some(_)))
 }
 
 fn decide(server: &Server, found_again: &BTreeSet<Key>) -> Result<Changes, ApiError> {

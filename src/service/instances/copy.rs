@@ -44,8 +44,8 @@ pub async fn copy(
     let spec = spec_of(post, &then)?;
     let path = place::path(project, name);
     let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
-    change::begin(server, caller, &path, &extent, |ask| {
-        lxd::copy(ask, &spec, (&of, part), target.as_ref(), &mut SystemRng)
+    change::begin(server, caller, &path, &extent, |request| {
+        lxd::copy(request, &spec, (&of, part), target.as_ref(), &mut SystemRng)
     })
     .await
 }

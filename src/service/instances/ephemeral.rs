@@ -26,7 +26,7 @@ pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::R
     let mut changes = node.store.changes(&[Instance::KIND]);
     let mut seen = None;
     loop {
-        changes.look();
+        changes.mark_seen();
         let is_done = remove_ended(&server, &node.store, &mut seen).await;
         tokio::select! {
             changed = changes.changed() => if changed.is_err() { return },
@@ -39,8 +39,8 @@ pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::R
 /// Looks at what has changed since `seen`, and removes what has ended. False when something is left to do.
 async fn remove_ended(server: &Server, store: &Store, seen: &mut Option<Revision>) -> bool {
     let me = server.replica.node().name.clone();
-    let (revision, changed) = match news(store, *seen) {
-        Ok(news) => news,
+    let (revision, changed) = match read_changes(store, *seen) {
+        Ok(changes) => changes,
         Err(error) => {
             tracing::warn!(%error, "the instances cannot be read");
             return false;
@@ -59,7 +59,7 @@ async fn remove_ended(server: &Server, store: &Store, seen: &mut Option<Revision
     is_done
 }
 
-fn news(store: &Store, seen: Option<Revision>) -> Result<(Revision, Vec<Object>), StoreError> {
+fn read_changes(store: &Store, seen: Option<Revision>) -> Result<(Revision, Vec<Object>), StoreError> {
     if let Some(after) = seen
         && let Some(since) = store.changes_since(after)?
     {
@@ -93,7 +93,7 @@ mod tests {
             assignment: Assignment::Assigned,
             phase: PlacementPhase::Created,
             observed: Generation(1),
-            realised: Generation(1),
+            applied_generation: Generation(1),
             inputs: String::new(),
             condition: Condition::ready(Timestamp(0)),
         };

@@ -34,7 +34,7 @@ const KILLED_MAX: Duration = Duration::from_secs(10);
 const USUAL_SIZE: TerminalSize = TerminalSize { columns: 80, rows: 24 };
 
 /// The request of a client as one for the machine. `expanded` are the keys of the instance and its profiles.
-pub fn ask_of(post: &InstanceExecPost, expanded: &Config) -> ExecRequest {
+pub fn request_of(post: &InstanceExecPost, expanded: &Config) -> ExecRequest {
     ExecRequest {
         command: post.command.clone(),
         environment: environment(post, expanded),
@@ -64,20 +64,21 @@ pub fn size(width: u16, height: u16) -> TerminalSize {
 ///
 /// # Errors
 /// When the system gives no random numbers for the secrets of the streams.
-pub fn connect(server: &Arc<Server>, subject: Subject, name: String, ask: ExecRequest) -> Result<Operation, ApiError> {
-    let streams: &[&'static str] = if ask.terminal.is_some() { &["0", "control"] } else { &["0", "1", "2", "control"] };
+pub fn connect(server: &Arc<Server>, subject: Subject, name: String, exec: ExecRequest) -> Result<Operation, ApiError> {
+    let streams: &[&'static str] =
+        if exec.terminal.is_some() { &["0", "control"] } else { &["0", "1", "2", "control"] };
     let (here, subject) = (Arc::clone(server), Subject { cancel: Cancel::Within(KILLED_MAX), ..subject });
     server.operations.connect(subject, streams, async move |handle, clients| {
         let containers = &here.host.containers;
-        match ask.terminal {
+        match exec.terminal {
             Some(_) => {
                 let (data, control) = both(clients).await?;
-                let program = containers.exec(&name, &ask).await.map_err(failed)?;
+                let program = containers.exec(&name, &exec).await.map_err(failed)?;
                 ended(&handle, in_terminal(program, data, control, &handle).await?)
             }
             None => {
                 let clients = Clients::connected(clients).await?;
-                let program = containers.exec(&name, &ask).await.map_err(failed)?;
+                let program = containers.exec(&name, &exec).await.map_err(failed)?;
                 ended(&handle, with_pipes(program, clients, &handle).await?)
             }
         }
@@ -119,10 +120,10 @@ pub struct RecordedOutput {
 pub async fn record(
     server: &Server,
     name: &str,
-    ask: &ExecRequest,
+    exec: &ExecRequest,
     bytes_max: u64,
 ) -> Result<RecordedOutput, ApiError> {
-    let Execution { input, output, errors, control } = server.host.containers.exec(name, ask).await.map_err(failed)?;
+    let Execution { input, output, errors, control } = server.host.containers.exec(name, exec).await.map_err(failed)?;
     drop(input);
     let complaints = async {
         match errors {
@@ -182,7 +183,7 @@ async fn with_pipes(program: Execution, clients: Clients, operation: &OperationH
         let complaints = async {
             match stderr {
                 Some(stderr) => send_all(stderr, errors).await,
-                None => End::Said,
+                None => End::Finished,
             }
         };
         let (end, _) = tokio::join!(send_all(stdout, output), complaints);
@@ -239,7 +240,7 @@ async fn feed<S, E>(client: &mut S, input: Pin<Box<dyn AsyncWrite + Send>>) -> I
 where
     S: Stream<Item = Result<SocketMessage, E>> + Unpin,
 {
-    if receive(client, input).await == End::Said {
+    if receive(client, input).await == End::Finished {
         gone(client).await;
     }
     std::future::pending().await
@@ -279,10 +280,10 @@ mod tests {
         let expanded = Config::from([("environment.LANG", "de_DE.UTF-8"), ("limits.cpu", "1")]);
         let environment = BTreeMap::from([("HOME".to_owned(), "/srv".to_owned())]);
         let post = InstanceExecPost { environment, ..InstanceExecPost::default() };
-        let ask = ask_of(&post, &expanded);
-        let names: Vec<&str> = ask.environment.keys().map(String::as_str).collect();
-        assert_eq!((names, ask.environment["HOME"].as_str()), (vec!["HOME", "PATH", "USER"], "/srv"));
-        let other = ask_of(&InstanceExecPost { user: 1000, interactive: true, ..post }, &expanded);
+        let exec = request_of(&post, &expanded);
+        let names: Vec<&str> = exec.environment.keys().map(String::as_str).collect();
+        assert_eq!((names, exec.environment["HOME"].as_str()), (vec!["HOME", "PATH", "USER"], "/srv"));
+        let other = request_of(&InstanceExecPost { user: 1000, interactive: true, ..post }, &expanded);
         assert!(!other.environment.contains_key("USER"));
         assert_eq!(other.terminal, Some(USUAL_SIZE));
     }

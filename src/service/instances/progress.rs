@@ -17,7 +17,7 @@ use crate::service::server::Server;
 /// The longest wait. A large image takes its time to arrive over a slow line.
 const WAIT_MAX: Duration = Duration::from_secs(3600);
 /// How often the member is asked. What takes less has no progress to show.
-const ASK_EVERY: Duration = Duration::from_millis(300);
+const QUERY_INTERVAL: Duration = Duration::from_millis(300);
 /// The time limit for one answer.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 /// LXD's clients show what is under a name with this ending.
@@ -50,18 +50,18 @@ pub async fn follow_existing(server: &Server, key: &Key, handle: &OperationHandl
 /// Shows the progress until the member is offline.
 async fn show(server: &Server, key: &Key, handle: &OperationHandle) -> ApiError {
     loop {
-        sleep(ASK_EVERY).await;
+        sleep(QUERY_INTERVAL).await;
         let object = server.replica.store().get(key).ok().flatten();
         let Some(member) = object.as_ref().and_then(member_of) else { continue };
-        let told = if *member == server.replica.node().name {
+        let reported = if *member == server.replica.node().name {
             here(server, key)
         } else if server.replica.liveness().is_reachable(member) {
             there(server, key, member).await
         } else {
             return ApiError::unavailable(format!("member {member} has gone offline: {key} goes on when it is back"));
         };
-        if let Some(told) = told {
-            handle.show(SHOWN_AS, told);
+        if let Some(reported) = reported {
+            handle.show(SHOWN_AS, reported);
         }
     }
 }

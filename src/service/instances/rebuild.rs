@@ -47,7 +47,7 @@ pub async fn rebuild(
     let (key, store, before) = (&instance.key, server.replica.store(), typed::<InstanceSpec>(instance)?);
     let image = image_of(server, caller, instance, source, handle).await?;
     let mut restore = None;
-    let ask = || {
+    let decide = || {
         let state =
             store.part(&|_| ReadSet { keys: [key.clone()].into(), ..ReadSet::default() }).map_err(store_failed)?;
         let now = state.get(key).filter(|now| now.version() == instance.version() && now.phase != Phase::Deleting);
@@ -55,7 +55,7 @@ pub async fn rebuild(
         restore = Some(RestoreRequest { snapshot: RestoreRequest::IMAGE, request: state.revision });
         with_root(now, &image, restore)
     };
-    commit_changes(server, &caller.audit(), ask).await?;
+    commit_changes(server, &caller.audit(), decide).await?;
     let Err(error) = progress::follow(server, key, handle).await else { return Ok(()) };
     // Otherwise the instance could not start, and might lose its files at any later time.
     let take_back = || match store.get(key).map_err(store_failed)? {

@@ -21,7 +21,7 @@ const PING_EVERY: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
     /// Everything was said, and the client is still there.
-    Said,
+    Finished,
     /// The client has gone.
     Gone,
 }
@@ -51,7 +51,7 @@ where
 pub async fn send_all(output: ByteStream, client: Socket) -> End {
     let (mut sink, mut answers) = client.split();
     tokio::select! {
-        () = send(output, &mut sink) => End::Said,
+        () = send(output, &mut sink) => End::Finished,
         () = gone(&mut answers) => End::Gone,
     }
 }
@@ -66,12 +66,12 @@ where
             Some(Ok(SocketMessage::Binary(bytes))) => {
                 if input.write_all(&bytes).await.is_err() || input.flush().await.is_err() {
                     // The program does not read any more. What it writes still matters.
-                    return End::Said;
+                    return End::Finished;
                 }
             }
             Some(Ok(SocketMessage::Text(_))) => {
                 let _it_may_have_ended = input.shutdown().await;
-                return End::Said;
+                return End::Finished;
             }
             Some(Ok(SocketMessage::Ping(_) | SocketMessage::Pong(_) | SocketMessage::Frame(_))) => {}
             Some(Ok(SocketMessage::Close(_)) | Err(_)) | None => return End::Gone,
@@ -118,7 +118,7 @@ mod tests {
 
     #[tokio::test]
     async fn input_ends_with_an_empty_text_or_with_the_client() {
-        for (last, end) in [(Some(SocketMessage::text("")), End::Said), (None, End::Gone)] {
+        for (last, end) in [(Some(SocketMessage::text("")), End::Finished), (None, End::Gone)] {
             let messages = [SocketMessage::binary("ab"), SocketMessage::Ping("x".into()), SocketMessage::binary("c")];
             let messages = messages.into_iter().chain(last).map(Ok::<_, Infallible>);
             let (input, mut program) = duplex(64);

@@ -20,7 +20,7 @@ use crate::service::operations::handle::{Cancel, OperationHandle, Outcome};
 use crate::service::server::Server;
 
 /// How often an operation looks at the record and at the members.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The time limit for committing a cancellation.
 const CANCEL_LIMIT: Duration = Duration::from_secs(30);
 
@@ -82,7 +82,7 @@ async fn follow(
             require_members(&server, &now, evacuation, &name)?;
         }
         tokio::select! {
-            () = sleep(LOOK_EVERY) => {}
+            () = sleep(POLL_INTERVAL) => {}
             () = handle.cancelled() => break,
         }
     }

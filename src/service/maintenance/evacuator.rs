@@ -19,7 +19,7 @@ use crate::service::replica::LocalMember;
 use crate::service::server::Server;
 
 /// How often liveness and time limits are checked while a member is evacuated.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Reports come in bursts.
 const SETTLE: Duration = Duration::from_millis(20);
 /// For how long a request that was decided before the evacuation may still place an instance.
@@ -37,8 +37,8 @@ async fn follow(server: &Server, node: &LocalMember) {
     let mut records = node.store.changes(&[Evacuation::KIND]);
     let mut instances = node.store.changes(&[Instance::KIND]);
     loop {
-        records.look();
-        instances.look();
+        records.mark_seen();
+        instances.mark_seen();
         let keys = node.store.keys(Evacuation::KIND, None);
         let is_idle = keys.as_ref().is_ok_and(Vec::is_empty);
         let is_leader = node.store.leadership().borrow().is_me;
@@ -46,12 +46,12 @@ async fn follow(server: &Server, node: &LocalMember) {
         for key in own {
             if let Err(error) = advance(server, &key).await {
                 tracing::warn!(%key, error = %error.message, "the next step of an evacuation is tried again");
-                sleep(LOOK_EVERY).await;
+                sleep(POLL_INTERVAL).await;
             }
         }
         tokio::select! {
             changed = records.changed() => if changed.is_err() { return },
-            _ = timeout(LOOK_EVERY, instances.changed()), if !is_idle => sleep(SETTLE).await,
+            _ = timeout(POLL_INTERVAL, instances.changed()), if !is_idle => sleep(SETTLE).await,
         }
     }
 }

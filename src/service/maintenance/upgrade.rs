@@ -19,7 +19,7 @@ use crate::service::server::Server;
 /// The time limit for the leader to raise the level.
 const SWITCH_LIMIT: Duration = Duration::from_secs(30);
 /// How often the level is read meanwhile.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Who runs what.
 pub fn status(replica: &Replica) -> Result<UpgradeStatus, ApiError> {
@@ -152,7 +152,7 @@ pub async fn finalize(server: &Server, by: &str) -> Result<(), ApiError> {
     let level = lowest(&server.replica.members()?);
     let switched = async {
         while server.replica.store().level() < level {
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     let late =

@@ -84,14 +84,14 @@ pub async fn begin_create(
     spec: &Spec,
     mode: &CreateMode,
 ) -> Result<Key, ApiError> {
-    let decide = |ask: &ApiRequest<'_>| {
+    let decide = |request: &ApiRequest<'_>| {
         let decided = match mode {
-            CreateMode::DefineOn(target) if is_chosen(ask.key) => {
-                lxd::create_on(ask, spec, Some(target), &mut SystemRng)
+            CreateMode::DefineOn(target) if is_chosen(request.key) => {
+                lxd::create_on(request, spec, Some(target), &mut SystemRng)
             }
-            CreateMode::DefineOn(target) => lxd::define(ask, spec, target),
-            CreateMode::Create => lxd::create(ask, spec, &mut SystemRng),
-            CreateMode::Everywhere => lxd::create_everywhere(ask, spec, &mut SystemRng),
+            CreateMode::DefineOn(target) => lxd::define(request, spec, target),
+            CreateMode::Create => lxd::create(request, spec, &mut SystemRng),
+            CreateMode::Everywhere => lxd::create_everywhere(request, spec, &mut SystemRng),
         };
         decided.map_err(refused)
     };
@@ -146,10 +146,10 @@ pub async fn update(
     let extent =
         |key: &Key, known: &PartialState| read_set::of_request(key, &requested, update.target.is_some(), known);
     let mut change = None;
-    let decide = |ask: &ApiRequest<'_>| {
-        let object = ask.state.get(ask.key).ok_or_else(|| path.not_found())?;
+    let decide = |request: &ApiRequest<'_>| {
+        let object = request.state.get(request.key).ok_or_else(|| path.not_found())?;
         let spec = update.spec(path.kind, object)?;
-        let decided = lxd::update(ask, &spec, update.target, &mut SystemRng).map_err(refused);
+        let decided = lxd::update(request, &spec, update.target, &mut SystemRng).map_err(refused);
         change = Some((object.clone(), spec));
         decided
     };
@@ -170,9 +170,9 @@ pub async fn begin_update(
     revise: impl Fn(&Object) -> Result<Spec, ApiError> + Send,
 ) -> Result<Key, ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_request(key, requested, false, known);
-    let decide = move |ask: &ApiRequest<'_>| {
-        let object = ask.state.get(ask.key).ok_or_else(|| path.not_found())?;
-        lxd::update(ask, &revise(object)?, None, &mut SystemRng).map_err(refused)
+    let decide = move |request: &ApiRequest<'_>| {
+        let object = request.state.get(request.key).ok_or_else(|| path.not_found())?;
+        lxd::update(request, &revise(object)?, None, &mut SystemRng).map_err(refused)
     };
     commit(server, caller, path, &extent, decide).await
 }
@@ -186,7 +186,7 @@ pub async fn begin_power(
     stop: Option<StopRequest>,
 ) -> Result<Key, ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &Spec::default(), true, known);
-    begin(server, caller, path, &extent, |ask| lxd::set_power(ask, state, stop)).await
+    begin(server, caller, path, &extent, |request| lxd::set_power(request, state, stop)).await
 }
 
 /// Commits what `decide` makes of an object, without waiting for its members. `extent` selects the state that it is given.
@@ -198,7 +198,7 @@ pub async fn begin(
     extent: &(dyn Fn(&Key, &PartialState) -> ReadSet + Sync),
     mut decide: impl FnMut(&ApiRequest<'_>) -> Result<Command, Refusal> + Send,
 ) -> Result<Key, ApiError> {
-    commit(server, caller, path, extent, |ask| decide(ask).map_err(refused)).await
+    commit(server, caller, path, extent, |request| decide(request).map_err(refused)).await
 }
 
 /// Adds to an error of a host that the change is stored nevertheless, and how to revert it.
@@ -255,9 +255,9 @@ pub async fn begin_delete(server: &Server, caller: &Caller, path: &ObjectPath) -
     let extent = |key: &Key, known: &PartialState| read_set::of_removal(key, known);
     removal_check::check(server, &removal_candidates(server, path).await?).boxed().await?;
     let mut uid = None;
-    let decide = |ask: &ApiRequest<'_>| {
-        uid = ask.state.get(ask.key).map(|object| object.uid);
-        lxd::delete(ask).map_err(refused)
+    let decide = |request: &ApiRequest<'_>| {
+        uid = request.state.get(request.key).map(|object| object.uid);
+        lxd::delete(request).map_err(refused)
     };
     let key = commit(server, caller, path, &extent, decide).await?;
     Ok((key, uid))
@@ -284,15 +284,16 @@ async fn removal_candidates(server: &Server, path: &ObjectPath) -> Result<Vec<Ob
     let key = path.key(&node.store)?;
     let state = node.store.part(&|known| read_set::of_removal(&key, known)).map_err(store_failed)?;
     let stamp = stamp(&server.replica, "");
-    let ask = ApiRequest { state: &state, liveness: &server.replica.liveness(), here: &node.name, key: &key, stamp };
-    lxd::delete(&ask).map_err(refused)?;
+    let request =
+        ApiRequest { state: &state, liveness: &server.replica.liveness(), here: &node.name, key: &key, stamp };
+    lxd::delete(&request).map_err(refused)?;
     Ok(state.get(&key).cloned().into_iter().collect())
 }
 
 /// Cancels a removal and waits until all members have the object again, unless one of them is offline.
 pub async fn undelete(server: &Server, caller: &Caller, path: &ObjectPath) -> Result<(), ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_removal(key, known);
-    let decide = |ask: &ApiRequest<'_>| lxd::undelete(ask).map_err(refused);
+    let decide = |request: &ApiRequest<'_>| lxd::undelete(request).map_err(refused);
     let key = commit(server, caller, path, &extent, decide).await?;
     let object = server.replica.store().get(&key).map_err(store_failed)?;
     let (me, liveness) = (server.replica.node().name.clone(), server.replica.liveness());
@@ -320,7 +321,7 @@ fn held_by_offline_members(server: &Server, object: &Object) -> Option<Result<()
 /// Renames an object. Returns its new key.
 pub async fn rename(server: &Server, caller: &Caller, path: &ObjectPath, name: &str) -> Result<Key, ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_rename(key, name, known);
-    let old = commit(server, caller, path, &extent, |ask| lxd::rename(ask, name).map_err(refused)).await?;
+    let old = commit(server, caller, path, &extent, |request| lxd::rename(request, name).map_err(refused)).await?;
     let new = Key { name: name.to_owned(), ..old };
     wait_until_done(server, &new, None).await?;
     Ok(new)

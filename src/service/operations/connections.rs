@@ -35,8 +35,8 @@ pub fn open(names: &[&'static str]) -> Result<(Descriptors, Connections, Map<Str
         open.push((secret, sender));
         waiting.insert(*name, receiver);
     }
-    let told = Map::from_iter([("fds".to_owned(), Value::Object(secrets))]);
-    Ok((Descriptors { open: Mutex::new(open) }, Connections { waiting }, told))
+    let metadata = Map::from_iter([("fds".to_owned(), Value::Object(secrets))]);
+    Ok((Descriptors { open: Mutex::new(open) }, Connections { waiting }, metadata))
 }
 
 impl Descriptors {

@@ -19,7 +19,7 @@ use crate::store::{Peer, Store};
 /// The pause before an unreachable leader is tried again.
 const PAUSE: Duration = Duration::from_millis(100);
 /// How often to check that the member with a forwarded request is still online.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long to try to reach a leader.
 const REACH_LIMIT: Duration = Duration::from_secs(8);
 
@@ -47,7 +47,7 @@ pub async fn to_member(
 /// Returns when a member is offline.
 pub async fn until_offline(server: &Server, member: &MemberName) {
     while server.replica.liveness().is_reachable(member) {
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -115,7 +115,7 @@ async fn changed(store: &Store, leader: Option<&Peer>) {
 async fn lost(server: &Server, store: &Store, leader: &Peer) {
     let silent = async {
         while server.replica.outdated().is_none() {
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     tokio::select! {

@@ -36,7 +36,7 @@ pub fn check_free(replica: &Replica) -> Result<(), ApiError> {
         423,
         format!(
             "{} waits to be confirmed until {}: nothing else is applied before",
-            pending.told(),
+            pending.description(),
             seconds(replica.own_time(pending.until))
         ),
     ))
@@ -118,7 +118,7 @@ fn taken_back(replica: &Replica) -> Result<Option<Revision>, ApiError> {
     let records = replica.store().list(ApplyRecord::KIND).map_err(store_failed)?;
     let Some(newest) = records.iter().max_by_key(|record| record.uid) else { return Ok(None) };
     let why = newest.spec.text("why");
-    Ok([UNCONFIRMED, GIVEN_UP].iter().any(|said| why.starts_with(said)).then_some(newest.uid))
+    Ok([UNCONFIRMED, GIVEN_UP].iter().any(|prefix| why.starts_with(prefix)).then_some(newest.uid))
 }
 
 /// Confirms the pending apply, and returns it.

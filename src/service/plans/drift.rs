@@ -33,10 +33,10 @@ pub async fn inspect_host(server: &Server, only: Option<&Key>) -> Result<Vec<Hos
         placed.extend(all.into_iter().filter(|object| is_made(object, &node.name)).map(|object| (actor, object)));
     }
     placed.retain(|(_, object)| only.is_none_or(|key| key.unlocated() == object.key.unlocated()));
-    let mut looks = Vec::new();
+    let mut observations = Vec::new();
     for (actor, object) in placed {
         let me = node.name.clone();
-        looks.push(async move {
+        observations.push(async move {
             let work = work_of(server, &object, &me)?;
             let seen = actor.dry_run(&server.host, &work).await;
             let (steps, error) = match seen {
@@ -48,13 +48,13 @@ pub async fn inspect_host(server: &Server, only: Option<&Key>) -> Result<Vec<Hos
             is_otherwise.then_some(HostFinding { key, uid, generation, steps, error })
         });
     }
-    let found: Vec<Option<HostFinding>> = stream::iter(looks).buffered(PARALLEL_MAX).collect().await;
+    let found: Vec<Option<HostFinding>> = stream::iter(observations).buffered(PARALLEL_MAX).collect().await;
     Ok(found.into_iter().flatten().collect())
 }
 
 /// Whether the member has made the newest generation. Otherwise differences on its host are pending work, not drift.
 fn is_made(object: &Object, member: &MemberName) -> bool {
-    let made = |placement: &Placement| placement.realised == object.generation;
+    let made = |placement: &Placement| placement.applied_generation == object.generation;
     !matches!(object.phase, Phase::Pending | Phase::Deleting) && object.placements.get(member).is_some_and(made)
 }
 
@@ -120,7 +120,7 @@ pub fn since_source(server: &Server, source: &str, known: &BTreeSet<Key>) -> Res
 fn edited<'a>(server: &Server, state: &ClusterState, objects: impl Iterator<Item = &'a Object>) -> Vec<PlannedChange> {
     let node = server.replica.node();
     let liveness = server.replica.liveness();
-    let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, claim: None };
+    let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
     plan::drift(objects, state, &context, &mut SystemRng)
 }
 

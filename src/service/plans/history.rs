@@ -6,7 +6,7 @@ use super::apply::{ApplyOptions, ApplyOutcome, commit_plan};
 use super::make::rng_of;
 use crate::api::ApiError;
 use crate::kinds::records::history::{ApplyRecord, PriorObjects};
-use crate::model::{Claim, ClusterState, Object, Revision};
+use crate::model::{ClusterState, Object, Revision, SyncPolicy};
 use crate::plan::{Context, Mode, Plan, PriorState, applies_since, of_revert, read_set, revert};
 use crate::service::error::store_failed;
 use crate::service::events::rfc3339;
@@ -22,13 +22,13 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
     let node = replica.node();
     let state = node.store.part(&|known| {
         let desired = past.desired(&known.state);
-        let mut extent = read_set::of_plan(&desired, Mode::Declarative, &Claim::default(), known);
+        let mut extent = read_set::of_plan(&desired, Mode::Declarative, &SyncPolicy::default(), known);
         extent.extend(of_revert(known));
         extent
     });
     let state = state.map_err(store_failed)?;
     let liveness = replica.liveness();
-    let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, claim: None };
+    let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
     let rng = &mut rng_of(seen);
     let plan = revert(&past, &state, &context, rng).map_err(|findings| {
         ApiError::bad_request(format!("cannot revert to revision {revision}: nothing was changed"))

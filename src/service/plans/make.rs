@@ -2,7 +2,7 @@
 
 use crate::api::ApiError;
 use crate::kinds::SeededRng;
-use crate::model::{Claim, ClusterState, Desired, Finding, Key, Selection};
+use crate::model::{ClusterState, Desired, Finding, Key, Selection, SyncPolicy};
 use crate::plan::{self, Context, Mode, Plan, Selected, of_selection, plan, read_set, select};
 use crate::service::cluster::configure;
 use crate::service::error::store_failed;
@@ -19,7 +19,7 @@ pub struct PlanOptions<'a> {
     /// What happens to keys that the desired state no longer has.
     pub mode: Mode,
     /// The source that it belongs to, and how far the apply may go.
-    pub claim: &'a Claim,
+    pub sync_policy: &'a SyncPolicy,
 }
 
 /// Replaces secrets in a desired state by their stored form.
@@ -59,7 +59,8 @@ pub fn planned(
 ) -> Result<(Plan, ClusterState), ApiError> {
     let state = state_for(replica, desired, options)?;
     let (node, liveness) = (replica.node(), replica.liveness());
-    let context = Context { here: &node.name, liveness: &liveness, mode: options.mode, claim: Some(options.claim) };
+    let context =
+        Context { here: &node.name, liveness: &liveness, mode: options.mode, sync_policy: Some(options.sync_policy) };
     let plan = plan(desired, &state, &context, &mut rng_of(seen)).map_err(barred)?;
     Ok((plan, state))
 }
@@ -68,13 +69,14 @@ pub fn planned(
 pub fn whole(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> Result<Plan, ApiError> {
     let state = state_for(replica, desired, options)?;
     let (node, liveness) = (replica.node(), replica.liveness());
-    let context = Context { here: &node.name, liveness: &liveness, mode: options.mode, claim: Some(options.claim) };
+    let context =
+        Context { here: &node.name, liveness: &liveness, mode: options.mode, sync_policy: Some(options.sync_policy) };
     Ok(plan::preview(desired, &state, &context, &mut rng_of(None)))
 }
 
 fn state_for(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> Result<ClusterState, ApiError> {
-    let PlanOptions { mode, claim } = options;
-    replica.store().part(&|known| read_set::of_plan(desired, mode, claim, known)).map_err(store_failed)
+    let PlanOptions { mode, sync_policy } = options;
+    replica.store().part(&|known| read_set::of_plan(desired, mode, sync_policy, known)).map_err(store_failed)
 }
 
 /// The random number generator of the plan with this digest, so that the committed plan is the one that was shown.

@@ -7,7 +7,7 @@ use super::make::{self, PlanOptions};
 use super::{confirm, history};
 use crate::api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
 use crate::manifest::{self, Source};
-use crate::model::{Claim, Desired, Key, Selection};
+use crate::model::{Desired, Key, Selection, SyncPolicy};
 use crate::plan::{Mode, Plan};
 use crate::service::blocking;
 use crate::service::commit::settle;
@@ -20,15 +20,15 @@ use crate::service::server::Server;
 /// # Errors
 /// Findings, and failures of the store.
 pub async fn planned(server: &Server, request: PlanRequest) -> Result<Plan, ApiError> {
-    let PlanRequest { desired, merge, selection, claim, back_to, whole } = request;
-    let (replica, claim) = (&server.replica, of_selection(claim, &selection));
+    let PlanRequest { desired, merge, selection, sync_policy, back_to, whole } = request;
+    let (replica, sync_policy) = (&server.replica, of_selection(sync_policy, &selection));
     catch_up(replica).await?;
     if let Some(revision) = back_to {
         return blocking::plan(|| with_users(replica, history::planned(replica, revision, None)?.0)).await;
     }
     let mut selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge))).await?;
     make::hide_secrets(server, &mut selected.desired).await?;
-    let options = PlanOptions { mode: mode(merge), claim: &claim };
+    let options = PlanOptions { mode: mode(merge), sync_policy: &sync_policy };
     blocking::plan(|| {
         let plan = match whole {
             true => make::whole(replica, &selected.desired, options)?,
@@ -60,9 +60,9 @@ pub async fn apply(
     by: &str,
     wait: Option<Duration>,
 ) -> Result<ApplyReply, ApiError> {
-    let ApplyRequest { desired, yaml, merge, selection, claim, back_to, expect, confirm_ms, reason } = request;
+    let ApplyRequest { desired, yaml, merge, selection, sync_policy, back_to, expect, confirm_ms, reason } = request;
     let options = ApplyOptions { by, expect: expect.as_deref(), confirm: confirm::limit(confirm_ms)?, reason: &reason };
-    let (replica, claim) = (&server.replica, of_selection(claim, &selection));
+    let (replica, sync_policy) = (&server.replica, of_selection(sync_policy, &selection));
     let desired = match yaml {
         Some(text) => blocking::plan(|| loaded(&text)).await?,
         None => desired,
@@ -74,7 +74,7 @@ pub async fn apply(
         let selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge))).await?;
         let mut desired = selected.desired;
         make::hide_secrets(server, &mut desired).await?;
-        let plan = PlanOptions { mode: mode(merge), claim: &claim };
+        let plan = PlanOptions { mode: mode(merge), sync_policy: &sync_policy };
         apply::apply(server, &desired, plan, options).await?
     };
     if let Some(limit) = wait {
@@ -90,8 +90,8 @@ async fn catch_up(replica: &Replica) -> Result<(), ApiError> {
 }
 
 // Objects outside of the selection are declared nevertheless, so nothing is pruned.
-fn of_selection(claim: Claim, selection: &Selection) -> Claim {
-    Claim { prune: claim.prune.filter(|_| selection.is_everything()), ..claim }
+fn of_selection(sync_policy: SyncPolicy, selection: &Selection) -> SyncPolicy {
+    SyncPolicy { prune: sync_policy.prune.filter(|_| selection.is_everything()), ..sync_policy }
 }
 
 fn mode(merge: bool) -> Mode {

@@ -2,7 +2,7 @@
 
 use super::apply::{ApplyOptions, commit_plan};
 use crate::api::{ApiError, DriftResolution};
-use crate::model::{Change, Claim, ClusterState, Key, Object, Put};
+use crate::model::{Change, ClusterState, Key, Object, Put, SyncPolicy};
 use crate::plan::{self, Context, Mode, Plan, read_set};
 use crate::service::commit::commit_changes;
 use crate::service::error::store_failed;
@@ -59,7 +59,7 @@ fn planned(replica: &Replica, request: &DriftResolution) -> Result<(Object, Plan
     let object = find(replica, key)?;
     let desired = plan::last_desired_of(&object);
     let state = node.store.part(&|known| {
-        let mut extent = read_set::of_plan(&desired, Mode::Declarative, &Claim::default(), known);
+        let mut extent = read_set::of_plan(&desired, Mode::Declarative, &SyncPolicy::default(), known);
         extent.keys.insert(key.clone());
         extent.kinds.insert(Key::MEMBER.into());
         extent
@@ -70,7 +70,7 @@ fn planned(replica: &Replica, request: &DriftResolution) -> Result<(Object, Plan
         return Err(ApiError::new(412, format!("{key} has been changed since: look at its drift again")));
     }
     let liveness = replica.liveness();
-    let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, claim: None };
+    let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
     let plan = plan::plan(&desired, &state, &context, &mut SystemRng).map_err(|findings| {
         ApiError::bad_request(format!("the last declaration of {key} cannot be planned")).with_findings(findings)
     })?;

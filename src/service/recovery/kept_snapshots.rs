@@ -30,9 +30,9 @@ impl KeptSnapshots {
 }
 
 impl Volumes for KeptSnapshots {
-    fn look<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
+    fn observe<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
         Box::pin(async move {
-            let mut seen = self.volumes.look(volume).await?;
+            let mut seen = self.volumes.observe(volume).await?;
             if let Some(seen) = seen.as_mut().filter(|seen| !seen.snapshots.is_empty()) {
                 let lost = self.lost()?;
                 seen.snapshots

@@ -29,28 +29,28 @@ pub fn changed(state: ClusterState, changes: Vec<Change>, at: Timestamp) -> Clus
 /// Cancels all that would delete data or let somebody in: it may have been taken back, or used, in the lost history.
 /// Returns what was cancelled, in sentences.
 pub fn cancel_open_requests(state: &mut ClusterState, now: Timestamp) -> Vec<String> {
-    let mut told = halt_maintenance(state);
+    let mut notes = halt_maintenance(state);
     if state.objects.remove(&PendingConfirmation::key()).is_some() {
         state.objects.remove(&AppliedObjects::key());
-        told.push("The apply that waited to be confirmed is kept.".to_owned());
+        notes.push("The apply that waited to be confirmed is kept.".to_owned());
     }
     if state.of_kind(Token::KIND).next().is_some() {
         state.objects.retain(|key, _| key.kind.as_str() != Token::KIND);
-        told.push("All tokens are revoked.".to_owned());
+        notes.push("All tokens are revoked.".to_owned());
     }
     for object in state.objects.values_mut() {
         if matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed) {
-            told.extend(keep_data(object));
+            notes.extend(keep_data(object));
         }
-        told.extend(kinds::of(&object.key).and_then(|kind| kind.after_recovery(object, now)));
+        notes.extend(kinds::of(&object.key).and_then(|kind| kind.after_recovery(object, now)));
     }
-    told
+    notes
 }
 
 fn keep_data(object: &mut Object) -> Vec<String> {
-    let (key, mut told) = (object.key.clone(), Vec::new());
+    let (key, mut notes) = (object.key.clone(), Vec::new());
     if object.spec.0.remove("restore").is_some() && !object.has_arrived() {
-        told.push(format!("{key} keeps its files: an open request to restore or rebuild it is cancelled."));
+        notes.push(format!("{key} keeps its files: an open request to restore or rebuild it is cancelled."));
     }
     // It may have moved back since: the new member has to confirm its files again before the old one removes its own.
     if object.is_moving() {
@@ -58,23 +58,23 @@ fn keep_data(object: &mut Object) -> Vec<String> {
     }
     if object.phase == Phase::Deleting {
         object.phase = Phase::Created;
-        told.push(format!("{key} was being deleted: that is cancelled."));
+        notes.push(format!("{key} was being deleted: that is cancelled."));
     }
-    told
+    notes
 }
 
 fn halt_maintenance(state: &mut ClusterState) -> Vec<String> {
-    let mut told = Vec::new();
+    let mut notes = Vec::new();
     if RollingRestart::of(state).is_some_and(|restart| restart.current(state).is_some()) {
         state.objects.remove(&RollingRestart::key());
-        told.push("The rolling upgrade does not go on.".to_owned());
+        notes.push("The rolling upgrade does not go on.".to_owned());
     }
     for name in state.members() {
         let open = Evacuation::of(state, &name).filter(|it| it.phase != EvacuationPhase::Evacuated);
         if let Some(record) = open.and_then(|it| state.objects.get_mut(&Evacuation::key(it.member))) {
             record.spec.0.insert("error".to_owned(), "the cluster was recovered meanwhile".into());
-            told.push(format!("No further instance leaves {name} or comes back to it, until you ask again."));
+            notes.push(format!("No further instance leaves {name} or comes back to it, until you ask again."));
         }
     }
-    told
+    notes
 }

@@ -31,7 +31,7 @@ pub async fn require_quorum_without(server: &Server, name: &MemberName) -> Resul
     }
     let (n_staying, mut peers) = (unheard.len(), store.peers());
     peers.retain(|it| unheard.contains(&it.peer.id));
-    let mut calls: FuturesUnordered<_> = peers.into_iter().map(|it| ask(server, it.peer)).collect();
+    let mut calls: FuturesUnordered<_> = peers.into_iter().map(|it| probe(server, it.peer)).collect();
     while let Some(answer) = calls.next().await {
         unheard.retain(|id| Some(*id) != answer);
         if 2 * unheard.len() < n_staying {
@@ -63,7 +63,7 @@ pub async fn demote_if_even(store: &Store, leaving: MemberId) -> Result<(), ApiE
 }
 
 /// The id of the peer, if it answers as a member of this cluster.
-async fn ask(server: &Server, peer: Peer) -> Option<MemberId> {
+async fn probe(server: &Server, peer: Peer) -> Option<MemberId> {
     if peer.id != server.replica.node().id {
         let client = server.peers.client(&peer.address, Channel::Calls).ok()?.with_timeout(ANSWER_LIMIT);
         let path = format!("{}{}", internal::EPOCH, server.replica.cluster_id().ok()?);

@@ -93,11 +93,11 @@ async fn announce(server: &Server, is_stopping: bool, limit: Duration) -> Answer
     node.store.stopping().set(node.id, is_stopping);
     let mut others = node.store.peers();
     others.retain(|it| it.peer.id != node.id);
-    let calls: Vec<_> = others.into_iter().map(|it| tell(server, it.peer, is_stopping, limit)).collect();
+    let calls: Vec<_> = others.into_iter().map(|it| announce_to(server, it.peer, is_stopping, limit)).collect();
     join_all(calls).await.into_iter().flatten().collect()
 }
 
-async fn tell(server: &Server, peer: Peer, is_stopping: bool, limit: Duration) -> Option<(MemberId, bool)> {
+async fn announce_to(server: &Server, peer: Peer, is_stopping: bool, limit: Duration) -> Option<(MemberId, bool)> {
     let client = server.peers.client(&peer.address, Channel::Liveness).ok()?.with_timeout(limit);
     let stops = client.put::<bool>(internal::STOPPING, &is_stopping).await.ok()?;
     server.replica.store().stopping().set(peer.id, stops);

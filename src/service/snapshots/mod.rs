@@ -49,9 +49,9 @@ pub async fn begin(
     let expires_at = post.expires_at.as_deref().map_or(Ok(usual), moment)?;
     let pattern = config.value("snapshots.pattern");
     let mut name = String::new();
-    let decide = |ask: &lxd::ApiRequest<'_>| {
-        name = if post.name.is_empty() { lxd::next_snapshot_name(ask, pattern) } else { post.name.clone() };
-        lxd::change_snapshots(ask, &SnapshotChange::Add { name: name.clone(), expires_at })
+    let decide = |api_request: &lxd::ApiRequest<'_>| {
+        name = if post.name.is_empty() { lxd::next_snapshot_name(api_request, pattern) } else { post.name.clone() };
+        lxd::change_snapshots(api_request, &SnapshotChange::Add { name: name.clone(), expires_at })
     };
     let parent = change::begin(server, caller, path, &read_set::of_snapshots, decide).await?;
     Ok(NewSnapshot { parent, path: path.clone(), name })
@@ -79,7 +79,7 @@ impl NewSnapshot {
             Some((DesiredVolume { id, uid: object.uid, size: None }, request))
         };
         let Some((root, request)) = wanted() else { return false };
-        server.host.volumes.look(&root).await.ok().flatten().is_some_and(|root| root.fulfilled >= request)
+        server.host.volumes.observe(&root).await.ok().flatten().is_some_and(|root| root.fulfilled >= request)
     }
 
     /// Takes it back after an error, unless it is made: then something else has failed, such as a device.
@@ -109,7 +109,10 @@ pub async fn revise(
     path: &ObjectPath,
     change: &SnapshotChange,
 ) -> Result<Key, ApiError> {
-    change::begin(server, caller, path, &read_set::of_snapshots, |ask| lxd::change_snapshots(ask, change)).await
+    change::begin(server, caller, path, &read_set::of_snapshots, |api_request| {
+        lxd::change_snapshots(api_request, change)
+    })
+    .await
 }
 
 /// Asks for a snapshot to come back, `NAME` or `INSTANCE/NAME`, without waiting for that. Returns the instance's key.
@@ -122,7 +125,8 @@ pub async fn restore(server: &Server, caller: &Caller, path: &ObjectPath, snapsh
         Some(_) => return Err(ApiError::bad_request(format!("{snapshot} is no snapshot of {}", path.name))),
         None => snapshot,
     };
-    change::begin(server, caller, path, &read_set::of_snapshots, |ask| lxd::restore_snapshot(ask, name)).await
+    change::begin(server, caller, path, &read_set::of_snapshots, |api_request| lxd::restore_snapshot(api_request, name))
+        .await
 }
 
 /// When a snapshot is to be deleted by itself, in RFC 3339; `None` for never, which LXD's clients write as the year 1.

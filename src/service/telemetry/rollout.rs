@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::otlp::TraceSpan;
 use crate::model::{Assignment, Key, MemberName, Object, Phase};
-use crate::service::commit::{Progress, news, progress_on};
+use crate::service::commit::{Progress, progress_on, read_changes};
 use crate::store::Store;
 
 /// What takes longer is exported as unfinished.
@@ -25,8 +25,8 @@ pub async fn spans(store: Store, keys: Vec<Key>, start: Instant) -> Vec<TraceSpa
     let mut waiting: BTreeSet<Key> = keys.iter().cloned().collect();
     let (mut all, mut seen) = (BTreeMap::<Key, Reports>::new(), None);
     loop {
-        changes.look();
-        let Ok(changed) = news(&store, &waiting, seen) else { break };
+        changes.mark_seen();
+        let Ok(changed) = read_changes(&store, &waiting, seen) else { break };
         seen = Some(changed.revision);
         for (key, object) in &changed.objects {
             if waiting.contains(key) && observe(all.entry(key.clone()).or_default(), object.as_ref()) {

@@ -96,7 +96,7 @@ impl NewBackup {
             files.write(&format!("{file}{RECORD}"), Box::pin(Cursor::new(json!(self.record).to_string()))).await
         };
         let Err(error) = written.await else { return Ok(()) };
-        let _the_first_error_is_told = remove(server, file).await;
+        let _first_error_wins = remove(server, file).await;
         Err(failed(error))
     }
 }
@@ -140,19 +140,20 @@ pub async fn remove(server: &Server, file: &str) -> Result<(), ApiError> {
 }
 
 /// The name that is asked for, or the first free one of `backup0`, `backup1` and so on.
-async fn choose_name(server: &Server, object: &Object, asked: &str) -> Result<(String, Held), ApiError> {
-    if asked.len() > usize::from(u8::MAX) || asked.contains(|letter: char| letter == '/' || letter.is_control()) {
+async fn choose_name(server: &Server, object: &Object, requested: &str) -> Result<(String, Held), ApiError> {
+    if requested.len() > usize::from(u8::MAX) || requested.contains(|letter: char| letter == '/' || letter.is_control())
+    {
         return Err(ApiError::bad_request("the name of a backup is one short line without slashes"));
     }
     let mut number = 0_u32;
     loop {
-        let name = if asked.is_empty() { format!("backup{number}") } else { asked.to_owned() };
+        let name = if requested.is_empty() { format!("backup{number}") } else { requested.to_owned() };
         if let Some(held) = server.backup_locks.try_hold(&format!("{}/{name}", object.key))
             && list(server, object).await?.iter().all(|record| record.name != name)
         {
             return Ok((name, held));
         }
-        if !asked.is_empty() {
+        if !requested.is_empty() {
             return Err(ApiError::conflict(format!("Backup {name:?} already exists")));
         }
         number += 1;

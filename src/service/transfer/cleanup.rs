@@ -75,5 +75,5 @@ fn awaited(object: &Object) -> Option<String> {
     let Transfer::Backup { file, .. } = Transfer::deserialize(object.spec.0.get("transfer")?).ok()? else {
         return None;
     };
-    object.assigned().any(|(_, placement)| placement.realised == Generation(0)).then_some(file)
+    object.assigned().any(|(_, placement)| placement.applied_generation == Generation(0)).then_some(file)
 }

@@ -27,11 +27,11 @@ use crate::service::volumes;
 ///
 /// # Errors
 /// 400 when there is none of that name.
-pub fn compressor(server: &Server, project: &ProjectName, key: &str, asked: &str) -> Result<Compressor, ApiError> {
+pub fn compressor(server: &Server, project: &ProjectName, key: &str, requested: &str) -> Result<Compressor, ApiError> {
     let own = server.replica.store().get(&Project::key(project.as_str())).map_err(store_failed)?;
     let own = own.map(|project| project.spec.config()).unwrap_or_default();
     let config = configuration(&server.replica, &server.replica.node().name)?.overlaid(&own);
-    let name = if asked.is_empty() { config.value(key).unwrap_or("gzip") } else { asked };
+    let name = if requested.is_empty() { config.value(key).unwrap_or("gzip") } else { requested };
     let unknown = || format!("archives are not written with {name:?}: choose gzip, bzip2 or none, here or in {key}");
     Compressor::named(name).ok_or_else(|| ApiError::bad_request(unknown()))
 }

@@ -130,7 +130,9 @@ impl ImportRequest {
         let transfer = Transfer::Backup { file: file.to_owned(), sections };
         advance_log(server, Revision(snapshots.len() as u64)).await?;
         let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
-        let decide = |ask: &lxd::ApiRequest<'_>| lxd::import(ask, &spec, (&transfer, &snapshots), &mut SystemRng);
+        let decide = |api_request: &lxd::ApiRequest<'_>| {
+            lxd::import(api_request, &spec, (&transfer, &snapshots), &mut SystemRng)
+        };
         Ok((change::begin(server, caller, &path, &extent, decide).await?, path))
     }
 

@@ -33,9 +33,9 @@ impl Move {
         target: &MemberName,
     ) -> Result<Self, ApiError> {
         let mut from = None;
-        let decide = |ask: &lxd::ApiRequest<'_>| {
-            from = ask.state.get(ask.key).and_then(member_of).cloned();
-            lxd::move_instance(ask, target)
+        let decide = |request: &lxd::ApiRequest<'_>| {
+            from = request.state.get(request.key).and_then(member_of).cloned();
+            lxd::move_instance(request, target)
         };
         let instance = change::begin(server, caller, path, &read_set::of_move, decide).await?;
         Ok(Self { instance, path: path.clone(), from })
@@ -74,5 +74,5 @@ impl Move {
 
 /// Whether the new member has said that it cannot make the instance.
 fn has_failed(instance: &Object) -> bool {
-    instance.assigned().any(|(_, it)| it.phase == PlacementPhase::Errored && it.realised == Generation(0))
+    instance.assigned().any(|(_, it)| it.phase == PlacementPhase::Errored && it.applied_generation == Generation(0))
 }

@@ -33,7 +33,7 @@ impl VolumePeers for MemberVolumes {
             let server = self.0.upgrade().ok_or_else(|| missing("the daemon is shutting down"))?;
             let mut refusals = Vec::new();
             for member in holders(&server, volume).map_err(|error| missing(&error.message))? {
-                match ask(&server, &member, volume).await {
+                match open(&server, &member, volume).await {
                     Ok(stream) => return Ok(stream),
                     Err(cause) => refusals.push(format!("{member}: {cause}")),
                 }
@@ -70,7 +70,7 @@ fn holders(server: &Server, volume: &RemoteVolume) -> Result<Vec<MemberName>, Ap
     Ok(placements.into_keys().collect())
 }
 
-async fn ask(server: &Server, member: &MemberName, volume: &RemoteVolume) -> Result<ByteStream, String> {
+async fn open(server: &Server, member: &MemberName, volume: &RemoteVolume) -> Result<ByteStream, String> {
     let record = server.replica.member(member).map_err(|error| error.message)?;
     let client = server.peers.client(record.spec.text("address"), Channel::Calls).map_err(|error| error.message)?;
     let request = Request::post(internal::VOLUMES).body(client::body(Bytes::from(json!(volume).to_string())));

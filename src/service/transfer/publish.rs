@@ -49,7 +49,7 @@ impl Publication {
             Some(Some(found)) => Section::snapshot("", found.request.to_string()),
             Some(None) => return Err(ApiError::not_found("Instance snapshot not found")),
         };
-        let says = ImageMetadata {
+        let image_metadata = ImageMetadata {
             architecture: if spec.architecture.is_empty() {
                 std::env::consts::ARCH.to_owned()
             } else {
@@ -63,7 +63,7 @@ impl Publication {
         let export = VolumeExport {
             texts: Vec::new(),
             sections: vec![section],
-            image: Some(says),
+            image: Some(image_metadata),
             compressor: compressor(server, project, "images.compression_algorithm", &post.compression_algorithm)?,
             must_be_unused: snapshot.is_none(),
         };

@@ -56,7 +56,7 @@ pub async fn copy(
 pub async fn rename(server: &Server, caller: &Caller, from: &ObjectPath, to: &VolumeRequest) -> Result<(), ApiError> {
     let name = to.path().name;
     let extent = |key: &Key, known: &PartialState| read_set::of_rename(key, &name, known);
-    let old = change::begin(server, caller, from, &extent, |ask| lxd::rename_volume(ask, &name)).await?;
+    let old = change::begin(server, caller, from, &extent, |request| lxd::rename_volume(request, &name)).await?;
     change::wait_until_done(server, &Key { name, ..old }, None).await
 }
 
@@ -101,11 +101,11 @@ async fn begin(
         reads.extend(leaving.map(|key| read_set::of_removal(key, known)).unwrap_or_default());
         reads
     };
-    let decide = |ask: &ApiRequest<'_>| {
+    let decide = |request: &ApiRequest<'_>| {
         if let Some(key) = leaving {
-            lxd::movable_volume(&ApiRequest { key, ..ask.clone() })?;
+            lxd::movable_volume(&ApiRequest { key, ..request.clone() })?;
         }
-        lxd::copy_volume(ask, spec, (of, part), &mut SystemRng)
+        lxd::copy_volume(request, spec, (of, part), &mut SystemRng)
     };
     change::begin(server, caller, &path, &extent, decide).await
 }

@@ -15,19 +15,19 @@ const POOL: &str = "source_pool";
 const NAME: &str = "source_name";
 const MEMBER: &str = "source_member";
 
-/// The metadata of the operation at the source. `found` is the volume that `asked` names.
+/// The metadata of the operation at the source. `found` is the volume that `volume_request` names.
 ///
 /// # Errors
 /// 501 without a cluster: the destination is another server then.
 pub fn offer(
     replica: &Replica,
-    asked: &VolumeRequest,
+    volume_request: &VolumeRequest,
     found: &ObjectPath,
 ) -> Result<[(&'static str, String); 5], ApiError> {
     if !replica.is_clustered()? {
         return Err(other_server());
     }
-    let VolumeRequest { project, pool, name, .. } = asked.clone();
+    let VolumeRequest { project, pool, name, .. } = volume_request.clone();
     let member = found.location.as_ref().map(ToString::to_string).unwrap_or_default();
     Ok([(CLUSTER, replica.cluster_id()?), (PROJECT, project.0), (POOL, pool), (NAME, name), (MEMBER, member)])
 }
@@ -37,11 +37,12 @@ pub fn offer(
 /// # Errors
 /// 501 when the volume is not of this cluster.
 pub fn as_copy(replica: &Replica, source: &StorageVolumeSource) -> Result<StorageVolumeSource, ApiError> {
-    let said = |name: &str| source.secrets.get(name).cloned().ok_or_else(other_server);
-    if said(CLUSTER)? != replica.cluster_id()? {
+    let secret_named = |name: &str| source.secrets.get(name).cloned().ok_or_else(other_server);
+    if secret_named(CLUSTER)? != replica.cluster_id()? {
         return Err(other_server());
     }
-    let (project, pool, name, location) = (said(PROJECT)?, said(POOL)?, said(NAME)?, said(MEMBER)?);
+    let (project, pool, name, location) =
+        (secret_named(PROJECT)?, secret_named(POOL)?, secret_named(NAME)?, secret_named(MEMBER)?);
     Ok(StorageVolumeSource {
         kind: "copy".to_owned(),
         project,

@@ -299,17 +299,17 @@ fn end_of(range: &impl RangeBounds<u64>) -> u64 {
 }
 
 /// Refuses the log of another member: one that voted under two ids could elect two leaders.
-fn claim(connection: &Connection, dir: &Path, path: &Path, asked: MemberId) -> Result<(), StoreError> {
+fn claim(connection: &Connection, dir: &Path, path: &Path, requested: MemberId) -> Result<(), StoreError> {
     let fail = |error| disk::refused("read", path, error);
     match meta(connection, MEMBER).map_err(fail)? {
         None => {
-            let row = (MEMBER, asked.0.to_le_bytes());
+            let row = (MEMBER, requested.0.to_le_bytes());
             connection.execute("INSERT INTO meta (name, value) VALUES (?1, ?2)", row).map_err(fail)?;
             Ok(())
         }
         Some(bytes) => match bytes.try_into().map(u64::from_le_bytes) {
-            Ok(found) if found == asked.0 => Ok(()),
-            Ok(found) => Err(StoreError::OtherMember { path: dir.to_owned(), found: MemberId(found), asked }),
+            Ok(found) if found == requested.0 => Ok(()),
+            Ok(found) => Err(StoreError::OtherMember { path: dir.to_owned(), found: MemberId(found), requested }),
             Err(_) => Err(StoreError::Damaged { path: path.to_owned(), detail: "no member id".to_owned() }),
         },
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::placements::{forget, may_be_realised, phase_after, placed, rolled_up};
+use super::placements::{forget, may_be_created, phase_after, placed, rolled_up};
 use super::state_view::StateView;
 use crate::model::{
     Assignment, Change, Command, Expect, FailedPrecondition, Generation, KeptContent, Key, Management, MemberName,
@@ -146,7 +146,7 @@ impl WriteSet<'_> {
         };
         if old_phase == Some(Phase::Deleting) {
             // Members may have removed it already: it is then to be created again, and not lost.
-            old_placements.values_mut().for_each(|placement| placement.realised = Generation(0));
+            old_placements.values_mut().for_each(|placement| placement.applied_generation = Generation(0));
         }
         let held = |member: &MemberName| held(member, &old_management, &old_spec, &old_placements);
         let management = managed(put, self.revision, &old_management, held);
@@ -194,7 +194,7 @@ impl WriteSet<'_> {
         }
         // No member is left to remove a lost placement.
         object.placements.retain(|_, placement| placement.assignment != Assignment::Lost);
-        if !may_be_realised(&object) {
+        if !may_be_created(&object) {
             return self.drop(key);
         }
         object.phase = Phase::Deleting;
@@ -236,11 +236,11 @@ impl WriteSet<'_> {
                 placement.phase = phase;
                 placement.observed = entry.generation;
                 if phase == PlacementPhase::Created {
-                    placement.realised = entry.generation;
+                    placement.applied_generation = entry.generation;
                     placement.inputs.clone_from(&entry.inputs);
                 }
                 placement.condition = entry.condition.clone();
-                placement.config.extend(entry.learned.clone());
+                placement.config.extend(entry.computed.clone());
             }
         }
         if let Some(waves) = &mut object.management.waves {
@@ -272,7 +272,7 @@ fn held(
     if let Some(kept) = old.waves.as_ref().and_then(|waves| waves.kept.get(member)) {
         return kept.clone();
     }
-    match placements.get(member).filter(|placement| placement.realised > Generation(0)) {
+    match placements.get(member).filter(|placement| placement.applied_generation > Generation(0)) {
         Some(placement) => KeptContent { spec: Some(spec.clone()), config: placement.config.clone() },
         None => KeptContent::default(),
     }

@@ -199,7 +199,7 @@ impl StateMachine {
         }
     }
 
-    async fn ask<T>(&self, job: impl FnOnce(oneshot::Sender<io::Result<T>>) -> Job) -> io::Result<T> {
+    async fn send<T>(&self, job: impl FnOnce(oneshot::Sender<io::Result<T>>) -> Job) -> io::Result<T> {
         let closed = || io::Error::other("the state is closed");
         let (done, result) = oneshot::channel();
         self.shared.applier.send(job(done)).map_err(|_| closed())?;
@@ -227,7 +227,7 @@ impl RaftStateMachine<Config> for StateMachine {
     type SnapshotBuilder = Self;
 
     async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
-        self.ask(|done| Job::AppliedState { done }).await
+        self.send(|done| Job::AppliedState { done }).await
     }
 
     async fn apply<S>(&mut self, entries: S) -> io::Result<()>
@@ -237,7 +237,7 @@ impl RaftStateMachine<Config> for StateMachine {
         let mut batches = entries.ready_chunks(BATCH_MAX);
         while let Some(batch) = batches.next().await {
             let entries = batch.into_iter().collect::<io::Result<Vec<_>>>()?;
-            self.ask(|done| Job::Apply { entries, done }).await?;
+            self.send(|done| Job::Apply { entries, done }).await?;
         }
         Ok(())
     }
@@ -253,7 +253,7 @@ impl RaftStateMachine<Config> for StateMachine {
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, file: PathBuf) -> io::Result<()> {
         let (dir, meta) = (self.shared.dir.clone(), meta.clone());
         let placed = self.blocking(move || snapshot::place(&dir, &file, meta.last_log_id)).await?;
-        self.ask(|done| Job::Install { file: placed, done }).await
+        self.send(|done| Job::Install { file: placed, done }).await
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<RaftSnapshot>> {

@@ -54,8 +54,9 @@ pub(super) fn placed(
             // The member may have removed it already, or it is a new member under the name of a lost one: the object is
             // created again.
             Some(old) if old.assignment != Assignment::Assigned => {
-                let (assignment, phase, realised) = (Assignment::Assigned, PlacementPhase::Pending, Generation(0));
-                Placement { config: config.clone(), assignment, phase, realised, condition, ..old }
+                let (assignment, phase, applied_generation) =
+                    (Assignment::Assigned, PlacementPhase::Pending, Generation(0));
+                Placement { config: config.clone(), assignment, phase, applied_generation, condition, ..old }
             }
             // The member has not reported yet: the store has set the condition, and now replaces it.
             Some(old) if old.observed == Generation(0) => Placement { config: config.clone(), condition, ..old },
@@ -65,7 +66,7 @@ pub(super) fn placed(
                 assignment: Assignment::Assigned,
                 phase: PlacementPhase::Pending,
                 observed: Generation(0),
-                realised: Generation(0),
+                applied_generation: Generation(0),
                 inputs: String::new(),
                 condition,
             },
@@ -90,7 +91,7 @@ pub(super) fn placed(
 
 /// Whether a member may have created something for the object. Once the object is live, a member may have acted without
 /// having reported it; to drop the record would leave behind what it created.
-pub(super) fn may_be_realised(object: &Object) -> bool {
+pub(super) fn may_be_created(object: &Object) -> bool {
     let touched =
         |placement: &Placement| placement.phase != PlacementPhase::Pending || placement.observed > Generation(0);
     let is_live = object.phase != Phase::Pending;

@@ -69,11 +69,11 @@ impl TopicSubscription {
     }
 
     /// Returns the revision of the last change on these topics, and marks all changes so far as seen.
-    pub fn look(&mut self) -> Revision {
+    pub fn mark_seen(&mut self) -> Revision {
         self.0.iter_mut().map(|kind| *kind.borrow_and_update()).max().unwrap_or_default()
     }
 
-    /// Returns when something on these topics has changed since the last [`TopicSubscription::look`].
+    /// Returns when something on these topics has changed since the last [`TopicSubscription::mark_seen`].
     ///
     /// # Errors
     /// When the store has gone.

@@ -40,17 +40,17 @@ async fn beat(store: &Inner, leadership: &Leadership) -> Duration {
         let _stopped = store.raft.trigger().heartbeat().await;
         return heartbeat;
     }
-    let patience = patience(&store.timing);
+    let wait_max = wait_max(&store.timing);
     let silent = store.contact.last_heard().map(|at| at.elapsed()).filter(|_| leadership.leader.is_some());
     // Patience that has just ended is none: a clock that stands still while tasks run would never get past this moment.
-    let left = silent.and_then(|silent| patience.checked_sub(silent)).filter(|left| !left.is_zero());
+    let left = silent.and_then(|silent| wait_max.checked_sub(silent)).filter(|left| !left.is_zero());
     store.raft.runtime_config().tick(left.is_none());
     left.unwrap_or(heartbeat)
 }
 
 /// The silence of the leader after which openraft's timer resumes. No election begins before `election_ms_max` and a
 /// random part have passed.
-fn patience(timing: &Timing) -> Duration {
+fn wait_max(timing: &Timing) -> Duration {
     Duration::from_millis((timing.heartbeat_ms * 5 / 2).min(timing.election_ms_max))
 }
 
@@ -62,9 +62,9 @@ mod tests {
     fn the_clock_runs_before_an_election_may_begin_and_not_for_one_late_heartbeat() {
         for (heartbeat_ms, election_ms_min, election_ms_max) in [(250, 300, 600), (60, 400, 800), (100, 300, 300)] {
             let timing = Timing { heartbeat_ms, election_ms_min, election_ms_max, ..Timing::default() };
-            let patience = patience(&timing);
-            assert!(patience > Duration::from_millis(2 * heartbeat_ms), "{timing:?}");
-            assert!(patience < Duration::from_millis(election_ms_max + election_ms_min), "{timing:?}");
+            let wait_max = wait_max(&timing);
+            assert!(wait_max > Duration::from_millis(2 * heartbeat_ms), "{timing:?}");
+            assert!(wait_max < Duration::from_millis(election_ms_max + election_ms_min), "{timing:?}");
         }
     }
 }

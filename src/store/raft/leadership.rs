@@ -64,7 +64,7 @@ impl Leadership {
         Self { leader: known, term: Term(metrics.vote.leader_id.term), is_me, since: Instant::now() }
     }
 
-    pub(super) fn says_the_same_as(&self, other: &Self) -> bool {
+    pub(super) fn is_equivalent_to(&self, other: &Self) -> bool {
         let Self { leader, term, is_me, since: _ } = self;
         (leader, term, is_me) == (&other.leader, &other.term, &other.is_me)
     }

@@ -72,10 +72,10 @@ impl Replicas {
             Response::Success => replica.confirm(sent),
             Response::PartialSuccess(last) => replica.confirm(last.map_or(0, |id| id.index)),
             Response::Conflict => {
-                let asked = request.prev_log_id.map_or(0, |id| id.index);
+                let previous = request.prev_log_id.map_or(0, |id| id.index);
                 replica.behind_since.get_or_insert_with(Instant::now);
                 let confirmed = confirmed_before.get(&id).map_or(0, |before| *before).max(replica.confirmed);
-                if asked <= confirmed && asked > 0 {
+                if previous <= confirmed && previous > 0 {
                     tracing::warn!(
                         member = id,
                         "this member lost entries of its log, up to {confirmed}, which it had confirmed: it was put back \

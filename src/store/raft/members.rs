@@ -128,8 +128,8 @@ pub async fn transfer(store: &Inner, to: MemberId) -> Result<(), StoreError> {
     if !is_voter {
         return Err(StoreError::Membership { doing, detail: "it has no vote".to_owned() });
     }
-    let mut untold = store.network.untold.subscribe();
-    store.network.untold.send_replace(None);
+    let mut unreachable_successor = store.network.unreachable_successor.subscribe();
+    store.network.unreachable_successor.send_replace(None);
     store.raft.trigger().transfer_leader(to.0).await.map_err(|fatal| store.fatal(&fatal))?;
     let limit = Instant::now() + Duration::from_millis(4 * store.timing.election_ms_max);
     let took_over = leadership.wait_for(|now| now.leader.as_ref().is_some_and(|leader| leader.id == to));
@@ -138,7 +138,7 @@ pub async fn transfer(store: &Inner, to: MemberId) -> Result<(), StoreError> {
             Ok(Ok(_)) => return Ok(()),
             Ok(Err(_)) | Err(_) => "it did not take over in time",
         },
-        _ = untold.wait_for(|untold| *untold == Some(to.0)) => "it cannot be reached",
+        _ = unreachable_successor.wait_for(|unreachable_successor| *unreachable_successor == Some(to.0)) => "it cannot be reached",
     };
     Err(StoreError::Membership { doing, detail: detail.to_owned() })
 }

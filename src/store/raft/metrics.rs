@@ -32,7 +32,7 @@ fn update(store: &Inner, metrics: &RaftServerMetrics<Config>) {
     store.network.addresses.replace(nodes.map(|(id, node)| (*id, node.addr.clone())).collect());
     let now = Leadership::of(metrics);
     store.leadership.send_if_modified(|old| {
-        let is_new = !old.says_the_same_as(&now);
+        let is_new = !old.is_equivalent_to(&now);
         if is_new {
             *old = now;
         }

@@ -60,7 +60,7 @@ pub struct PeerClients {
     pub addresses: Addresses,
     pub replicas: Replicas,
     /// The last member that could not be reached with a request to take over the leadership.
-    pub untold: Arc<watch::Sender<Option<u64>>>,
+    pub unreachable_successor: Arc<watch::Sender<Option<u64>>>,
     pub io: BlockingIo,
 }
 
@@ -167,7 +167,7 @@ impl RaftNetworkV2<Config> for PeerClient {
     ) -> Result<TransferLeaderResponse<Config>, RPCError<Config>> {
         let called = self.call(Rpc::TransferLeader, wire::json(self.peer.id, &request), option.hard_ttl()).await;
         if called.is_err() {
-            self.network.untold.send_replace(Some(self.peer.id.0));
+            self.network.unreachable_successor.send_replace(Some(self.peer.id.0));
         }
         wire::read(&called?).map_err(network_error)
     }

@@ -75,8 +75,8 @@ async fn check_applied(store: &Inner, request: &AppendEntriesRequest<Config>) ->
     if store.log.vote().is_some_and(|own| request.vote < own) {
         return Ok(());
     }
-    let told = request.prev_log_id.into_iter().chain(request.entries.iter().map(|entry| entry.log_id));
-    for theirs in told {
+    let log_ids = request.prev_log_id.into_iter().chain(request.entries.iter().map(|entry| entry.log_id));
+    for theirs in log_ids {
         let own = contradicted(&store.log, applied, theirs).await.map_err(|error| store.failure.error(error))?;
         if let Some(own) = own {
             let instead = format!("another one of term {} there", theirs.leader_id.term);

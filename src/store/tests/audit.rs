@@ -83,7 +83,7 @@ fn reported(state: ConditionState, reason: &str, since: i64) -> Command {
         generation: Generation(2),
         phase: Some(PlacementPhase::Created),
         condition,
-        learned: BTreeMap::new(),
+        computed: BTreeMap::new(),
         inputs: String::new(),
     };
     Command::Report(Report { at: Timestamp(9), entries: vec![entry] })

@@ -50,7 +50,7 @@ fn commands() -> Vec<Command> {
             changes,
         })
     };
-    let report = |phase, learned| PlacementReport {
+    let report = |phase, computed| PlacementReport {
         key: key.clone(),
         uid: Revision(4),
         member: "n1".into(),
@@ -62,11 +62,11 @@ fn commands() -> Vec<Command> {
             message: "install it".to_owned(),
             since: Timestamp(16),
         },
-        learned,
+        computed,
         inputs: String::new(),
     };
     let reports = |entries| Command::Report(Report { at: Timestamp(18), entries });
-    let learned = BTreeMap::from([("source".to_owned(), "/x".to_owned())]);
+    let computed = BTreeMap::from([("source".to_owned(), "/x".to_owned())]);
     let forget = vec![Change::Forget { key: key.clone() }];
     let Command::Write(from) = write(vec![], forget) else { unreachable!("a write") };
     vec![
@@ -75,7 +75,7 @@ fn commands() -> Vec<Command> {
         write(vec![], vec![Change::Delete { key: key.clone() }, Change::Forget { key: key.clone() }]),
         write(vec![], vec![Change::ForgetMember { member: "n1".into() }]),
         write(vec![], vec![Change::RenameMember { from: "n1".into(), to: "n2".into() }]),
-        reports(vec![report(Some(PlacementPhase::Created), learned), report(None, BTreeMap::new())]),
+        reports(vec![report(Some(PlacementPhase::Created), computed), report(None, BTreeMap::new())]),
         reports(vec![report(Some(PlacementPhase::Errored), BTreeMap::new())]),
         reports(vec![report(Some(PlacementPhase::Pending), BTreeMap::new())]),
         write(vec![], vec![Change::Put(managed)]),

@@ -55,7 +55,7 @@ fn an_object_that_moves_back_before_it_was_removed_is_created_again() {
     world.write(vec![placed(PlacementPolicy::One, &["b"])]);
     world.write(vec![placed(PlacementPolicy::One, &["a"])]);
     assert_eq!(world.assignments(), [("a", Assignment::Assigned), ("b", Assignment::Withdrawn)]);
-    assert_eq!(world.pool().placements[&MemberName::from("a")].realised.0, 0);
+    assert_eq!(world.pool().placements[&MemberName::from("a")].applied_generation.0, 0);
     assert_eq!(world.acting(), ["a"]);
 }
 
@@ -82,7 +82,11 @@ fn a_lost_object_is_created_anew_on_the_member_that_is_named() {
         world.lose("a");
         world.write(vec![placed(PlacementPolicy::One, &[name])]);
         assert_eq!((world.assignments(), world.acting()), (vec![(name, Assignment::Assigned)], vec![name]));
-        assert_eq!(world.pool().placements[&MemberName::from(name)].realised.0, 0, "a new member has nothing of it");
+        assert_eq!(
+            world.pool().placements[&MemberName::from(name)].applied_generation.0,
+            0,
+            "a new member has nothing of it"
+        );
         world.report(name, PlacementPhase::Created);
         assert!(world.pool().is_converged());
     }
@@ -136,7 +140,7 @@ fn report_of(member: &str, generation: crate::model::Generation) -> PlacementRep
         generation,
         phase: Some(PlacementPhase::Created),
         condition: crate::model::Condition::ready(Default::default()),
-        learned: Default::default(),
+        computed: Default::default(),
         inputs: String::new(),
     }
 }

@@ -100,12 +100,22 @@ pub(super) fn report() -> impl Strategy<Value = Command> {
         Just(PlacementPhase::Created),
         Just(PlacementPhase::Errored)
     ]);
-    let learned = prop::collection::btree_map("[lm]", "[a-z]", 0..2);
-    let entry = (key(), member(), phase, learned, any::<bool>()).prop_map(|(key, member, phase, learned, is_late)| {
-        let generation = Generation(u64::from(!is_late));
-        let condition = Condition::ready(Timestamp(6));
-        PlacementReport { key, uid: Revision(0), member, generation, phase, condition, learned, inputs: String::new() }
-    });
+    let computed = prop::collection::btree_map("[lm]", "[a-z]", 0..2);
+    let entry =
+        (key(), member(), phase, computed, any::<bool>()).prop_map(|(key, member, phase, computed, is_late)| {
+            let generation = Generation(u64::from(!is_late));
+            let condition = Condition::ready(Timestamp(6));
+            PlacementReport {
+                key,
+                uid: Revision(0),
+                member,
+                generation,
+                phase,
+                condition,
+                computed,
+                inputs: String::new(),
+            }
+        });
     prop::collection::vec(entry, 1..3).prop_map(|entries| Command::Report(Report { at: Timestamp(6), entries }))
 }
 

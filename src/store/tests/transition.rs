@@ -261,8 +261,8 @@ fn reports_on_an_older_generation_an_unknown_member_or_an_unknown_object_are_ign
 #[test]
 fn what_a_member_has_learned_joins_its_configuration_without_a_new_generation() {
     let mut world = World::live(&["a", "b"]);
-    let learned = BTreeMap::from([("volatile.source".to_owned(), "/x".to_owned())]);
-    let entry = PlacementReport { learned, ..world.entry("a", Some(PlacementPhase::Created)) };
+    let computed = BTreeMap::from([("volatile.source".to_owned(), "/x".to_owned())]);
+    let entry = PlacementReport { computed, ..world.entry("a", Some(PlacementPhase::Created)) };
     world.send(vec![entry]);
     assert_eq!(world.pool().generation, Generation(1));
     assert_eq!(world.pool().placements[&member("a")].config.value("volatile.source"), Some("/x"));

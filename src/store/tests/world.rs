@@ -45,7 +45,7 @@ impl World {
             generation: object.generation,
             phase,
             condition: Condition::plain(ConditionState::Ready, "Reported", Timestamp(99)),
-            learned: BTreeMap::new(),
+            computed: BTreeMap::new(),
             inputs: String::new(),
         }
     }

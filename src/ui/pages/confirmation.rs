@@ -16,13 +16,13 @@ pub fn pending(view: &StatusView) -> Option<&PendingConfirmation> {
 }
 
 pub fn card(visit: &Visit, pending: &PendingConfirmation) -> Markup {
-    let (at, left_ms) = (pending.at.0.to_string(), visit.moment.until_ms(pending.until));
+    let (at, left_ms) = (pending.at.0.to_string(), visit.display_time.until_ms(pending.until));
     let seen = [("at", at.as_str())];
     let keep = html! { button class="primary" { "Keep it" } };
     html! {
         div class="card note busy confirm" id=(format!("confirm-{at}")) {
             strong role="timer" data-left-ms=(left_ms) { (left_ms.div_ceil(1000)) " s" }
-            p { "At " (time(&visit.moment, pending.until)) " " (pending.told()) " is rolled back, unless you keep it." }
+            p { "At " (time(&visit.display_time, pending.until)) " " (pending.description()) " is rolled back, unless you keep it." }
             div class="actions" {
                 (action(visit, "keep", &seen, &keep))
                 (action(visit, "roll-back", &seen, &button("Roll back now")))

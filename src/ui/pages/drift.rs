@@ -40,7 +40,7 @@ pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
 
 fn render(visit: &Visit, objects: &[Object], report: DriftReport) -> Page {
     let mut holds = hold::held(objects, Timestamp(0));
-    holds.retain(|_, hold| !visit.moment.is_past(hold.until));
+    holds.retain(|_, hold| !visit.display_time.is_past(hold.until));
     let mut drifted = by_object(objects, report.drift, &holds);
     let lead = format!("{} drifted at revision {}.", plural(drifted.len(), "object"), report.revision);
     filter(&mut drifted, &visit.fields, |it| it.key.clone());
@@ -95,7 +95,7 @@ fn card(visit: &Visit, drifted: &Drifted) -> Markup {
                 th scope="row" class="value" { (item.field) }
                 td class="value" { (clipped(&item.declared_text())) }
                 td class="value" { (clipped(&item.found_text())) }
-                td { @if let Some(since) = item.since { (time(&visit.moment, since)) } }
+                td { @if let Some(since) = item.since { (time(&visit.display_time, since)) } }
                 td { (who(item.by.as_deref().unwrap_or_default())) }
             }
         }
@@ -129,7 +129,7 @@ fn held(visit: &Visit, holds: &[HoldSpec]) -> Markup {
         @for hold in holds {
             tr id=(format!("held-{}", paths::escape(&hold.key))) {
                 th scope="row" { (object_link(&hold.key)) }
-                td { (time(&visit.moment, hold.until)) }
+                td { (time(&visit.display_time, hold.until)) }
                 td { (clipped(&hold.description)) }
                 td { (action(visit, "release", &[("key", hold.key.as_str())], &button("Release"))) }
             }

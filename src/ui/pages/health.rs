@@ -6,7 +6,7 @@ use serde::Serialize;
 use crate::api::ClusterMember;
 use crate::api::maintenance::RestartStatus;
 use crate::model::plural;
-use crate::status::{Moment, StatusNotice, StatusView};
+use crate::status::{DisplayTime, StatusNotice, StatusView};
 use crate::ui::budget::clipped;
 use crate::ui::parts::Tone;
 
@@ -19,11 +19,11 @@ pub struct Concern {
 
 impl Concern {
     /// All of them. Those with advice are about members and whole changes, and come before those of single objects.
-    pub fn all(view: &StatusView, moment: &Moment) -> Vec<Self> {
-        let mut lines = view.faults(moment);
-        for notice in view.notices_at(moment) {
+    pub fn all(view: &StatusView, display_time: &DisplayTime) -> Vec<Self> {
+        let mut lines = view.faults(display_time);
+        for notice in view.notices_at(display_time) {
             if view.outdated.is_none() && !matches!(notice, StatusNotice::Hold { .. } | StatusNotice::Pending(_)) {
-                lines.extend(notice.lines(moment));
+                lines.extend(notice.lines(display_time));
             }
         }
         let mut concerns: Vec<Self> = Vec::new();

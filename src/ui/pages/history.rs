@@ -68,7 +68,8 @@ fn merged(audit: Vec<AuditRecord>, applies: &[Value], object: &str) -> Vec<Entry
         let revision = apply["revision"].as_u64().unwrap_or_default();
         if object.is_empty() || entries.contains_key(&revision) {
             let (at, by) = (timestamp(text(apply, "at")), text(apply, "by").to_owned());
-            entries.entry(revision).or_insert(Entry { revision, at, by, ..Entry::default() }).apply = Some(told(apply));
+            entries.entry(revision).or_insert(Entry { revision, at, by, ..Entry::default() }).apply =
+                Some(summary(apply));
         }
     }
     entries.into_values().rev().filter(|entry| entry.apply.is_some() || !entry.changes.is_empty()).collect()
@@ -80,7 +81,7 @@ fn is_bookkeeping(key: &str) -> bool {
 }
 
 /// What an apply was, what it did, and the reason that was given.
-fn told(apply: &Value) -> String {
+fn summary(apply: &Value) -> String {
     let why = Some(text(apply, "why")).filter(|why| !why.is_empty()).unwrap_or("apply");
     match (text(apply, "summary"), text(apply, "reason")) {
         (summary, "") => format!("{why}: {summary}"),
@@ -104,7 +105,7 @@ impl Entry {
         html! {
             li id=(format!("r{}", self.revision)) class=[self.apply.is_some().then_some("card")] {
                 p class="muted" {
-                    (time(&visit.moment, self.at)) " · revision " (self.revision) " · " (who(&self.by))
+                    (time(&visit.display_time, self.at)) " · revision " (self.revision) " · " (who(&self.by))
                     @if !self.origin.is_empty() { " from " (self.origin) }
                 }
                 @if let Some(apply) = &self.apply {
@@ -138,8 +139,8 @@ pub async fn apply(visit: &Visit, revision: u64) -> Result<Page, ApiError> {
     let mut apply: Value = visit.get(&format!("{}/{revision}", paths::HISTORY)).await?;
     let changes: Vec<AppliedChange> = typed(apply["changes"].take())?;
     let changes = Excerpt::paged(changes, &visit.fields, ROWS_MAX);
-    let (title, at) = (format!("Revision {revision}"), visit.moment.when(timestamp(text(&apply, "at"))));
-    let lead = format!("{}, at {at} by {}", told(&apply), who(text(&apply, "by")));
+    let (title, at) = (format!("Revision {revision}"), visit.display_time.when(timestamp(text(&apply, "at"))));
+    let lead = format!("{}, at {at} by {}", summary(&apply), who(text(&apply, "by")));
     let body = html! {
         div class="bar" { (heading(&title, &lead)) (rollback_link(visit, revision)) }
         section {

@@ -57,7 +57,7 @@ pub async fn page(visit: &Visit, name: &str) -> Result<Page, ApiError> {
     let view = StatusView::of(&visit.backend.objects(Vec::new()).await?, &[]);
     member.status = status(visit, &view, &member);
     if let Some(heard) = view.silent.get(&name) {
-        member.message = format!("Silent for {}", visit.moment.since(*heard));
+        member.message = format!("Silent for {}", visit.display_time.since(*heard));
     }
     let rows: Vec<&Row> = view.rows.iter().filter(|row| row.cells.contains_key(&name)).collect();
     let (table, objects) = matrix(visit, rows, std::slice::from_ref(&name));

@@ -53,11 +53,11 @@ pub async fn page(visit: &Visit, key: &str) -> Result<Page, ApiError> {
         real: hosts::verdict(&report, member, cell.is_settled),
         readings: Vec::new(),
     });
-    let mut asked = Vec::new();
+    let mut queries = Vec::new();
     for member in &mut members.items {
-        asked.push(measure(visit, &key, member));
+        queries.push(measure(visit, &key, member));
     }
-    join_all(asked).await;
+    join_all(queries).await;
     Ok(render(visit, (object, row), &members, &report.unwrap_or_default()))
 }
 
@@ -129,8 +129,8 @@ fn details(visit: &Visit, object: &Object) -> Markup {
     };
     let mut all = vec![
         ("Generation", object.generation.to_string()),
-        ("Created", visit.moment.when(object.created_at)),
-        ("Changed", visit.moment.when(object.updated_at)),
+        ("Created", visit.display_time.when(object.created_at)),
+        ("Changed", visit.display_time.when(object.updated_at)),
     ];
     if visit.is_administrator() {
         let protected = String::from(if object.management.protect { "yes" } else { "no" });
@@ -145,7 +145,7 @@ fn member_row(visit: &Visit, on: &OnMember) -> Markup {
             th scope="row" { (on.member) }
             td {
                 (badge(on.state))
-                @if on.state != State::Unknown.word() { p class="muted" { "since " (time(&visit.moment, on.since)) } }
+                @if on.state != State::Unknown.word() { p class="muted" { "since " (time(&visit.display_time, on.since)) } }
                 @if !on.message.is_empty() { p { (on.message) " (" (on.reason) ")" } }
             }
             @if visit.is_administrator() { (own_keys(&on.fields, |field| field.declared.as_deref())) }

@@ -25,7 +25,7 @@ pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
 
 fn render(visit: &Visit, view: &StatusView, members: Vec<ClusterMember>, restart: Option<&RestartStatus>) -> Page {
     let mut concerns = Concern::of_maintenance(&members, restart);
-    concerns.extend(Concern::all(view, &visit.moment));
+    concerns.extend(Concern::all(view, &visit.display_time));
     let (mut concerns, tiles) = (Excerpt::first(concerns, CONCERNS_MAX), Excerpt::first(members, TILES_MAX));
     if !visit.is_administrator() {
         concerns.items.iter_mut().for_each(|concern| concern.advice.clear());

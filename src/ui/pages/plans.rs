@@ -30,7 +30,7 @@ pub async fn list(visit: &Visit) -> Result<Page, ApiError> {
                 td { (badge(&known(visit, text(plan, "state")))) }
                 td { (text(plan, "title")) }
                 td { (who(text(plan, "by"))) }
-                td { (time(&visit.moment, timestamp(text(plan, "expires_at")))) }
+                td { (time(&visit.display_time, timestamp(text(plan, "expires_at")))) }
             }
         }
     };

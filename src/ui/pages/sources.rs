@@ -52,7 +52,7 @@ async fn read(visit: &Visit, listed: Value) -> Result<Shown, ApiError> {
         name,
         origin: spec.shown(),
         state: known(visit, &format!("{:?}", status.state)),
-        suspended_until: spec.suspended_until.filter(|until| !visit.moment.is_past(*until)),
+        suspended_until: spec.suspended_until.filter(|until| !visit.display_time.is_past(*until)),
         findings: Excerpt::first(std::mem::take(&mut status.findings), FINDINGS_MAX),
         status,
     })
@@ -60,7 +60,7 @@ async fn read(visit: &Visit, listed: Value) -> Result<Shown, ApiError> {
 
 fn card(visit: &Visit, source: &Shown) -> Markup {
     let (status, named) = (&source.status, [("name", source.name.as_str())]);
-    let when = |at: Option<Timestamp>| at.map(|at| visit.moment.when(at)).unwrap_or_default();
+    let when = |at: Option<Timestamp>| at.map(|at| visit.display_time.when(at)).unwrap_or_default();
     let details = facts(&[
         ("From", source.origin.clone()),
         ("Read by", status.reader.clone()),

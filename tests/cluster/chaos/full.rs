@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::{PATIENCE, heal, with_disks};
+use super::{TIMEOUT, heal, with_disks};
 use crate::lab::wait_for;
 
 #[test]
@@ -13,7 +13,7 @@ fn a_member_whose_disk_is_full_ends_and_has_everything_when_it_is_started_again(
         disks[2].fill();
         let mut made = Vec::new();
         let mut code = None;
-        wait_for("the member with the full disk to end", PATIENCE, || {
+        wait_for("the member with the full disk to end", TIMEOUT, || {
             let name = format!("large-{}", made.len());
             let body = json!({ "name": name, "description": "x".repeat(200_000) });
             let (status, why) = lab.nodes[0].request("POST", "/1.0/profiles", Some(&body));

@@ -57,7 +57,7 @@ const OF_FIVE: [Fault; 4] = [
 /// The seed when nobody says: the same in every run, so that a change is what makes it fail.
 const SEED: u64 = 2026;
 /// How long all may take to be as they should be after the faults.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Runs `test` with a cluster of so many voters whose state lies on disks of their own.
 fn with_disks(count: usize, test: impl FnOnce(&mut Lab, &mut [Disk])) {
@@ -102,12 +102,12 @@ fn play(lab: &mut Lab, disks: &mut [Disk], number: usize, fault: Fault, rng: &mu
     for name in clients::profiles(number) {
         let body = json!({ "name": name });
         // An election may leave the outcome of an attempt unknown.
-        wait_for(&format!("the creation of {name}"), PATIENCE, || {
+        wait_for(&format!("the creation of {name}"), TIMEOUT, || {
             lab.nodes[0].request("POST", "/1.0/profiles", Some(&body));
             lab.nodes[0].get(&format!("/1.0/profiles/{name}")).is_some()
         });
         for node in &lab.nodes {
-            wait_for(&format!("{name} on {}", node.name), PATIENCE, || {
+            wait_for(&format!("{name} on {}", node.name), TIMEOUT, || {
                 node.get(&format!("/1.0/profiles/{name}")).is_some()
             });
         }
@@ -133,7 +133,7 @@ fn play(lab: &mut Lab, disks: &mut [Disk], number: usize, fault: Fault, rng: &mu
         fault.happen(lab, disks, length);
         if matches!(fault, Fault::Fill(_)) {
             // A daemon whose store has just failed takes a while to end, and has to be started again then.
-            wait_for("each daemon to end or to go on", PATIENCE, || {
+            wait_for("each daemon to end or to go on", TIMEOUT, || {
                 none_has_died(lab, fault);
                 lab.nodes.iter().all(|node| !node.is_running() || members::is_current(node))
             });
@@ -146,7 +146,7 @@ fn play(lab: &mut Lab, disks: &mut [Disk], number: usize, fault: Fault, rng: &mu
     heal(lab);
     for (node, socket) in lab.nodes.iter().zip(&round.sockets) {
         for name in clients::profiles(number) {
-            wait_for(&format!("a reading of {name} on {}", node.name), PATIENCE, || {
+            wait_for(&format!("a reading of {name} on {}", node.name), TIMEOUT, || {
                 clients::read(&history, socket, &name, &format!("at the end, on {}", node.name))
             });
         }
@@ -177,12 +177,12 @@ fn verify(lab: &Lab, number: usize, fault: Fault, history: &History) {
             let path = format!("/1.0/profiles/{name}");
             assert!(!there.contains(path.as_str()), "round {number}, {fault:?}: {name} was refused, and is there");
         }
-        wait_for(&format!("equal audit logs, seen from {}", node.name), PATIENCE, || {
+        wait_for(&format!("equal audit logs, seen from {}", node.name), TIMEOUT, || {
             node.run(&["audit", "verify"]).status.success()
         });
     }
     let mut replicas: Vec<Replica> = Vec::new();
-    wait_for(&format!("equal databases after round {number}, {fault:?}"), PATIENCE, || {
+    wait_for(&format!("equal databases after round {number}, {fault:?}"), TIMEOUT, || {
         replicas = lab.nodes.iter().filter_map(Replica::of).collect();
         replicas.len() == lab.nodes.len() && replicas.iter().all(|replica| replica.rows == replicas[0].rows)
     });
@@ -201,7 +201,7 @@ fn whatever_happens_nothing_acknowledged_is_lost_and_no_member_dies_of_it() {
         heal(lab);
         lab.nodes[1].request("DELETE", "/1.0/storage-pools/young", None);
         for node in &lab.nodes {
-            wait_for(&format!("the pool to go from {}", node.name), PATIENCE, || {
+            wait_for(&format!("the pool to go from {}", node.name), TIMEOUT, || {
                 node.request("GET", "/1.0/storage-pools/young", None).0 == 404
                     && !node.state_dir.join("storage-pools/young").exists()
             });

@@ -21,7 +21,7 @@ use crate::lxc::{lxc, ok};
 use crate::skip::skip;
 
 /// Nothing here takes as long, however busy the machine is.
-const PATIENCE: Duration = Duration::from_secs(45);
+const TIMEOUT: Duration = Duration::from_secs(45);
 
 /// What udhcpc runs when it has an address.
 const LEASE: &str = r#"#!/bin/sh
@@ -102,8 +102,8 @@ fn serve(pid: u32, at: &str) {
 
 /// What such a server answers to a client in the network of a process.
 fn call(pid: u32, to: &str, text: &str) -> io::Result<String> {
-    let mut server = in_network(pid, || TcpStream::connect_timeout(&to.parse().expect("an address"), PATIENCE))?;
-    server.set_read_timeout(Some(PATIENCE))?;
+    let mut server = in_network(pid, || TcpStream::connect_timeout(&to.parse().expect("an address"), TIMEOUT))?;
+    server.set_read_timeout(Some(TIMEOUT))?;
     server.write_all(text.as_bytes())?;
     server.shutdown(Shutdown::Write)?;
     io::read_to_string(server)

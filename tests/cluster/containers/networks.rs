@@ -1,6 +1,6 @@
 //! Networks, as containers see them.
 
-use super::{PATIENCE, call, init_of, lease, refused, run, serve, sh, with_members};
+use super::{TIMEOUT, call, init_of, lease, refused, run, serve, sh, with_members};
 use crate::lab::wait_for;
 
 /// incus#1265, lxd#7397, lxd#3721: an old lease won over a static address, and a copy took that of its original.
@@ -30,12 +30,12 @@ fn leases_and_names_follow_the_keys_of_a_device_and_go_with_it() {
         refused(lab, "config device override c1 eth0 ipv4.address=10.77.0.50", "the address of the container `c2`");
         refused(lab, "stop c1", "the address of the container `c2`");
         run(lab, "delete c1");
-        wait_for("its name to go", PATIENCE, || resolved("c1").contains("NXDOMAIN"));
+        wait_for("its name to go", TIMEOUT, || resolved("c1").contains("NXDOMAIN"));
         run(lab, "snapshot c2 s");
         refused(lab, "copy c2/s c3", "the address of the container `c2`");
         assert_eq!(lease(lab, "c2", "eth0"), "10.77.0.50");
         run(lab, &format!("delete --force {}", run(lab, "list --format csv --columns n").replace('\n', " ")));
-        wait_for("nothing to be left", PATIENCE, || kept() == before);
+        wait_for("nothing to be left", TIMEOUT, || kept() == before);
     });
 }
 

@@ -5,7 +5,7 @@ use std::net::{Shutdown, TcpListener, UdpSocket};
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixStream;
 
-use super::{PATIENCE, call, in_network, init_of, lease, refused, run, serve, sh, with_members};
+use super::{TIMEOUT, call, in_network, init_of, lease, refused, run, serve, sh, with_members};
 use crate::lab::{Lab, wait_for};
 
 fn add(lab: &Lab, name: &str, keys: &str) {
@@ -55,7 +55,7 @@ fn proxies_lead_tcp_udp_and_unix_sockets_into_a_container_and_out_of_it() {
         add(lab, "dns", "listen=udp:127.0.0.1:5300,5301 connect=udp:127.0.0.1:52-53");
         let sockets = [(inside, 53), (host, 0), (host, 0)].map(|(pid, port)| {
             let socket = in_network(pid, || UdpSocket::bind(("127.0.0.1", port))).expect("a socket");
-            socket.set_read_timeout(Some(PATIENCE)).expect("set");
+            socket.set_read_timeout(Some(TIMEOUT)).expect("set");
             socket
         });
         let ([server, clients @ ..], mut byte) = (&sockets, [0]);
@@ -98,7 +98,7 @@ fn a_proxy_outlives_the_daemon_and_never_its_container() {
         run(lab, "config device remove c1 thief");
         assert_eq!(process_of(lab, "web"), first, "it was found again");
         lab.nodes[0].shell(&format!("kill -9 {first}"));
-        wait_for("another process", PATIENCE, || process_of(lab, "web") != first && answers());
+        wait_for("another process", TIMEOUT, || process_of(lab, "web") != first && answers());
         run(lab, "stop c1");
         drop(take_port().expect("it is free at once"));
         run(lab, "start c1");
@@ -106,7 +106,7 @@ fn a_proxy_outlives_the_daemon_and_never_its_container() {
         lab.nodes[0].kill9();
         assert!(take_port().is_err());
         lab.nodes[0].shell(&format!("kill -9 {init}"));
-        wait_for("its end without a daemon", PATIENCE, || take_port().is_ok());
+        wait_for("its end without a daemon", TIMEOUT, || take_port().is_ok());
         neighbour.kill().and_then(|()| neighbour.wait()).expect("ended");
     });
 }
@@ -128,6 +128,6 @@ fn a_proxy_with_nat_needs_a_static_address_and_shows_who_the_client_is() {
         run(lab, "config set c1 user.look=again");
         assert_eq!(call(other.pid(), "10.93.0.3:8081", "hi").expect("an answer"), "10.93.0.2 hi");
         own.shell(&format!("kill -9 {}", init_of(lab, "c1")));
-        wait_for("the rules to go with the container", PATIENCE, || !own.shell("nft list ruleset").contains("dnat"));
+        wait_for("the rules to go with the container", TIMEOUT, || !own.shell("nft list ruleset").contains("dnat"));
     });
 }

@@ -1,6 +1,6 @@
 //! Snapshots that nobody asks for one by one.
 
-use super::{PATIENCE, refused, run, with_members};
+use super::{TIMEOUT, refused, run, with_members};
 use crate::lab::wait_for;
 
 #[test]
@@ -21,9 +21,9 @@ fn a_schedule_makes_snapshots_with_the_names_and_the_expiry_that_the_keys_say() 
         lab.nodes[0].start();
         let snapshot =
             |instance: &str, name: &str| lab.nodes[0].get(&format!("/1.0/instances/{instance}/snapshots/{name}"));
-        wait_for("the snapshots", PATIENCE, || snapshot("c2", "n0-auto").and(snapshot("c3", "n0-auto")).is_some());
+        wait_for("the snapshots", TIMEOUT, || snapshot("c2", "n0-auto").and(snapshot("c3", "n0-auto")).is_some());
         let of_volume = "/1.0/storage-pools/data/volumes/custom/home/snapshots/snap0";
-        wait_for("that of the volume", PATIENCE, || lab.nodes[0].get(of_volume).is_some());
+        wait_for("that of the volume", TIMEOUT, || lab.nodes[0].get(of_volume).is_some());
         assert_eq!(snapshot("c1", "n0-auto"), None, "it does not run");
         run(lab, "snapshot c1");
         run(lab, "snapshot c1 --no-expiry");

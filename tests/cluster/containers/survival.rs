@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::{PATIENCE, call, init_of, run, serve, sh, with_members};
+use super::{TIMEOUT, call, init_of, run, serve, sh, with_members};
 use crate::lab::{Lab, Node, exists, wait_for};
 use crate::lxc::lxc;
 
@@ -46,7 +46,7 @@ fn a_container_survives_fifty_kills_of_its_daemon() {
             std::thread::sleep(Duration::from_millis(3 * turn));
             node.kill9();
             node.start();
-            wait_for("the next daemon", PATIENCE, || answers(node));
+            wait_for("the next daemon", TIMEOUT, || answers(node));
             assert_eq!(init_of(lab, "c1"), init, "turn {turn}");
         }
         run(lab, "config set c1 user.look=again");
@@ -57,7 +57,7 @@ fn a_container_survives_fifty_kills_of_its_daemon() {
             |port: &u16| call(node.pid(), &format!("127.0.0.1:{port}"), "hi").is_ok_and(|it| it.ends_with("hi"));
         assert_eq!((9000..9050).chain([8080]).filter(is_open).collect::<Vec<_>>(), [9049, 8080]);
         let mut open = node.spawn(&["exec", "c1", "--", "sh", "-c", "echo > /begun; sleep 1000"]);
-        wait_for("the program", PATIENCE, || Path::new(&format!("/proc/{init}/root/begun")).exists());
+        wait_for("the program", TIMEOUT, || Path::new(&format!("/proc/{init}/root/begun")).exists());
         run(lab, "restart c1");
         drop(open.stdin.take());
         assert!(!open.wait().expect("it ends").success() && !runs(init));
@@ -70,8 +70,8 @@ fn through_crashes(lab: &mut Lab, line: &str) -> String {
     fs::write(&steps, "").expect("emptied");
     let said = lxc(lab, &lab.nodes[0], line);
     let node = &mut lab.nodes[0];
-    wait_for(&format!("a crash in `lxc {line}`: {said}"), PATIENCE, || node.has_died());
-    wait_for(&format!("the end of `lxc {line}`"), PATIENCE, || {
+    wait_for(&format!("a crash in `lxc {line}`: {said}"), TIMEOUT, || node.has_died());
+    wait_for(&format!("the end of `lxc {line}`"), TIMEOUT, || {
         if node.has_died() {
             node.start_mortal("new-step");
         }
@@ -139,7 +139,7 @@ fn containers_start_with_their_machine_by_priority_and_the_api_does_not_wait() {
             let file = |file: &str| node.state_dir.join(format!("containers/{name}/{file}"));
             let monitor =
                 fs::read_to_string(file("run")).ok().and_then(|it| it.split_whitespace().nth(1)?.parse().ok());
-            wait_for("the end of its engine", PATIENCE, || !runs(monitor.expect("a process")));
+            wait_for("the end of its engine", TIMEOUT, || !runs(monitor.expect("a process")));
             fs::remove_file(file("ended")).expect("it has ended");
         }
         node.start();
@@ -166,7 +166,7 @@ fn an_instance_of_an_offline_member_is_in_error_and_stops_when_the_member_learns
         let init = init_of(lab, "c1");
         lab.cable(3, "down");
         let status = || String::from_utf8_lossy(&lab.nodes[0].run(&["status"]).stdout).into_owned();
-        wait_for("its silence", PATIENCE, || status().contains("node3 has been silent"));
+        wait_for("its silence", TIMEOUT, || status().contains("node3 has been silent"));
         assert_eq!(run(lab, "list --format csv --columns ns"), "c1,ERROR");
         // Whoever had tried to reach it would tell of a time limit instead.
         for line in [
@@ -184,7 +184,7 @@ fn an_instance_of_an_offline_member_is_in_error_and_stops_when_the_member_learns
         run(lab, "cluster remove node3 --force --yes");
         assert!(runs(init), "to lose the cluster is no reason to stop");
         lab.cable(3, "up");
-        wait_for("the end of the container", PATIENCE, || !runs(init));
+        wait_for("the end of the container", TIMEOUT, || !runs(init));
         assert!(exists(&lab.nodes[2], "storage-pools/data/containers/c1/rootfs/sbin/init"), "its files stay");
     });
 }

@@ -5,7 +5,7 @@ use std::fs;
 use jiff::SignedDuration;
 use serde_json::Value;
 
-use super::members::{FAKE, PATIENCE, form, shown};
+use super::members::{FAKE, TIMEOUT, form, shown};
 use crate::book::Page;
 use crate::chaos::clock;
 use crate::chaos::disk::{self, Disk};
@@ -30,7 +30,7 @@ fn reasons(node: &Node, name: &str) -> Vec<Value> {
 /// Waits until all members show exactly these reasons for each.
 fn wait_reasons(lab: &Lab, wanted: [&[&str]; 3]) {
     for node in &lab.nodes {
-        wait_for(&format!("{wanted:?} on {}", node.name), PATIENCE, || {
+        wait_for(&format!("{wanted:?} on {}", node.name), TIMEOUT, || {
             lab.nodes.iter().zip(wanted).all(|(member, wanted)| reasons(node, &member.name) == wanted)
         });
     }

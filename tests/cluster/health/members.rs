@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::lab::{Lab, Node, wait_for, with};
 
 pub const ADDRESSES: [&str; 5] = ["10.93.0.1", "10.93.0.2", "10.93.0.3", "10.93.0.4", "10.93.0.5"];
-pub const PATIENCE: Duration = Duration::from_secs(90);
+pub const TIMEOUT: Duration = Duration::from_secs(90);
 pub const FAKE: &[&str] = &["--host", "fake"];
 
 /// Runs `test` with a cluster of so many fake hosts, of which the first three vote.
@@ -51,13 +51,13 @@ pub fn with_role(node: &Node, role: &str) -> Vec<String> {
 }
 
 pub fn wait_role(node: &Node, role: &str, names: &[&str]) {
-    wait_for(&format!("{names:?} to be {role} on {}", node.name), PATIENCE, || with_role(node, role) == names);
+    wait_for(&format!("{names:?} to be {role} on {}", node.name), TIMEOUT, || with_role(node, role) == names);
 }
 
 /// The machine that says of itself that it leads, whatever its status is.
 pub fn leader(lab: &Lab) -> usize {
     let mut found = None;
-    wait_for("a leader", PATIENCE, || {
+    wait_for("a leader", TIMEOUT, || {
         found = lab.nodes.iter().position(|node| with_role(node, "database-leader").contains(&node.name));
         found.is_some()
     });
@@ -66,7 +66,7 @@ pub fn leader(lab: &Lab) -> usize {
 
 /// Waits until this member is current, and so many members answer their leader.
 pub fn wait_all_heard(node: &Node, count: usize) {
-    wait_for(&format!("{} to hear of {count} members", node.name), PATIENCE, || {
+    wait_for(&format!("{} to hear of {count} members", node.name), TIMEOUT, || {
         let reply = node.get("/1.0/seedbed/objects?key=profile/default").unwrap_or_default();
         let heard = reply["liveness"].as_object().into_iter().flatten().filter(|(_, seen)| seen["reachable"] == true);
         reply.get("outdated").is_none() && heard.count() == count
@@ -75,7 +75,7 @@ pub fn wait_all_heard(node: &Node, count: usize) {
 
 /// Waits until this member has everything that was acknowledged.
 pub fn catch_up(node: &Node) {
-    wait_for(&format!("{} to catch up", node.name), PATIENCE, || is_current(node));
+    wait_for(&format!("{} to catch up", node.name), TIMEOUT, || is_current(node));
 }
 
 /// Whether it has: planning waits for that.

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use super::members::{
-    FAKE, PATIENCE, catch_up, copy_database, restore_database, shown, wait_all_heard, wait_role, with_members,
+    FAKE, TIMEOUT, catch_up, copy_database, restore_database, shown, wait_all_heard, wait_role, with_members,
 };
 use crate::book::Page;
 use crate::lab::{Lab, Node, wait_for};
@@ -17,15 +17,15 @@ fn a_silent_member_is_offline_on_all_others_loses_its_vote_and_catches_up_before
         page.run(&lab.nodes[0], "seedbed config set");
         // It does not refuse connections, so a call that tried it would hang.
         lab.nodes[2].signal("STOP");
-        wait_for("node3 to be offline", PATIENCE, || shown(&lab.nodes[0], "node3")["status"] == "Offline");
+        wait_for("node3 to be offline", TIMEOUT, || shown(&lab.nodes[0], "node3")["status"] == "Offline");
         let since = shown(&lab.nodes[0], "node3")["offline_since"].clone();
         assert!(since.is_string(), "{since}");
         for node in [0, 1, 3].map(|number| &lab.nodes[number]) {
-            wait_for("the same time everywhere", PATIENCE, || shown(node, "node3")["offline_since"] == since);
+            wait_for("the same time everywhere", TIMEOUT, || shown(node, "node3")["offline_since"] == since);
             wait_role(node, "database", &["node1", "node2", "node4"]);
             wait_all_heard(node, 3);
             assert_refuses_what_needs_node3(node);
-            wait_for("the advice to remove it", PATIENCE, || {
+            wait_for("the advice to remove it", TIMEOUT, || {
                 String::from_utf8_lossy(&node.run(&["status"]).stdout).contains("seedbed cluster remove node3 --force")
             });
         }
@@ -33,12 +33,12 @@ fn a_silent_member_is_offline_on_all_others_loses_its_vote_and_catches_up_before
 
         lab.nodes[0].kill9();
         wait_all_heard(&lab.nodes[1], 2);
-        wait_for("the next leader to keep the time", PATIENCE, || {
+        wait_for("the next leader to keep the time", TIMEOUT, || {
             shown(&lab.nodes[1], "node3")["offline_since"] == since
         });
 
         assert!((0..5).any(|attempt| first_answer_is_current(lab, attempt)), "it never waits for what it has missed");
-        wait_for("node3 to be online", PATIENCE, || shown(&lab.nodes[1], "node3")["status"] == "Online");
+        wait_for("node3 to be online", TIMEOUT, || shown(&lab.nodes[1], "node3")["status"] == "Online");
     });
 }
 
@@ -49,7 +49,7 @@ fn first_answer_is_current(lab: &mut Lab, attempt: usize) -> bool {
     assert_eq!(lab.nodes[1].request("POST", "/1.0/profiles", Some(&json!({ "name": name }))).0 / 100, 2);
     let (started, mut status) = (Instant::now(), 0);
     lab.nodes[2].start_with(FAKE);
-    wait_for("the first answer", PATIENCE, || {
+    wait_for("the first answer", TIMEOUT, || {
         status = lab.nodes[2].request("GET", &format!("/1.0/profiles/{name}"), None).0;
         status != 0
     });
@@ -95,7 +95,7 @@ fn a_diverged_log_is_kept_named_and_healed_by_one_command() {
         lab.nodes[0].wait_dead();
         assert!(lab.nodes[0].log().contains("seedbed cluster resync"));
         let node = &lab.nodes[2];
-        wait_for("the condition", PATIENCE, || shown(node, "node1")["conditions"][0]["reason"] == "LogMismatch");
+        wait_for("the condition", TIMEOUT, || shown(node, "node1")["conditions"][0]["reason"] == "LogMismatch");
         Page::section("docs/operating/health.md", "A log that does not fit").run_rest(lab);
 
         lab.nodes[0].start_with(FAKE);
@@ -104,7 +104,7 @@ fn a_diverged_log_is_kept_named_and_healed_by_one_command() {
         let node = &lab.nodes[0];
         assert!(node.get("/1.0/profiles/instead").is_some());
         assert_eq!(node.request("GET", "/1.0/profiles/forgotten", None).0, 404);
-        wait_for("equal audit logs", PATIENCE, || node.run(&["audit", "verify"]).status.success());
+        wait_for("equal audit logs", TIMEOUT, || node.run(&["audit", "verify"]).status.success());
         let kept = node.type_in(&node.state_dir, "grep -q forgotten database-backups/replaced-*.tar");
         assert!(kept.status.success(), "the backup has what only node1 knew");
         // Its vote counts again.

@@ -1,6 +1,6 @@
 //! Votes follow the limits, the failure domains and the roles, and are handed over at a stop.
 
-use super::members::{FAKE, PATIENCE, leader, shown, wait_all_heard, wait_role, with_members, with_role};
+use super::members::{FAKE, TIMEOUT, leader, shown, wait_all_heard, wait_role, with_members, with_role};
 use crate::book::Page;
 use crate::lab::wait_for;
 
@@ -17,14 +17,14 @@ fn votes_follow_limits_domains_and_roles() {
         assert_eq!(shown(node, "node5")["database"], false);
 
         page.run(node, "seedbed cluster set node5 failure_domain");
-        wait_for("a vote in the second rack", PATIENCE, || {
+        wait_for("a vote in the second rack", TIMEOUT, || {
             let voters = with_role(node, "database");
             voters.len() == 3 && voters[2] == "node5"
         });
         page.run(node, "seedbed cluster role add node4 control-plane");
-        wait_for("the promotion", PATIENCE, last_two_vote);
+        wait_for("the promotion", TIMEOUT, last_two_vote);
         page.run(node, "seedbed cluster role add node1 database-client");
-        wait_for("the first leader to have no vote", PATIENCE, || {
+        wait_for("the first leader to have no vote", TIMEOUT, || {
             shown(node, "node1")["roles"] == serde_json::json!(["database-client"])
         });
 
@@ -32,7 +32,7 @@ fn votes_follow_limits_domains_and_roles() {
         page.run_rest(lab);
         wait_role(node, "database", &["node1", "node2", "node3", "node4", "node5"]);
         node.run_ok(&["config", "unset", "cluster.max_voters"]);
-        wait_for("three voters again", PATIENCE, last_two_vote);
+        wait_for("three voters again", TIMEOUT, last_two_vote);
     });
 }
 
@@ -59,7 +59,7 @@ fn a_member_that_stops_hands_over_its_vote_and_does_not_take_the_quorum_along() 
         lab.nodes[4].wait_dead();
 
         lab.nodes.iter_mut().for_each(|node| node.start_with(FAKE));
-        wait_for("the vote to return", PATIENCE, || with_role(&lab.nodes[3], "database").contains(&"node1".to_owned()));
+        wait_for("the vote to return", TIMEOUT, || with_role(&lab.nodes[3], "database").contains(&"node1".to_owned()));
     });
 }
 
@@ -83,7 +83,7 @@ fn a_voter_that_the_quorum_needs_is_not_removed() {
         let node = &lab.nodes[0];
         for path in ["node2?force=1", "node2", "node1"].map(|end| format!("/1.0/cluster/members/{end}")) {
             // An election may give another refusal first.
-            wait_for("the refusal", PATIENCE, || {
+            wait_for("the refusal", TIMEOUT, || {
                 let (status, text) = node.request("DELETE", &path, None);
                 assert!(status >= 400, "{path}: {status}");
                 status == 409 && text.to_string().contains("lose its quorum. First bring back, or remove: node3")

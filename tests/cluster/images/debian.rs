@@ -1,6 +1,6 @@
 //! A whole distribution: Debian 12 with systemd, from the server of the tests. `make debian` builds its root, and runs this.
 
-use super::{PATIENCE, with_site};
+use super::{TIMEOUT, with_site};
 use crate::lab::wait_for;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/debian-12.squashfs");
@@ -12,7 +12,7 @@ fn debian_12_boots_with_systemd_gets_an_address_reboots_and_halts() {
         site.script("cp \"$1\" root.squashfs", ROOT);
         site.publish("debian/12", "20260101");
         site.ok(0, "seedbed launch images:debian/12 d1 --target node2", "d1 is running on node2");
-        let says = |line: &str, text: &str| wait_for(line, PATIENCE, || site.run(2, line).contains(text));
+        let says = |line: &str, text: &str| wait_for(line, TIMEOUT, || site.run(2, line).contains(text));
         let has_booted = || {
             says("lxc exec d1 -- systemctl is-active multi-user.target", "exit 0");
             site.ok(2, "lxc exec d1 -- sh -c 'systemctl --failed; systemctl is-system-running --wait'", "running");

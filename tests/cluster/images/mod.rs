@@ -16,7 +16,7 @@ use crate::instances::{FURNITURE, IMAGE, lacking};
 use crate::lab::{self, Lab};
 use server::ImageServer;
 
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Makes the first file of an image, with templates like those of public ones. `$1` tells one image from another.
 const METADATA: &str = r##"set -e
@@ -109,7 +109,7 @@ impl Site<'_> {
     /// Waits until the cluster has exactly these images.
     fn wait_images(&self, fingerprints: &[&str]) {
         let wanted: BTreeSet<String> = fingerprints.iter().map(|image| format!("/1.0/images/{image}")).collect();
-        lab::wait_for(&format!("the images {wanted:?}"), PATIENCE, || {
+        lab::wait_for(&format!("the images {wanted:?}"), TIMEOUT, || {
             let all = self.lab.nodes[0].get("/1.0/images").and_then(|all| serde_json::from_value(all).ok());
             all.as_ref() == Some(&wanted)
         });

@@ -1,6 +1,6 @@
 //! The Debian package on a clean Debian 12 that has booted, as `docs/installing.md` says. `make deb-test` builds both.
 
-use super::{PATIENCE, with_site};
+use super::{TIMEOUT, with_site};
 use crate::book::Page;
 use crate::lab::wait_for;
 
@@ -13,7 +13,7 @@ fn the_package_is_installed_upgraded_and_removed_without_surprises() {
         site.script("cp \"$1\"/target/debian-clean.squashfs root.squashfs", TOP);
         site.publish("debian/12", "20260101");
         site.ok(0, "seedbed launch images:debian/12 d1", "d1 is running");
-        wait_for("the boot", PATIENCE, || {
+        wait_for("the boot", TIMEOUT, || {
             site.run(0, "lxc exec d1 -- systemctl is-active multi-user.target").contains("exit 0")
         });
         for files in ["target/debian/seedbed.deb", "tests/cluster/images/package-checks", "examples/systemd/*"] {

@@ -1,6 +1,6 @@
 //! Images that clients have pulled, and what becomes of them over time.
 
-use super::{PATIENCE, with_site};
+use super::{TIMEOUT, with_site};
 use crate::book::Page;
 use crate::lab::{exists, wait_for};
 
@@ -82,12 +82,12 @@ fn replicas_are_restored_when_a_member_leaves() {
         site.ok(2, "lxc config set cluster.images_minimal_replica 2", "");
         site.lab.write("site.yaml", "images: [{name: base, source: 'images:base', members: {node3: {}}}]");
         site.ok(2, "seedbed apply site.yaml", "");
-        wait_for("the second replica", PATIENCE, || exists(&site.lab.nodes[0], &file));
+        wait_for("the second replica", TIMEOUT, || exists(&site.lab.nodes[0], &file));
         assert!(!exists(&site.lab.nodes[1], &file), "two are enough");
         site.server.content.lock().is_down = true;
         site.lab.nodes[2].kill9();
         site.ok(0, "lxc cluster remove node3 --force --yes", "removed");
-        wait_for("a new replica", PATIENCE, || exists(&site.lab.nodes[1], &file));
+        wait_for("a new replica", TIMEOUT, || exists(&site.lab.nodes[1], &file));
         site.lab.nodes[0].wait_status("/1.0/remote-images/base", "Created");
     });
 }

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{FIRST, PATIENCE, form, furnish, get, run, says, take_token, token, with_machines};
+use super::{FIRST, TIMEOUT, form, furnish, get, run, says, take_token, token, with_machines};
 use crate::book::Page;
 use crate::instances::FURNITURE;
 use crate::lab::wait_for;
@@ -46,7 +46,7 @@ fn a_token_admits_the_names_of_its_pattern_until_it_is_used_up_revoked_or_expire
         let [one, two, three, four] = lab.nodes.as_slice() else { panic!("four machines") };
         says(one, "cluster add db --uses 2", 1, "needs a pattern");
         let expired = token(lab, "late --expiry 1ms");
-        wait_for("its expiry", PATIENCE, || !run(one, "cluster list-tokens").contains("late"));
+        wait_for("its expiry", TIMEOUT, || !run(one, "cluster list-tokens").contains("late"));
         says(three, &format!("cluster join {expired}"), 5, "has expired");
         let twice = token(lab, "db-* --uses 2");
         says(three, &format!("cluster join {twice} --name web-3"), 5, "made for db-*");
@@ -59,7 +59,7 @@ fn a_token_admits_the_names_of_its_pattern_until_it_is_used_up_revoked_or_expire
         two.wait_members(4, "Online");
         run(one, "config set cluster.join_token_expiry=1S");
         token(lab, "brief");
-        wait_for("the configured expiry", PATIENCE, || !run(one, "cluster list-tokens").contains("brief"));
+        wait_for("the configured expiry", TIMEOUT, || !run(one, "cluster list-tokens").contains("brief"));
     });
 }
 

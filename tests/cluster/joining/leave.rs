@@ -1,6 +1,6 @@
 //! Members that leave, die, are replaced, and come back.
 
-use super::{FIRST, PATIENCE, form, furnish, get, run, says, take_token, token, wait_alone, wait_said, with_machines};
+use super::{FIRST, TIMEOUT, form, furnish, get, run, says, take_token, token, wait_alone, wait_said, with_machines};
 use crate::book::Page;
 use crate::lab::{Lab, Node, exists, wait_for};
 use crate::lxc::ok;
@@ -90,8 +90,8 @@ fn a_replacement_gets_the_name_the_settings_the_keys_and_the_objects_of_a_dead_m
         says(one, "cluster replace node3", 5, "not confirmed");
         wait_silent(lab);
         says(one, "cluster replace node3 --yes", 5, "silent for 600 s");
-        wait_for("a write", PATIENCE, || one.run(&["config", "set", "cluster.offline_threshold=11"]).status.success());
-        wait_for("its absence", PATIENCE, || get(one, "cluster/members/node3")["status"] == "Offline");
+        wait_for("a write", TIMEOUT, || one.run(&["config", "set", "cluster.offline_threshold=11"]).status.success());
+        wait_for("its absence", TIMEOUT, || get(one, "cluster/members/node3")["status"] == "Offline");
         wait_said(&lab.nodes[1], "cluster replace node3 --yes", "join token");
         says(new, &format!("cluster join {} --name node3", token(lab, "*")), 5, "kept for a replacement");
         let mut page = Page::section("docs/operating/joining.md", "Replacing a dead member");
@@ -106,7 +106,7 @@ fn a_replacement_gets_the_name_the_settings_the_keys_and_the_objects_of_a_dead_m
         assert!(pool["config"]["source"] == "/dev/vdc" && pool["config"]["source.wipe"].is_null(), "{pool}");
         assert_eq!(get(new, "storage-pools/big?target=node3")["config"]["size"], "9GiB");
         assert!(ok(lab, new, "list --format csv --columns nsSL").contains("c1,RUNNING,0,node3\nc2,RUNNING,0,node3"));
-        wait_for("its volume", PATIENCE, || {
+        wait_for("its volume", TIMEOUT, || {
             new.run(&["status", "storage-volume/data/custom/home@node3"]).status.success()
         });
         says(one, "cluster replace node3 --yes", 5, "is online");
@@ -160,7 +160,7 @@ fn a_removal_is_finished_although_the_leader_dies_right_after_its_commit() {
             lab.nodes.iter().for_each(Node::wait_ready);
             form(lab, 3);
             // An election may refuse an attempt.
-            wait_for("the crash", PATIENCE, || {
+            wait_for("the crash", TIMEOUT, || {
                 lab.nodes[1].request("DELETE", &format!("/1.0/cluster/members/node3{force}"), None);
                 lab.nodes.iter_mut().any(|node| node.has_died())
             });
@@ -170,7 +170,7 @@ fn a_removal_is_finished_although_the_leader_dies_right_after_its_commit() {
             wait_alone(&lab.nodes[2]);
             lab.nodes[0].wait_members(2, "Online");
             // The same machine could not join beside what is left of it, nor with a certificate whose key was lost.
-            wait_for("a new join", PATIENCE, || {
+            wait_for("a new join", TIMEOUT, || {
                 let added = lab.nodes[0].run(&["cluster", "add", "node3"]);
                 let token = String::from_utf8_lossy(&added.stdout);
                 added.status.success() && lab.nodes[2].run(&["cluster", "join", token.trim()]).status.success()

@@ -17,7 +17,7 @@ use crate::instances::{equip, lacking};
 use crate::lab::{Lab, Node, wait_for, with};
 use crate::skip::skip;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const FIRST: &str = "config: {core.https_address: '10.93.0.1:8443'}\ncluster: {server_name: node1, enabled: true}\n";
 
 /// Runs a test with so many machines, whose daemons are not started yet.
@@ -41,7 +41,7 @@ fn form(lab: &Lab, count: usize) {
     if count == 3 {
         let votes =
             |member: &&Value| member["roles"].as_array().is_some_and(|roles| roles.contains(&"database".into()));
-        wait_for("three voters", PATIENCE, || {
+        wait_for("three voters", TIMEOUT, || {
             let members = get(&lab.nodes[0], "cluster/members?recursion=1");
             members.as_array().into_iter().flatten().filter(votes).count() == 3
         });
@@ -82,12 +82,12 @@ fn get(node: &Node, path: &str) -> Value {
 }
 
 fn wait_alone(node: &Node) {
-    wait_for("a server that stands alone", PATIENCE, || get(node, "cluster")["enabled"] == false);
+    wait_for("a server that stands alone", TIMEOUT, || get(node, "cluster")["enabled"] == false);
 }
 
 /// Waits until a command says this.
 fn wait_said(node: &Node, line: &str, expected: &str) {
-    wait_for(expected, PATIENCE, || {
+    wait_for(expected, TIMEOUT, || {
         let out = node.run(&line.split(' ').collect::<Vec<_>>());
         String::from_utf8_lossy(&[out.stdout, out.stderr].concat()).contains(expected)
     });

@@ -1,6 +1,6 @@
 //! A first member that has lost its disk, and is set up again as it was the first time.
 
-use super::{FIRST, PATIENCE, form, get, run, says, wait_said, with_machines};
+use super::{FIRST, TIMEOUT, form, get, run, says, wait_said, with_machines};
 use crate::book::Page;
 use crate::lab::{Node, wait_for};
 
@@ -65,13 +65,13 @@ fn a_second_cluster_beside_a_stopped_one_is_named_by_both_and_given_up() {
         let (one, two) = (&lab.nodes[0], &lab.nodes[1]);
         one.wait_ready();
         for node in &lab.nodes[1..] {
-            wait_for("its absence", PATIENCE, || get(node, "cluster/members/node1")["status"] == "Offline");
+            wait_for("its absence", TIMEOUT, || get(node, "cluster/members/node1")["status"] == "Offline");
         }
         says(two, "cluster remove node1", 4, "seedbed cluster remove node1 --force");
         let token = page.run(two, "seedbed cluster replace");
         page.replace("TOKEN", token.trim());
         page.run_rest(lab);
         two.wait_members(3, "Online");
-        wait_for("the end of the conditions", PATIENCE, || !run(two, "cluster list").contains("at its address"));
+        wait_for("the end of the conditions", TIMEOUT, || !run(two, "cluster list").contains("at its address"));
     });
 }

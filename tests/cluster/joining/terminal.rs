@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, channel};
 
 use rustix::pty::{OpenptFlags, ioctl_tiocgptpeer, openpt, unlockpt};
 
-use super::PATIENCE;
+use super::TIMEOUT;
 use crate::lab::Node;
 
 pub struct Terminal {
@@ -43,7 +43,7 @@ impl Terminal {
     pub fn talk(mut self, dialogue: &[(&str, &str)]) -> Self {
         for &(expected, answer) in dialogue {
             while !(self.screen[self.read_bytes..].contains(expected) && self.screen.ends_with(": ")) {
-                let more = self.output.recv_timeout(PATIENCE);
+                let more = self.output.recv_timeout(TIMEOUT);
                 let more = more.unwrap_or_else(|_| panic!("`{expected}` does not come:\n{}", self.screen));
                 self.screen.push_str(&more);
             }
@@ -55,7 +55,7 @@ impl Terminal {
 
     /// Waits for the end, which must have this code, and returns all that was shown.
     pub fn end(mut self, code: i32) -> String {
-        while let Ok(more) = self.output.recv_timeout(PATIENCE) {
+        while let Ok(more) = self.output.recv_timeout(TIMEOUT) {
             self.screen.push_str(&more);
         }
         assert!(!self.screen.ends_with(": "), "a question is left:\n{}", self.screen);

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{PATIENCE, assert_cancelled, form, refused, stall, upgrade, wait_instances, wait_member, wait_whole};
+use super::{TIMEOUT, assert_cancelled, form, refused, stall, upgrade, wait_instances, wait_member, wait_whole};
 use crate::book::Page;
 use crate::instances::{furnish, lacking};
 use crate::lab::{Lab, wait_for, with, with_three};
@@ -133,13 +133,13 @@ fn an_evacuated_member_hands_its_vote_over_and_can_be_given_up_while_it_is_away(
     with(&["10.93.0.1", "10.93.0.2"], |lab| {
         lab.form();
         let two = &lab.nodes[1];
-        wait_for("both members", PATIENCE, || (0..2_usize).all(|at| upgrade(two)["members"][at]["online"] == true));
+        wait_for("both members", TIMEOUT, || (0..2_usize).all(|at| upgrade(two)["members"][at]["online"] == true));
         two.run_ok(&["cluster", "evacuate", "node1"]);
         refused(two, "cluster evacuate node2", 5, "no quorum");
         // It was the only voter.
         lab.nodes[0].kill9();
         let two = &lab.nodes[1];
-        wait_for("its silence", PATIENCE, || upgrade(two)["members"][0]["online"] == false);
+        wait_for("its silence", TIMEOUT, || upgrade(two)["members"][0]["online"] == false);
         refused(two, "cluster restore node1", 4, "member node1 is offline");
         two.run_ok(&["cluster", "restore", "node1", "--action", "skip"]);
     });
@@ -157,7 +157,7 @@ fn begin(lab: &Lab) -> String {
 fn cancel_in_both_ways(lab: &Lab) {
     let (one, three) = (&lab.nodes[0], &lab.nodes[2]);
     let operation = begin(lab);
-    wait_for("the progress", PATIENCE, || {
+    wait_for("the progress", TIMEOUT, || {
         three.get(&operation).is_some_and(|it| it["metadata"]["evacuation_progress"] == "Moving instance/c2")
     });
     assert_eq!(three.request("DELETE", &operation, None).0, 200);

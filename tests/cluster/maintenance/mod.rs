@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::instances::FURNITURE;
 use crate::lab::{Lab, Node, wait_for};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Forms a cluster of three machines that have been started, with the instances of a manifest.
 fn form(lab: &Lab, instances: &str) {
@@ -31,7 +31,7 @@ fn wait_whole(lab: &Lab) {
     let count =
         |list: &Value, holds: fn(&Value) -> bool| list.as_array().into_iter().flatten().filter(|it| holds(it)).count();
     for node in &lab.nodes {
-        wait_for(&format!("three voters on {}", node.name), PATIENCE, || {
+        wait_for(&format!("three voters on {}", node.name), TIMEOUT, || {
             let members = node.get("/1.0/cluster/members?recursion=1").unwrap_or_default();
             count(&members, |it| it["roles"].to_string().contains("\"database\"")) == 3
                 && count(&upgrade(node)["members"], |it| it["online"] == true) == 3
@@ -46,7 +46,7 @@ fn upgrade(node: &Node) -> Value {
 /// Waits until the instances are so: `c1 Running node1, c2 Stopped node2`.
 fn wait_instances(node: &Node, wanted: &str) {
     let mut last = String::new();
-    wait_for(wanted, PATIENCE, || {
+    wait_for(wanted, TIMEOUT, || {
         let all = node.get("/1.0/instances?recursion=1").unwrap_or_default();
         let line = |it: &Value| format!("{} {} {}", it["name"], it["status"], it["location"]).replace('"', "");
         let now = all.as_array().into_iter().flatten().map(line).collect::<Vec<_>>().join(", ");
@@ -59,7 +59,7 @@ fn wait_instances(node: &Node, wanted: &str) {
 }
 
 fn wait_member(node: &Node, name: &str, status: &str, message: &str) {
-    wait_for(&format!("{name} {status}: {message}"), PATIENCE, || {
+    wait_for(&format!("{name} {status}: {message}"), TIMEOUT, || {
         let member = node.get(&format!("/1.0/cluster/members/{name}")).unwrap_or_default();
         member["status"] == status && member["message"] == message
     });

@@ -7,7 +7,7 @@ use seedbed::model::Level;
 use serde_json::json;
 
 use super::programs::{NEXT, Program};
-use super::{PATIENCE, assert_cancelled, form, refused, stall, upgrade, wait_instances, wait_member, wait_whole};
+use super::{TIMEOUT, assert_cancelled, form, refused, stall, upgrade, wait_instances, wait_member, wait_whole};
 use crate::book::Page;
 use crate::lab::{Lab, Node, wait_for, with_three};
 
@@ -32,7 +32,7 @@ fn install(lab: &Lab, program: Program) {
 /// Waits until all members know the level of the cluster, and those of their programs.
 fn wait_levels(lab: &Lab, common: u64, spoken: [u64; 3]) {
     for node in &lab.nodes {
-        wait_for(&format!("level {common} of {spoken:?} on {}", node.name), PATIENCE, || {
+        wait_for(&format!("level {common} of {spoken:?} on {}", node.name), TIMEOUT, || {
             let status = upgrade(node);
             status["level"] == common && (0..3_usize).all(|at| status["members"][at]["level"] == spoken[at])
         });
@@ -65,7 +65,7 @@ fn three_members_roll_both_ways_under_load_until_the_level_is_finalized() {
         assert!(written.len() > 9, "only {written:?}");
         lab.nodes[1].run_ok(&["profile", "create", "at-the-new-level"]);
         for node in &lab.nodes {
-            wait_for("every acknowledged write", PATIENCE, || {
+            wait_for("every acknowledged write", TIMEOUT, || {
                 let all = node.get("/1.0/profiles").unwrap_or_default().to_string();
                 all.contains("at-the-new-level") && written.iter().all(|path| all.contains(&format!("\"{path}\"")))
             });
@@ -147,7 +147,7 @@ fn a_rolling_restart_can_be_cancelled_outlives_a_crash_and_is_not_held_up_by_the
         let begin = || {
             let command = three.spawn(&["cluster", "upgrade", "node1", "node2"]);
             let stalled = "[1/2] Evacuating node1: Moving instance/c1";
-            wait_for(stalled, PATIENCE, || upgrade(three)["restart"]["message"] == stalled);
+            wait_for(stalled, TIMEOUT, || upgrade(three)["restart"]["message"] == stalled);
             command
         };
         let command = begin();
@@ -166,14 +166,14 @@ fn a_rolling_restart_can_be_cancelled_outlives_a_crash_and_is_not_held_up_by_the
             program.start(node);
         }
         for node in &lab.nodes[..2] {
-            wait_for("its restart", PATIENCE, || node.log().contains("restarting as the installed program"));
+            wait_for("its restart", TIMEOUT, || node.log().contains("restarting as the installed program"));
         }
-        wait_for("the end", PATIENCE, || upgrade(&lab.nodes[2])["restart"]["state"] == "done");
+        wait_for("the end", TIMEOUT, || upgrade(&lab.nodes[2])["restart"]["state"] == "done");
         wait_levels(lab, OLD, [NEW, NEW, OLD]);
 
         lab.nodes[2].stop();
         let one = &lab.nodes[0];
-        wait_for("the silence of node3", PATIENCE, || {
+        wait_for("the silence of node3", TIMEOUT, || {
             let members = upgrade(one)["members"].clone();
             members[1]["online"] == true && members[2]["online"] == false
         });
@@ -197,14 +197,14 @@ fn a_machine_joins_when_it_speaks_the_level_of_the_cluster_whatever_the_others_r
         lab.nodes[0].stop();
         Program::Next.start(&mut lab.nodes[0]);
         let (one, three) = (&lab.nodes[0], &lab.nodes[2]);
-        wait_for("a newer leader", PATIENCE, || upgrade(one)["members"][0]["level"] == NEW);
+        wait_for("a newer leader", TIMEOUT, || upgrade(one)["members"][0]["level"] == NEW);
         lab.nodes[1].run_ok(&init);
         three.run_ok(&init);
         wait_levels(lab, OLD, [NEW, NEW, OLD]);
 
         one.run_ok(&["cluster", "remove", "node3"]);
         one.run_ok(&["cluster", "upgrade", "--finalize"]);
-        wait_for("the next level", PATIENCE, || upgrade(one)["level"] == NEW);
+        wait_for("the next level", TIMEOUT, || upgrade(one)["level"] == NEW);
         refused(three, &init.join(" "), 1, "Upgrade it, then let it join");
     });
 }

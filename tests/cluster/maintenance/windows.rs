@@ -2,7 +2,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::{PATIENCE, refused};
+use super::{TIMEOUT, refused};
 use crate::book::Page;
 use crate::lab::{wait_for, with};
 use crate::sources::{status, wait_state};
@@ -31,7 +31,7 @@ fn a_change_is_checked_at_once_and_applied_when_the_window_opens() {
         let url = format!("file://{repository}");
         one.run_ok(&["source", "add", "repo", "--git", &url, "--interval", "1h", "--window", &later]);
         for name in ["site", "repo"] {
-            wait_for("the wait for the window", PATIENCE, || status(one, name)["reason"] == "OutsideWindow");
+            wait_for("the wait for the window", TIMEOUT, || status(one, name)["reason"] == "OutsideWindow");
             refused(one, &format!("source sync {name}"), 5, "waits for the window at");
             assert_eq!(one.get(&format!("/1.0/profiles/{name}")), None);
         }

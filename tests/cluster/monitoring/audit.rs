@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::lab::{Node, wait_for, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 fn list(node: &Node, object: &str) -> Vec<Value> {
     let path = format!("/1.0/seedbed/audit?object={object}");
@@ -27,7 +27,7 @@ fn every_member_keeps_the_same_chain_and_names_the_entry_that_was_tampered_with(
         fs::create_dir(&site).expect("a directory");
         fs::write(site.join("a.yaml"), "profiles:\n- name: web\n  config: {limits.cpu: 3}\n").expect("a file");
         lab.nodes[follower].run_ok(&["source", "add", "site", "--path", &site.to_string_lossy()]);
-        wait_for("the source's entry", PATIENCE, || list(&lab.nodes[0], "profile/web").len() == 3);
+        wait_for("the source's entry", TIMEOUT, || list(&lab.nodes[0], "profile/web").len() == 3);
 
         let entries = list(&lab.nodes[0], "profile/web");
         let who: Vec<&Value> = entries.iter().map(|entry| &entry["by"]).collect();
@@ -46,7 +46,7 @@ fn every_member_keeps_the_same_chain_and_names_the_entry_that_was_tampered_with(
         lab.nodes[other].start();
         lab.nodes[other].wait_ready();
         lab.nodes[0].wait_members(3, "Online");
-        wait_for("all to tell the same", PATIENCE, || lab.nodes[0].run(&["audit", "verify"]).status.success());
+        wait_for("all to tell the same", TIMEOUT, || lab.nodes[0].run(&["audit", "verify"]).status.success());
 
         let revision = entries[1]["revision"].as_u64().expect("a revision");
         let database = lab.nodes[other].state_dir.join("database/state.db");

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::lab::{Node, wait_for, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 fn drift(node: &Node, arguments: &[&str]) -> (Option<i32>, Value) {
     let out = node.run(&[&["drift", "--format", "json"], arguments].concat());
@@ -16,7 +16,7 @@ fn drift(node: &Node, arguments: &[&str]) -> (Option<i32>, Value) {
 
 fn wait_exit(node: &Node, arguments: &[&str], code: i32) -> Value {
     let mut report = Value::Null;
-    wait_for(&format!("drift to exit with {code}"), PATIENCE, || {
+    wait_for(&format!("drift to exit with {code}"), TIMEOUT, || {
         let (found, value) = drift(node, arguments);
         report = value;
         found == Some(code)
@@ -53,7 +53,7 @@ fn drift_is_told_with_who_and_since_when_and_nothing_is_changed_by_looking() {
         // Hands on a host. The member may be faster than the look, and then it is done again.
         let furniture = lab.nodes[2].state_dir.join("storage-pools/data/containers");
         let mut report = Value::Null;
-        wait_for("the host's drift", PATIENCE, || {
+        wait_for("the host's drift", TIMEOUT, || {
             let _ = fs::remove_dir(&furniture);
             report = drift(&lab.nodes[1], &["--expect", &known]).1;
             report["drift"].as_array().is_some_and(|items| items.iter().any(|it| it["field"] == "host@node3"))
@@ -70,7 +70,7 @@ fn drift_is_told_with_who_and_since_when_and_nothing_is_changed_by_looking() {
             lab.nodes[2].start();
             lab.nodes[2].wait_ready();
         }
-        wait_for("the heal in the audit log", PATIENCE, || healed(lab));
+        wait_for("the heal in the audit log", TIMEOUT, || healed(lab));
         assert!(furniture.exists());
 
         // A declared object that somebody removed, and one that was never applied.

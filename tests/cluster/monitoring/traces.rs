@@ -7,12 +7,12 @@ use serde_json::Value;
 
 use crate::images::server::{head, listen};
 use crate::lab::{self, wait_for};
-use crate::terminal::{PATIENCE, apply_with_a_fault};
+use crate::terminal::{TIMEOUT, apply_with_a_fault};
 
 /// The spans of the next trace that names this object. None of them may be about `untraced`.
 fn spans_about(collector: &TcpListener, object: &str) -> Vec<Value> {
     let mut body = String::new();
-    wait_for(&format!("a trace of {object}"), PATIENCE, || {
+    wait_for(&format!("a trace of {object}"), TIMEOUT, || {
         let Ok((mut stream, _)) = collector.accept() else { return false };
         let request = head(&mut stream).expect("a request");
         assert!(request.starts_with("POST /v1/traces ") && request.contains("application/json"), "{request}");
@@ -70,6 +70,6 @@ fn an_apply_is_traced_down_to_each_member_where_a_collector_is_named() {
 
         drop(collector);
         lab.nodes[0].run_ok(&["apply", &profile("unheard")]);
-        wait_for("a warning", PATIENCE, || lab.nodes[0].log().contains("the trace of an apply is lost"));
+        wait_for("a warning", TIMEOUT, || lab.nodes[0].log().contains("the trace of an apply is lost"));
     });
 }

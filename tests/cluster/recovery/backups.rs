@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{PATIENCE, ok, says, with_cluster};
+use super::{TIMEOUT, ok, says, with_cluster};
 use crate::book::Page;
 use crate::lab::{Node, exists, wait_for};
 
@@ -30,12 +30,12 @@ fn backups_are_private_checked_and_made_by_schedule() {
         ok(node, "touch node3/database-backups");
         Page::section("docs/operating/backup.md", "On a schedule").run_rest(lab);
         for node in &lab.nodes[..2] {
-            wait_for("a scheduled backup", PATIENCE, || node.run_ok(&["backup", "list"]).contains("scheduled-2"));
+            wait_for("a scheduled backup", TIMEOUT, || node.run_ok(&["backup", "list"]).contains("scheduled-2"));
         }
-        wait_for("the failure of node3", PATIENCE, || {
+        wait_for("the failure of node3", TIMEOUT, || {
             node.get("/1.0/cluster/members/node3").is_some_and(|it| it.to_string().contains("BackupFailed"))
         });
-        wait_for("the oldest to go", PATIENCE, || !exists(&lab.nodes[1], "database-backups/scheduled-1.tar"));
+        wait_for("the oldest to go", TIMEOUT, || !exists(&lab.nodes[1], "database-backups/scheduled-1.tar"));
         says(node, "stat -c %a node2/database-backups/mine.tar node1/database-backups", 0, "600\n700");
     });
 }

@@ -4,7 +4,7 @@ use std::fs;
 
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
-use super::{PATIENCE, ok, says, start, wait_whole, with_cluster};
+use super::{TIMEOUT, ok, says, start, wait_whole, with_cluster};
 use crate::book::Page;
 use crate::instances::lacking;
 use crate::lab::{Lab, Node, wait_for};
@@ -27,7 +27,7 @@ fn certificate(node: &Node) -> String {
 }
 
 fn wait_everywhere(lab: &Lab, wanted: &str) {
-    wait_for("one certificate", PATIENCE, || lab.nodes.iter().all(|node| certificate(node) == wanted));
+    wait_for("one certificate", TIMEOUT, || lab.nodes.iter().all(|node| certificate(node) == wanted));
 }
 
 #[test]

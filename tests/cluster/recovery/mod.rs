@@ -13,7 +13,7 @@ use serde_json::json;
 use crate::health::members::catch_up;
 use crate::lab::{Lab, Node, wait_for, with_three};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs a test with three voters on imagined hosts.
 fn with_cluster(test: impl FnOnce(&mut Lab)) {
@@ -35,7 +35,7 @@ fn form(lab: &mut Lab) {
 
 fn start(nodes: &mut [Node]) {
     nodes.iter_mut().for_each(|node| node.start_with(&["--host", "fake"]));
-    nodes.iter().for_each(|node| wait_for("a daemon", PATIENCE, || node.get("/1.0").is_some()));
+    nodes.iter().for_each(|node| wait_for("a daemon", TIMEOUT, || node.get("/1.0").is_some()));
 }
 
 /// Restarts a daemon as one that dies at this failpoint.
@@ -48,19 +48,19 @@ fn restart_to_crash(node: &mut Node, failpoint: &str) {
 /// Waits until three members vote and are online, and a new profile has reached them.
 fn wait_whole(nodes: &[Node], profile: &str) {
     for node in nodes {
-        wait_for("three voters", PATIENCE, || {
+        wait_for("three voters", TIMEOUT, || {
             let members = node.get("/1.0/cluster/members?recursion=1").unwrap_or_default();
             let online = members.as_array().into_iter().flatten().filter(|member| member["status"] == "Online");
             online.filter(|member| member["roles"].to_string().contains("\"database\"")).count() == 3
         });
     }
     create(&nodes[2], profile);
-    wait_for("the profile everywhere", PATIENCE, || nodes.iter().all(|node| has(node, profile)));
+    wait_for("the profile everywhere", TIMEOUT, || nodes.iter().all(|node| has(node, profile)));
 }
 
 /// Creates a profile as soon as the member takes writes.
 fn create(node: &Node, profile: &str) {
-    wait_for(&format!("a write through {}", node.name), PATIENCE, || {
+    wait_for(&format!("a write through {}", node.name), TIMEOUT, || {
         node.request("POST", "/1.0/profiles", Some(&json!({ "name": profile })));
         has(node, profile)
     });
@@ -90,7 +90,7 @@ fn ok(node: &Node, line: &str) {
 /// The same for a line that may meet an election, and is safe to repeat. Returns its standard output.
 fn soon_says(node: &Node, line: &str, code: i32, words: &str) -> String {
     let mut data = String::new();
-    wait_for(&format!("`{line}` to say `{words}`"), PATIENCE, || {
+    wait_for(&format!("`{line}` to say `{words}`"), TIMEOUT, || {
         let out = node.type_in(node.state_dir.parent().expect("the laboratory's directory"), line);
         data = String::from_utf8_lossy(&out.stdout).into_owned();
         let talk = String::from_utf8_lossy(&out.stderr);

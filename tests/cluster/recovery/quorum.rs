@@ -1,6 +1,6 @@
 //! Recoveries from the loss of the quorum, and the return of members that were taken for lost.
 
-use super::{PATIENCE, create, has, lacks, ok, says, soon_says, start, wait_whole, with_cluster};
+use super::{TIMEOUT, create, has, lacks, ok, says, soon_says, start, wait_whole, with_cluster};
 use crate::book::Page;
 use crate::lab::{Node, exists, wait_for};
 
@@ -18,7 +18,7 @@ fn one_member_goes_on_and_the_lost_majority_follows_when_it_is_back() {
         start(&mut lab.nodes[..1]);
         create(&lab.nodes[0], "recovered");
         start(&mut lab.nodes[1..]);
-        wait_for("all to follow", PATIENCE, || lab.nodes.iter().all(|node| has(node, "recovered")));
+        wait_for("all to follow", TIMEOUT, || lab.nodes.iter().all(|node| has(node, "recovered")));
         wait_whole(&lab.nodes, "again");
         assert!(lab.nodes.iter().all(|node| has(node, "before") && lacks(node, "unseen")));
         ok(&lab.nodes[1], "grep -q unseen node2/database-backups/replaced-*.tar && seedbed audit verify");
@@ -39,7 +39,7 @@ fn a_majority_that_was_removed_while_it_was_cut_off_ends_its_own_cluster() {
         create(&lab.nodes[1], "astray");
         ok(&lab.nodes[0], &routes("del"));
         for node in &lab.nodes[1..] {
-            wait_for("it to leave", PATIENCE, || node.get("/1.0/cluster").is_some_and(|it| it["enabled"] == false));
+            wait_for("it to leave", TIMEOUT, || node.get("/1.0/cluster").is_some_and(|it| it["enabled"] == false));
             assert!(exists(node, "database.removed"));
         }
         assert!(has(&lab.nodes[0], "recovered") && lacks(&lab.nodes[0], "astray"));

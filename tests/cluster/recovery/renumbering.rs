@@ -1,6 +1,6 @@
 //! New addresses for running and for stopped members.
 
-use super::{PATIENCE, create, has, ok, restart_to_crash, says, soon_says, start, wait_whole, with_cluster};
+use super::{TIMEOUT, create, has, ok, restart_to_crash, says, soon_says, start, wait_whole, with_cluster};
 use crate::book::Page;
 use crate::lab::{Lab, Node, exists, wait_for};
 
@@ -14,7 +14,7 @@ fn addresses(lab: &Lab, verb: &str, net: u8) {
 /// Waits until the database of every member has this text in so many addresses, and needs no file beside it.
 fn wait_stored(lab: &Lab, text: &str, count: usize) {
     for node in &lab.nodes {
-        wait_for("the new addresses", PATIENCE, || {
+        wait_for("the new addresses", TIMEOUT, || {
             let members = node.get("/1.0/cluster/members?recursion=1").unwrap_or_default().to_string();
             members.matches(&format!("https://{text}")).count() == count && !exists(node, "address-changes.json")
         });
@@ -73,12 +73,12 @@ fn stopped_members_find_each_other_in_another_network_and_lose_nothing() {
 #[test]
 fn a_member_that_is_killed_while_it_moves_arrives_by_itself() {
     with_cluster(|lab| {
-        for (number, failpoint) in ["renumber-noted", "renumber-told", "renumber-stored"].into_iter().enumerate() {
+        for (number, failpoint) in ["renumber-noted", "renumber-announced", "renumber-stored"].into_iter().enumerate() {
             let node = &mut lab.nodes[number];
             let address = format!("{}:9443", node.address);
             restart_to_crash(node, failpoint);
             // An election may refuse an attempt.
-            wait_for(failpoint, PATIENCE, || {
+            wait_for(failpoint, TIMEOUT, || {
                 node.run(&["cluster", "renumber", &format!("{}={address}", node.name)]);
                 node.has_died()
             });

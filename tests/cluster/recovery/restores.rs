@@ -1,7 +1,7 @@
 //! Restores onto the same members and onto new machines.
 
 use super::{
-    PATIENCE, create, form, has, lacks, ok, restart_to_crash, says, soon_says, start, wait_whole, with_cluster,
+    TIMEOUT, create, form, has, lacks, ok, restart_to_crash, says, soon_says, start, wait_whole, with_cluster,
 };
 use crate::book::Page;
 use crate::instances::{equip, lacking};
@@ -39,20 +39,20 @@ fn a_restore_deletes_nothing_that_is_newer_and_can_be_undone() {
         assert!(files_before.contains("custom-snapshots/default_older/"), "{files_before}");
 
         Page::section("docs/operating/backup.md", "Restoring onto the same members").run_rest(lab);
-        wait_for("all to follow", PATIENCE, || lab.nodes.iter().all(|node| lacks(node, "later")));
+        wait_for("all to follow", TIMEOUT, || lab.nodes.iter().all(|node| lacks(node, "later")));
         wait_whole(&lab.nodes, "restored");
         // Once it has answered these, the member has looked at the volume and at its images.
         ok(node, "seedbed storage volume set data older user.seen=yes");
-        wait_for("its list of images", PATIENCE, || {
+        wait_for("its list of images", TIMEOUT, || {
             node.get("/1.0/seedbed/objects").is_some_and(|all| all.to_string().contains("kept-images-1\""))
         });
         assert_eq!(node.get("/1.0/instances/moved").expect("it is known")["location"], "node1");
-        wait_for("all objects", PATIENCE, || node.run(&["status"]).status.success());
+        wait_for("all objects", TIMEOUT, || node.run(&["status"]).status.success());
         ok(node, "seedbed audit verify");
         assert_eq!((files(), pid()), (files_before.clone(), None));
 
         ok(node, "seedbed restore --database node1/database-backups/replaced-*.tar --yes");
-        wait_for("all to follow", PATIENCE, || lab.nodes.iter().all(|node| has(node, "later")));
+        wait_for("all to follow", TIMEOUT, || lab.nodes.iter().all(|node| has(node, "later")));
         assert_eq!((files(), pid()), (files_before, Some(pid_before)));
     });
 }
@@ -75,7 +75,7 @@ fn a_stopped_member_without_a_database_restores_the_cluster() {
         start(&mut lab.nodes[1..]);
         create(&lab.nodes[1], "astray");
         start(&mut lab.nodes[..1]);
-        wait_for("all to follow", PATIENCE, || lab.nodes.iter().all(|node| lacks(node, "later")));
+        wait_for("all to follow", TIMEOUT, || lab.nodes.iter().all(|node| lacks(node, "later")));
         wait_whole(&lab.nodes, "restored");
         assert!(lab.nodes.iter().all(|node| has(node, "before") && lacks(node, "astray")));
     });
@@ -95,15 +95,13 @@ fn new_machines_with_other_addresses_take_the_places_of_all_members() {
         says(first, &format!("{restore} --as node1"), 1, "no address of this machine");
         let mut page = Page::section("docs/operating/backup.md", "Restoring onto new machines");
         page.run(first, "seedbed restore");
-        wait_for("a write", PATIENCE, || {
-            first.run(&["config", "set", "cluster.offline_threshold=11"]).status.success()
-        });
+        wait_for("a write", TIMEOUT, || first.run(&["config", "set", "cluster.offline_threshold=11"]).status.success());
         // A new leader takes the others for online at first.
         let token = soon_says(first, &page.take("seedbed cluster replace").line, 0, "");
         page.replace("TOKEN", token.trim());
         page.run_rest(lab);
         second.wait_members(2, "Online");
-        wait_for("the pool on both", PATIENCE, || second.run(&["status"]).status.success());
+        wait_for("the pool on both", TIMEOUT, || second.run(&["status"]).status.success());
         says(second, "seedbed cluster show node1", 0, "10.93.0.4:8443");
         create(second, "after");
         assert!(has(second, "before") && has(first, "after"));
@@ -122,7 +120,7 @@ fn a_restore_is_whole_or_undone_wherever_members_are_killed() {
         ok(&lab.nodes[0], RESTORE);
         lab.nodes[0].wait_dead();
         restart_to_crash(&mut lab.nodes[0], "restore-installed");
-        wait_for("the undone restore", PATIENCE, || lab.nodes.iter().all(|node| has(node, "later")));
+        wait_for("the undone restore", TIMEOUT, || lab.nodes.iter().all(|node| has(node, "later")));
         assert!(!exists(&lab.nodes[0], "database.scratch"));
 
         ok(&lab.nodes[0], RESTORE);
@@ -131,7 +129,7 @@ fn a_restore_is_whole_or_undone_wherever_members_are_killed() {
         // The others die while they follow.
         lab.nodes[1..].iter_mut().for_each(Node::wait_dead);
         start(&mut lab.nodes[1..]);
-        wait_for("all to follow", PATIENCE, || lab.nodes.iter().all(|node| lacks(node, "later")));
+        wait_for("all to follow", TIMEOUT, || lab.nodes.iter().all(|node| lacks(node, "later")));
         wait_whole(&lab.nodes, "restored");
         for node in &lab.nodes {
             assert!(has(node, "before"));

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use crate::lab::{Lab, Node, wait_for};
 
-pub const PATIENCE: Duration = Duration::from_secs(90);
+pub const TIMEOUT: Duration = Duration::from_secs(90);
 
 const SITE: &str = "
 storage_pools:
@@ -32,7 +32,7 @@ pub fn apply_with_a_fault(lab: &Lab) {
 /// Reads a text until it is as wanted. Each new one is printed, for the report of a failure.
 pub fn wait_text(what: &str, mut read: impl FnMut() -> String, is_wanted: impl Fn(&str) -> bool) -> String {
     let mut last = String::new();
-    wait_for(what, PATIENCE, || {
+    wait_for(what, TIMEOUT, || {
         let text = read();
         if text != last {
             println!("{text}");

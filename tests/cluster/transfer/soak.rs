@@ -16,7 +16,7 @@ use crate::lab::{Lab, exists, wait_for};
 const NAMES: [&str; 3] = ["c1", "c2", "c3"];
 /// However slow the machine is, a run has so many moves, and so many deaths during one.
 const EVENTS_MIN: usize = 3;
-const PATIENCE: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(180);
 
 struct Soak<'a> {
     lab: &'a mut Lab,
@@ -41,7 +41,7 @@ fn instances_come_move_and_go_while_members_are_killed() {
         let mut soak = Soak { lab, rng, written, n_requests: 0, n_moves: 0, n_deaths_in_moves: 0 };
         let end = Instant::now() + Duration::from_secs(seconds);
         while Instant::now() < end || soak.n_moves.min(soak.n_deaths_in_moves) < EVENTS_MIN {
-            assert!(Instant::now() < end + PATIENCE, "hardly anything moves");
+            assert!(Instant::now() < end + TIMEOUT, "hardly anything moves");
             soak.turn();
         }
         soak.check_at_rest();
@@ -84,7 +84,7 @@ impl Soak<'_> {
         if self.rng.below(100) < deaths {
             // The pause counts from the commit, which takes longer on a busy machine.
             let mut is_moving = false;
-            wait_for("the commit", PATIENCE, || {
+            wait_for("the commit", TIMEOUT, || {
                 let all = self.instances();
                 is_moving = all.iter().any(Object::is_moving);
                 !all.iter().all(Object::is_converged) || command.try_wait().expect("its status").is_some()
@@ -97,7 +97,7 @@ impl Soak<'_> {
             victim.start();
             victim.wait_ready();
         }
-        wait_for(&words.join(" "), PATIENCE, || {
+        wait_for(&words.join(" "), TIMEOUT, || {
             running(self.lab.dir.path());
             command.try_wait().expect("its status").is_some()
         });
@@ -128,7 +128,7 @@ impl Soak<'_> {
 
     fn check_at_rest(&mut self) {
         self.lab.nodes[0].settled_entries();
-        wait_for("all instances to be as asked", PATIENCE, || self.instances().iter().all(Object::is_converged));
+        wait_for("all instances to be as asked", TIMEOUT, || self.instances().iter().all(Object::is_converged));
         let instances = self.instances();
         for node in &self.lab.nodes {
             let here = instances.iter().filter(|it| it.placements.keys().any(|on| on.as_str() == node.name));

@@ -3,14 +3,14 @@
 
 use seedbed::model::{Assignment, ConditionState, Generation, Object, Phase, Placement, PlacementPhase};
 
-use super::Moment;
+use super::Checkpoint;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     for object in moment.entry.changes.iter().filter_map(|change| change.after.as_ref()) {
         let known = &moment.log.generations[&(object.key.clone(), object.uid)];
         for (member, placement) in &object.placements {
             let at = format!("{} on {member}", object.key);
-            for generation in [placement.observed, placement.realised] {
+            for generation in [placement.observed, placement.applied_generation] {
                 if generation != Generation(0) && !known.contains(&generation) {
                     return Err(format!("{at} speaks of generation {generation}, which never was"));
                 }

@@ -3,10 +3,10 @@
 
 use seedbed::model::{Command, Object, Phase, PlacementPhase, PlacementPolicy};
 
-use super::Moment;
+use super::Checkpoint;
 use crate::log::Changed;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     for change in &moment.entry.changes {
         let Some(after) = &change.after else { continue };
         if after.placement_policy == PlacementPolicy::Record || after.phase == Phase::Deleting {
@@ -33,7 +33,7 @@ fn everywhere(change: &Changed, after: &Object) -> Result<(), String> {
     }
 }
 
-fn on_hosts(moment: &Moment<'_>, change: &Changed, after: &Object) -> Result<(), String> {
+fn on_hosts(moment: &Checkpoint<'_>, change: &Changed, after: &Object) -> Result<(), String> {
     let Command::Report(report) = &moment.entry.proposed else { return Ok(()) };
     for (name, placement) in &after.placements {
         let before = change.before.as_ref().and_then(|before| before.placements.get(name));

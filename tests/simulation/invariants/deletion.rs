@@ -2,9 +2,9 @@
 
 use seedbed::model::{Assignment, Object, Phase};
 
-use super::Moment;
+use super::Checkpoint;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     for change in &moment.entry.changes {
         let Some(before) = &change.before else { continue };
         match &change.after {
@@ -16,7 +16,7 @@ pub fn check(moment: &Moment<'_>) -> Result<(), String> {
     Ok(())
 }
 
-fn nothing_is_left(moment: &Moment<'_>, object: &Object) -> Result<(), String> {
+fn nothing_is_left(moment: &Checkpoint<'_>, object: &Object) -> Result<(), String> {
     // Its namesakes on other members are other objects.
     let may_have_it = |name| object.key.location.as_ref().is_none_or(|location| location == name);
     for (name, member) in moment.members.iter().filter(|(name, _)| may_have_it(*name)) {
@@ -28,13 +28,13 @@ fn nothing_is_left(moment: &Moment<'_>, object: &Object) -> Result<(), String> {
 }
 
 /// What has moved elsewhere is removed before its member says so.
-fn gone_where_it_left(moment: &Moment<'_>, before: &Object, after: &Object) -> Result<(), String> {
+fn gone_where_it_left(moment: &Checkpoint<'_>, before: &Object, after: &Object) -> Result<(), String> {
     let mut left = before.clone();
     left.placements.retain(|_, placement| placement.assignment == Assignment::Withdrawn);
     gone_where_it_says(moment, &left, after)
 }
 
-fn gone_where_it_says(moment: &Moment<'_>, before: &Object, after: &Object) -> Result<(), String> {
+fn gone_where_it_says(moment: &Checkpoint<'_>, before: &Object, after: &Object) -> Result<(), String> {
     for name in before.placements.keys().filter(|name| !after.placements.contains_key(*name)) {
         let Some(member) = moment.members.get(name) else { continue };
         if member.machine.has_traces(name, before) {

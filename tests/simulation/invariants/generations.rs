@@ -2,9 +2,9 @@
 
 use seedbed::model::{Change, Command, Object, Reply};
 
-use super::Moment;
+use super::Checkpoint;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     for change in &moment.entry.changes {
         let (Some(before), Some(after)) = (&change.before, &change.after) else { continue };
         if after.uid < before.uid || (after.uid == before.uid && after.generation < before.generation) {
@@ -17,7 +17,7 @@ pub fn check(moment: &Moment<'_>) -> Result<(), String> {
     Ok(())
 }
 
-fn is_put(moment: &Moment<'_>, object: &Object) -> bool {
+fn is_put(moment: &Checkpoint<'_>, object: &Object) -> bool {
     let Command::Write(write) = &moment.entry.proposed else { return false };
     let is_applied = matches!(moment.entry.reply, Reply::Applied { .. });
     is_applied && write.changes.iter().any(|change| matches!(change, Change::Put(put) if put.key == object.key))

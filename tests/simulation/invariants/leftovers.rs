@@ -3,11 +3,11 @@
 
 use seedbed::model::Key;
 
-use super::Moment;
+use super::Checkpoint;
 use crate::machine::Machine;
 use crate::people;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     for key in people::objects().filter(|key| moment.state().get(key).is_none()) {
         if let Some((name, _)) = moment.members.iter().find(|(_, member)| stands(&member.machine, &key)) {
             return Err(format!("{name} has {key}, which is no object"));

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use seedbed::model::{Assignment, MemberName, Phase, Placement, PlacementPolicy};
 
-use super::Moment;
+use super::Checkpoint;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     let members: BTreeSet<MemberName> = moment.state().members().into_iter().collect();
     for object in moment.state().objects.values() {
         let is_elsewhere = |(name, placement): &(&MemberName, &Placement)| {

@@ -24,13 +24,13 @@ use crate::log::{Entry, Log};
 use crate::member::Member;
 
 /// Right after an entry.
-pub struct Moment<'a> {
+pub struct Checkpoint<'a> {
     pub entry: &'a Entry,
     pub log: &'a Log,
     pub members: &'a BTreeMap<MemberName, Member>,
 }
 
-impl Moment<'_> {
+impl Checkpoint<'_> {
     pub fn state(&self) -> &ClusterState {
         &self.log.head
     }
@@ -43,7 +43,7 @@ pub struct Violation {
     pub detail: String,
 }
 
-type Invariant = fn(&Moment<'_>) -> Result<(), String>;
+type Invariant = fn(&Checkpoint<'_>) -> Result<(), String>;
 
 /// Those that compare an entry with its own words come first: what they find explains what others would see later.
 const ALL: &[(&str, Invariant)] = &[
@@ -62,7 +62,7 @@ const ALL: &[(&str, Invariant)] = &[
 ];
 
 /// Checks every property, and names the first that does not hold.
-pub fn check(moment: &Moment<'_>) -> Result<(), Violation> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), Violation> {
     for (invariant, check) in ALL {
         check(moment).map_err(|detail| {
             let revision = moment.entry.revision;

@@ -3,10 +3,10 @@
 use seedbed::host::Power;
 use seedbed::model::{Key, MemberName};
 
-use super::Moment;
+use super::Checkpoint;
 use crate::people;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     for key in people::objects().filter(|key| key.kind.as_str() == "instance") {
         let runs = |(_, member): &(&MemberName, &crate::member::Member)| runs(member, &key);
         let on: Vec<&MemberName> = moment.members.iter().filter(runs).map(|(name, _)| name).collect();

@@ -2,9 +2,9 @@
 
 use seedbed::model::{Command, Expect, Object, Reply};
 
-use super::Moment;
+use super::Checkpoint;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     let Command::Write(write) = &moment.entry.proposed else { return Ok(()) };
     match &moment.entry.reply {
         Reply::Refused { .. } | Reply::Nothing if moment.entry.changes.is_empty() => Ok(()),
@@ -20,7 +20,7 @@ pub fn check(moment: &Moment<'_>) -> Result<(), String> {
     }
 }
 
-fn held(moment: &Moment<'_>, expect: &Expect) -> bool {
+fn held(moment: &Checkpoint<'_>, expect: &Expect) -> bool {
     let changed = moment.entry.changes.iter().find(|change| change.key == expect.key);
     let before = match changed {
         Some(change) => change.before.as_ref(),

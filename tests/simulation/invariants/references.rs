@@ -4,9 +4,9 @@
 use seedbed::kinds;
 use seedbed::model::{Object, Phase};
 
-use super::Moment;
+use super::Checkpoint;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     let state = moment.state();
     let stays = |object: &&Object| object.phase != Phase::Deleting;
     for object in state.objects.values().filter(stays) {

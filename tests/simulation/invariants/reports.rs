@@ -2,10 +2,10 @@
 
 use seedbed::model::{Command, MemberName, PlacementReport};
 
-use super::Moment;
+use super::Checkpoint;
 use crate::log::Changed;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     let Command::Report(report) = &moment.entry.proposed else { return Ok(()) };
     moment.entry.changes.iter().try_for_each(|change| changed_by(&report.entries, change))
 }

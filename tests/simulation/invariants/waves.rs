@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed::model::{Command, Generation, Key, MemberName, Object, Phase, PlacementPhase, Waves};
 
-use super::Moment;
+use super::Checkpoint;
 use crate::log::Entry;
 
-pub fn check(moment: &Moment<'_>) -> Result<(), String> {
+pub fn check(moment: &Checkpoint<'_>) -> Result<(), String> {
     let Command::Report(_) = &moment.entry.proposed else { return Ok(()) };
     for change in &moment.entry.changes {
         let Some(before) = &change.before else { continue };

@@ -38,7 +38,7 @@ impl Info {
     ///
     /// # Errors
     /// When the server gives no usable answer.
-    pub async fn ask(client: &Client, member: Option<&str>) -> Result<Self, ClientError> {
+    pub async fn query(client: &Client, member: Option<&str>) -> Result<Self, ClientError> {
         let target = member.map(|name| format!("?target={}", paths::escape(name))).unwrap_or_default();
         Ok(Self::read(&client.get(&format!("{}{target}", paths::SERVER)).await?))
     }
@@ -100,7 +100,7 @@ pub async fn extensions_of_members(
         let extensions = if *theirs == digest || *name == info.name {
             Some(info.extensions.clone())
         } else {
-            Info::ask(client, Some(name)).await.ok().map(|info| info.extensions)
+            Info::query(client, Some(name)).await.ok().map(|info| info.extensions)
         };
         match extensions {
             Some(extensions) => known.push(ServerExtensions { name: name.clone(), extensions, is_seedbed: true }),

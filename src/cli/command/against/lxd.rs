@@ -41,7 +41,7 @@ struct Answers {
 }
 
 /// Queries the server, and compares the manifest with it.
-pub async fn ask(client: &Client, info: &Info, input: &mut Input) -> Result<Comparison, ClientError> {
+pub async fn query(client: &Client, info: &Info, input: &mut Input) -> Result<Comparison, ClientError> {
     let product = product::of(info);
     let server = Info { product: product.map_or_else(String::new, named), ..info.clone() };
     if let Some(product) = product {
@@ -274,7 +274,7 @@ fn placement(answers: &Answers, kind: &str, item: &Value, member: &str, own: &Co
         config,
         phase: PlacementPhase::Created,
         observed: Generation(1),
-        realised: Generation(1),
+        applied_generation: Generation(1),
         inputs: String::new(),
         condition: Condition::ready(Default::default()),
     }
@@ -282,7 +282,7 @@ fn placement(answers: &Answers, kind: &str, item: &Value, member: &str, own: &Co
 
 fn refusals(mut desired: Desired, state: &ClusterState, info: &Info) -> Vec<Finding> {
     let here = MemberName(info.name.clone());
-    let context = Context { here: &here, liveness: &Liveness::default(), mode: Mode::Merge, claim: None };
+    let context = Context { here: &here, liveness: &Liveness::default(), mode: Mode::Merge, sync_policy: None };
     // Only the kinds that the server lists are planned: a manifest may make members, and the server configuration is
     // accepted as it is.
     desired.objects.retain(|key, _| listed_kinds().any(|kind| kind.words().kind == key.kind.as_str()));

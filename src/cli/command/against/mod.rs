@@ -24,7 +24,7 @@ use crate::manifest::locate;
 use crate::model::{Finding, Key, Object, Severity};
 
 /// Time limit for an answer of the cluster.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The finding for a reference to an undeclared object. A cluster knows whether the object exists.
 const UNDECLARED: &str = "SB113";
@@ -50,14 +50,14 @@ impl Against {
     /// When the cluster cannot be queried: with an exit code of its own, because the manifest may be right or wrong.
     pub async fn check(&self, input: &mut Input, session: &Session) -> Result<(), Failure> {
         let Some(place) = self.place(session) else { return Ok(()) };
-        let client = connect(place, &session.remote)?.with_timeout(PATIENCE);
-        let info = Info::ask(&client, None).await.map_err(|error| not_compared(place, error))?;
+        let client = connect(place, &session.remote)?.with_timeout(TIMEOUT);
+        let info = Info::query(&client, None).await.map_err(|error| not_compared(place, error))?;
         let is_ours = info.product == "seedbed" || (info.product.is_empty() && is_seedbed(&client).await);
         if !is_ours && !info.is_trusted && session.remote.has_identity() {
             return Err(untrusted(place));
         }
         let compared =
-            if is_ours { ask_seedbed(&client, &info, input).await } else { lxd::ask(&client, &info, input).await };
+            if is_ours { query_seedbed(&client, &info, input).await } else { lxd::query(&client, &info, input).await };
         let Comparison { server, is_whole, mut findings } = compared.map_err(|error| not_compared(place, error))?;
         let what_next = if is_whole { "" } else { "; the plan is checked when the errors are fixed" };
         session.screen.say(&format!("compared with {place}: {server}{what_next}"));
@@ -113,7 +113,7 @@ async fn is_seedbed(client: &Client) -> bool {
     matches!(answer, Err(ClientError::Api { status: 403, .. }))
 }
 
-async fn ask_seedbed(client: &Client, info: &Info, input: &mut Input) -> Result<Comparison, ClientError> {
+async fn query_seedbed(client: &Client, info: &Info, input: &mut Input) -> Result<Comparison, ClientError> {
     let reply = client.objects(&[]).await?;
     let members: Vec<(String, String)> = members(&reply)
         .map(|member| (member.key.name.clone(), member.spec.text("extensions_digest").to_owned()))

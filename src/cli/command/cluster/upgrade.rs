@@ -79,13 +79,13 @@ async fn follow(
     session: &Session,
 ) -> Result<UpgradeStatus, Failure> {
     session.hush();
-    let (begun, mut answered, mut said) = (Instant::now(), Instant::now(), String::new());
+    let (begun, mut answered, mut last_line) = (Instant::now(), Instant::now(), String::new());
     loop {
         match &status.restart {
-            Some(RestartStatus::Running(progress)) if *progress == said => {}
+            Some(RestartStatus::Running(progress)) if *progress == last_line => {}
             Some(RestartStatus::Running(progress)) => {
                 session.screen.say(progress);
-                said.clone_from(progress);
+                last_line.clone_from(progress);
             }
             Some(RestartStatus::Failed(error)) => {
                 return Err(Failure::new(Exit::Failed, error.as_str())

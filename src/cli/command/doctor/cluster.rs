@@ -7,9 +7,9 @@ use super::diagnosis::{CheckSeverity, Diagnosis};
 use crate::api::maintenance::{RestartStatus, UpgradeStatus};
 use crate::api::{ClusterMember, ClusterTime, paths};
 use crate::cli::input::plural;
-use crate::cli::status_view::{Moment, Row, Skew, State, StatusNotice, StatusView, spoken};
+use crate::cli::status_view::{DisplayTime, Row, Skew, State, StatusNotice, StatusView, spoken};
 use crate::client::{Client, ClientError};
-use crate::model::{Lack, MemberName, Outdated, Phase};
+use crate::model::{MemberName, Outdated, Phase, StaleReason};
 
 /// From this usage on a pool is reported, in percent.
 const POOL_FULL: u64 = 90;
@@ -24,7 +24,7 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     if let Some(outdated) = &view.outdated {
         return Ok(vec![of_outdated(outdated)]);
     }
-    let moment = Skew::of(client.get::<ClusterTime>(paths::CLOCK).await?.now).moment();
+    let display_time = Skew::of(client.get::<ClusterTime>(paths::CLOCK).await?.now).display_time();
     let members = client.members().await?;
     let answers = |member: &&ClusterMember| !view.silent.contains_key(&MemberName(member.server_name.clone()));
     let voters = members.iter().filter(|member| member.roles.iter().any(|role| role == "database"));
@@ -38,12 +38,12 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
         all.extend(client.get::<UpgradeStatus>(paths::UPGRADE).await?.restart.and_then(of_restart));
         all.push(quorum(voters.clone().filter(answers).count(), voters.count()));
     }
-    all.extend(members.iter().flat_map(|member| of_member(member, &view, &moment)));
+    all.extend(members.iter().flat_map(|member| of_member(member, &view, &display_time)));
     all.extend(
         join_all(members.iter().filter(answers).map(|member| space(client, member))).await.into_iter().flatten(),
     );
     all.extend(view.rows.iter().flat_map(of_object));
-    all.extend(view.notices.iter().filter(|it| !it.is_over(&moment)).map(|it| of_notice(it, &moment)));
+    all.extend(view.notices.iter().filter(|it| !it.is_over(&display_time)).map(|it| of_notice(it, &display_time)));
     let converged = format!("{} of {} converged", view.converged(), view.rows.len());
     all.push(match view.is_converged() {
         true => CheckSeverity::Ok.of("objects", &converged, ""),
@@ -55,8 +55,8 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
 fn of_outdated(outdated: &Outdated) -> Diagnosis {
     let message = format!("{outdated}, for {}: {}", spoken(outdated.age_ms), outdated.remedy());
     let remedy = match outdated.lack {
-        Lack::Store | Lack::Entries => "systemctl restart seedbed",
-        Lack::Leader | Lack::Quorum => {
+        StaleReason::Store | StaleReason::Entries => "systemctl restart seedbed",
+        StaleReason::Leader | StaleReason::Quorum => {
             "on each voter that is down: systemctl start seedbed\n\
             if most are lost for good, stop the others and compare them: seedbed cluster list-database\n\
             then on the one with the newest log: seedbed cluster recover-from-quorum-loss"
@@ -102,11 +102,11 @@ fn quorum(answering: usize, voters: usize) -> Diagnosis {
     }
 }
 
-fn of_member(member: &ClusterMember, view: &StatusView, moment: &Moment) -> Vec<Diagnosis> {
+fn of_member(member: &ClusterMember, view: &StatusView, display_time: &DisplayTime) -> Vec<Diagnosis> {
     let ClusterMember { server_name: name, status, message, conditions, .. } = member;
     if let Some(heard) = view.silent.get(&MemberName(name.clone())) {
         let remedy = remedy_for_silence(name, status);
-        return vec![CheckSeverity::Error.of(name, &format!("silent for {}", moment.since(*heard)), &remedy)];
+        return vec![CheckSeverity::Error.of(name, &format!("silent for {}", display_time.since(*heard)), &remedy)];
     }
     let mut all: Vec<_> =
         conditions.iter().map(|it| CheckSeverity::Warning.of(name, &it.message, &it.remedy)).collect();
@@ -161,8 +161,8 @@ fn of_object(row: &Row) -> Vec<Diagnosis> {
     found.collect()
 }
 
-fn of_notice(notice: &StatusNotice, moment: &Moment) -> Diagnosis {
-    let mut lines = notice.lines(moment);
+fn of_notice(notice: &StatusNotice, display_time: &DisplayTime) -> Diagnosis {
+    let mut lines = notice.lines(display_time);
     let remedy = lines.pop().unwrap_or_default();
     let severity =
         if matches!(notice, StatusNotice::Hold { .. }) { CheckSeverity::Note } else { CheckSeverity::Warning };

@@ -18,7 +18,7 @@ use crate::cli::failure::Failure;
 use crate::cli::instance::InProject;
 use crate::cli::screen::Table;
 use crate::cli::session::{Session, failure};
-use crate::cli::status_view::Moment;
+use crate::cli::status_view::DisplayTime;
 use crate::kinds::Resource as _;
 use crate::kinds::image::Image as Kind;
 use crate::model::{Key, ProjectName, Timestamp};
@@ -112,10 +112,10 @@ pub async fn list(place: &InProject, session: &Session) -> Result<(), Failure> {
     let (all, _) = session.fetch(&path).await?;
     let images: Vec<Image> =
         serde_json::from_value(all.clone()).map_err(|cause| Failure::because("read the list of images", &cause))?;
-    session.screen.write_table(&table(&images, &Moment::here()), &all)
+    session.screen.write_table(&table(&images, &DisplayTime::here()), &all)
 }
 
-fn table(images: &[Image], moment: &Moment) -> Table {
+fn table(images: &[Image], display_time: &DisplayTime) -> Table {
     let headers = ["ALIAS", "FINGERPRINT", "PUBLIC", "DESCRIPTION", "ARCHITECTURE", "TYPE", "SIZE", "UPLOADED"];
     let mut table = Table::new(headers);
     for image in images {
@@ -128,16 +128,16 @@ fn table(images: &[Image], moment: &Moment) -> Table {
             image.architecture.clone(),
             image.kind.to_uppercase(),
             DecimalBytes(image.size).to_string(),
-            when(&image.uploaded_at, moment),
+            when(&image.uploaded_at, display_time),
         ]);
     }
     table
 }
 
 /// A time of the API for people; nothing for one that never was.
-fn when(text: &str, moment: &Moment) -> String {
+fn when(text: &str, display_time: &DisplayTime) -> String {
     let at = text.parse::<jiff::Timestamp>().map(|at| Timestamp(at.as_millisecond()));
-    at.ok().filter(|at| *at > Timestamp(0)).map(|at| moment.when(at)).unwrap_or_default()
+    at.ok().filter(|at| *at > Timestamp(0)).map(|at| display_time.when(at)).unwrap_or_default()
 }
 
 /// Shows one image in the form of LXD's API.
@@ -153,27 +153,27 @@ async fn info(Named { name, place }: &Named, session: &Session) -> Result<Exit, 
     let (shown, _) = session.fetch(&path_of(&fingerprint(name, place, session).await?, "", place)).await?;
     let image: Image = serde_json::from_value(shown).map_err(|cause| Failure::because("read the image", &cause))?;
     if !session.screen.format.is_for_programs() {
-        session.screen.write(&text_of(&image, &Moment::here()))?;
+        session.screen.write(&text_of(&image, &DisplayTime::here()))?;
     }
     let key = Key::in_project(Kind::KIND, &ProjectName::from(image.project.as_str()), &image.fingerprint);
     status::once(&[key], session).await
 }
 
-fn text_of(image: &Image, moment: &Moment) -> String {
+fn text_of(image: &Image, display_time: &DisplayTime) -> String {
     let mut lines = vec![image.fingerprint.clone()];
     let aliases: Vec<&str> = image.aliases.iter().map(|alias| alias.name.as_str()).collect();
     let facts = [
         ("aliases", aliases.join(", ")),
         ("size", DecimalBytes(image.size).to_string()),
         ("architecture", image.architecture.clone()),
-        ("made", when(&image.created_at, moment)),
-        ("imported", when(&image.uploaded_at, moment)),
-        ("expires", when(&image.put.expires_at, moment)),
+        ("made", when(&image.created_at, display_time)),
+        ("imported", when(&image.uploaded_at, display_time)),
+        ("expires", when(&image.put.expires_at, display_time)),
         ("public", if image.put.public { "yes".to_owned() } else { String::new() }),
     ];
     let properties = image.put.properties.iter().map(|(name, value)| (name.as_str(), value.clone()));
-    let told = facts.into_iter().chain(properties).filter(|(_, value)| !value.is_empty());
-    lines.extend(told.map(|(name, value)| format!("  {name}: {value}")));
+    let rows = facts.into_iter().chain(properties).filter(|(_, value)| !value.is_empty());
+    lines.extend(rows.map(|(name, value)| format!("  {name}: {value}")));
     lines.join("\n") + "\n"
 }
 
@@ -212,8 +212,8 @@ mod tests {
             "properties": {"description": "a small one", "os": "Busybox"},
         }))
         .expect("an image");
-        let moment = Moment::utc(Timestamp(0));
-        insta::assert_snapshot!(table(std::slice::from_ref(&image), &moment).boxed(), @r"
+        let display_time = DisplayTime::utc(Timestamp(0));
+        insta::assert_snapshot!(table(std::slice::from_ref(&image), &display_time).boxed(), @r"
         +---------+--------------+--------+-------------+--------------+-----------+-----------+----------+
         |  ALIAS  | FINGERPRINT  | PUBLIC | DESCRIPTION | ARCHITECTURE |   TYPE    |   SIZE    | UPLOADED |
         +---------+--------------+--------+-------------+--------------+-----------+-----------+----------+
@@ -221,7 +221,7 @@ mod tests {
         | small   |              |        |             |              |           |           |          |
         +---------+--------------+--------+-------------+--------------+-----------+-----------+----------+
         ");
-        insta::assert_snapshot!(text_of(&image, &moment), @r"
+        insta::assert_snapshot!(text_of(&image, &display_time), @r"
         0123456789abcdef
           aliases: busybox, small
           size: 812.00 kB

@@ -42,7 +42,7 @@ pub async fn copy(args: &ImageCopyArgs, session: &Session) -> Result<(), Failure
     let aliases: Vec<Value> = args.aliases.iter().map(|name| json!({ "name": name })).collect();
     let body = json!({ "source": source, "aliases": aliases, "auto_update": args.auto_update });
     let path = args.place.with_query(paths::IMAGES.to_owned(), &[]);
-    tell(operate(session, (Method::POST, &path), &body, &format!("Copying {}", args.image)).await?, session)
+    show_result(operate(session, (Method::POST, &path), &body, &format!("Copying {}", args.image)).await?, session)
 }
 
 /// Has the daemon refresh the image with this path.
@@ -50,10 +50,10 @@ pub async fn copy(args: &ImageCopyArgs, session: &Session) -> Result<(), Failure
 /// # Errors
 /// When it came from no server, and why the newest one cannot be had.
 pub async fn refresh(path: &str, session: &Session) -> Result<(), Failure> {
-    tell(operate(session, (Method::POST, path), &Value::Null, "Refreshing the image").await?, session)
+    show_result(operate(session, (Method::POST, path), &Value::Null, "Refreshing the image").await?, session)
 }
 
-fn tell(ended: Operation, session: &Session) -> Result<(), Failure> {
+fn show_result(ended: Operation, session: &Session) -> Result<(), Failure> {
     let mut result = ended.metadata.unwrap_or_default();
     result.retain(|name, _| !name.ends_with("_progress"));
     let result = json!(result);

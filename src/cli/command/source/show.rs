@@ -7,7 +7,7 @@ use crate::cli::failure::Failure;
 use crate::cli::input::plural;
 use crate::cli::screen::{Format, Table};
 use crate::cli::session::{Session, failure};
-use crate::cli::status_view::{Moment, rfc3339};
+use crate::cli::status_view::{DisplayTime, rfc3339};
 use crate::kinds::source::{SourceSpec, SourceState, SourceStatus};
 use crate::model::Finding;
 
@@ -30,7 +30,7 @@ pub async fn list(session: &Session) -> Result<(), Failure> {
             SourceState::Reconciling | SourceState::Suspended => screen.data.warning(&state),
             SourceState::Stalled => screen.data.error(&state),
         };
-        let since = if status.since.0 == 0 { String::new() } else { Moment::here().since(status.since) };
+        let since = if status.since.0 == 0 { String::new() } else { DisplayTime::here().since(status.since) };
         table.push([name, &spec.shown(), &status.reader, &state, &in_force(&status), &since, &status.message]);
         values.push(both(object, &status));
     }
@@ -49,10 +49,10 @@ pub async fn one(name: &str, session: &Session) -> Result<(), Failure> {
         return screen.write_value(&both(&object, &status));
     }
     let spec = spec(&object);
-    let moment = Moment::here();
+    let display_time = DisplayTime::here();
     let mut lines = vec![format!("{name}  {}", spec.shown()), format!("  {:?}: {}", status.state, status.message)];
     if status.since.0 != 0 {
-        lines.push(format!("  for {}", moment.since(status.since)));
+        lines.push(format!("  for {}", display_time.since(status.since)));
     }
     if !status.reader.is_empty() {
         lines.push(format!("  read by {}, at least every {} s", status.reader, spec.interval_ms() / 1000));

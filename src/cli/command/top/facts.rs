@@ -49,13 +49,13 @@ impl Poller {
     /// Publishes the facts for ever. A failure replaces them: they would be taken for the present.
     pub async fn run(
         mut self,
-        news: watch::Sender<Result<Facts, Failure>>,
+        updates: watch::Sender<Result<Facts, Failure>>,
         mut wants_instances: watch::Receiver<bool>,
     ) {
         loop {
-            let _either_is_a_reason_to_ask = tokio::time::timeout(INTERVAL, wants_instances.changed()).await;
+            let _elapsed_or_changed = tokio::time::timeout(INTERVAL, wants_instances.changed()).await;
             let with_instances = *wants_instances.borrow_and_update();
-            drop(news.send_replace(self.poll(with_instances).await));
+            drop(updates.send_replace(self.poll(with_instances).await));
         }
     }
 
@@ -80,10 +80,10 @@ impl Poller {
     async fn objects(&mut self) -> Result<ObjectsReply, Failure> {
         if let Some(mut reply) = self.reply.take() {
             let waited = self.client.objects_after(&[], reply.revision, Duration::ZERO).await.map_err(failure)?;
-            let (Waited::Changed(news) | Waited::Unchanged(news)) = waited;
+            let (Waited::Changed(updates) | Waited::Unchanged(updates)) = waited;
             // A member that joins or leaves a cluster has another log, whose revisions mean something else.
-            if news.revision >= reply.revision && news.liveness.keys().eq(reply.liveness.keys()) {
-                reply.update(news);
+            if updates.revision >= reply.revision && updates.liveness.keys().eq(reply.liveness.keys()) {
+                reply.update(updates);
                 return Ok(reply);
             }
         }

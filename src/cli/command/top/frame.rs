@@ -78,7 +78,7 @@ impl Frame {
     }
 
     fn head(self, facts: &Facts, problems: &[String], open: Tab) -> Vec<String> {
-        let summary = format!("{} · {}", facts.skew.moment().clock(), facts.view.summary());
+        let summary = format!("{} · {}", facts.skew.display_time().clock(), facts.view.summary());
         let mut lines: Vec<String> = wrapped(&summary, self.width).iter().map(|it| self.palette.strong(it)).collect();
         let problems: Vec<&String> = problems.iter().filter(|line| !line.starts_with(' ')).collect();
         let room = (self.height / 8).clamp(1, HEADLINES_MAX);

@@ -32,9 +32,9 @@ pub async fn run(session: &Session) -> Result<Exit, Failure> {
     }
     session.hush();
     let mut poller = Poller::new(session);
-    let (news, mut facts) = watch::channel(Ok(poller.poll(false).await?));
+    let (updates, mut facts) = watch::channel(Ok(poller.poll(false).await?));
     let wants_instances = watch::Sender::new(false);
-    let mut polling = pin!(poller.run(news, wants_instances.subscribe()));
+    let mut polling = pin!(poller.run(updates, wants_instances.subscribe()));
     let mut resized = terminal::on(SignalKind::window_change())?;
     let mut terminated = terminal::on(SignalKind::terminate())?;
     let mut interrupted = terminal::on(SignalKind::interrupt())?;

@@ -49,11 +49,11 @@ pub fn instances(all: &[(Instance, Option<u128>)]) -> Table {
 
 /// What needs attention. Indented lines say what to do.
 pub fn problems(facts: &Facts) -> Vec<String> {
-    let moment = facts.skew.moment();
+    let display_time = facts.skew.display_time();
     if let Some(outdated) = &facts.view.outdated {
-        return header(outdated, &moment).trim_start_matches("! ").lines().map(str::to_owned).collect();
+        return header(outdated, &display_time).trim_start_matches("! ").lines().map(str::to_owned).collect();
     }
-    facts.view.problems(&moment)
+    facts.view.problems(&display_time)
 }
 
 /// One object, member by member.
@@ -62,13 +62,14 @@ pub fn object(row: &Row, facts: &Facts, palette: Palette, width: usize) -> Strin
     if row.is_record {
         return format!("{title}\n\nIt is a record: members make nothing of it.");
     }
-    let (mut table, moment) = (Table::new(["MEMBER", "STATE", "SINCE", "REASON", "MESSAGE"]), facts.skew.moment());
+    let (mut table, display_time) =
+        (Table::new(["MEMBER", "STATE", "SINCE", "REASON", "MESSAGE"]), facts.skew.display_time());
     for (member, cell) in &row.cells {
         let message = facts.steps.of(&row.key, member).map_or_else(|| cell.message.clone(), TimedStep::progress);
         let [since, reason, message] = match cell.state {
             State::Unknown => [String::new(), String::new(), String::new()],
-            State::Offline => [moment.when(cell.since), String::new(), String::new()],
-            _ => [moment.when(cell.since), cell.reason.clone(), message],
+            State::Offline => [display_time.when(cell.since), String::new(), String::new()],
+            _ => [display_time.when(cell.since), cell.reason.clone(), message],
         };
         table.push([member.to_string(), cell.state.word().to_owned(), since, reason, message]);
     }

@@ -45,7 +45,7 @@ async fn a_container_lives_from_its_image_to_its_removal() {
     let fake = FakeHost::new();
     let (host, desired) = (fake.host(), desired("c1", 1_000_000));
     launch(&fake, &host, &desired).await;
-    let observed = host.containers.look(&desired).await.expect("looked").expect("there");
+    let observed = host.containers.observe(&desired).await.expect("looked").expect("there");
     assert!(
         observed.power == Power::Running
             && observed.is_configured
@@ -53,7 +53,7 @@ async fn a_container_lives_from_its_image_to_its_removal() {
             && observed.needs_restart.is_empty()
     );
     let changed = DesiredContainer { nesting: true, ..desired.clone() };
-    let observed = host.containers.look(&changed).await.expect("looked").expect("there");
+    let observed = host.containers.observe(&changed).await.expect("looked").expect("there");
     assert_eq!((observed.is_configured, observed.needs_restart), (false, vec!["security.nesting".to_owned()]));
     let other = DesiredContainer { uid: Revision(8), ..desired.clone() };
     let refused = host.containers.act(&other, &ContainerStep::Kill).await.expect_err("refused");
@@ -64,10 +64,10 @@ async fn a_container_lives_from_its_image_to_its_removal() {
     );
     fake.containers.end("c1", Some(Ending::Reboot));
     host.containers.disturbed().await;
-    let observed = host.containers.look(&desired).await.expect("looked").expect("there");
+    let observed = host.containers.observe(&desired).await.expect("looked").expect("there");
     assert_eq!((observed.power, observed.ended), (Power::Stopped, Some(Ending::Reboot)));
     host.containers.act(&desired, &ContainerStep::Remove).await.expect("removed");
-    assert_eq!(host.containers.look(&desired).await.expect("looked"), None);
+    assert_eq!(host.containers.observe(&desired).await.expect("looked"), None);
 }
 
 #[tokio::test]
@@ -84,7 +84,7 @@ async fn ranges_of_numbers_are_given_once_and_faults_happen() {
     assert_eq!(fake.containers.power("c1"), Power::Stopped);
     let any = DesiredContainer { ids: IdRange::ANY, ..desired("c3", 0) };
     host.containers.act(&any, &ContainerStep::Configure).await.expect("it gets others");
-    assert!(host.containers.look(&any).await.expect("looked").expect("there").is_configured);
+    assert!(host.containers.observe(&any).await.expect("looked").expect("there").is_configured);
     let taken = DesiredContainer { name: "c4".to_owned(), ids: IdRange { first: 1_065_536, count: 1 }, ..any };
     let refused = host.containers.act(&taken, &ContainerStep::Configure).await.expect_err("they are taken");
     assert_eq!(refused.reason, "IdsInUse");

@@ -17,16 +17,16 @@ pub struct ExitWatch {
 
 impl ExitWatch {
     /// Looks after the engine's process of a container, once.
-    pub fn look_after(self: &Arc<Self>, monitor: Process) {
+    pub fn watch(self: &Arc<Self>, monitor: Process) {
         if !self.watched().insert(monitor) {
             return;
         }
         let this = Arc::clone(self);
         tokio::spawn(async move {
             let observed = monitor.ended().await;
-            let is_news = this.watched().remove(&monitor);
+            let was_watched = this.watched().remove(&monitor);
             match observed {
-                Ok(()) if is_news => this.ended.notify_one(),
+                Ok(()) if was_watched => this.ended.notify_one(),
                 Ok(()) => {}
                 Err(error) => tracing::warn!(%error, pid = monitor.pid, "a container cannot be looked after"),
             }

@@ -101,23 +101,23 @@ impl LinuxContainers {
         }
     }
 
-    async fn look_now(&self, desired: &DesiredContainer) -> Result<Option<ObservedContainer>, HostError> {
+    async fn observe_now(&self, desired: &DesiredContainer) -> Result<Option<ObservedContainer>, HostError> {
         let folder = Folder::of(&self.state, &desired.name)?;
         if !folder.exists() {
             return Ok(None);
         }
         let running = folder.running();
         if let Some(running) = running {
-            self.exit_watch.look_after(running.monitor);
+            self.exit_watch.watch(running.monitor);
         }
-        let (asked, started) = (folder.desired(), folder.started().filter(|_| running.is_some()));
-        let desired = &desired.with_ids_of(asked.as_ref());
+        let (recorded, started) = (folder.desired(), folder.started().filter(|_| running.is_some()));
+        let desired = &desired.with_ids_of(recorded.as_ref());
         let needs_restart = started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
         Ok(Some(ObservedContainer {
-            medium: medium(desired, asked.as_ref(), &folder),
-            root: asked.as_ref().map(|asked| asked.root.clone()),
+            medium: medium(desired, recorded.as_ref(), &folder),
+            root: recorded.as_ref().map(|recorded| recorded.root.clone()),
             power: self.power(running),
-            is_configured: asked.as_ref() == Some(desired),
+            is_configured: recorded.as_ref() == Some(desired),
             is_limited: started.is_none_or(|started| started.limits == desired.limits),
             has_devices: self.has_devices(&folder, desired, running.is_some()).await,
             needs_restart: needs_restart.into_iter().map(str::to_owned).collect(),
@@ -129,9 +129,9 @@ impl LinuxContainers {
         let folder = Folder::of(&self.state, &desired.name)?;
         let doing = format!("{step} (container `{}`)", desired.name);
         let _held = self.locks.hold(&desired.name).await;
-        let (asked, running) = (folder.desired(), folder.running());
-        medium(desired, asked.as_ref(), &folder).refuse(&doing)?;
-        let desired = &desired.with_ids_of(asked.as_ref());
+        let (recorded, running) = (folder.desired(), folder.running());
+        medium(desired, recorded.as_ref(), &folder).refuse(&doing)?;
+        let desired = &desired.with_ids_of(recorded.as_ref());
         match (step, running) {
             (ContainerStep::Configure, _) => self.configure(&folder, desired, &doing),
             (ContainerStep::Start | ContainerStep::Plug, Some(running)) => self.plug(&folder, desired, running).await,
@@ -167,7 +167,7 @@ impl LinuxContainers {
         self.exit_watch.forget(running.monitor);
         let ended = ending.await;
         if ended.is_err() {
-            self.exit_watch.look_after(running.monitor);
+            self.exit_watch.watch(running.monitor);
         }
         ended
     }
@@ -177,8 +177,8 @@ impl LinuxContainers {
         let ids = match &mut *ids {
             Some(ids) => ids,
             unread => {
-                let asked = record::all(&self.state)?.into_iter().filter_map(|folder| folder.desired());
-                unread.insert(asked.map(|asked| (asked.name, asked.ids)).collect())
+                let recorded = record::all(&self.state)?.into_iter().filter_map(|folder| folder.desired());
+                unread.insert(recorded.map(|recorded| (recorded.name, recorded.ids)).collect())
             }
         };
         let others = || ids.iter().filter(|(name, _)| **name != desired.name);
@@ -214,7 +214,7 @@ impl LinuxContainers {
                 power::start(self.runner.as_ref(), folder, doing).await?
             }
         };
-        self.exit_watch.look_after(running.monitor);
+        self.exit_watch.watch(running.monitor);
         self.plug(folder, desired, running).await
     }
 
@@ -293,9 +293,9 @@ impl LinuxContainers {
     }
 }
 
-fn medium(desired: &DesiredContainer, asked: Option<&DesiredContainer>, folder: &Folder) -> ContainerMedium {
-    match asked {
-        Some(asked) if asked.uid != desired.uid => ContainerMedium::Foreign {
+fn medium(desired: &DesiredContainer, recorded: Option<&DesiredContainer>, folder: &Folder) -> ContainerMedium {
+    match recorded {
+        Some(recorded) if recorded.uid != desired.uid => ContainerMedium::Foreign {
             what: format!("an earlier container `{}` is still there", desired.name),
             hint: format!("once nobody needs it, stop it and remove `{}`", folder.path("").display()),
         },
@@ -317,14 +317,14 @@ impl Containers for LinuxContainers {
         Box::pin(async {
             let entry = |folder: Folder| {
                 let power = self.power(folder.running());
-                ContainerEntry { uid: folder.desired().map(|asked| asked.uid), name: folder.name, power }
+                ContainerEntry { uid: folder.desired().map(|recorded| recorded.uid), name: folder.name, power }
             };
             Ok(record::all(&self.state)?.into_iter().map(entry).collect())
         })
     }
 
-    fn look<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
-        Box::pin(self.look_now(container))
+    fn observe<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
+        Box::pin(self.observe_now(container))
     }
 
     fn act<'a>(&'a self, container: &'a DesiredContainer, step: &'a ContainerStep) -> HostFuture<'a, ()> {
@@ -338,7 +338,7 @@ impl Containers for LinuxContainers {
     fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution> {
         Box::pin(async move {
             let (folder, _) = self.running(name, "run a program in")?;
-            let environment = folder.desired().map(|asked| asked.environment).unwrap_or_default();
+            let environment = folder.desired().map(|recorded| recorded.environment).unwrap_or_default();
             exec::exec(&folder, program, &environment)
         })
     }

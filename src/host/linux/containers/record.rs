@@ -11,7 +11,7 @@ use crate::host::linux::files::Files;
 use crate::host::linux::process::Process;
 use crate::host::{DesiredContainer, Device, Disk, DiskSource, Ending, HostError, VolumeId};
 
-const ASKED: &str = "asked.json";
+const DESIRED: &str = "asked.json";
 const STARTED: &str = "started.json";
 const UNFINISHED: &str = "unfinished.json";
 const SOURCES: &str = "sources.json";
@@ -102,12 +102,12 @@ impl Folder {
 
     /// The desired state of the container.
     pub fn desired(&self) -> Option<DesiredContainer> {
-        self.files.read(ASKED)
+        self.files.read(DESIRED)
     }
 
     /// Writes down its desired state.
     pub fn set_desired(&self, desired: &DesiredContainer) -> Result<(), HostError> {
-        self.files.write(ASKED, desired)
+        self.files.write(DESIRED, desired)
     }
 
     /// How it was started; its limits and devices are those that it has now.

@@ -13,7 +13,7 @@ use crate::host::{Cpus, Ending, Limits, Memory, NewContent};
 const STOP: ContainerStep = ContainerStep::Stop { within: Duration::from_secs(10) };
 
 async fn observed(lab: &Lab, desired: &DesiredContainer) -> ObservedContainer {
-    lab.host.containers.look(desired).await.expect("looked").expect("there")
+    lab.host.containers.observe(desired).await.expect("looked").expect("there")
 }
 
 #[tokio::test]
@@ -46,7 +46,7 @@ async fn a_container_starts_stops_starts_again_and_leaves_nothing() {
         lab.act(&desired, step).await;
     }
     lab.act(&desired, ContainerStep::Remove).await;
-    assert_eq!(lab.host.containers.look(&desired).await.expect("looked"), None);
+    assert_eq!(lab.host.containers.observe(&desired).await.expect("looked"), None);
     assert!(lab.host.containers.list().await.expect("listed").is_empty());
 }
 
@@ -161,7 +161,7 @@ async fn the_machine_chooses_numbers_and_remembers_them() {
     }
     let ids = |name: &str| Folder::of(dir.path(), name).expect("a name").desired().expect("it is there").ids;
     assert!(ids("c1").count == IdRange::COUNT && !ids("c1").overlaps(ids("c2")));
-    let observed = crate::host::linux::host(dir.path()).containers.look(&one).await.expect("looked").expect("there");
+    let observed = crate::host::linux::host(dir.path()).containers.observe(&one).await.expect("looked").expect("there");
     assert!(observed.is_configured && observed.root == Some(one.root), "{observed:?}");
 }
 

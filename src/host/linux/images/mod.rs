@@ -41,7 +41,7 @@ impl LinuxImages {
         Files::in_dir(self.dir.clone())
     }
 
-    fn look_now(&self, image: &Fingerprint) -> Option<ImageFiles> {
+    fn observe_now(&self, image: &Fingerprint) -> Option<ImageFiles> {
         let files: ImageFiles = self.files().read(&format!("{image}{RECORD}"))?;
         let is_there = |part: ImagePart, size: u64| {
             std::fs::metadata(path(&self.dir, image, part)).is_ok_and(|found| found.len() == size)
@@ -59,7 +59,7 @@ impl LinuxImages {
         for entry in entries {
             let name = entry.doing("list", &self.dir)?.file_name();
             let fingerprint = name.to_str().and_then(|name| name.strip_suffix(RECORD)?.parse().ok());
-            found.extend(fingerprint.and_then(|fingerprint| self.look_now(&fingerprint)));
+            found.extend(fingerprint.and_then(|fingerprint| self.observe_now(&fingerprint)));
         }
         found.sort_by(|one, other| one.fingerprint.cmp(&other.fingerprint));
         Ok(found)
@@ -103,8 +103,8 @@ impl Images for LinuxImages {
         Box::pin(async { self.list_now() })
     }
 
-    fn look<'a>(&'a self, image: &'a Fingerprint) -> HostFuture<'a, Option<ImageFiles>> {
-        Box::pin(async { Ok(self.look_now(image)) })
+    fn observe<'a>(&'a self, image: &'a Fingerprint) -> HostFuture<'a, Option<ImageFiles>> {
+        Box::pin(async { Ok(self.observe_now(image)) })
     }
 
     fn receive(&self) -> HostFuture<'_, Box<dyn ImageUpload>> {

@@ -13,18 +13,18 @@ use crate::host::{HostError, StepContext};
 
 /// The name that `unsquashfs` gives the root in its lists.
 const LISTED_ROOT: &str = "squashfs-root";
-const PATIENCE: Duration = Duration::from_secs(3600);
+const TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// Unpacks a file system into a directory that is there and empty.
 pub async fn unpack(runner: &dyn Runner, archive: &Path, into: &Path, bytes_max: u64) -> Result<(), HostError> {
     let archive = archive.to_string_lossy();
-    let list = ToolCommand::new("unsquashfs", ["-lln", &*archive]).within(PATIENCE);
+    let list = ToolCommand::new("unsquashfs", ["-lln", &*archive]).within(TIMEOUT);
     let listed = runner.run(list).await?.checked("list the files of the image")?;
-    look_through(&listed, bytes_max)?;
+    check_listing(&listed, bytes_max)?;
     // Its queues take a quarter of the machine's memory otherwise.
     let args =
         ["-quiet", "-no-progress", "-force", "-da", "32", "-fr", "32", "-dest", &*into.to_string_lossy(), &*archive];
-    let unpacked = runner.run(ToolCommand::new("unsquashfs", args).within(PATIENCE)).await?;
+    let unpacked = runner.run(ToolCommand::new("unsquashfs", args).within(TIMEOUT)).await?;
     unpacked.checked("unpack the image")?;
     let into = into.to_owned();
     in_background(&StepContext::detached(), "removing devices", move |_| remove_devices(&into)).await
@@ -46,7 +46,7 @@ fn remove_devices(directory: &Path) -> Result<(), HostError> {
 }
 
 /// Refuses what no image has to have.
-fn look_through(listed: &str, bytes_max: u64) -> Result<(), HostError> {
+fn check_listing(listed: &str, bytes_max: u64) -> Result<(), HostError> {
     let mut bytes = 0_u64;
     for line in listed.lines().filter(|line| !line.is_empty()) {
         let entry = Listed::read(line).ok_or_else(|| {
@@ -102,8 +102,8 @@ mod tests {
 
     #[test]
     fn the_list_tells_sizes_and_devices() {
-        look_through(LIST, 1 << 20).expect("harmless");
-        let refused = |list: &str, max| look_through(list, max).expect_err("refused").cause;
+        check_listing(LIST, 1 << 20).expect("harmless");
+        let refused = |list: &str, max| check_listing(list, max).expect_err("refused").cause;
         assert!(refused(LIST, 20_000).contains("fill disks"));
         assert!(refused(&LIST.replace("/dev/null", "/etc/disk"), 1 << 20).contains("`etc/disk` is a device"));
         assert!(refused(&format!("{LIST}crw a\n"), 1 << 20).contains("a strange name"));

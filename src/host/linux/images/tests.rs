@@ -124,7 +124,7 @@ async fn an_image_is_called_by_the_digest_of_its_files_and_comes_out_as_it_went_
     assert_eq!(rest, [7; 10], "from where another member has stopped");
     images.remove(&both.fingerprint).await.expect("removed");
     images.remove(&both.fingerprint).await.expect("removed before");
-    assert_eq!(images.look(&both.fingerprint).await.expect("looked"), None);
+    assert_eq!(images.observe(&both.fingerprint).await.expect("looked"), None);
     assert_eq!(
         names(&lab.dir.path().join("state/images")),
         [one.fingerprint.to_string(), format!("{}.json", one.fingerprint)]

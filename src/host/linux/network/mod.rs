@@ -68,7 +68,7 @@ impl LinuxNetwork {
         format!("seedbed:{}@{}", desired.uid, self.tag)
     }
 
-    async fn look_now(&self, desired: &DesiredBridge) -> Result<Option<ObservedBridge>, HostError> {
+    async fn observe_now(&self, desired: &DesiredBridge) -> Result<Option<ObservedBridge>, HostError> {
         let files = self.files(&desired.name);
         let link = self.kernel.link(&desired.name).await?;
         let index = link.as_ref().map(|link| link.index);
@@ -261,8 +261,8 @@ pub fn digest(parts: &[&str]) -> String {
 }
 
 impl HostNetwork for LinuxNetwork {
-    fn look<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>> {
-        Box::pin(self.look_now(bridge))
+    fn observe<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<ObservedBridge>> {
+        Box::pin(self.observe_now(bridge))
     }
 
     fn act<'a>(&'a self, bridge: &'a DesiredBridge, step: &'a BridgeStep) -> HostFuture<'a, ()> {

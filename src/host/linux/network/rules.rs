@@ -14,7 +14,8 @@ const RECORD: &str = "rules.json";
 #[derive(Serialize, Deserialize)]
 struct Record {
     /// The digest of the text that was loaded; empty while it is being loaded.
-    asked: String,
+    #[serde(rename = "asked")]
+    desired_digest: String,
     /// The digest of what `nft` listed at the first check after that.
     installed: Option<String>,
 }
@@ -31,7 +32,7 @@ pub async fn state(runner: &dyn Runner, files: &Files, desired: &DesiredBridge) 
         Err(error) => return Err(error),
     };
     let text = desired.rules.as_ref().map(|rules| ruleset::load(&desired.name, rules));
-    if text.is_none_or(|text| digest(&[&text]) != record.asked) {
+    if text.is_none_or(|text| digest(&[&text]) != record.desired_digest) {
         return Ok(ServiceState::Otherwise);
     }
     match record.installed {
@@ -47,10 +48,10 @@ pub async fn state(runner: &dyn Runner, files: &Files, desired: &DesiredBridge) 
 /// Loads the rules of a bridge in one transaction.
 pub async fn load(runner: &dyn Runner, files: &Files, bridge: &str, rules: &Rules) -> Result<(), HostError> {
     let text = ruleset::load(bridge, rules);
-    files.write(RECORD, &Record { asked: String::new(), installed: None })?;
+    files.write(RECORD, &Record { desired_digest: String::new(), installed: None })?;
     let doing = format!("load the packet rules of the bridge `{bridge}`");
     nft(runner, ["-f", "-"], &text).await?.checked(&doing)?;
-    files.write(RECORD, &Record { asked: digest(&[&text]), installed: None })
+    files.write(RECORD, &Record { desired_digest: digest(&[&text]), installed: None })
 }
 
 /// Removes the rules of a bridge. There need not be any.

@@ -34,16 +34,17 @@ struct Record {
 #[derive(Clone, Serialize, Deserialize)]
 struct Launch {
     /// The fingerprint of everything that it was started with.
-    asked: String,
+    #[serde(rename = "asked")]
+    desired_digest: String,
     arguments: Vec<String>,
     raw: String,
 }
 
 /// Compares the server of a bridge with the desired one. `index` is that of the interface.
 pub fn state(files: &Files, desired: &DesiredBridge, index: Option<u32>) -> ServiceState {
-    let Some((_, asked)) = running(files) else { return ServiceState::Absent };
+    let Some((_, desired_digest)) = running(files) else { return ServiceState::Absent };
     let wanted = desired.service.as_ref().map(|service| fingerprint(files, &desired.name, service, index));
-    if wanted.is_some() && wanted == asked { ServiceState::AsDesired } else { ServiceState::Otherwise }
+    if wanted.is_some() && wanted == desired_digest { ServiceState::AsDesired } else { ServiceState::Otherwise }
 }
 
 /// Watches the server of a bridge while it runs.
@@ -71,8 +72,8 @@ pub async fn start(files: &Files, bridge: &str, service: &Service, index: Option
     let earlier = files.read::<Record>(RECORD).filter(|record| record.process.runs()).map(|record| record.launch);
     stop(files, bridge).await?;
     files.make_dir(file::HOSTS)?;
-    let asked = fingerprint(files, bridge, service, index);
-    let launch = Launch { asked, arguments: line(files, bridge, service), raw: service.raw.clone() };
+    let desired_digest = fingerprint(files, bridge, service, index);
+    let launch = Launch { desired_digest, arguments: line(files, bridge, service), raw: service.raw.clone() };
     let Err(error) = launched(files, &launch, &doing).await else { return Ok(()) };
     if let Some(earlier) = earlier {
         match launched(files, &earlier, &doing).await {
@@ -124,7 +125,7 @@ pub fn reload(files: &Files, bridge: &str) -> Result<(), HostError> {
 fn running(files: &Files) -> Option<(Process, Option<String>)> {
     let recorded = files.read::<Record>(RECORD).filter(|record| record.process.runs());
     match recorded {
-        Some(record) => Some((record.process, Some(record.launch.asked))),
+        Some(record) => Some((record.process, Some(record.launch.desired_digest))),
         // The daemon may have ended between the start and the record.
         None => unrecorded(files).map(|process| (process, None)),
     }

@@ -26,7 +26,7 @@ impl Driver for Btrfs {
         state_of("btrfs", tool_version(machine).await, program, || has_kernel_support(machine), kernel)
     }
 
-    async fn look(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
+    async fn observe(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
         match PoolRecord::compare(site.record()?, site.desired) {
             RecordState::Conflicting(record) => Ok(Some(conflicting(&site, &record))),
             RecordState::Made(record) => made(&site, &record, PoolMedium::Ours).await.map(Some),

@@ -17,7 +17,7 @@ impl Driver for Dir {
         DriverState { name: "dir".to_owned(), version: "1".to_owned(), missing: None }
     }
 
-    async fn look(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
+    async fn observe(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
         match PoolRecord::compare(site.record()?, site.desired) {
             RecordState::Conflicting(record) => Ok(Some(conflicting(&site, &record))),
             RecordState::Made(record) => made(&site, &record, PoolMedium::Ours).map(Some),

@@ -29,7 +29,7 @@ impl Driver for Lvm {
         state_of("lvm", tool_version(machine).await, program, || has_device_mapper(machine), kernel)
     }
 
-    async fn look(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
+    async fn observe(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
         match inspect_record(&site)? {
             Inspection::Seen(observed) => Ok(observed),
             Inspection::Made(record, medium) => made(&site, &record, medium).await.map(Some),

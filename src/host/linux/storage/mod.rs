@@ -74,8 +74,8 @@ impl LinuxStorage {
         PoolContext { desired, state: &self.state, machine: self.machine() }
     }
 
-    fn look_now<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
-        with_driver!(pool, |driver| driver.look(self.site(pool)))
+    fn observe_now<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
+        with_driver!(pool, |driver| driver.observe(self.site(pool)))
     }
 
     fn act_now<'a>(&'a self, pool: &'a DesiredPool, step: &'a PoolStep) -> HostFuture<'a, ()> {
@@ -110,7 +110,7 @@ trait Driver {
     /// Its version, or what it lacks on this machine.
     fn state(&self, machine: StorageTools<'_>) -> impl Future<Output = DriverState> + Send;
     /// The state of the pool; `None` when nothing of it exists.
-    fn look(&self, site: PoolContext<'_>) -> impl Future<Output = Result<Option<ObservedPool>, HostError>> + Send;
+    fn observe(&self, site: PoolContext<'_>) -> impl Future<Output = Result<Option<ObservedPool>, HostError>> + Send;
     /// Fails when a source that is not a device cannot become the pool. The check changes nothing, and runs no tools of
     /// the driver: what only they can find is reported when the pool is made.
     fn judge(&self, site: PoolContext<'_>, source: &Path) -> Result<(), HostError> {
@@ -302,13 +302,13 @@ impl Storage for LinuxStorage {
         })
     }
 
-    fn look<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
+    fn observe<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, Option<ObservedPool>> {
         if !DRIVERS.contains(&pool.driver.as_str()) {
             // A pool of an unknown driver cannot have been made, so that there is nothing to remove.
             return Box::pin(std::future::ready(Ok(None)));
         }
         Box::pin(async move {
-            let observed = self.look_now(pool).await?;
+            let observed = self.observe_now(pool).await?;
             let is_whole = |observed: &ObservedPool| {
                 observed.medium == PoolMedium::Ours && observed.mounted && observed.missing.is_empty()
             };

@@ -69,9 +69,9 @@ impl TestMachine {
         result
     }
 
-    async fn look(&self, desired: &DesiredPool, script: &[Line<'_>]) -> Option<ObservedPool> {
+    async fn observe(&self, desired: &DesiredPool, script: &[Line<'_>]) -> Option<ObservedPool> {
         let (storage, runner) = self.storage(script);
-        let observed = storage.look(desired).await.expect("seen");
+        let observed = storage.observe(desired).await.expect("seen");
         self.check(&runner, script, "TOKEN");
         observed
     }
@@ -99,14 +99,14 @@ async fn zfs_in_a_loop_file(machine: &TestMachine, desired: &DesiredPool) {
 #[tokio::test]
 async fn zfs_makes_a_zpool_in_a_loop_file_and_finds_it_again() {
     let (machine, desired) = (TestMachine::new(), pool("zfs", [("size", "64MiB")]));
-    assert_eq!(machine.look(&desired, &[]).await, None);
+    assert_eq!(machine.observe(&desired, &[]).await, None);
     zfs_in_a_loop_file(&machine, &desired).await;
     let sets = "data\ndata/containers\ndata/custom\ndata/containers/c1\n";
     let script = [
         ("zfs get -H -o value seedbed:pool data", 0, "TOKEN\n"),
         ("zfs list -H -r -t filesystem,volume -o name data", 0, sets),
     ];
-    let observed = machine.look(&desired, &script).await.expect("it exists");
+    let observed = machine.observe(&desired, &script).await.expect("it exists");
     assert_eq!(
         (observed.mounted, observed.size, observed.volumes),
         (true, Some(64 << 20), vec!["containers/c1".to_owned()])
@@ -137,7 +137,7 @@ async fn zfs_imports_grows_and_destroys() {
     let (machine, desired) = (TestMachine::new(), pool("zfs", [("size", "64MiB")]));
     zfs_in_a_loop_file(&machine, &desired).await;
     let away = [("zfs get -H -o value seedbed:pool data", 1, NO_SET)];
-    assert!(!machine.look(&desired, &away).await.expect("it exists").mounted);
+    assert!(!machine.observe(&desired, &away).await.expect("it exists").mounted);
     let all: String = zfs::DATASETS.iter().map(|set| format!("data/{set}\n")).collect();
     let import = [
         ZFS,
@@ -160,7 +160,7 @@ async fn zfs_imports_grows_and_destroys() {
     ];
     machine.act(&desired, PoolStep::Remove, &remove).await.expect("removed");
     assert!(!machine.state().join("disks/data.img").exists());
-    assert_eq!(machine.look(&desired, &[]).await, None);
+    assert_eq!(machine.observe(&desired, &[]).await, None);
 }
 
 #[tokio::test]
@@ -233,7 +233,7 @@ async fn lvm_makes_a_volume_group_with_a_thin_pool_in_a_loop_file() {
         ("vgs --noheadings -o vg_tags data", 0, "  seedbed_TOKEN\n"),
         ("lvs --noheadings -o lv_name data", 0, "  LXDThinPool\n  containers_c1\n"),
     ];
-    let observed = machine.look(&desired, &script).await.expect("it exists");
+    let observed = machine.observe(&desired, &script).await.expect("it exists");
     assert_eq!((observed.mounted, observed.volumes), (true, vec!["containers_c1".to_owned()]));
     assert_eq!(observed.keys.value("lvm.thinpool_name"), Some("LXDThinPool"));
     let usage = ["--noheadings --nosuffix --units b --separator | -o lv_size,data_percent data/LXDThinPool"];

@@ -35,7 +35,7 @@ impl Driver for Zfs {
         state_of("zfs", tool_version(machine).await, program, || has_module(machine), kernel)
     }
 
-    async fn look(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
+    async fn observe(&self, site: PoolContext<'_>) -> Result<Option<ObservedPool>, HostError> {
         match inspect_record(&site)? {
             Inspection::Seen(observed) => Ok(observed),
             Inspection::Made(record, medium) => made(&site, &record, medium).await.map(Some),

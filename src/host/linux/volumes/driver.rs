@@ -14,7 +14,7 @@ use crate::host::linux::{Doing, Runner, ToolCommand};
 use crate::host::{HostError, StepContext, VolumeAbilities, no_quota, no_volumes};
 
 /// Copying large volumes takes its time.
-const PATIENCE: Duration = Duration::from_secs(24 * 3600);
+const TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 /// The driver of one pool.
 pub struct Driver<'a> {
@@ -68,9 +68,9 @@ impl<'a> Driver<'a> {
             return self.btrfs(args).await.map(|_| ());
         }
         self.create(to).await?;
-        context.tell("copying the files", 0, None);
+        context.report("copying the files", 0, None);
         let args = ["-a", "--reflink=auto", &format!("{}/.", from.display()), &*to.to_string_lossy()];
-        let copied = self.runner.run(ToolCommand::new("cp", args).within(PATIENCE)).await?;
+        let copied = self.runner.run(ToolCommand::new("cp", args).within(TIMEOUT)).await?;
         copied.checked(&format!("copy `{}`", from.display())).map(|_| ())
     }
 
@@ -102,7 +102,7 @@ impl<'a> Driver<'a> {
         if self.form == Form::Btrfs {
             // A volume with volumes of its own, as containers can make them, is removed file by file.
             let args = ["subvolume", "delete", &*at.to_string_lossy()];
-            if self.runner.run(ToolCommand::new("btrfs", args).within(PATIENCE)).await?.is_good() {
+            if self.runner.run(ToolCommand::new("btrfs", args).within(TIMEOUT)).await?.is_good() {
                 return Ok(());
             }
         }
@@ -179,7 +179,7 @@ impl<'a> Driver<'a> {
     }
 
     async fn btrfs<S: Into<String>>(&self, args: impl IntoIterator<Item = S>) -> Result<String, HostError> {
-        let command = ToolCommand::new("btrfs", args).within(PATIENCE);
+        let command = ToolCommand::new("btrfs", args).within(TIMEOUT);
         let doing = format!("run `{command}`");
         self.runner.run(command).await?.checked(&doing)
     }

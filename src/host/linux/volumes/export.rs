@@ -78,7 +78,9 @@ impl Export {
             return Packer::new(archive, &at.join(files), prefix, shifted)?.add("");
         }
         let begun = match &self.export.image {
-            Some(says) => metadata(&at, says).and_then(|text| archive.text(&prefix.join(METADATA), &text)),
+            Some(image_metadata) => {
+                metadata(&at, image_metadata).and_then(|text| archive.text(&prefix.join(METADATA), &text))
+            }
             None => archive.begin(&ArchiveEntry::of_root(prefix, EntryKind::Directory, 0o700)),
         };
         begun.map_err(|cause| io_failure(self.doing(), &cause))?;
@@ -110,12 +112,12 @@ impl Export {
 }
 
 /// What the new image says of itself.
-fn metadata(volume: &Path, says: &ImageMetadata) -> io::Result<String> {
+fn metadata(volume: &Path, image_metadata: &ImageMetadata) -> io::Result<String> {
     let mut own: ImageMetadata = match std::fs::read_to_string(volume.join(METADATA)) {
         Err(cause) if cause.kind() == io::ErrorKind::NotFound => ImageMetadata::default(),
         text => serde_saphyr::from_str(&text?).map_err(|_| io::Error::other("its `metadata.yaml` cannot be read"))?,
     };
-    own.properties.extend(says.properties.clone());
-    let all = ImageMetadata { properties: own.properties, templates: own.templates, ..says.clone() };
+    own.properties.extend(image_metadata.properties.clone());
+    let all = ImageMetadata { properties: own.properties, templates: own.templates, ..image_metadata.clone() };
     serde_saphyr::to_string(&all).map_err(io::Error::other)
 }

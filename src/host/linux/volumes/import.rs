@@ -40,7 +40,7 @@ impl VolumeReceiver<'_> {
         self.clear().await?;
         if let Err(error) = self.receive(import, archive).await {
             // It must not fill the pool until the next attempt.
-            let _the_first_error_is_told = self.clear().await;
+            let _first_error_wins = self.clear().await;
             return Err(error);
         }
         let at = self.place.volume();

@@ -158,7 +158,7 @@ pub async fn unpacked(
     let files = Unpack::of(site.state, image, beside.clone(), held.clone());
     if let Err(error) = unpack(site.runner, files, context).await {
         // An image that is refused is not tried again soon, and must not fill the pool meanwhile.
-        let _told_already = driver.remove(&beside, context, &held).await;
+        let _first_error_wins = driver.remove(&beside, context, &held).await;
         return Err(error);
     }
     let mark = Mark { unsaved: Some(boot), ..Mark::default() };

@@ -47,7 +47,7 @@ fn read(volume: &Path, file: &MetadataFile) -> io::Result<Vec<u8>> {
 fn write(volume: &Path, file: &MetadataFile, bytes: &[u8]) -> io::Result<()> {
     let top = directory(volume, false)?;
     if file.is_template() {
-        let _opening_it_tells = mkdirat(&top, MetadataFile::TEMPLATES, Mode::RWXU);
+        let _checked_by_open = mkdirat(&top, MetadataFile::TEMPLATES, Mode::RWXU);
     }
     let (into, beside) = (directory(volume, file.is_template())?, format!(".{}.new", uuid::Uuid::new_v4()));
     let flags = OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL | NO_LINK;
@@ -57,7 +57,7 @@ fn write(volume: &Path, file: &MetadataFile, bytes: &[u8]) -> io::Result<()> {
     let written = new.write_all(bytes).and_then(|()| if is_precious { new.sync_all() } else { Ok(()) });
     let named = written.and_then(|()| Ok(renameat(&top, &beside, &into, file.name())?));
     if named.is_err() {
-        let _told_already = unlinkat(&top, &beside, AtFlags::empty());
+        let _first_error_wins = unlinkat(&top, &beside, AtFlags::empty());
     }
     named
 }

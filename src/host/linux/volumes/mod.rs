@@ -61,7 +61,7 @@ impl LinuxVolumes {
         Driver::of(&self.state, self.runner.as_ref(), pool)
     }
 
-    async fn look_now(&self, desired: &DesiredVolume) -> Result<Option<ObservedVolume>, HostError> {
+    async fn observe_now(&self, desired: &DesiredVolume) -> Result<Option<ObservedVolume>, HostError> {
         let place = VolumePaths::of(&self.state, &desired.id)?;
         // Where the pool does not exist, an empty directory would look like a lost volume.
         self.driver(&desired.id.pool)?;
@@ -181,8 +181,8 @@ impl Volumes for LinuxVolumes {
         Box::pin(async move { place::list(&self.state, pool) })
     }
 
-    fn look<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
-        Box::pin(self.look_now(volume))
+    fn observe<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
+        Box::pin(self.observe_now(volume))
     }
 
     fn act<'a>(

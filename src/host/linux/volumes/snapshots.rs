@@ -27,7 +27,7 @@ pub async fn make(
         driver.remove(&beside, context, held).await?;
         if let Err(error) = driver.snapshot(&volume, &at, &beside, context).await {
             // Its request may be taken back, and then nobody would free the disk that it has filled.
-            let _told_already = driver.remove(&beside, context, held).await;
+            let _first_error_wins = driver.remove(&beside, context, held).await;
             return Err(error);
         }
     }

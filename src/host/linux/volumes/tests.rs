@@ -50,7 +50,7 @@ async fn live_through(driver: &str) {
     let Some(lab) = Lab::open(if driver == "btrfs" { &["mkfs.btrfs"] } else { &[] }) else { return };
     let pool = lab.pool("data", driver).await;
     let (host, one, two) = (&lab.host, custom("default_one"), custom("default_two"));
-    assert_eq!(host.volumes.look(&one).await.expect("looked"), None);
+    assert_eq!(host.volumes.observe(&one).await.expect("looked"), None);
     done(host, &one, VolumeStep::Make(VolumeSource::Empty)).await;
     let outside =
         std::fs::metadata(file(&lab, &one).parent().expect("files").parent().expect("a volume")).expect("there");
@@ -89,11 +89,11 @@ async fn live_through(driver: &str) {
 }
 
 async fn fulfilled(host: &Host, volume: &DesiredVolume) -> Revision {
-    host.volumes.look(volume).await.expect("looked").expect("there").fulfilled
+    host.volumes.observe(volume).await.expect("looked").expect("there").fulfilled
 }
 
 async fn names(host: &Host, volume: &DesiredVolume) -> Vec<String> {
-    host.volumes.look(volume).await.expect("looked").expect("there").snapshots
+    host.volumes.observe(volume).await.expect("looked").expect("there").snapshots
 }
 
 #[tokio::test]
@@ -144,14 +144,14 @@ async fn an_image_is_unpacked_once_for_all_and_goes_with_the_pool() {
             done(&lab.host, volume, VolumeStep::Remove).await;
         }
         let image = DesiredVolume { id: listed[4].clone(), ..custom("image") };
-        assert!(lab.host.volumes.look(&image).await.expect("looked").expect("there").is_made);
+        assert!(lab.host.volumes.observe(&image).await.expect("looked").expect("there").is_made);
         for _ in 0..2 {
             done(&lab.host, &image, VolumeStep::Remove).await;
             assert_eq!(lab.host.volumes.list("data").await.expect("listed"), []);
             done(&lab.host, &asks[0], make.clone()).await;
             done(&lab.host, &asks[0], VolumeStep::Remove).await;
         }
-        assert_eq!(lab.host.storage.look(&pool).await.expect("looked").expect("there").volumes, [""; 0]);
+        assert_eq!(lab.host.storage.observe(&pool).await.expect("looked").expect("there").volumes, [""; 0]);
         lab.host.storage.act(&pool, &PoolStep::Remove).await.expect("the unpacked image is nobody's");
     }
 }
@@ -186,7 +186,7 @@ async fn a_quota_holds_where_it_can_and_is_refused_by_name_where_not() {
     let limited = |size: u64| DesiredVolume { size: Some(size), ..custom("default_q") };
     let error = act(&lab.host, &limited(10 << 20), VolumeStep::Make(VolumeSource::Empty)).await.expect_err("refused");
     assert_eq!(error.cause, "a storage pool of the driver `dir` cannot limit a volume to 10MiB");
-    assert_eq!(lab.host.volumes.look(&custom("default_q")).await.expect("looked"), None);
+    assert_eq!(lab.host.volumes.observe(&custom("default_q")).await.expect("looked"), None);
     lab.host.storage.act(&pool, &PoolStep::Remove).await.expect("removed");
     lab.pool("data", "btrfs").await;
     done(&lab.host, &limited(5 << 20), VolumeStep::Make(VolumeSource::Empty)).await;
@@ -197,7 +197,7 @@ async fn a_quota_holds_where_it_can_and_is_refused_by_name_where_not() {
     assert!(fill(12).is_err(), "5 MiB are all that it may have");
     std::fs::remove_file(file(&lab, &limited(0))).expect("removed");
     done(&lab.host, &limited(40 << 20), VolumeStep::Resize).await;
-    assert_eq!(lab.host.volumes.look(&limited(0)).await.expect("looked").expect("there").size, Some(40 << 20));
+    assert_eq!(lab.host.volumes.observe(&limited(0)).await.expect("looked").expect("there").size, Some(40 << 20));
     fill(12).expect("there is room now");
     assert!(lab.host.volumes.usage(&limited(0).id).await.expect("measured").expect("counted") > 10 << 20);
     done(&lab.host, &custom("default_q"), VolumeStep::Resize).await;
@@ -228,7 +228,7 @@ async fn making_and_removing_heal_after_a_crash_at_any_program() {
                     done(&lab.host, &volume, VolumeStep::Remove).await;
                     let _crashed = act(&lab.crashing(left), &volume, step.clone()).await;
                     done(&lab.host, &volume, VolumeStep::Remove).await;
-                    assert_eq!(lab.host.volumes.look(&volume).await.expect("looked"), None);
+                    assert_eq!(lab.host.volumes.observe(&volume).await.expect("looked"), None);
                 } else if step != VolumeStep::Remove {
                     done(&lab.host, &volume, VolumeStep::RemoveSnapshot { name: "t".to_owned() }).await;
                 } else {
@@ -249,7 +249,7 @@ async fn a_pool_that_is_not_mounted_has_lost_nothing() {
     done(&lab.host, &custom("default_v"), VolumeStep::Make(VolumeSource::Empty)).await;
     let at = lab.state().join("storage-pools/data");
     rustix::mount::unmount(&at, rustix::mount::UnmountFlags::DETACH).expect("unmounted");
-    assert_eq!(lab.host.volumes.look(&custom("default_v")).await.expect_err("unknown").reason, "PoolNotMounted");
+    assert_eq!(lab.host.volumes.observe(&custom("default_v")).await.expect_err("unknown").reason, "PoolNotMounted");
     let again = VolumeStep::Make(VolumeSource::Empty);
     assert_eq!(reason(&lab.host, &custom("default_v"), again).await, "PoolNotMounted");
     let nowhere = DesiredVolume { id: VolumeId { pool: "other".to_owned(), ..custom("v").id }, ..custom("v") };

@@ -45,16 +45,18 @@ pub async fn upload((State(server), Extension(caller), query): CollectionRequest
     let (head, body) = streamed(request).into_parts();
     let store = server.replica.store();
     let project = project_of(&store, query.project())?;
-    let mut asked = asked(&head.headers)?;
-    check_profiles(&store, &query.project(), &asked.profiles)?;
+    let mut image_request = image_request(&head.headers)?;
+    check_profiles(&store, &query.project(), &image_request.profiles)?;
     let (upload, filename) = receive(&server.host, &content_type, stream_of(StreamedBody(body))).await?;
-    asked.filename = filename.unwrap_or(asked.filename);
+    image_request.filename = filename.unwrap_or(image_request.filename);
     let resources = resources(upload.fingerprint().as_str());
     let subject = Subject { resources, project: Some(project.clone()), ..server.subject("Downloading image") };
     let (by, origin) = (caller.audit(), request_origin::now().unwrap_or_default());
     let member = Arc::clone(&server);
     let operation = server.operations.start(subject, |handle| {
-        request_origin::within(origin, async move { add::add(&member, &by, &project, (upload, &asked), &handle).await })
+        request_origin::within(origin, async move {
+            add::add(&member, &by, &project, (upload, &image_request), &handle).await
+        })
     });
     ApiResponse::operation(&operation)
 }
@@ -108,7 +110,7 @@ fn broken(cause: &io::Error) -> ApiError {
 }
 
 /// What the headers say of the image.
-fn asked(headers: &HeaderMap) -> Result<ImageRequest, ApiError> {
+fn image_request(headers: &HeaderMap) -> Result<ImageRequest, ApiError> {
     let fingerprint = text(headers, "x-lxd-fingerprint");
     let fingerprint = (!fingerprint.is_empty()).then(|| fingerprint.parse::<Fingerprint>()).transpose();
     let named = |header: &str| pairs(headers, header).map(|(_, value)| value).collect();
@@ -155,15 +157,18 @@ mod tests {
         .into_iter()
         .map(|(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value)))
         .collect();
-        let asked = asked(&headers).expect("read");
-        assert_eq!((asked.filename.as_str(), asked.public, asked.fingerprint), ("busybox.tar.xz", true, None));
-        assert_eq!(asked.properties["description"], "a small one");
-        assert_eq!(asked.properties["os"], "Busybox?");
-        assert_eq!(asked.profiles, ["default", "web"]);
-        assert_eq!(asked.aliases, ["debian/12"]);
+        let image_request = image_request(&headers).expect("read");
+        assert_eq!(
+            (image_request.filename.as_str(), image_request.public, image_request.fingerprint),
+            ("busybox.tar.xz", true, None)
+        );
+        assert_eq!(image_request.properties["description"], "a small one");
+        assert_eq!(image_request.properties["os"], "Busybox?");
+        assert_eq!(image_request.profiles, ["default", "web"]);
+        assert_eq!(image_request.aliases, ["debian/12"]);
         let mut wrong = HeaderMap::new();
         wrong.insert("x-lxd-fingerprint", HeaderValue::from_static("ab"));
-        assert_eq!(super::asked(&wrong).expect_err("refused").status, 400);
+        assert_eq!(super::image_request(&wrong).expect_err("refused").status, 400);
     }
 
     fn stream(bytes: Vec<u8>) -> ByteStream {

@@ -15,7 +15,7 @@ use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::ApiResponse;
 use crate::kinds::instance::machine_name;
 use crate::model::Object;
-use crate::service::instances::exec::{self as programs, RecordedOutput, ask_of, size};
+use crate::service::instances::exec::{self as programs, RecordedOutput, request_of, size};
 use crate::service::instances::recordings::Recordings;
 use crate::service::instances::view::View;
 use crate::service::instances::{power, subject};
@@ -40,13 +40,13 @@ async fn exec_here(here: Here, request: Request) -> Result<Response, ApiError> {
         return Err(ApiError::bad_request("no program was named: `command` is empty"));
     }
     require_running(&server, &instance).await?;
-    let ask = ask_of(&post, &View::new(&server.replica)?.expanded(&instance)?.config);
+    let exec = request_of(&post, &View::new(&server.replica)?.expanded(&instance)?.config);
     let subject = subject(&server, EXECUTING, &instance.key);
     if post.wait_for_websocket {
-        let operation = programs::connect(&server, subject, machine_name(&instance.key), ask)?;
+        let operation = programs::connect(&server, subject, machine_name(&instance.key), exec)?;
         return Ok(ApiResponse::operation(&operation)?.into_response());
     }
-    alone(&server, subject, instance, ExecRequest { terminal: None, ..ask }, post.record_output)
+    alone(&server, subject, instance, ExecRequest { terminal: None, ..exec }, post.record_output)
 }
 
 /// Runs a program without a client, which may ask for what it has written later.
@@ -54,13 +54,13 @@ fn alone(
     server: &Arc<Server>,
     subject: Subject,
     instance: Object,
-    ask: ExecRequest,
+    exec: ExecRequest,
     is_recorded: bool,
 ) -> Result<Response, ApiError> {
     let here = Arc::clone(server);
     let operation = server.operations.start(subject, async move |handle| {
         let bytes_max = if is_recorded { Recordings::STREAM_BYTES_MAX } else { 0 };
-        let recorded = programs::record(&here, &machine_name(&instance.key), &ask, bytes_max).await?;
+        let recorded = programs::record(&here, &machine_name(&instance.key), &exec, bytes_max).await?;
         finish(&here, &instance, &handle, recorded, is_recorded)
     });
     Ok(ApiResponse::operation(&operation)?.into_response())

@@ -37,14 +37,14 @@ async fn read_here(here: Here, _: Request) -> Result<Response, ApiError> {
     let FileAttributes { uid, gid, mode, modified } = attributes;
     let modified = jiff::Timestamp::from_second(modified).unwrap_or_default();
     let modified = modified.strftime("%Y-%m-%d %H:%M:%S +0000 UTC").to_string();
-    let told = [
+    let fields = [
         ("x-lxd-uid", uid.to_string()),
         ("x-lxd-gid", gid.to_string()),
         ("x-lxd-mode", format!("{mode:04o}")),
         ("x-lxd-modified", modified),
         ("x-lxd-type", kind.to_owned()),
     ];
-    for (name, value) in told {
+    for (name, value) in fields {
         let value = HeaderValue::from_str(&value).map_err(|cause| ApiError::failed(cause.to_string()))?;
         response.headers_mut().insert(name, value);
     }

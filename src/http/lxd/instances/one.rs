@@ -93,7 +93,8 @@ async fn rename_here(here: Here, name: String) -> Result<Response, ApiError> {
     }
     let path = place::path(query.project(), &instance.key.name);
     let extent = |key: &Key, known: &PartialState| read_set::of_rename(key, &name, known);
-    let old = change::begin(&server, &caller, &path, &extent, |ask| lxd::rename_instance(ask, &name)).await?;
+    let old =
+        change::begin(&server, &caller, &path, &extent, |api_request| lxd::rename_instance(api_request, &name)).await?;
     let (subject, here) = (subject(&server, "Renaming instance", &old), Arc::clone(&server));
     let new = Key { name, ..old };
     let operation = server

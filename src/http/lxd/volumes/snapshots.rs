@@ -9,7 +9,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use serde_json::Map;
 
-use super::{OneRequest, ROOT, asked, following, show_other};
+use super::{OneRequest, ROOT, following, show_other, volume_request};
 use crate::api::{ApiError, InstanceSnapshotPost, StorageVolumeSnapshot, paths};
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
@@ -38,7 +38,7 @@ async fn list((State(server), Extension(caller), Path(names), query): OneRequest
     if names.1 == ROOT {
         return show_other(&server, &names, &query).and_then(|_| ApiResponse::of(&Vec::<String>::new()));
     }
-    let (volume, store) = (asked(names, &query)?, server.replica.store());
+    let (volume, store) = (volume_request(names, &query)?, server.replica.store());
     let all = snapshots::list(&volume.find(&store)?.object(&store)?)?.into_iter();
     if query.wants_objects() {
         let in_full =
@@ -51,7 +51,7 @@ async fn list((State(server), Extension(caller), Path(names), query): OneRequest
 
 async fn create((State(server), Extension(caller), Path(names), query): OneRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
-    let volume = asked(names, &query)?;
+    let volume = volume_request(names, &query)?;
     let new = begin(&server, &caller, &volume.current(&server).await?, &parse(&body)?).await?;
     let (subject, here) = (volume.subject(&server, "Creating storage volume snapshot"), Arc::clone(&server));
     let work = async move |handle: OperationHandle| new.finish(&here, &caller, &handle).await.map(|()| Map::new());
@@ -104,7 +104,7 @@ async fn change(
 async fn find(request: &VolumeSnapshotRequest) -> Result<(VolumeRequest, ObjectPath, StorageVolumeSnapshot), ApiError> {
     let (State(server), Extension(caller), Path((pool, kind, volume, name)), query) = request;
     caller.trusted()?;
-    let volume = asked((pool.clone(), kind.clone(), volume.clone()), query)?;
+    let volume = volume_request((pool.clone(), kind.clone(), volume.clone()), query)?;
     let path = volume.current(server).await?;
     let found = snapshots::list(&path.object(&server.replica.store())?)?.into_iter().find(|it| it.name == *name);
     Ok((volume, path, found.ok_or_else(|| ApiError::not_found("Storage volume snapshot not found"))?))

@@ -21,8 +21,8 @@ const LIMIT: Duration = Duration::from_secs(3);
 /// When the replica cannot be read.
 pub async fn families(server: &Server) -> Result<Vec<MetricFamily>, ApiError> {
     let pools = server.replica.store().list(StoragePool::KIND).map_err(store_failed)?;
-    let asked: Vec<_> = pools.iter().map(|pool| tokio::time::timeout(LIMIT, usage_of(server, pool))).collect();
-    let usages = join_all(asked).await;
+    let calls: Vec<_> = pools.iter().map(|pool| tokio::time::timeout(LIMIT, usage_of(server, pool))).collect();
+    let usages = join_all(calls).await;
     let (mut sizes, mut used) = (Vec::new(), Vec::new());
     for (pool, usage) in pools.iter().zip(usages) {
         let Ok(Ok(usage)) = usage else { continue };

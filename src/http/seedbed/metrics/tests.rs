@@ -14,7 +14,7 @@ fn object(key: Key, phase: Phase, placements: &[(&str, ConditionState, &str)]) -
         config: Config::default(),
         phase: PlacementPhase::Created,
         observed: Generation(1),
-        realised: Generation(1),
+        applied_generation: Generation(1),
         inputs: String::new(),
         condition: Condition::plain(state, reason, Timestamp(7_000)),
     };

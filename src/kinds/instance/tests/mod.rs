@@ -67,8 +67,8 @@ async fn converge(fake: &FakeHost, work: &Work) -> ActOutcome {
 /// Converges, and remembers what the store would remember. Returns the steps.
 #[track_caller]
 fn follow(work: &mut Work, outcome: ActOutcome) -> String {
-    let ActOutcome::Converged { learned, steps, .. } = outcome else { panic!("{outcome:?}") };
-    work.local.config = work.local.config.overlaid(&learned);
+    let ActOutcome::Converged { computed, steps, .. } = outcome else { panic!("{outcome:?}") };
+    work.local.config = work.local.config.overlaid(&computed);
     work.local.known = true;
     steps.join(", ")
 }

@@ -77,7 +77,7 @@ fn with_instance_on(mut state: ClusterState, work: &Work, member: &str) -> Clust
         assignment: Assignment::Assigned,
         phase: PlacementPhase::Created,
         observed: Generation(1),
-        realised: Generation(1),
+        applied_generation: Generation(1),
         inputs: String::new(),
         condition: Condition::ready(Timestamp(0)),
     };

@@ -304,7 +304,7 @@ fn any_number_of_looks_at_the_same_time_see_what_is_there() {
             run("ip", &["link", "add", &format!("look{number}"), "type", "bridge"]);
             run("ip", &["addr", "add", &format!("10.214.{number}.1/24"), "dev", &format!("look{number}")]);
         }
-        let look = |number: usize| {
+        let observe = |number: usize| {
             let network = &machine.host.network;
             async move {
                 let name = format!("look{}", number % 40);
@@ -315,6 +315,6 @@ fn any_number_of_looks_at_the_same_time_see_what_is_there() {
                 assert_eq!(network.links().await.expect("a list").len(), 41);
             }
         };
-        futures_util::future::join_all((0..200).map(look)).await;
+        futures_util::future::join_all((0..200).map(observe)).await;
     });
 }

@@ -75,8 +75,8 @@ async fn what_stands_in_the_way_is_told_before_it_is_stored_when_it_is_asked_for
     let taken = judge(&with("eth1"), None).await;
     assert!(taken.contains("`br0` exists already: an interface of kind dummy"), "{taken}");
     let known = Local { known: true, ..with("eth1") };
-    let look = NetworkActuator.preflight(&fake.host(), &with("eth1"), Some(&known)).await;
-    assert_eq!(look.expect_err("its member says so when it acts").reason, "InterfaceTaken");
+    let checked = NetworkActuator.preflight(&fake.host(), &with("eth1"), Some(&known)).await;
+    assert_eq!(checked.expect_err("its member says so when it acts").reason, "InterfaceTaken");
 }
 
 #[tokio::test]

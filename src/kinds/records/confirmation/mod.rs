@@ -122,7 +122,7 @@ impl PendingConfirmation {
     }
 
     /// A short description: `the apply of unix:0 (1 changed: profile/web)`.
-    pub fn told(&self) -> String {
+    pub fn description(&self) -> String {
         let named: Vec<String> = self.named.iter().map(Key::to_string).collect();
         format!("the apply by {} ({}: {})", self.who(), self.summary, named.join(", "))
     }
@@ -151,8 +151,8 @@ impl IncompleteRollback {
     pub fn open(&self, find: impl Fn(&Key) -> Option<Object>) -> Vec<RemainingChange> {
         let going = self.going.iter().filter_map(|key| {
             let object = find(key).filter(|object| object.phase == Phase::Deleting)?;
-            let said = object.placements.iter().find(|(_, held)| !held.condition.message.is_empty());
-            let why = match said {
+            let reported = object.placements.iter().find(|(_, held)| !held.condition.message.is_empty());
+            let why = match reported {
                 Some((member, held)) => format!("is being removed; {member} says: {}", held.condition.message),
                 None => "is being removed".to_owned(),
             };
@@ -198,9 +198,9 @@ impl Content {
     fn is_in(&self, object: &Object) -> bool {
         let is_same = |(member, config): (&MemberName, &Config)| {
             let Some(placement) = object.placements.get(member) else { return true };
-            let said = config.iter().filter(|(key, _)| !key.starts_with("volatile."));
+            let written = config.iter().filter(|(key, _)| !key.starts_with("volatile."));
             let now = placement.config.iter().filter(|(key, _)| !key.starts_with("volatile."));
-            said.eq(now)
+            written.eq(now)
         };
         self.spec == object.spec && self.is_managed_as(object) && self.placements.iter().all(is_same)
     }
@@ -219,7 +219,7 @@ mod tests {
             config: config(own),
             phase: PlacementPhase::Created,
             observed: Generation(1),
-            realised: Generation(1),
+            applied_generation: Generation(1),
             inputs: String::new(),
             condition: Condition::defined(Timestamp(0)),
         };
@@ -246,18 +246,18 @@ mod tests {
             let placements = [(MemberName("n1".to_owned()), config(own))].into();
             AppliedObject { key, content: Some(Content { spec, management, placements }) }
         };
-        let said = |own, now: &Object| wrote(own).touched(Some(now));
+        let touched = |own, now: &Object| wrote(own).touched(Some(now));
         let eth0 = [("parent", "eth0")];
-        assert_eq!(said(&eth0, &object(spec.clone(), &eth0)), None);
-        assert_eq!(said(&eth0, &object(spec.clone(), &[("parent", "eth0"), ("volatile.x", "1")])), None);
-        assert_eq!(said(&eth0, &object(spec.clone(), &[("parent", "eth1")])), Some("it was changed since then"));
-        assert_eq!(said(&eth0, &object(json!({"description": "two"}), &eth0)), Some("it was changed since then"));
+        assert_eq!(touched(&eth0, &object(spec.clone(), &eth0)), None);
+        assert_eq!(touched(&eth0, &object(spec.clone(), &[("parent", "eth0"), ("volatile.x", "1")])), None);
+        assert_eq!(touched(&eth0, &object(spec.clone(), &[("parent", "eth1")])), Some("it was changed since then"));
+        assert_eq!(touched(&eth0, &object(json!({"description": "two"}), &eth0)), Some("it was changed since then"));
         let going = Object { phase: Phase::Deleting, ..object(spec.clone(), &eth0) };
-        assert_eq!(said(&eth0, &going), Some("it was deleted since then"));
+        assert_eq!(touched(&eth0, &going), Some("it was deleted since then"));
         assert_eq!(wrote(&eth0).touched(None), Some("it was deleted since then"));
         let protected = Management { protect: true, ..Management::default() };
         let protected = Object { management: protected, ..object(spec.clone(), &eth0) };
-        assert_eq!(said(&eth0, &protected), Some("it was changed since then"));
+        assert_eq!(touched(&eth0, &protected), Some("it was changed since then"));
         let removed = AppliedObject { key: Key::new("network", "br0"), content: None };
         assert_eq!(removed.touched(None), None);
         assert_eq!(removed.touched(Some(&going)), None);
@@ -273,7 +273,7 @@ mod tests {
             named,
             ..PendingConfirmation::default()
         };
-        assert_eq!(pending.told(), "the apply by abababababab (1 changed: profile/web)");
+        assert_eq!(pending.description(), "the apply by abababababab (1 changed: profile/web)");
         assert_eq!(pending.why(), "not confirmed in time");
         let given_up = PendingConfirmation { given_up_by: "unix:0".to_owned(), ..pending };
         assert_eq!(given_up.why(), "given up before it was confirmed, by unix:0");

@@ -156,7 +156,7 @@ fn work(driver: &str, config: &[(&str, &str)], intent: Intent) -> Work {
 #[track_caller]
 fn done(outcome: ActOutcome) -> (Config, Vec<String>) {
     match outcome {
-        ActOutcome::Converged { learned, steps, .. } => (learned, steps),
+        ActOutcome::Converged { computed, steps, .. } => (computed, steps),
         other => panic!("{other:?}"),
     }
 }
@@ -177,8 +177,8 @@ fn gone(outcome: ActOutcome) {
 #[tokio::test]
 async fn a_dir_pool_in_the_state_directory_needs_no_root_and_heals_itself() {
     let lab = Lab::new();
-    let (learned, _) = done(lab.present("dir", &[]).await);
-    assert_eq!(learned.value("source"), lab.pool().to_str());
+    let (computed, _) = done(lab.present("dir", &[]).await);
+    assert_eq!(computed.value("source"), lab.pool().to_str());
     assert!(lab.pool().join("virtual-machines-snapshots").is_dir());
     assert!(done(lab.present("dir", &[]).await).1.is_empty(), "nothing is left to do");
     std::fs::remove_dir(lab.pool().join("images")).expect("removed");
@@ -196,8 +196,8 @@ async fn a_dir_pool_on_a_given_directory_is_bound_and_gives_it_back() {
     let Some(lab) = Lab::open(&[]) else { return };
     let source = lab.make_dir("disk");
     let config = [("source", source.as_str())];
-    let (learned, _) = done(lab.present("dir", &config).await);
-    assert_eq!(learned, Config::from([("volatile.initial_source", source.as_str())]));
+    let (computed, _) = done(lab.present("dir", &config).await);
+    assert_eq!(computed, Config::from([("volatile.initial_source", source.as_str())]));
     assert!(lab.path("disk/containers").is_dir() && lab.pool().join("containers").is_dir());
     // Like a restart in a new mount namespace.
     unmount(&lab.pool().to_string_lossy()).await;
@@ -297,9 +297,9 @@ async fn a_full_and_a_read_only_disk_are_named_and_nothing_is_left() {
 #[tokio::test]
 async fn a_btrfs_pool_in_a_loop_file_is_made_remounted_grown_and_removed() {
     let Some(lab) = Lab::open(&["mkfs.btrfs"]) else { return };
-    let (learned, _) = done(lab.present("btrfs", &[("size", "64MiB")]).await);
+    let (computed, _) = done(lab.present("btrfs", &[("size", "64MiB")]).await);
     let image = lab.state().join("disks/data.img");
-    assert_eq!(learned, Config::from([("source", image.to_str().expect("text"))]));
+    assert_eq!(computed, Config::from([("source", image.to_str().expect("text"))]));
     run("btrfs", &["subvolume", "create", &lab.pool().join("containers/c1").to_string_lossy()]);
     assert_eq!(failed(lab.present("btrfs", &[("size", "128MiB")]).await).reason, "CannotGrow");
     unmount(&lab.pool().to_string_lossy()).await;

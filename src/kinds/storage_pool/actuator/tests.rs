@@ -131,12 +131,12 @@ async fn converge(fake: &FakeHost, driver: &str, config: Config, intent: Intent)
 async fn a_pool_lives_and_dies_on_a_fake_machine() {
     let fake = FakeHost::new();
     let made = converge(&fake, "btrfs", Config::default(), Intent::Present).await;
-    let ActOutcome::Converged { learned, steps, .. } = made else { panic!("{made:?}") };
-    assert_eq!(learned.value("size"), Some("5GiB"));
+    let ActOutcome::Converged { computed, steps, .. } = made else { panic!("{made:?}") };
+    assert_eq!(computed.value("size"), Some("5GiB"));
     assert_eq!(steps.len(), 2);
     let grown = converge(&fake, "btrfs", Config::from([("size", "6GiB")]), Intent::Present).await;
-    let ActOutcome::Converged { learned, steps, .. } = grown else { panic!("{grown:?}") };
-    assert_eq!(learned.value("size"), None, "what the user wrote is not learned");
+    let ActOutcome::Converged { computed, steps, .. } = grown else { panic!("{grown:?}") };
+    assert_eq!(computed.value("size"), None, "what the user wrote is not learned");
     assert_eq!(steps, ["grow it from 5GiB to 6GiB"]);
     assert!(matches!(converge(&fake, "btrfs", Config::default(), Intent::Absent).await, ActOutcome::Gone));
     assert_eq!(fake.storage.observed("data"), None);

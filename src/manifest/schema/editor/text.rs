@@ -63,9 +63,9 @@ pub fn pattern(key: &str) -> String {
 pub fn tidy(schema: &mut Value) {
     match schema {
         Value::Object(map) => {
-            let says_nothing =
+            let is_uninformative =
                 |value: &Value| value.is_null() || value == "" || value == &json!({}) || value == &json!([]);
-            if map.contains_key("type") && map.get("default").is_some_and(says_nothing) {
+            if map.contains_key("type") && map.get("default").is_some_and(is_uninformative) {
                 map.remove("default");
             }
             if map.get("description").is_some_and(Value::is_null) {

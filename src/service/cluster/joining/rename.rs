@@ -15,8 +15,8 @@ use crate::service::server::Server;
 
 /// How long the response waits for the members to use the new name. They do so in any case.
 const FOLLOW_LIMIT: Duration = Duration::from_secs(15);
-const ASK_LIMIT: Duration = Duration::from_secs(2);
-const ASK_EVERY: Duration = Duration::from_millis(50);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
+const QUERY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Renames a member that is online; on the leader only.
 ///
@@ -45,7 +45,7 @@ pub async fn rename(server: &Server, by: &str, from: &MemberName, to: &MemberNam
     server.members_changed.notify_one();
     let deadline = Instant::now() + FOLLOW_LIMIT;
     while !is_in_use(server, to).await? && Instant::now() < deadline {
-        sleep(ASK_EVERY).await;
+        sleep(QUERY_INTERVAL).await;
     }
     Ok(())
 }
@@ -53,9 +53,9 @@ pub async fn rename(server: &Server, by: &str, from: &MemberName, to: &MemberNam
 /// Whether the member answers to its new name, and all that are online know it to be online.
 async fn is_in_use(server: &Server, name: &MemberName) -> Result<bool, ApiError> {
     let here = Cluster { server_name: server.replica.node().name.0.clone(), ..Cluster::default() };
-    let names = fanout::get(server, paths::CLUSTER, ASK_LIMIT, std::future::ready(Ok(here))).await?;
+    let names = fanout::get(server, paths::CLUSTER, QUERY_TIMEOUT, std::future::ready(Ok(here))).await?;
     let here: LivenessReport = server.replica.liveness_report.borrow().report.clone();
-    let reports = fanout::get(server, internal::LIVENESS, ASK_LIMIT, std::future::ready(Ok(here))).await?;
+    let reports = fanout::get(server, internal::LIVENESS, QUERY_TIMEOUT, std::future::ready(Ok(here))).await?;
     Ok(names.into_iter().flat_map(|(_, answer)| answer).any(|cluster| cluster.server_name == name.as_str())
         && reports.into_iter().flat_map(|(_, answer)| answer).all(|report| report.members.contains_key(name)))
 }

@@ -60,8 +60,8 @@ async fn compared(recorded: &str, text: &str) -> (String, Vec<String>) {
     let paths = [file.to_string_lossy().into_owned()];
     let mut input = Input::gather(&paths, &LayerArgs::default(), &Options::default()).expect("input");
     let client = Client::unix(socket);
-    let info = Info::ask(&client, None).await.expect("an answer");
-    let Comparison { server: server_name, findings, .. } = ask(&client, &info, &mut input).await.expect("answers");
+    let info = Info::query(&client, None).await.expect("an answer");
+    let Comparison { server: server_name, findings, .. } = query(&client, &info, &mut input).await.expect("answers");
     server.abort();
     input.loaded.findings.extend(findings);
     locate(&mut input.loaded.findings, &input.sources);

@@ -61,7 +61,7 @@ impl LinuxContainers {
         for (name, device) in &started.devices {
             let works = match device {
                 Device::Proxy(it) if it.mode == ProxyMode::Nat => nat::is_loaded(&*self.runner, folder, name).await,
-                Device::Proxy(_) => proxy::find(folder, name).inspect(|it| self.exit_watch.look_after(*it)).is_some(),
+                Device::Proxy(_) => proxy::find(folder, name).inspect(|it| self.exit_watch.watch(*it)).is_some(),
                 Device::Disk(_) | Device::Nic(_) | Device::Bandwidth(_) => true,
             };
             broken.extend((!works).then(|| name.clone()));

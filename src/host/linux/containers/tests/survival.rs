@@ -97,7 +97,7 @@ async fn a_daemon_that_is_killed_at_any_moment_leaves_what_the_next_one_finishes
         daemon.kill().expect("killed");
         daemon.wait().expect("ended");
         let next = lab.restarted();
-        let found = next.containers.look(&desired).await.expect("looked").expect("there");
+        let found = next.containers.observe(&desired).await.expect("looked").expect("there");
         let is_running = found.power == Power::Running;
         (survived, cut_short) = (survived + usize::from(is_running), cut_short + usize::from(!is_running));
         next.containers.act(&desired, &ContainerStep::Start).await.unwrap_or_else(|error| panic!("{error}"));
