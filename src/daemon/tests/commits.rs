@@ -10,6 +10,9 @@ use serde_json::{Value, json};
 
 use super::{Machine, three};
 use crate::client::{Client, ClientError};
+use crate::model::Key;
+use crate::plan::membership;
+use crate::service::commit::commit_once;
 
 async fn tag(client: &Client, path: &str) -> String {
     let shown = client.send(Method::GET, path, Bytes::new()).await.expect("shown");
@@ -162,4 +165,23 @@ async fn without_a_leader_nothing_is_acknowledged() {
     // A change of an existing object.
     let refused = put(&third.client, "/1.0/profiles/web", json!({"config": {}}), None).await.expect_err("refused");
     assert_eq!(refused.status(), Some(503), "{refused}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_decision_about_a_member_is_refused_when_the_member_has_got_a_volume_since() {
+    let machines = three().await;
+    let server = machines[0].daemon.server();
+    level(&machines).await;
+    let before = server.replica.store().state().expect("it is read");
+    let record = before.get(&Key::member(&"node2".into())).expect("a member");
+    // A rename and a removal rely on the member's record in the same way.
+    let (mut expect, changes) = membership::rename(record, &"other".into(), &before).expect("it may be renamed");
+    expect.retain(|expected| expected.key == record.key);
+
+    let volume = json!({"name": "home", "type": "custom", "content_type": "filesystem"});
+    let path = "/1.0/storage-pools/default/volumes/custom?target=node2";
+    machines[0].client.post::<Value>(path, &volume).await.expect("created");
+
+    let refusal = commit_once(server, "test", (expect, changes)).await.expect_err("it has not seen the volume");
+    assert!(refusal.message.contains("in between: member/node2;"), "{}", refusal.message);
 }

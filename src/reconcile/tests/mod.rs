@@ -2,6 +2,7 @@
 
 mod bench;
 mod controller;
+mod gates;
 mod guest;
 mod inputs;
 mod long_steps;
