@@ -5,6 +5,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
+use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags, Transaction, TransactionBehavior};
 
 use super::error::StoreError;
@@ -26,6 +27,9 @@ pub(super) struct DatabaseFormat {
 /// directory. SQLite gives the files beside them the same mode.
 pub(super) const PRIVATE: u32 = 0o600;
 
+/// The most compiled statements that a connection keeps: more than the store has.
+const STATEMENTS_MAX: usize = 64;
+
 /// Opens a file for writing, creates it if it is missing, and migrates it to the newest format.
 pub(super) fn open_writer(path: &Path, format: &DatabaseFormat) -> Result<Connection, StoreError> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
@@ -37,6 +41,7 @@ pub(super) fn open_writer(path: &Path, format: &DatabaseFormat) -> Result<Connec
     connection.execute_batch(format.permanent).map_err(fail)?;
     connection.execute_batch("PRAGMA journal_mode = WAL;").map_err(fail)?;
     connection.execute_batch(format.writer).map_err(fail)?;
+    keep_query_plans(&connection).map_err(fail)?;
     migrate(&mut connection, path, format)?;
     Ok(connection)
 }
@@ -74,8 +79,15 @@ pub(super) fn open_reader(path: &Path) -> Result<Connection, StoreError> {
             "PRAGMA query_only = ON; PRAGMA trusted_schema = OFF; PRAGMA busy_timeout = 5000; PRAGMA cache_size = -512;",
         )
         .map_err(fail)?;
-    connection.set_prepared_statement_cache_capacity(16);
+    keep_query_plans(&connection).map_err(fail)?;
     Ok(connection)
+}
+
+/// Each statement is compiled once. By default SQLite compiles a query again at every run when a partial index might fit the
+/// values that are bound to it.
+fn keep_query_plans(connection: &Connection) -> rusqlite::Result<()> {
+    connection.set_prepared_statement_cache_capacity(STATEMENTS_MAX);
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true).map(drop)
 }
 
 /// Refuses a file that is not ours, or newer than this program.

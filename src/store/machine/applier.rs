@@ -55,7 +55,6 @@ impl Applier {
         failure: FatalFailure,
         watches: Watches,
     ) -> Result<Self, StoreError> {
-        connection.set_prepared_statement_cache_capacity(32);
         let mut applier =
             Self { connection, path, speaks, failure, receipts: Receipts::default(), head: Hash::default(), watches };
         applier.load().map_err(|error| disk::refused("read", &applier.path, error))?;

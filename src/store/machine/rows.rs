@@ -28,6 +28,15 @@ pub(super) fn from_json<T: for<'a> Deserialize<'a>>(row: &Row<'_>, column: usize
 /// The columns that make up a key, in the order of keys.
 const KEY: &str = "kind, project, name, location";
 
+const OF_KIND: &str = "WHERE kind = ?1";
+const OF_SOURCE: &str = "WHERE source = ?1";
+/// Most objects are in the default project, which the index of projects leaves out.
+const IN_OTHER_PROJECT: &str = "WHERE project = ?1 AND project <> 'default'";
+
+fn select(filter: &str) -> String {
+    format!("SELECT {KEY}, record, id FROM objects {filter} ORDER BY {KEY}")
+}
+
 fn key_of(row: &Row<'_>) -> rusqlite::Result<Key> {
     let text = |column| row.get::<_, String>(column);
     let location = Some(text(3)?).filter(|member| !member.is_empty()).map(MemberName);
@@ -36,8 +45,7 @@ fn key_of(row: &Row<'_>) -> rusqlite::Result<Key> {
 
 /// The objects that `filter` selects, with their placements, in the order of their keys.
 fn objects(connection: &Connection, filter: &str, params: impl Params + Clone) -> rusqlite::Result<Vec<Object>> {
-    let sql = format!("SELECT {KEY}, record, id FROM objects {filter} ORDER BY {KEY}");
-    let mut statement = connection.prepare_cached(&sql)?;
+    let mut statement = connection.prepare_cached(&select(filter))?;
     let mut rows = statement.query_map(params.clone(), |row| {
         Ok((row.get::<_, i64>(5)?, from_json::<Record>(row, 4)?.into_object(key_of(row)?)))
     })?;
@@ -84,7 +92,7 @@ pub(super) fn all(connection: &Connection) -> rusqlite::Result<Vec<Object>> {
 
 /// All objects of a kind.
 pub(super) fn of_kind(connection: &Connection, kind: &str) -> rusqlite::Result<Vec<Object>> {
-    objects(connection, "WHERE kind = ?1", [kind])
+    objects(connection, OF_KIND, [kind])
 }
 
 /// All objects of a read set.
@@ -105,7 +113,7 @@ pub(super) fn within(connection: &Connection, read_set: &ReadSet) -> rusqlite::R
         found.extend(in_project(connection, project)?);
     }
     for source in owned {
-        found.extend(objects(connection, "WHERE source = ?1", [source.as_str()])?);
+        found.extend(objects(connection, OF_SOURCE, [source.as_str()])?);
     }
     if *placed {
         found.extend(objects(connection, "WHERE id IN (SELECT object FROM placements)", [])?);
@@ -117,11 +125,7 @@ pub(super) fn within(connection: &Connection, read_set: &ReadSet) -> rusqlite::R
 }
 
 fn in_project(connection: &Connection, project: &ProjectName) -> rusqlite::Result<Vec<Object>> {
-    // Most objects are in the default project, which the index of projects leaves out.
-    let filter = match project.is_default() {
-        true => "WHERE project = ?1",
-        false => "WHERE project = ?1 AND project <> 'default'",
-    };
+    let filter = if project.is_default() { "WHERE project = ?1" } else { IN_OTHER_PROJECT };
     objects(connection, filter, [project.as_str()])
 }
 
@@ -293,4 +297,35 @@ pub(super) fn membership(connection: &Connection) -> rusqlite::Result<StoredMemb
 pub(super) fn put_membership(connection: &Connection, membership: &StoredMembership) -> rusqlite::Result<()> {
     let sql = "INSERT INTO membership (id, record) VALUES (1, ?1) ON CONFLICT DO UPDATE SET record = excluded.record";
     connection.prepare_cached(sql)?.execute([to_json(membership)?]).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use rusqlite::StatementStatus;
+
+    use super::*;
+    use crate::store::disk;
+    use crate::store::machine::FORMAT;
+
+    #[test]
+    fn a_filter_uses_an_index_and_is_compiled_once() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("state.db");
+        let writer = disk::open_writer(&path, &FORMAT).expect("it opens");
+        let reader = disk::open_reader(&path).expect("it opens");
+        for filter in [OF_KIND, OF_SOURCE, IN_OTHER_PROJECT] {
+            let sql = select(filter);
+            for connection in [&writer, &reader] {
+                for value in ["one", "other"] {
+                    assert_eq!(objects(connection, filter, [value]), Ok(Vec::new()));
+                }
+                let statement = connection.prepare_cached(&sql).expect("it is kept");
+                let counts = [StatementStatus::Run, StatementStatus::RePrepare].map(|it| statement.get_status(it));
+                assert_eq!(counts, [2, 0], "{filter}");
+                let explain = format!("EXPLAIN QUERY PLAN {sql}");
+                let plan: String = connection.query_row(&explain, ["one"], |row| row.get(3)).expect("a plan");
+                assert!(plan.starts_with("SEARCH objects USING INDEX"), "{filter}: {plan}");
+            }
+        }
+    }
 }
