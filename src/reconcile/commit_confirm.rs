@@ -38,17 +38,17 @@ pub(super) async fn run(
     mut rng: Box<dyn Rng + Send>,
     mut shutdown: watch::Receiver<bool>,
 ) {
-    let (mut leadership, mut applied) = (store.leadership(), store.applied());
+    let (mut leadership, mut records) = (store.leadership(), store.changes(&[PendingConfirmation::KIND]));
     let mut countdown = Countdown::default();
     while !*shutdown.borrow_and_update() {
         let now = leadership.borrow_and_update().clone();
-        applied.borrow_and_update();
+        records.mark_seen();
         let waits = waiting(&store, &mut countdown, clock.now());
-        let mut wait = POLL_INTERVAL;
+        let (mut wait, has_failed) = (POLL_INTERVAL, waits.is_err());
         if now.is_me {
-            let reconcile = reconcile(&store, clock.as_ref(), &now, &countdown, rng.as_mut());
+            let work = reconcile(&store, clock.as_ref(), &now, &countdown, rng.as_mut());
             tokio::select! {
-                done = reconcile => log_failure("take back what nobody confirmed", waits.and(done)),
+                done = work => log_failure("take back what nobody confirmed", waits.and(done)),
                 _ = shutdown.changed() => continue,
             }
             wait = countdown
@@ -57,8 +57,8 @@ pub(super) async fn run(
                 .map_or(POLL_INTERVAL, |left| left.min(POLL_INTERVAL));
         }
         tokio::select! {
-            Ok(()) = applied.changed() => sleep(SETTLE).await,
-            () = sleep(wait), if now.is_me => {}
+            Ok(()) = records.changed() => sleep(SETTLE).await,
+            () = sleep(wait), if now.is_me || has_failed => {}
             _ = leadership.changed() => {}
             _ = shutdown.changed() => {}
         }

@@ -9,7 +9,7 @@ use tokio::sync::{broadcast, watch};
 
 use super::event_backlog::EventBacklog;
 use crate::api::{Event, Operation};
-use crate::model::{ProjectName, Timestamp};
+use crate::model::{ProjectName, Revision, Timestamp};
 
 /// The number of events that are kept for a slow subscriber. It misses older ones.
 const BACKLOG: usize = 1024;
@@ -20,6 +20,8 @@ pub struct Events {
     pub own: EventBacklog,
     /// All events, for clients.
     all: broadcast::Sender<Event>,
+    /// The revision at which the present clients began to listen, after a time without any.
+    subscribed_at: watch::Sender<Revision>,
     has_ended: watch::Sender<bool>,
 }
 
@@ -28,15 +30,32 @@ impl Default for Events {
         Self {
             own: EventBacklog::default(),
             all: broadcast::Sender::new(BACKLOG),
+            subscribed_at: watch::Sender::default(),
             has_ended: watch::Sender::new(false),
         }
     }
 }
 
 impl Events {
-    /// Subscribes a client to all events.
-    pub fn subscribe(&self) -> broadcast::Receiver<Event> {
-        self.all.subscribe()
+    /// Subscribes a client to all events, with those of the changes after the revision `applied`.
+    pub fn subscribe(&self, applied: Revision) -> broadcast::Receiver<Event> {
+        let mut events = None;
+        // Under the lock of the watch, so that whoever sees the first client also sees its revision.
+        self.subscribed_at.send_if_modified(|revision| {
+            events = Some(self.all.subscribe());
+            // Counted afterwards: the last client may leave at any moment, without this lock.
+            let is_first = self.all.receiver_count() == 1;
+            if is_first {
+                *revision = applied;
+            }
+            is_first
+        });
+        events.expect("the closure has run")
+    }
+
+    /// A watch on the revision at which a client subscribes while there is no other.
+    pub fn first_subscriptions(&self) -> watch::Receiver<Revision> {
+        self.subscribed_at.subscribe()
     }
 
     /// Whether any client is subscribed.

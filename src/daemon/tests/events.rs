@@ -139,6 +139,26 @@ async fn every_committed_change_is_told_as_lxd_does_whoever_made_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_listener_gets_the_changes_since_it_came_and_none_of_a_time_without_listeners() {
+    let [first, _second, _third] = three().await;
+    let create = async |name: &str| first.client.post::<Value>("/1.0/profiles", &json!({"name": name})).await;
+    for round in 0..3 {
+        create(&format!("before{round}")).await.expect("created");
+        let mut socket = listen(&first).await;
+        create(&format!("after{round}")).await.expect("created");
+        let expected = ("profile-created".to_owned(), format!("/1.0/profiles/after{round}"));
+        assert_eq!(until(&mut socket, "profile-created").await, [expected]);
+        drop(socket);
+        let has_left = async {
+            while first.daemon.server().events.has_subscribers() {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        };
+        timeout(Duration::from_secs(60), has_left).await.expect("the listener is gone");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_listener_hears_of_its_project_and_of_the_types_that_it_wants() {
     let machine = Machine::start().await;
     let client = &machine.client;

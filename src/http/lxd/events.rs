@@ -62,7 +62,8 @@ pub async fn stream(
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
     let wanted = Wanted::read(&query, caller.scope())?;
-    let events = server.events.subscribe();
+    let applied = *server.replica.store().applied().borrow();
+    let events = server.events.subscribe(applied);
     accept(request, async move |socket| {
         tokio::select! {
             () = pass_on(socket, events, &wanted, || server.trust.is_still_trusted(&caller, &server.replica)) => {}

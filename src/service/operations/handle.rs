@@ -178,7 +178,7 @@ mod tests {
     #[tokio::test]
     async fn progress_is_shown_and_kept_beside_what_it_gives() {
         let operations = operations();
-        let mut events = operations.events.subscribe();
+        let mut events = operations.events.subscribe(crate::model::Revision(0));
         let operation = operations.start(subject(Cancel::Never), async |handle| {
             handle.show("progress", "50%");
             handle.show("progress", "50%");
