@@ -2,6 +2,7 @@
 
 use data_encoding::HEXLOWER;
 use rusqlite::{Connection, OptionalExtension, Row};
+use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use super::rows;
@@ -60,9 +61,11 @@ pub(super) fn drop_before(connection: &Connection, index: u64) -> rusqlite::Resu
 /// The entries that match the query, the newest first.
 pub(super) fn list(connection: &Connection, query: &AuditQuery) -> rusqlite::Result<Vec<ChainedEntry>> {
     let mut found = Vec::new();
-    let sql = "SELECT idx, audit, hash FROM entries WHERE audit IS NOT NULL ORDER BY idx DESC";
+    // Only entries whose text has the key are parsed; each entry has a quote.
+    let part = query.key.as_deref().map_or_else(|| "\"".to_owned(), |key| Value::from(key).to_string());
+    let sql = "SELECT idx, audit, hash FROM entries WHERE instr(audit, ?1) > 0 ORDER BY idx DESC";
     let mut statement = connection.prepare_cached(sql)?;
-    let mut rows = statement.query([])?;
+    let mut rows = statement.query([part])?;
     while let Some(row) = rows.next()? {
         let (revision, text, hash) = stored(row)?;
         // An entry that cannot be parsed was tampered with; the check reports it.
