@@ -146,7 +146,7 @@ class Node:
 
     def fmt(self, key, **kw):
         t = self.cl.impl.get(key)
-        return t and t.format(dir=self.dir, ns=self.ns, name=self.name, addr=self.addr, log=self.log, bin=BIN,
+        return t and t.format(dir=self.dir, ns=self.ns, name=self.name, addr=self.addr, log=self.log, bin=self.cl.impl.get("bin", BIN),
                               sock=getattr(self, "sock", ""), **kw)
 
     def start(self):
