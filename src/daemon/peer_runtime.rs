@@ -8,8 +8,9 @@ use tokio::runtime::{Builder, Handle, Runtime};
 
 use super::error::DaemonError;
 
-/// One thread works, and the other one takes over while the first one reads or syncs a file.
-const THREADS: usize = 2;
+/// A second thread would be woken for nearly every message and find nothing to do. Files are read and synced on other
+/// threads, and `block_in_place` hands the tasks to a new one.
+const THREADS: usize = 1;
 
 /// The runtime of Raft and of its connections.
 pub struct PeerRuntime {

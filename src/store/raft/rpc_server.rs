@@ -12,11 +12,15 @@ use super::transport::Rpc;
 use super::types::{Config, LogId, RaftSnapshot, SnapshotMeta, Vote};
 use super::wire::{self, SnapshotHead};
 use crate::model::Term;
+use crate::store::block_in_place::block_in_place_if;
 use crate::store::error::StoreError;
 use crate::store::inner::Inner;
 use crate::store::log::LogStore;
 use crate::store::machine::{self, Incoming};
 use crate::store::{freshness, read_index, submit};
+
+/// Commands beyond this size take about a millisecond to parse, or more. Heartbeats do not wait for that.
+const LARGE_BYTES: usize = 64 << 10;
 
 /// Answers one call.
 pub async fn answer(store: &Inner, rpc: Rpc, body: &Bytes) -> Result<Bytes, StoreError> {
@@ -42,7 +46,10 @@ pub async fn answer(store: &Inner, rpc: Rpc, body: &Bytes) -> Result<Bytes, Stor
             let answer = store.raft.handle_transfer_leader(wire::read(&rest)?).await;
             wire::answer(&answer.map_err(|error| store.failure.error(error))?)
         }
-        Rpc::Submit => wire::answer(&submit::propose(store, wire::read_submit(rest, store.level())?).await),
+        Rpc::Submit => {
+            let proposals = block_in_place_if(rest.len() > LARGE_BYTES, || wire::read_submit(rest, store.level()))?;
+            wire::answer(&submit::propose(store, proposals).await)
+        }
         Rpc::ReadIndex => wire::answer(&read_index::lead(store).await),
         Rpc::Snapshot => Err(wire::message("a snapshot comes with a file")),
     }
