@@ -19,7 +19,7 @@ use crate::store::log::LogStore;
 use crate::store::machine::{self, Incoming};
 use crate::store::{freshness, read_index, submit};
 
-/// Commands beyond this size take about a millisecond to parse, or more. Heartbeats do not wait for that.
+/// Larger batches of commands are parsed while another thread takes over: heartbeats must not wait for that.
 const LARGE_BYTES: usize = 64 << 10;
 
 /// Answers one call.
