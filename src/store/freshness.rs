@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use openraft::RaftMetrics;
-use openraft::async_runtime::Instant as _;
+use openraft::async_runtime::{Instant as _, WatchReceiver as _};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use tokio::time::Instant;
 
@@ -48,7 +48,7 @@ pub(super) fn freshness(store: &Inner) -> Freshness {
     let applied = store.machine.progress().borrow().applied;
     // Until it has applied an entry of its own, a leader may lack what its predecessors had committed.
     let has_all = applied.is_some_and(|id| (id.leader_id.term, id.leader_id.node_id) == (term, store.me.id.0));
-    let acknowledged = if leads && has_all { acknowledged(&store.metrics()) } else { None };
+    let acknowledged = if leads && has_all { acknowledged(&store.raft.metrics().borrow_watched()) } else { None };
     let ContactTimes { heard, present, .. } = {
         let mut times = store.contact.lock();
         times.settle(applied.map_or(0, |id| id.index));

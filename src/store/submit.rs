@@ -20,10 +20,7 @@ use crate::model::{Command, Reply, millis};
 /// The most commands in one call to the leader.
 const BATCH_MAX: usize = 256;
 /// The most calls to the leader that run at once. Later commands share the next call.
-const CALLS_MAX: usize = 4;
-/// How many of those a batch of the leader itself counts as. It has no round trip to hide, and each batch costs every member
-/// a message, a sync and a transaction: fewer and larger ones commit more.
-const LOCAL_WEIGHT: u32 = 2;
+const CALLS_MAX: u32 = 4;
 /// The pause before a retry.
 const PAUSE: Duration = Duration::from_millis(20);
 /// The time limit of one attempt: a dead leader must not use up the whole deadline.
@@ -107,11 +104,13 @@ pub(super) async fn propose(store: &Inner, proposals: Vec<Result<Proposal, Strin
 
 /// Group commit: passes the commands of this member to the leader in batches, until the store closes.
 pub(super) async fn forward(store: std::sync::Weak<Inner>, mut queue: mpsc::UnboundedReceiver<PendingProposal>) {
-    let calls = Arc::new(Semaphore::new(CALLS_MAX));
+    let calls = Arc::new(Semaphore::new(CALLS_MAX as usize));
     let mut batch = Vec::new();
     while queue.recv_many(&mut batch, BATCH_MAX).await > 0 {
         let leads = store.upgrade().is_some_and(|store| store.leadership.borrow().is_me);
-        let Ok(permit) = calls.clone().acquire_many_owned(if leads { LOCAL_WEIGHT } else { 1 }).await else { return };
+        // The leader has one batch under way at a time. It has no round trip to hide, and each batch costs every member a
+        // message, a sync and a transaction: fewer and larger ones commit more.
+        let Ok(permit) = calls.clone().acquire_many_owned(if leads { CALLS_MAX } else { 1 }).await else { return };
         // Adds the commands that arrived while all calls were running.
         while batch.len() < BATCH_MAX {
             match queue.try_recv() {
