@@ -277,8 +277,11 @@ pub async fn wait_until_gone(server: &Server, (key, uid): &Removed) -> Result<()
     .await
 }
 
-/// The objects of a removal that the rules allow. Only these are checked on the hosts.
+/// The objects of a removal that the rules allow, and that hosts may have a part of. Only these are checked on the hosts.
 async fn removal_candidates(server: &Server, path: &ObjectPath) -> Result<Vec<Object>, ApiError> {
+    if path.kind.actuator().is_none() {
+        return Ok(Vec::new());
+    }
     let node = server.replica.node();
     node.store.read_index().await.map_err(store_failed)?;
     let key = path.key(&node.store)?;
