@@ -80,11 +80,11 @@ impl Warnings {
 
     fn add_offline_members(&mut self, replica: &Replica) -> Result<(), ApiError> {
         let (view, liveness) = (MembersView::new(replica)?, replica.liveness());
-        for member in replica.members()? {
-            let (name, shown) = (MemberName(member.key.name.clone()), view.show(&member)?);
+        for member in view.members() {
+            let (name, shown) = (MemberName(member.key.name.clone()), view.show(member)?);
             if let Some(seen) = liveness.members.get(&name).filter(|_| shown.status == "Offline") {
                 let offline = Condition::plain(ConditionState::Offline, "Offline cluster member", seen.heard);
-                self.add(&member, &name, &Condition { message: shown.message, ..offline });
+                self.add(member, &name, &Condition { message: shown.message, ..offline });
             }
         }
         Ok(())

@@ -12,7 +12,7 @@ use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::member::id_of;
 use crate::model::MemberId;
 use crate::service::access::caller::Caller;
-use crate::service::cluster::members::offline_after_ms;
+use crate::service::cluster::member_records::MemberRecords;
 use crate::service::error::store_failed;
 use crate::service::roles::assignment::RoleAssignment;
 use crate::service::roles::shutdown::secure_quorum;
@@ -50,7 +50,7 @@ pub async fn resign(State(server): State<Arc<Server>>, Extension(caller): Extens
     let id: MemberId = parse(&body)?;
     let node = server.replica.node();
     node.store.stopping().set(id, true);
-    let roles = RoleAssignment::read(&server.replica, offline_after_ms(&server.replica)?)?;
+    let roles = RoleAssignment::new(&server.replica, &MemberRecords::read(&server.replica)?);
     if let Some(voters) = roles.without(id, node.id) {
         node.store.set_voters(voters).await.map_err(store_failed)?;
         server.members_changed.notify_one();

@@ -30,8 +30,8 @@ use crate::service::wire::{check_match, parse, patched};
 /// `GET /1.0/cluster/members`.
 pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
     caller.trusted()?;
-    let members = server.replica.members()?;
     let view = MembersView::new(&server.replica)?;
+    let members = view.members();
     let shown = members.iter().map(|member| view.show(member)).collect::<Result<Vec<_>, _>>()?;
     ApiResponse::list(&query, members.iter().map(|member| url(COLLECTION, &member.key.name)).zip(shown))
 }

@@ -13,6 +13,7 @@ use axum::response::{IntoResponse as _, Response};
 use crate::api::{ApiError, internal, paths};
 use crate::model::Level;
 use crate::service::access::caller::Caller;
+use crate::service::cluster::member_records::MemberRecords;
 use crate::service::maintenance::release::Release;
 use crate::service::maintenance::status::Maintenance;
 use crate::service::server::Server;
@@ -47,7 +48,8 @@ fn check(server: &Server, request: &Request) -> Result<(), ApiError> {
         return Err(ApiError::unavailable("this member is waiting for an upgrade of its cluster"));
     }
     let name = server.replica.node().name.clone();
-    let Some(reason) = Maintenance::read(&server.replica)?.blocked(name.as_str(), release) else { return Ok(()) };
+    let maintenance = Maintenance::new(&MemberRecords::read(&server.replica)?, server.replica.store().level());
+    let Some(reason) = maintenance.blocked(name.as_str(), release) else { return Ok(()) };
     Err(ApiError::unavailable(format!(
         "{name} is blocked, {reason}; its instances run on; see seedbed cluster upgrade"
     )))

@@ -17,6 +17,11 @@ pub fn configuration(replica: &Replica, member: &MemberName) -> Result<Config, A
 /// `cluster.offline_threshold` in milliseconds.
 pub fn offline_after_ms(replica: &Replica) -> Result<u64, ApiError> {
     let config = replica.store().get(&Key::server()).map_err(store_failed)?.map(|object| object.spec.config());
-    let seconds = config.and_then(|config| config.value("cluster.offline_threshold")?.parse::<u64>().ok());
-    Ok(seconds.unwrap_or(20).saturating_mul(1000))
+    Ok(offline_threshold_ms(&config.unwrap_or_default()))
+}
+
+/// The same from the shared keys of the server.
+pub fn offline_threshold_ms(config: &Config) -> u64 {
+    let seconds = config.value("cluster.offline_threshold").and_then(|text| text.parse::<u64>().ok());
+    seconds.unwrap_or(20).saturating_mul(1000)
 }

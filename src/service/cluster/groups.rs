@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
+use super::member_records::MemberRecords;
 use crate::api::{self, ApiError, ClusterGroupPut};
 use crate::kinds::cluster_group::{ClusterGroup, ClusterGroupSpec, DEFAULT, naming};
 use crate::kinds::member::Member;
 use crate::kinds::{self, Resource as _};
 use crate::model::{Change, MemberName, Object};
 use crate::service::commit::Changes;
-use crate::service::error::store_failed;
 use crate::service::objects::records::{self, typed};
 use crate::service::replica::Replica;
 
@@ -28,8 +28,17 @@ impl Groups {
     /// # Errors
     /// When the replica cannot be read.
     pub fn read(replica: &Replica) -> Result<Self, ApiError> {
-        let stored = replica.store().list(ClusterGroup::KIND).map_err(store_failed)?;
-        Ok(Self { stored, members: replica.members()? })
+        MemberRecords::read(replica).map(Self::new)
+    }
+
+    /// Those of these records.
+    pub fn new(records: MemberRecords) -> Self {
+        Self { stored: records.groups, members: records.members }
+    }
+
+    /// The records of all members.
+    pub fn members(&self) -> &[Object] {
+        &self.members
     }
 
     /// The names of all groups.

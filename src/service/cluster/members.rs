@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use super::configuration::offline_after_ms;
 use super::groups::Groups;
+use super::member_records::MemberRecords;
 use crate::api::{ApiError, ClusterMember, ClusterMemberPut};
 use crate::kinds::member::Member;
 use crate::kinds::member::roles::{CLIENT, CONTROL_PLANE, LEADER, STANDBY, VOTER, is_automatic};
@@ -83,11 +83,11 @@ impl MembersView {
         let peers = node.store.peers();
         let leadership = node.store.leadership().borrow().clone();
         let leader = if leadership.is_me { Some(node.id) } else { leadership.leader.map(|leader| leader.id) };
-        let (outdated, offline_after_ms) = (replica.outdated(), offline_after_ms(replica)?);
+        let (outdated, records) = (replica.outdated(), MemberRecords::read(replica)?);
         let silent_since = replica.liveness_report.borrow().report.silent_since.clone();
         Ok(Self {
             voters: peers.iter().filter(|peer| peer.role == Role::Voter).map(|peer| peer.peer.id).collect(),
-            standbys: RoleAssignment::read(replica, offline_after_ms)?.standbys(),
+            standbys: RoleAssignment::new(replica, &records).standbys(),
             // On an outdated replica the current leader is unknown.
             leader: leader.filter(|_| outdated.is_none()),
             liveness: replica.liveness(),
@@ -95,11 +95,16 @@ impl MembersView {
             faults: replica.log_faults(),
             conditions: replica.machine_conditions(),
             silent_since,
-            groups: Groups::read(replica)?,
-            maintenance: Maintenance::read(replica)?,
+            maintenance: Maintenance::new(&records, node.store.level()),
             me: node.name.clone(),
-            offline_after_ms,
+            offline_after_ms: records.offline_after_ms(),
+            groups: Groups::new(records),
         })
+    }
+
+    /// The records of all members.
+    pub fn members(&self) -> &[Object] {
+        self.groups.members()
     }
 
     /// One member in the form of LXD's API.

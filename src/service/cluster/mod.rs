@@ -14,6 +14,7 @@ pub mod joining;
 pub mod lifecycle;
 pub mod listen;
 pub mod member_changes;
+pub mod member_records;
 pub mod members;
 pub mod membership;
 pub mod removal;

@@ -1,12 +1,10 @@
 //! The statuses that maintenance gives to members: Blocked, Evacuating, Evacuated and Restoring.
 
 use super::release::Release;
-use crate::api::ApiError;
 use crate::kinds::member::id_of;
 use crate::kinds::records::maintenance::Evacuation;
 use crate::model::{Level, Object};
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
+use crate::service::cluster::member_records::MemberRecords;
 
 /// The data for these statuses.
 pub struct Maintenance {
@@ -16,15 +14,13 @@ pub struct Maintenance {
 }
 
 impl Maintenance {
-    /// Reads the current data.
-    pub fn read(replica: &Replica) -> Result<Self, ApiError> {
-        let store = replica.store();
-        let evacuations = store.list(Evacuation::KIND).map_err(store_failed)?;
-        Ok(Self {
-            level: store.level(),
-            releases: replica.members()?.into_iter().map(|it| (it.key.name, Release::of(&it.spec))).collect(),
-            evacuations: evacuations.iter().filter_map(|record| record.spec.read().ok()).collect(),
-        })
+    /// That of these members, in a cluster at this level.
+    pub fn new(records: &MemberRecords, level: Level) -> Self {
+        Self {
+            level,
+            releases: records.members.iter().map(|it| (it.key.name.clone(), Release::of(&it.spec))).collect(),
+            evacuations: records.evacuations.iter().filter_map(|record| record.spec.read().ok()).collect(),
+        }
     }
 
     /// The status and the message of a member that answers; `None` when it is in service.

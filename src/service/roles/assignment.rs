@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::api::ApiError;
-use crate::kinds::records::maintenance::Evacuation;
-use crate::model::{Key, MemberId, MemberName, Object};
+use crate::model::{MemberId, MemberName, Object};
 use crate::plan::roles::{Candidate, RoleLimits, resigned, standbys};
-use crate::service::error::store_failed;
+use crate::service::cluster::member_records::MemberRecords;
 use crate::service::replica::Replica;
 use crate::store::{Role, Store};
 
@@ -18,16 +16,12 @@ pub struct RoleAssignment {
 }
 
 impl RoleAssignment {
-    /// Reads it. A member is offline after `offline_after_ms` of silence.
-    ///
-    /// # Errors
-    /// When the replica cannot be read.
-    pub fn read(replica: &Replica, offline_after_ms: u64) -> Result<Self, ApiError> {
-        let (store, liveness) = (replica.store(), replica.liveness());
-        let evacuations = store.list(Evacuation::KIND).map_err(store_failed)?;
+    /// That of these members, with the votes and the liveness that this replica knows now.
+    pub fn new(replica: &Replica, records: &MemberRecords) -> Self {
+        let (store, liveness, offline_after_ms) = (replica.store(), replica.liveness(), records.offline_after_ms());
         let candidate = |record: &Object| {
             let (name, candidate) =
-                (MemberName(record.key.name.clone()), Candidate::of(record).considering(&evacuations));
+                (MemberName(record.key.name.clone()), Candidate::of(record).considering(&records.evacuations));
             Candidate {
                 is_reachable: liveness.is_reachable(&name),
                 is_offline: liveness.silent_ms(&name).is_some_and(|silent_ms| silent_ms >= offline_after_ms),
@@ -35,9 +29,8 @@ impl RoleAssignment {
                 ..candidate
             }
         };
-        let members = replica.members()?.iter().map(candidate).collect();
-        let config = store.get(&Key::server()).map_err(store_failed)?.map(|it| it.spec.config()).unwrap_or_default();
-        Ok(Self { members, voters: voters(&store), limits: RoleLimits::of(&config) })
+        let members = records.members.iter().map(candidate).collect();
+        Self { members, voters: voters(&store), limits: RoleLimits::of(&records.config) }
     }
 
     /// The members that are next to get a vote.

@@ -17,8 +17,8 @@ const ROLES: [&str; 3] = ["database", "database-leader", "database-standby"];
 pub fn families(replica: &Replica) -> Result<Vec<MetricFamily>, ApiError> {
     let view = MembersView::new(replica)?;
     let (mut infos, mut statuses, mut roles, mut conditions) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    for object in replica.members()? {
-        let member = view.show(&object)?;
+    for object in view.members() {
+        let member = view.show(object)?;
         let name = vec![(MEMBER_LABEL, member.server_name)];
         statuses.extend(state_set(&name, "status", &STATUSES, &[member.status]));
         roles.extend(state_set(&name, "role", &ROLES, &member.roles));

@@ -7,7 +7,7 @@ use crate::kinds::records::vacancy::Vacancy;
 use crate::model::{Change, MemberName, Object, ReadSet};
 use crate::plan::membership::vacancy_of;
 use crate::service::access::caller::Caller;
-use crate::service::cluster::members::offline_after_ms;
+use crate::service::cluster::configuration::offline_after_ms;
 use crate::service::cluster::removal;
 use crate::service::commit::commit_once;
 use crate::service::error::store_failed;
