@@ -18,9 +18,11 @@ use super::screen::{ColourChoice, Format, ListOptions, with_list_options};
 use crate::kinds::storage_pool::StoragePool;
 use crate::kinds::{Kind, Resource as _};
 
+const PROGRAM: &str = "seedbed";
+
 /// Keeps a cluster of container hosts in the state that a YAML file describes.
 #[derive(Parser, Debug)]
-#[command(name = "seedbed", version, arg_required_else_help = true, max_term_width = 110, after_help = exit_codes())]
+#[command(name = PROGRAM, version, arg_required_else_help = true, max_term_width = 110, after_help = exit_codes())]
 pub struct Cli {
     /// Options of every command.
     #[command(flatten)]
@@ -191,12 +193,30 @@ pub enum CommandLine {
 
 /// The whole command line, with a noun for each resource kind. Volumes have theirs below that of their pools.
 pub fn command() -> Command {
-    let program =
-        noun::nouns(Cli::command()).mut_subcommands(|noun| match noun.get_name() == StoragePool::WORDS.noun {
-            true => noun.subcommand(volume::grammar()),
-            false => noun,
-        });
-    with_list_options(program)
+    completed(noun::nouns(Cli::command(), |_| true))
+}
+
+/// The part of [`command`] that these arguments can reach: the commands whose names are among them. Building all of it
+/// takes longer than many commands run.
+fn reachable(arguments: &[OsString]) -> Command {
+    let is_named = |name: &str| arguments.iter().any(|argument| argument == name);
+    let verbs = Verb::augment_subcommands(Command::default());
+    let named =
+        verbs.get_subcommands().filter(|verb| is_named(verb.get_name()) || verb.get_all_aliases().any(is_named));
+    let program = Global::augment_args(Command::new(PROGRAM)).subcommand_required(true).subcommands(named.cloned());
+    completed(noun::nouns(program, is_named))
+}
+
+fn completed(program: Command) -> Command {
+    with_list_options(program.mut_subcommands(|noun| match noun.get_name() == StoragePool::WORDS.noun {
+        true => noun.subcommand(volume::grammar()),
+        false => noun,
+    }))
+}
+
+/// Help and usage errors come from the whole command line, because they list and suggest other commands.
+fn matches(arguments: &[OsString]) -> Result<ArgMatches, clap::Error> {
+    reachable(arguments).try_get_matches_from(arguments).or_else(|_| command().try_get_matches_from(arguments))
 }
 
 /// Parses a command line.
@@ -204,7 +224,7 @@ pub fn command() -> Command {
 /// # Errors
 /// Help, the version, or a usage error.
 pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Global, CommandLine), clap::Error> {
-    let matches = command().try_get_matches_from(arguments)?;
+    let matches = matches(&Vec::from_iter(arguments))?;
     // They last as long as the process, so that a `Screen` can be copied.
     let list = ListOptions::of(&matches).map(|list| &*Box::leak(Box::new(list)));
     let global = Global { list, ..Global::from_arg_matches(&matches)? };
@@ -248,4 +268,48 @@ fn state_dir() -> PathBuf {
 fn exit_codes() -> String {
     let rows = Exit::TABLE.map(|(exit, meaning)| format!("  {:<3} {meaning}\n", exit.code()));
     format!("Exit codes:\n{}", rows.concat())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn words(line: &str) -> Vec<OsString> {
+        line.split(' ').map(OsString::from).collect()
+    }
+
+    #[test]
+    fn each_command_is_the_same_alone_as_among_all() {
+        let described = |program: Command, name: &str| {
+            let command = program.find_subcommand(name).unwrap_or_else(|| panic!("no `{name}`"));
+            format!("{:?}", command.clone().display_order(0))
+        };
+        let whole = command();
+        for name in whole.get_subcommands().flat_map(|it| it.get_all_aliases().chain([it.get_name()])) {
+            let part = reachable(&words(&format!("seedbed {name}")));
+            assert_eq!(part.get_subcommands().count(), 1, "{name}");
+            assert_eq!(described(part, name), described(whole.clone(), name), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_name_of_a_command_may_be_a_value() {
+        for line in
+            ["seedbed --state-dir plan ls -q", "seedbed profile show list -f json", "seedbed exec top -- network"]
+        {
+            let parsed = |program: Command| {
+                let mut matches = program.try_get_matches_from(words(line)).expect(line);
+                (matches.remove_one::<PathBuf>("state_dir"), matches.remove_subcommand())
+            };
+            assert_eq!(parsed(reachable(&words(line))), parsed(command()), "{line}");
+        }
+    }
+
+    #[test]
+    fn help_and_suggestions_know_all_commands() {
+        for line in ["seedbed --help", "seedbed help", "seedbed netwrk list", "seedbed"] {
+            let refusal = matches(&words(line)).expect_err(line).to_string();
+            assert!(refusal.contains("network"), "{line}: {refusal}");
+        }
+    }
 }

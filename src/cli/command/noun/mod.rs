@@ -109,9 +109,9 @@ fn path(base: String, query: Vec<String>) -> String {
     if query.is_empty() { base } else { format!("{base}?{}", query.join("&")) }
 }
 
-/// Adds a noun for each kind that manifests declare; verbs of the same name stay as they are.
-pub fn nouns(mut command: Command) -> Command {
-    for kind in declared() {
+/// Adds a noun for each kind that manifests declare, if it `is_wanted`; verbs of the same name stay as they are.
+pub fn nouns(mut command: Command, is_wanted: impl Fn(&str) -> bool) -> Command {
+    for kind in declared().filter(|kind| is_wanted(kind.words().noun)) {
         if command.find_subcommand(kind.words().noun).is_none() {
             command = command.subcommand(grammar(kind));
         }
