@@ -18,6 +18,7 @@ mod network;
 mod process;
 pub mod proxy;
 mod run;
+mod signals;
 mod storage;
 mod user;
 mod volumes;

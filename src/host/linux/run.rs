@@ -11,6 +11,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 
 use super::failure::tool_failure;
+use super::signals;
 use crate::host::HostError;
 
 /// A program to run.
@@ -26,6 +27,8 @@ pub struct ToolCommand {
     pub limit: Duration,
     /// Where it finds other programs.
     pub path: &'static str,
+    /// Whether it begins with the default action for every signal, whichever this process ignores.
+    pub has_default_signals: bool,
 }
 
 /// The result of a program.
@@ -57,6 +60,7 @@ impl ToolCommand {
             stdin: Vec::new(),
             limit: Duration::from_secs(60),
             path: SEARCH_PATH,
+            has_default_signals: false,
         }
     }
 
@@ -78,6 +82,13 @@ impl ToolCommand {
     #[must_use]
     pub fn finding_others_in(mut self, path: &'static str) -> Self {
         self.path = path;
+        self
+    }
+
+    /// The same program, which inherits no ignored signal. It takes longer to start, because the daemon is forked for it.
+    #[must_use]
+    pub fn with_default_signals(mut self) -> Self {
+        self.has_default_signals = true;
         self
     }
 }
@@ -156,7 +167,11 @@ pub fn program(name: &str) -> tokio::process::Command {
 }
 
 async fn spawn(command: &ToolCommand) -> std::io::Result<Output> {
-    let mut child = program(command.program)
+    let mut program = program(command.program);
+    if command.has_default_signals {
+        signals::reset_in(&mut program);
+    }
+    let mut child = program
         .args(&command.args)
         .env("PATH", command.path)
         .stdin(Stdio::piped())

@@ -19,6 +19,7 @@ use super::tail::Tail;
 use super::terminal::{Terminal, TerminalStream};
 use crate::host::linux::process::{Process, numbered};
 use crate::host::linux::run::{program, start_failure};
+use crate::host::linux::signals;
 use crate::host::{ByteStream, ExecRequest, Execution, ExecutionControl, HostError, HostFuture, TerminalSize};
 
 const STEP: Duration = Duration::from_millis(2);
@@ -111,13 +112,9 @@ fn run(
 /// daemon would be open in the container.
 #[expect(unsafe_code, reason = "this is how a child is prepared")]
 fn leave_the_daemon(command: &mut Command, has_terminal: bool) {
+    signals::reset_in(command);
     let prepare = move || {
         setsid()?;
-        // A daemon that was started with `&` or `nohup` ignores these, and Ctrl-C would do nothing in the container.
-        for signal in [libc::SIGHUP, libc::SIGINT, libc::SIGQUIT] {
-            // SAFETY: no handler is installed, and the call is allowed between fork and exec.
-            unsafe { libc::signal(signal, libc::SIG_DFL) };
-        }
         if has_terminal {
             // SAFETY: the standard input of the child is its terminal, and stays open.
             ioctl_tiocsctty(unsafe { BorrowedFd::borrow_raw(libc::STDIN_FILENO) })?;

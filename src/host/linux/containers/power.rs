@@ -23,8 +23,9 @@ const STEP: Duration = Duration::from_millis(5);
 /// Starts a container whose files are written. What it says when it fails is the cause.
 pub async fn start(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<Running, HostError> {
     let home = folder.home.to_string_lossy();
-    let command =
-        ToolCommand::new("lxc-start", ["-P", &*home, "-n", &folder.name, "-d"]).finding_others_in(WITHOUT_NEWUIDMAP);
+    let command = ToolCommand::new("lxc-start", ["-P", &*home, "-n", &folder.name, "-d"])
+        .finding_others_in(WITHOUT_NEWUIDMAP)
+        .with_default_signals();
     let output = runner.run(command).await?;
     // It may be another start that has succeeded, or still goes on: that of a daemon that was killed.
     if let Some(running) = settle(folder).await? {

@@ -50,6 +50,22 @@ async fn a_container_starts_stops_starts_again_and_leaves_nothing() {
     assert!(lab.host.containers.list().await.expect("listed").is_empty());
 }
 
+#[tokio::test]
+#[expect(unsafe_code, reason = "no crate in use here ignores a signal")]
+async fn what_the_daemon_ignores_is_not_ignored_in_a_container() {
+    let Some(lab) = Lab::with_engine() else { return };
+    // The other tests of this process have no use for this signal.
+    let signal = libc::SIGRTMAX() - 1;
+    // SAFETY: no handler is installed.
+    unsafe { libc::signal(signal, libc::SIG_IGN) };
+    lab.launch("c1").await;
+    for process in ["1", "self"] {
+        let (line, _) = lab.sh("c1", &format!("grep SigIgn /proc/{process}/status")).await;
+        let ignored = u64::from_str_radix(line.trim_start_matches("SigIgn:").trim(), 16).expect("a mask");
+        assert_eq!(ignored >> (signal - 1) & 1, 0, "process {process}: {line}");
+    }
+}
+
 /// lxc#4050, void-runit#50: a restart from inside brought back what was configured before, or ended as a stop.
 #[tokio::test]
 async fn a_restart_from_inside_takes_what_is_written_down_now() {
