@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
+use memchr::{memchr2, memrchr2};
 
 use super::redact::redact;
 use crate::manifest::source::Source;
@@ -131,8 +132,8 @@ fn lines_around(text: &str, marks: &[Mark<'_>]) -> Range<usize> {
     let spans = || marks.iter().map(|mark| clamp(text, mark.place));
     let first = spans().map(|span| span.start).min().unwrap_or(0);
     let last = spans().map(|span| span.end).max().unwrap_or(0);
-    let start = text[..first].rfind(['\n', '\r']).map_or(0, |at| at + 1);
-    let end = text[last..].find(['\n', '\r']).map_or(text.len(), |at| last + at);
+    let start = memrchr2(b'\n', b'\r', &text.as_bytes()[..first]).map_or(0, |at| at + 1);
+    let end = memchr2(b'\n', b'\r', &text.as_bytes()[last..]).map_or(text.len(), |at| last + at);
     start..end.max(start)
 }
 
@@ -140,7 +141,7 @@ fn lines_around(text: &str, marks: &[Mark<'_>]) -> Range<usize> {
 fn clamp(text: &str, place: &Place) -> Range<usize> {
     let start = boundary(text, place.start);
     let end = boundary(text, place.end).max(start);
-    let line_end = text[start..end].find(['\n', '\r']).map_or(end, |at| start + at);
+    let line_end = memchr2(b'\n', b'\r', &text.as_bytes()[start..end]).map_or(end, |at| start + at);
     start..line_end
 }
 

@@ -22,7 +22,7 @@ impl Lines {
         let mut number = 0;
         std::iter::from_fn(move || {
             let rest = text.get(start..).filter(|rest| !rest.is_empty())?;
-            let length = rest.find(['\n', '\r']).unwrap_or(rest.len());
+            let length = memchr::memchr2(b'\n', b'\r', rest.as_bytes()).unwrap_or(rest.len());
             let end = match rest.as_bytes().get(length..) {
                 Some([b'\r', b'\n', ..]) => length + 2,
                 Some([_, ..]) => length + 1,
