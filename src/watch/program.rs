@@ -1,6 +1,6 @@
 //! Runs a program without this process's environment, with a time limit and a limit on its output.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
@@ -61,7 +61,7 @@ impl Program {
     /// When it cannot be started, takes too long, or fails.
     pub async fn run(self) -> Result<Vec<u8>, ProgramError> {
         let Self { name, args, env, dir, limit, user } = self;
-        let mut command = tokio::process::Command::new(&name);
+        let mut command = tokio::process::Command::new(path_of(&name));
         command.args(args).env_clear().env("PATH", SEARCH_PATH).env("LC_ALL", "C").envs(env).current_dir(dir);
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
         if let Some(RunAs { uid, gid }) = user {
@@ -91,6 +91,12 @@ impl Program {
             Err(cause) => Err(ProgramError::Start(name, cause)),
         }
     }
+}
+
+/// Where a program is. Given only a name and another `PATH`, the standard library forks this whole process to look for it.
+fn path_of(name: &str) -> PathBuf {
+    let places = SEARCH_PATH.split(':').filter(|_| !name.contains('/'));
+    places.map(|dir| Path::new(dir).join(name)).find(|path| path.is_file()).unwrap_or_else(|| name.into())
 }
 
 /// The process group of a program. It is killed when this is dropped.
