@@ -13,9 +13,6 @@ PACKAGES += vde-switch vde-wirefilter
 # A shell that has not been restarted since rustup ran does not know cargo; one that is not root's does not know `ip`.
 export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin
 
-# Tests of clusters wait for elections and time limits for most of their time, so several share a core. Unit tests keep theirs.
-TEST_THREADS ?= $(shell echo $$((3 * $$(nproc))))
-
 FUZZ_SECONDS ?= 60
 FUZZ_OPTIONS ?=
 FUZZ_TARGETS := parse validate plan
@@ -30,15 +27,14 @@ demo: packages toolchain
 	./target/demo/seedbed sandbox examples/three-members.yaml \
 	    $$(examples/busybox-image.sh target/busybox.tar.gz && echo --image target/busybox.tar.gz)
 
+# A plain `cargo test` is built incrementally and without optimising: sooner there after an edit, and slower to run.
+test: export CARGO_INCREMENTAL = 0
+test: export RUSTC_WORKSPACE_WRAPPER = $(CURDIR)/tests/optimise
 test: packages toolchain
 	cargo fmt --check
 	cargo clippy --all-targets -- -D warnings
 	cargo test --no-run
-	failed=0; \
-	cargo test --no-fail-fast --lib || failed=1; \
-	cargo test --no-fail-fast --test '*' -- --test-threads $(TEST_THREADS) || failed=1; \
-	cargo test --doc || failed=1; \
-	exit $$failed
+	tests/run
 
 # Licences, doubled crates and where crates come from; known holes and crates that nobody keeps, where the database of
 # advisories can be had. cargo-deny is built once, without optimising: it runs for a second.

@@ -38,7 +38,7 @@ while :; do sleep 1000 & wait $!; done
 END
 chmod 755 rootfs/sbin/init
 printf 'architecture: %s\ncreation_date: 1700000000\nproperties: {os: Busybox}\n' "$(uname -m)" > metadata.yaml
-tar -czf ../busybox.tar.gz metadata.yaml rootfs
+tar -I 'gzip -1' -cf ../busybox.tar.gz metadata.yaml rootfs
 "#;
 
 /// Forms a cluster of machines that have been started, with all that instances need. Returns the file of an image.

@@ -178,11 +178,12 @@ fn bytes_below(dir: &Path) -> u64 {
 #[tokio::test]
 async fn objects_of_a_rewritten_history_are_collected() {
     let fixture = Fixture::new();
+    fixture.git(&["config", "core.compression", "0"]);
     fixture.commit("one", &[]);
     for seed in 1..=4 {
         fs::write(fixture.repo().join("blob"), noise(seed)).expect("a file");
         fixture.git(&["add", "--all"]);
-        fixture.git(&["-c", "core.compression=0", "commit", "--quiet", "--amend", "-m", "blob"]);
+        fixture.git(&["commit", "--quiet", "--amend", "-m", "blob"]);
         fixture.fetch(&fixture.remote()).await.expect("fetched");
     }
     // The limit is twice the commit and the spare bytes; four commits would exceed it.
