@@ -1,5 +1,6 @@
 //! Runs a program without this process's environment, with a time limit and a limit on its output.
 
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
@@ -96,7 +97,8 @@ impl Program {
 /// Where a program is. Given only a name and another `PATH`, the standard library forks this whole process to look for it.
 fn path_of(name: &str) -> PathBuf {
     let places = SEARCH_PATH.split(':').filter(|_| !name.contains('/'));
-    places.map(|dir| Path::new(dir).join(name)).find(|path| path.is_file()).unwrap_or_else(|| name.into())
+    let is_program = |path: &PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.mode() & 0o111 != 0);
+    places.map(|dir| Path::new(dir).join(name)).find(is_program).unwrap_or_else(|| name.into())
 }
 
 /// The process group of a program. It is killed when this is dropped.
