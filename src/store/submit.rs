@@ -21,6 +21,11 @@ use crate::model::{Command, Reply, millis};
 const BATCH_MAX: usize = 256;
 /// The most calls to the leader that run at once. Later commands share the next call.
 const CALLS_MAX: u32 = 4;
+/// How many of those a batch of the leader itself counts as: it has no round trip to hide.
+const LOCAL_WEIGHT: u32 = 2;
+/// A batch of the leader with so many commands runs alone. Each batch costs every member a message, a sync and a
+/// transaction: under load, fewer and larger ones commit more. Smaller ones overlap, so that few clients do not wait in turn.
+const EXCLUSIVE_MIN: usize = 4;
 /// The pause before a retry.
 const PAUSE: Duration = Duration::from_millis(20);
 /// The time limit of one attempt: a dead leader must not use up the whole deadline.
@@ -108,15 +113,13 @@ pub(super) async fn forward(store: std::sync::Weak<Inner>, mut queue: mpsc::Unbo
     let mut batch = Vec::new();
     while queue.recv_many(&mut batch, BATCH_MAX).await > 0 {
         let leads = store.upgrade().is_some_and(|store| store.leadership.borrow().is_me);
-        // The leader has one batch under way at a time. It has no round trip to hide, and each batch costs every member a
-        // message, a sync and a transaction: fewer and larger ones commit more.
-        let Ok(permit) = calls.clone().acquire_many_owned(if leads { CALLS_MAX } else { 1 }).await else { return };
-        // Adds the commands that arrived while all calls were running.
-        while batch.len() < BATCH_MAX {
-            match queue.try_recv() {
-                Ok(pending) => batch.push(pending),
-                Err(_) => break,
-            }
+        let weight = if leads { LOCAL_WEIGHT } else { 1 };
+        let Ok(mut permit) = calls.clone().acquire_many_owned(weight).await else { return };
+        add_waiting(&mut batch, &mut queue);
+        if leads && batch.len() >= EXCLUSIVE_MIN {
+            let Ok(rest) = calls.clone().acquire_many_owned(CALLS_MAX - weight).await else { return };
+            permit.merge(rest);
+            add_waiting(&mut batch, &mut queue);
         }
         let Some(store) = store.upgrade() else { return };
         let batch = std::mem::take(&mut batch);
@@ -125,6 +128,12 @@ pub(super) async fn forward(store: std::sync::Weak<Inner>, mut queue: mpsc::Unbo
             drop(permit);
         });
     }
+}
+
+/// Adds the commands that arrived while other calls were running.
+fn add_waiting(batch: &mut Vec<PendingProposal>, queue: &mut mpsc::UnboundedReceiver<PendingProposal>) {
+    let room = BATCH_MAX - batch.len();
+    batch.extend(std::iter::from_fn(|| queue.try_recv().ok()).take(room));
 }
 
 async fn deliver(store: &Inner, mut batch: Vec<PendingProposal>) {
