@@ -4,15 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::kinds::member::id_of;
 use crate::kinds::records::maintenance::Evacuation;
+use crate::kinds::server::offline_threshold_ms;
 use crate::model::{
     Config, Key, LastSeen, Liveness, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX, Timestamp,
     millis,
 };
 use crate::plan::roles::Candidate;
 use crate::store::{Leadership, PeerStatus, Role, Store, StoreError};
-
-/// `cluster.offline_threshold` where it is not set.
-const OFFLINE_S: u64 = 20;
 
 /// All members, and which of them vote.
 pub struct MemberSet {
@@ -37,7 +35,7 @@ impl MemberSet {
         let joined = records.iter().filter(|record| record.phase == Phase::Created);
         let evacuations = store.list(Evacuation::KIND)?;
         let members = joined
-            .map(|record| entry(store, record, &peers, leader, leading_ms, offline_ms(config)))
+            .map(|record| entry(store, record, &peers, leader, leading_ms, offline_threshold_ms(config)))
             .map(|it| Entry { candidate: it.candidate.considering(&evacuations), ..it })
             .collect();
         let is_voter = |peer: &&PeerStatus| peer.role == Role::Voter;
@@ -93,9 +91,4 @@ fn entry(
         ..Candidate::of(record)
     };
     Entry { name: MemberName(record.key.name.clone()), silent_ms, candidate }
-}
-
-fn offline_ms(config: &Config) -> u64 {
-    let set = config.value("cluster.offline_threshold").and_then(|text| text.parse::<u64>().ok());
-    set.unwrap_or(OFFLINE_S).saturating_mul(1000)
 }

@@ -112,6 +112,12 @@ pub fn is_local(key: &str) -> bool {
     key_table::lookup("server", key).is_some_and(|info| info.scope == KeyScope::Member)
 }
 
+/// For how long a member may be silent before it is offline: `cluster.offline_threshold`, 20 s where it is not set.
+pub fn offline_threshold_ms(config: &Config) -> u64 {
+    let seconds = config.value("cluster.offline_threshold").and_then(|text| text.parse::<u64>().ok());
+    seconds.unwrap_or(20).saturating_mul(1000)
+}
+
 fn address_problem(value: &str, fault: &str) -> String {
     match split_address(value) {
         Some((host, _)) if is_wildcard(host) => "Wildcard addresses aren't allowed".to_owned(),

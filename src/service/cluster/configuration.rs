@@ -1,6 +1,7 @@
 //! The configuration of one member: the shared keys, overlaid with its own.
 
 use crate::api::ApiError;
+use crate::kinds::server::offline_threshold_ms;
 use crate::model::{Config, Key, MemberName};
 use crate::service::error::store_failed;
 use crate::service::replica::Replica;
@@ -18,10 +19,4 @@ pub fn configuration(replica: &Replica, member: &MemberName) -> Result<Config, A
 pub fn offline_after_ms(replica: &Replica) -> Result<u64, ApiError> {
     let config = replica.store().get(&Key::server()).map_err(store_failed)?.map(|object| object.spec.config());
     Ok(offline_threshold_ms(&config.unwrap_or_default()))
-}
-
-/// The same from the shared keys of the server.
-pub fn offline_threshold_ms(config: &Config) -> u64 {
-    let seconds = config.value("cluster.offline_threshold").and_then(|text| text.parse::<u64>().ok());
-    seconds.unwrap_or(20).saturating_mul(1000)
 }

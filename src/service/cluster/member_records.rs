@@ -1,10 +1,10 @@
 //! What is stored about the members, read at one revision.
 
-use super::configuration::offline_threshold_ms;
 use crate::api::ApiError;
 use crate::kinds::Resource as _;
 use crate::kinds::cluster_group::ClusterGroup;
 use crate::kinds::records::maintenance::Evacuation;
+use crate::kinds::server::offline_threshold_ms;
 use crate::model::{Config, Key, Object, Phase, ReadSet};
 use crate::service::error::store_failed;
 use crate::service::replica::Replica;
