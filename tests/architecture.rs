@@ -16,6 +16,8 @@ use syn::visit::Visit;
 mod circles;
 #[path = "architecture/commits.rs"]
 mod commits;
+#[path = "architecture/fuzzed_crates.rs"]
+mod fuzzed_crates;
 #[path = "architecture/lessons.rs"]
 mod lessons;
 #[path = "architecture/literals.rs"]
