@@ -26,6 +26,8 @@ mod literals;
 mod pitfalls;
 #[path = "architecture/private_words.rs"]
 mod private_words;
+#[path = "architecture/test_runner.rs"]
+mod test_runner;
 #[path = "architecture/tour.rs"]
 mod tour;
 #[path = "architecture/type_names.rs"]
