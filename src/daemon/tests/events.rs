@@ -1,5 +1,6 @@
 //! Events: a client gets every event once, whichever member it subscribes to.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -148,13 +149,48 @@ async fn a_listener_gets_the_changes_since_it_came_and_none_of_a_time_without_li
         create(&format!("after{round}")).await.expect("created");
         let expected = ("profile-created".to_owned(), format!("/1.0/profiles/after{round}"));
         assert_eq!(until(&mut socket, "profile-created").await, [expected]);
-        drop(socket);
-        let has_left = async {
-            while first.daemon.server().events.has_subscribers() {
-                tokio::time::sleep(Duration::from_millis(10)).await;
+        leave(socket, &first).await;
+    }
+}
+
+/// Closes the socket of the only listener, and waits until the member has none.
+async fn leave(socket: Socket, machine: &Machine) {
+    drop(socket);
+    let has_left = async {
+        while machine.daemon.server().events.has_subscribers() {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    timeout(Duration::from_secs(60), has_left).await.expect("the listener is gone");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_first_listener_that_comes_amid_changes_misses_no_later_one() {
+    let machine = Machine::start().await;
+    let begun = Cell::new(0);
+    let write = async {
+        loop {
+            let profile = json!({"name": format!("p{}", begun.replace(begun.get() + 1))});
+            machine.client.post::<Value>("/1.0/profiles", &profile).await.expect("a profile");
+        }
+    };
+    let come_and_go = async {
+        for _ in 0..20 {
+            let mut socket = listen(&machine).await;
+            let first = begun.get();
+            let mut heard = Vec::new();
+            while heard.len() < 3 {
+                let (_, source) = until(&mut socket, "profile-created").await.remove(0);
+                let number: u32 = source.trim_start_matches("/1.0/profiles/p").parse().expect("a number");
+                heard.extend((number >= first).then_some(number));
             }
-        };
-        timeout(Duration::from_secs(60), has_left).await.expect("the listener is gone");
+            assert_eq!(heard, [first, first + 1, first + 2]);
+            leave(socket, &machine).await;
+        }
+    };
+    tokio::select! {
+        () = write => {}
+        () = come_and_go => {}
     }
 }
 
