@@ -73,11 +73,12 @@ impl Away {
 /// A loopback address for this machine alone. A free port on a shared address would not stay free, because the system
 /// also uses such ports for outgoing connections.
 fn own_address() -> String {
-    static MACHINES: AtomicU32 = AtomicU32::new(1);
+    static MACHINES: AtomicU32 = AtomicU32::new(0);
     let [_, _, high, low] = std::process::id().to_be_bytes();
     let machine = MACHINES.fetch_add(1, Ordering::Relaxed);
-    assert!(machine < 255, "more machines than loopback addresses");
-    format!("127.{}.{low}.{machine}:8443", high | 0x80)
+    let (block, last) = (machine / 254, machine % 254 + 1);
+    assert!(block < 4, "more machines than loopback addresses");
+    format!("127.{}.{low}.{last}:8443", 0x80 | block << 5 | u32::from(high & 0x1f))
 }
 
 impl Machine {
