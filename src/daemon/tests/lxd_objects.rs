@@ -3,8 +3,8 @@
 use hyper::Method;
 use serde_json::{Value, json};
 
-use super::Machine;
 use super::lxd_api::status;
+use super::{Machine, three};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn profiles_projects_and_networks_get_other_names() {
@@ -100,6 +100,41 @@ async fn interfaces_that_nobody_manages_are_listed_beside_networks() {
         let shown: Value = machine.client.get(&format!("/1.0/networks/{}", link.name)).await.expect("shown");
         assert_eq!((&shown["managed"], &shown["type"]), (&json!(false), &json!(link.kind)));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_network_is_looked_for_in_the_project_of_the_request() {
+    let machine = Machine::start().await;
+    let client = &machine.client;
+    for (path, body) in [
+        ("networks", json!({"name": "br7", "config": {"ipv4.address": "none", "ipv6.address": "none"}})),
+        ("projects", json!({"name": "inherits"})),
+        ("projects", json!({"name": "own", "config": {"features.networks": "true"}})),
+    ] {
+        client.post::<Value>(&format!("/1.0/{path}"), &body).await.expect("created");
+    }
+    for (path, expected) in [
+        ("br7", [200, 404, 404]),
+        ("lo", [200, 404, 404]),
+        ("br7/leases", [200, 404, 404]),
+        ("lo/state", [200, 200, 404]),
+    ] {
+        for (project, expected) in ["inherits", "own", "unknown"].into_iter().zip(expected) {
+            let path = format!("/1.0/networks/{path}?project={project}");
+            assert_eq!(status(client, Method::GET, &path, Value::Null).await.0, expected, "{path}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unmanaged_interface_is_shown_by_the_member_that_the_request_names() {
+    let [first, second, _third] = three().await;
+    let shown = async |target: &str| {
+        status(&first.client, Method::GET, &format!("/1.0/networks/lo?target={target}"), Value::Null).await.0
+    };
+    assert_eq!([shown("node1").await, shown("node2").await, shown("node9").await], [200, 200, 404]);
+    let _away = second.stop().await;
+    assert_eq!(shown("node2").await, 503, "no other member answers in its place");
 }
 
 #[tokio::test(flavor = "multi_thread")]

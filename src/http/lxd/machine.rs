@@ -12,20 +12,21 @@ use crate::host::{DesiredPool, Link};
 use crate::http::server::forwarding;
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::Resource as _;
+use crate::kinds::Kind;
 use crate::kinds::network::Network;
 use crate::kinds::storage_pool::StoragePool;
 use crate::model::Object;
-use crate::service::machine::{INTERFACE_BYTES_MAX, failed, stored};
+use crate::service::machine::{INTERFACE_BYTES_MAX, failed};
+use crate::service::objects::path::ObjectPath;
 use crate::service::server::Server;
 
 /// `GET /1.0/storage-pools/X/resources`.
 pub async fn resources(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
-    on_target(parts, request, usage).await
+    on_target(&StoragePool, parts, request, usage).await
 }
 
-async fn usage(server: Arc<Server>, name: String) -> ApiResult {
-    let pool = stored(&server.replica.store(), &StoragePool::key(&name), "Storage pool not found")?;
+async fn usage(server: Arc<Server>, path: ObjectPath) -> ApiResult {
+    let pool = path.object(&server.replica.store())?;
     ApiResponse::of(&usage_of(&server, &pool).await?)
 }
 
@@ -51,10 +52,12 @@ pub async fn usage_of(server: &Server, pool: &Object) -> Result<Value, ApiError>
 
 /// `GET /1.0/networks/X/state`.
 pub async fn state(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
-    on_target(parts, request, link).await
+    on_target(&Network, parts, request, link).await
 }
 
-async fn link(server: Arc<Server>, name: String) -> ApiResult {
+async fn link(server: Arc<Server>, path: ObjectPath) -> ApiResult {
+    // As in LXD, the project must exist, and every interface of the machine has a state.
+    let name = path.key(&server.replica.store())?.name;
     let missing = || ApiError::not_found(format!("Network interface {name:?} not found"));
     // The kernel refuses longer names with another error.
     if name.len() > INTERFACE_BYTES_MAX {
@@ -67,11 +70,11 @@ async fn link(server: Arc<Server>, name: String) -> ApiResult {
 
 /// `GET /1.0/networks/X/leases`.
 pub async fn leases(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
-    on_target(parts, request, leased).await
+    on_target(&Network, parts, request, leased).await
 }
 
-async fn leased(server: Arc<Server>, name: String) -> ApiResult {
-    stored(&server.replica.store(), &Network::key(&name), "Network not found")?;
+async fn leased(server: Arc<Server>, path: ObjectPath) -> ApiResult {
+    let name = path.object(&server.replica.store())?.key.name;
     let me = server.replica.node().name.clone();
     let found = server.host.network.leases(&name).await.map_err(failed)?;
     let lease = |lease: &crate::host::Lease| {
@@ -88,13 +91,14 @@ async fn leased(server: Arc<Server>, name: String) -> ApiResult {
 
 /// Runs `here` on this member, or forwards the request to the member that `?target=` names.
 async fn on_target<F: Future<Output = ApiResult>>(
+    kind: &'static dyn Kind,
     (State(server), Extension(caller), Path(name), query): ObjectRequest,
     request: Request,
-    here: impl FnOnce(Arc<Server>, String) -> F,
+    here: impl FnOnce(Arc<Server>, ObjectPath) -> F,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
     let Some(target) = query.target().filter(|target| *target != server.replica.node().name) else {
-        return Ok(here(server, name).await?.into_response());
+        return Ok(here(server, ObjectPath::new(kind, query.project(), &name)).await?.into_response());
     };
     forwarding::to_member(&server, &target, &caller, request).await
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::body::Bytes;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Request, State};
 use axum::http::{HeaderMap, Method};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
@@ -14,11 +14,12 @@ use serde_json::{Map, Value};
 
 use crate::api::ApiError;
 use crate::http::server::filter::ObjectFilter;
+use crate::http::server::forwarding;
 use crate::http::server::query::RequestQuery;
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, url};
 use crate::kinds::{self, Kind, Rename, Routes, Scope};
-use crate::model::Key;
+use crate::model::{Key, ProjectName};
 use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
 use crate::service::machine::unmanaged;
@@ -39,7 +40,7 @@ pub fn routes() -> Router<Arc<Server>> {
         }
         let all = get(move |state, caller, query| list(kind, state, caller, query))
             .post(move |state, caller, query, body| create(kind, state, caller, query, body));
-        let one = get(move |one: ObjectRequest| show(kind, one))
+        let one = get(move |one: ObjectRequest, request| show(kind, one, request))
             .put(move |one: ObjectRequest, method, headers, body| replace(kind, one, method, headers, body))
             .patch(move |one: ObjectRequest, method, headers, body| replace(kind, one, method, headers, body))
             .post(move |one: ObjectRequest, body| rename(kind, one, body))
@@ -60,13 +61,13 @@ async fn list(
     caller.trusted()?;
     let words = kind.words();
     let project = ObjectPath::new(kind, query.project(), "").key(&server.replica.store())?.project;
-    let is_default = project.is_default();
+    let with_unmanaged = shows_unmanaged(kind, &project, &caller);
     let project = Some(project).filter(|_| !query.is_set("all-projects"));
     let (filter, scope) = (ObjectFilter::read(query.value("filter"))?, caller.scope());
     let is_visible = |key: &Key| kinds::project_of(key).is_none_or(|project| scope.includes(project.as_str()));
     let mut keys = server.replica.store().keys(words.kind, project.as_ref()).map_err(store_failed)?;
     keys.retain(is_visible);
-    let unmanaged = match is_default && !scope.is_restricted() {
+    let unmanaged = match with_unmanaged {
         true => unmanaged(&server.host, kind, &keys).await?,
         false => BTreeMap::new(),
     };
@@ -91,19 +92,28 @@ async fn list(
     ApiResponse::list(&query, managed.chain(unmanaged))
 }
 
+/// What is on a host without being managed belongs to the project `default`, and is for administrators. `project` is the
+/// one that has the objects of this kind.
+fn shows_unmanaged(kind: &dyn Kind, project: &ProjectName, caller: &Caller) -> bool {
+    kind.actuator().is_some() && project.is_default() && !caller.scope().is_restricted()
+}
+
 /// `GET /1.0/projects/NAME/state`: its limits, and how much of each is taken.
 pub async fn project_state((State(server), Extension(caller), Path(name), _): ObjectRequest) -> ApiResult {
     caller.trusted()?;
     ApiResponse::of(&projects::state(&server.replica.store(), &name.as_str().into())?)
 }
 
-async fn show(kind: &'static dyn Kind, one: ObjectRequest) -> ApiResult {
+async fn show(kind: &'static dyn Kind, one: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     let (server, caller, query, path) = resolve(kind, one)?;
-    let target = query.target();
-    let object = match path.object(&server.replica.store()) {
-        Err(missing) if missing.status == 404 && target.is_none() && !caller.scope().is_restricted() => {
+    let (store, target) = (server.replica.store(), query.target());
+    let object = match path.object(&store) {
+        Err(missing) if missing.status == 404 && shows_unmanaged(kind, &path.key(&store)?.project, &caller) => {
+            if let Some(target) = target.filter(|target| *target != server.replica.node().name) {
+                return forwarding::to_member(&server, &target, &caller, request).await;
+            }
             let shown = unmanaged(&server.host, kind, &[]).await?.remove(&path.name).ok_or(missing)?;
-            return Ok(ApiResponse::of(&shown)?.tagged(&view::editable(&shown)));
+            return tagged(&shown);
         }
         found => found?,
     };
@@ -111,8 +121,11 @@ async fn show(kind: &'static dyn Kind, one: ObjectRequest) -> ApiResult {
         server.replica.member(target)?;
     }
     let usage = view::Usage::of(&server.replica, [&object])?.within(caller.scope());
-    let shown = view::show(kind, &object, target.as_ref(), &usage);
-    Ok(ApiResponse::of(&shown)?.tagged(&view::editable(&shown)))
+    tagged(&view::show(kind, &object, target.as_ref(), &usage))
+}
+
+fn tagged(shown: &Value) -> Result<Response, ApiError> {
+    Ok(ApiResponse::of(shown)?.tagged(&view::editable(shown)).into_response())
 }
 
 async fn create(
