@@ -46,8 +46,8 @@ pub struct Network {
     pub managed: bool,
     /// `Pending`, `Created` or `Errored`.
     pub status: String,
-    /// The members that have it.
-    pub locations: Vec<String>,
+    /// The members that have it; null for an interface that is not managed.
+    pub locations: Option<Vec<String>>,
 }
 
 /// A profile.
