@@ -19,7 +19,7 @@ lxc config set sample security.nesting=true
 """
 CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_headers_conformance,response_schema_conformance"
 # Writes that would take the server away from the client, or have it read directories of this machine.
-SPARED = r"^(PUT|PATCH|POST|DELETE) /1\.0(/cluster|/cluster/certificate|/cluster/members/.*|/certificates/.*|/seedbed/init|/sources)?$"
+SPARED = r"^(PUT|PATCH|POST|DELETE) /1\.0(/cluster|/cluster/certificate|/cluster/members/.*|/certificates/.*|/seedbed/init|/seedbed/upgrade|/sources)?$"
 
 
 class OpenApi(unittest.TestCase):
@@ -48,8 +48,8 @@ class OpenApi(unittest.TestCase):
         openapi_spec_validator.validate(self.document)
         for template, methods in self.document["paths"].items():
             is_there = set(re.findall(r"{(\w+)}", template)) <= self.names.keys() and "remote-images" not in template
-            # A PUT of the state is an action.
-            if is_there and {"get", "put"} <= methods.keys() and not template.endswith("/state"):
+            # A PUT of the state is an action, and one of the database is a restore.
+            if is_there and {"get", "put"} <= methods.keys() and not template.endswith(("/state", "/database")):
                 with self.subTest(template):
                     path = template.format(**self.names)
                     response, body = self.request("GET", path)
