@@ -38,8 +38,8 @@ pub use registry::seeded_rng::SeededRng;
 pub use registry::{
     ActOutcome, Actuator, AnyActuator, CellFormat, Column, Completion, ContentInput, Export, Handling, InputContent,
     Inputs, Intent, Kind, KindNames, Local, MemberAddress, Need, Notice, ObjectChange, OtherObjects, Parent, Problem,
-    Prune, Rename, Requirements, Resource, Rng, Routes, Scope, Spot, StartOrder, Strength, Texts, TypedSpec,
-    UnknownFields, ValueChange, Variants, Work, lenient, unless_held,
+    Provenance, Prune, Rename, Requirements, Resource, Rng, Routes, Scope, Spot, StartOrder, Strength, Texts,
+    TypedSpec, UnknownFields, ValueChange, Variants, VisibilityRule, Work, lenient, unless_held,
 };
 
 use crate::model::{Key, ProjectName, Spec};

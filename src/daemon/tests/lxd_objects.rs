@@ -117,6 +117,7 @@ async fn a_network_is_looked_for_in_the_project_of_the_request() {
         ("br7", [200, 404, 404]),
         ("lo", [200, 404, 404]),
         ("br7/leases", [200, 404, 404]),
+        ("br7/forwards", [200, 404, 404]),
         ("lo/state", [200, 200, 404]),
     ] {
         for (project, expected) in ["inherits", "own", "unknown"].into_iter().zip(expected) {
@@ -124,6 +125,38 @@ async fn a_network_is_looked_for_in_the_project_of_the_request() {
             assert_eq!(status(client, Method::GET, &path, Value::Null).await.0, expected, "{path}");
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restricted_project_sees_and_changes_only_the_networks_that_it_may_use() {
+    let machine = Machine::start().await;
+    let client = &machine.client;
+    let network = |name| json!({"name": name, "config": {"ipv4.address": "none", "ipv6.address": "none"}});
+    for name in ["br7", "br8"] {
+        client.post::<Value>("/1.0/networks", &network(name)).await.expect("created");
+    }
+    let cases = [("managed", "", "br7 br8"), ("allow", "br7, eth1", "br7 eth1"), ("block", "", ""), ("", "br8", "br8")];
+    for (number, (nics, access, seen)) in cases.into_iter().enumerate() {
+        let project = format!("p{number}");
+        let config =
+            json!({"restricted": "true", "restricted.devices.nic": nics, "restricted.networks.access": access});
+        client.post::<Value>("/1.0/projects", &json!({"name": project, "config": config})).await.expect("created");
+        let at = |path: &str| format!("/1.0/networks{path}?project={project}");
+        let listed: Vec<Value> = client.get(&format!("{}&recursion=1", at(""))).await.expect("networks");
+        assert_eq!(listed.iter().filter_map(|it| it["name"].as_str()).collect::<Vec<_>>().join(" "), seen);
+        assert_eq!(client.get::<Vec<String>>(&at("")).await.expect("paths").len(), listed.len());
+        for path in ["br7", "br7/state", "br7/leases", "br7/forwards", "br8", "eth1", "eth1/state", "lo"] {
+            let expected = if seen.split(' ').any(|name| path.split('/').next() == Some(name)) { 200 } else { 404 };
+            let answer = status(client, Method::GET, &at(&format!("/{path}")), Value::Null).await;
+            assert_eq!(answer.0, expected, "{path} in {config}");
+        }
+    }
+    for method in [Method::PUT, Method::PATCH, Method::POST, Method::DELETE] {
+        let answer = status(client, method.clone(), "/1.0/networks/br7?project=p3", json!({"name": "br9"})).await;
+        assert_eq!(answer.0, 404, "{method}");
+    }
+    assert_eq!(status(client, Method::POST, "/1.0/networks?project=p3", network("br9")).await.0, 403);
+    assert_eq!(status(client, Method::DELETE, "/1.0/networks/br8?project=p3", Value::Null).await.0, 200);
 }
 
 #[tokio::test(flavor = "multi_thread")]

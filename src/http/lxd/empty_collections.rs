@@ -8,11 +8,12 @@ use axum::{Extension, Router};
 use serde_json::Value;
 
 use crate::api::ApiError;
+use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::{self, Kind};
-use crate::model::ProjectName;
+use crate::kinds::{self, Kind, Provenance};
 use crate::service::access::caller::Caller;
 use crate::service::objects::path::ObjectPath;
+use crate::service::projects::visibility::require_visible;
 use crate::service::server::Server;
 
 /// The collections, each with the name of its objects.
@@ -32,7 +33,7 @@ pub fn routes() -> Router<Arc<Server>> {
     }
     for kind in kinds::all().iter().copied() {
         for inner in kind.handling().empty_below {
-            let list = get(move |server, caller, name| empty_below_object(kind, server, caller, name));
+            let list = get(move |one: ObjectRequest| empty_below_object(kind, one));
             router = router.route(&format!("/1.0/{}/{{name}}/{inner}", kind.words().collection), list);
         }
     }
@@ -46,12 +47,12 @@ async fn empty(Extension(caller): Extension<Caller>) -> ApiResult {
 
 async fn empty_below_object(
     kind: &'static dyn Kind,
-    State(server): State<Arc<Server>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
+    (State(server), Extension(caller), Path(name), query): ObjectRequest,
 ) -> ApiResult {
     caller.trusted()?;
-    ObjectPath::new(kind, ProjectName::default(), &name).object(&server.replica.store())?;
+    let (store, path) = (server.replica.store(), ObjectPath::new(kind, query.project(), &name));
+    require_visible(&store, &path, Provenance::Managed)?;
+    path.object(&store)?;
     ApiResponse::of(&Vec::<Value>::new())
 }
 

@@ -12,12 +12,14 @@ use crate::host::{DesiredPool, Link};
 use crate::http::server::forwarding;
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::Kind;
 use crate::kinds::network::Network;
 use crate::kinds::storage_pool::StoragePool;
+use crate::kinds::{Kind, Provenance};
 use crate::model::Object;
+use crate::service::error::store_failed;
 use crate::service::machine::{INTERFACE_BYTES_MAX, failed};
 use crate::service::objects::path::ObjectPath;
+use crate::service::projects::visibility::require_visible;
 use crate::service::server::Server;
 
 /// `GET /1.0/storage-pools/X/resources`.
@@ -56,14 +58,15 @@ pub async fn state(parts: ObjectRequest, request: Request) -> Result<Response, A
 }
 
 async fn link(server: Arc<Server>, path: ObjectPath) -> ApiResult {
-    // As in LXD, the project must exist, and every interface of the machine has a state.
-    let name = path.key(&server.replica.store())?.name;
+    let (store, name) = (server.replica.store(), &path.name);
+    let stored = store.get(&path.key(&store)?).map_err(store_failed)?;
+    require_visible(&store, &path, if stored.is_some() { Provenance::Managed } else { Provenance::Unmanaged })?;
     let missing = || ApiError::not_found(format!("Network interface {name:?} not found"));
     // The kernel refuses longer names with another error.
     if name.len() > INTERFACE_BYTES_MAX {
         return Err(missing());
     }
-    let link = server.host.network.link(&name).await.map_err(failed)?;
+    let link = server.host.network.link(name).await.map_err(failed)?;
     let link = link.ok_or_else(missing)?;
     ApiResponse::of(&link_json(&link))
 }
@@ -74,6 +77,7 @@ pub async fn leases(parts: ObjectRequest, request: Request) -> Result<Response, 
 }
 
 async fn leased(server: Arc<Server>, path: ObjectPath) -> ApiResult {
+    require_visible(&server.replica.store(), &path, Provenance::Managed)?;
     let name = path.object(&server.replica.store())?.key.name;
     let me = server.replica.node().name.clone();
     let found = server.host.network.leases(&name).await.map_err(failed)?;

@@ -18,7 +18,7 @@ use crate::http::server::forwarding;
 use crate::http::server::query::RequestQuery;
 use crate::http::server::requests::ObjectRequest;
 use crate::http::server::response::{ApiResponse, ApiResult, url};
-use crate::kinds::{self, Kind, Rename, Routes, Scope};
+use crate::kinds::{self, Kind, Provenance, Rename, Routes, Scope};
 use crate::model::{Key, ProjectName};
 use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
@@ -27,6 +27,7 @@ use crate::service::objects::change::{self, CreateMode, ObjectUpdate};
 use crate::service::objects::path::ObjectPath;
 use crate::service::objects::view;
 use crate::service::projects;
+use crate::service::projects::visibility::{Visibility, require_allowed_name, require_visible};
 use crate::service::server::Server;
 use crate::service::wire::{check_match, parse};
 
@@ -64,13 +65,18 @@ async fn list(
     let with_unmanaged = shows_unmanaged(kind, &project, &caller);
     let project = Some(project).filter(|_| !query.is_set("all-projects"));
     let (filter, scope) = (ObjectFilter::read(query.value("filter"))?, caller.scope());
-    let is_visible = |key: &Key| kinds::project_of(key).is_none_or(|project| scope.includes(project.as_str()));
+    let visibility = Visibility::read(&server.replica.store(), kind, &query.project())?;
+    let is_listed = |key: &Key| {
+        kinds::project_of(key).is_none_or(|project| scope.includes(project.as_str()))
+            && visibility.includes(&key.name, Provenance::Managed)
+    };
     let mut keys = server.replica.store().keys(words.kind, project.as_ref()).map_err(store_failed)?;
-    keys.retain(is_visible);
-    let unmanaged = match with_unmanaged {
+    let mut unmanaged = match with_unmanaged {
         true => unmanaged(&server.host, kind, &keys).await?,
         false => BTreeMap::new(),
     };
+    keys.retain(is_listed);
+    unmanaged.retain(|name, _| visibility.includes(name, Provenance::Unmanaged));
     if !query.wants_objects() && filter.is_empty() {
         let mut urls: Vec<Value> = keys.iter().map(|key| address(words.collection, key)).collect();
         urls.extend(unmanaged.keys().map(|name| url(words.collection, name)));
@@ -78,7 +84,7 @@ async fn list(
     }
     let mut objects = server.replica.store().list(words.kind).map_err(store_failed)?;
     objects.retain(|object| {
-        is_visible(&object.key) && project.as_ref().is_none_or(|project| object.key.project == *project)
+        is_listed(&object.key) && project.as_ref().is_none_or(|project| object.key.project == *project)
     });
     let usage = view::Usage::of(&server.replica, &objects)?.within(scope);
     let managed = objects.iter().map(|object| {
@@ -109,6 +115,7 @@ async fn show(kind: &'static dyn Kind, one: ObjectRequest, request: Request) -> 
     let (store, target) = (server.replica.store(), query.target());
     let object = match path.object(&store) {
         Err(missing) if missing.status == 404 && shows_unmanaged(kind, &path.key(&store)?.project, &caller) => {
+            require_visible(&store, &path, Provenance::Unmanaged)?;
             if let Some(target) = target.filter(|target| *target != server.replica.node().name) {
                 return forwarding::to_member(&server, &target, &caller, request).await;
             }
@@ -139,6 +146,7 @@ async fn create(
     let mut fields: Map<String, Value> = parse(&body)?;
     let name = fields.remove("name").and_then(|name| name.as_str().map(str::to_owned)).unwrap_or_default();
     let path = ObjectPath::new(kind, query.project(), &name);
+    require_allowed_name(&server.replica.store(), &path)?;
     let spec = change::spec_of(fields);
     let mode = match query.target() {
         Some(target) => CreateMode::DefineOn(target),
@@ -207,6 +215,7 @@ fn resolve(
     let (State(server), Extension(caller), Path(name), query) = one;
     caller.trusted()?;
     let path = ObjectPath::new(kind, query.project(), &name);
+    require_visible(&server.replica.store(), &path, Provenance::Managed)?;
     Ok((server, caller, query, path))
 }
 

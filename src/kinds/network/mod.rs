@@ -24,8 +24,9 @@ use serde_json::{Value, json};
 use super::declared_object::DeclaredObject;
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, MemberAddress, ObjectChange, Problem, Rename,
-    Resource, Scope, Texts, UnknownFields, Variants, lenient,
+    Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
 };
+use super::tables::restricted;
 pub use crate::host::{Cidr, Family};
 use crate::model::{Config, Finding, Key, MemberName, PlacementPolicy};
 
@@ -183,6 +184,10 @@ impl Resource for Network {
 
     fn cuts_off(&self, change: &ObjectChange<'_>, members: &[MemberAddress<'_>]) -> Vec<String> {
         lockout::cuts_off(change, members)
+    }
+
+    fn visibility(&self) -> Option<VisibilityRule> {
+        Some(restricted::sees_network)
     }
 
     fn shown(&self) -> Vec<(&'static str, Value)> {

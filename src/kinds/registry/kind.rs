@@ -15,7 +15,7 @@ use super::names::{KindNames, Scope, Texts, Variants};
 use super::need::Need;
 use super::problem::Problem;
 use super::requirements::Requirements;
-use super::resource::Resource;
+use super::resource::{Resource, VisibilityRule};
 use super::unknown_fields;
 use crate::kinds::declared_object::DeclaredObject;
 use crate::model::{
@@ -120,6 +120,8 @@ pub trait Kind: Send + Sync {
     fn after_recovery(&self, object: &mut Object, now: Timestamp) -> Option<String>;
     /// See [`Resource::arguments`].
     fn arguments(&self, key: &Key) -> String;
+    /// See [`Resource::visibility`].
+    fn visibility(&self) -> Option<VisibilityRule>;
     /// See [`Resource::shown`].
     fn shown(&self) -> Vec<(&'static str, serde_json::Value)>;
     /// See [`Resource::actuator`].
@@ -359,6 +361,10 @@ impl<R: Resource> Kind for R {
 
     fn arguments(&self, key: &Key) -> String {
         Resource::arguments(self, key)
+    }
+
+    fn visibility(&self) -> Option<VisibilityRule> {
+        Resource::visibility(self)
     }
 
     fn shown(&self) -> Vec<(&'static str, serde_json::Value)> {

@@ -35,6 +35,6 @@ pub use names::{KindNames, Scope, Texts, Variants};
 pub use need::{Need, Strength};
 pub use problem::{Problem, Spot};
 pub use requirements::Requirements;
-pub use resource::Resource;
+pub use resource::{Provenance, Resource, VisibilityRule};
 pub use start_order::StartOrder;
 pub use unknown_fields::{UnknownFields, unless_held};

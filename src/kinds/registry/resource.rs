@@ -176,6 +176,11 @@ pub trait Resource: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// Which objects a project sees through the API; `None` when its restrictions hide none.
+    fn visibility(&self) -> Option<VisibilityRule> {
+        None
+    }
+
     /// The name under which an object of this kind owns others. When it is deleted, the others stay without an owner.
     fn owner<'k>(&self, key: &'k Key) -> Option<&'k str> {
         let _ = key;
@@ -258,4 +263,16 @@ pub trait Resource: Send + Sync + 'static {
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
         None
     }
+}
+
+/// Whether a project with this configuration sees the object of this name.
+pub type VisibilityRule = fn(project: &Config, name: &str, provenance: Provenance) -> bool;
+
+/// Where an object that the API shows comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Provenance {
+    /// The store has it.
+    Managed,
+    /// It was only found on a host.
+    Unmanaged,
 }

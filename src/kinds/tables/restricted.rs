@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::registry::Problem;
+use crate::kinds::registry::{Problem, Provenance};
 use crate::kinds::tables::value;
 use crate::model::Config;
 
@@ -47,6 +47,12 @@ pub const GROUPS: &str = "restricted.cluster.groups";
 /// The key with the storage pools that a project may use.
 pub const POOLS: &str = "restricted.storage-pools.access";
 
+/// The key with the networks that a project may use.
+const NETWORKS: &str = "restricted.networks.access";
+
+/// The key that says which interfaces the instances of a project may have.
+const NICS: &str = "restricted.devices.nic";
+
 /// The key with the paths of the machine that the disks of a project may show.
 pub const DISK_PATHS: &str = "restricted.devices.disk.paths";
 
@@ -59,6 +65,16 @@ pub fn is_restricted(project: &Config) -> bool {
 pub fn allowed_names(project: &Config, key: &str) -> Option<BTreeSet<String>> {
     let names = project.value(key).filter(|_| is_restricted(project))?;
     Some(names.split(',').map(|name| name.trim().to_owned()).collect())
+}
+
+/// Whether a project sees a network or an interface of the machine: a restricted one sees what its instances may use.
+pub fn sees_network(project: &Config, name: &str, provenance: Provenance) -> bool {
+    let is_usable = match project.value(NICS).unwrap_or("managed") {
+        "block" => false,
+        "managed" => provenance == Provenance::Managed,
+        _ => true,
+    };
+    !is_restricted(project) || (is_usable && allowed_names(project, NETWORKS).is_none_or(|names| names.contains(name)))
 }
 
 /// All violations in the configuration and the devices of an instance or a profile. Paths are relative to that object.
@@ -174,13 +190,13 @@ impl Restrictions<'_> {
 
     fn of_nic(&self, device: &Config) -> Option<String> {
         let network = device.value("network");
-        match self.0.value("restricted.devices.nic").unwrap_or("managed") {
+        match self.0.value(NICS).unwrap_or("managed") {
             "block" => return Some("Network devices are forbidden".to_owned()),
             "managed" if network.is_none() => return Some("Only managed network devices are allowed".to_owned()),
             _ => {}
         }
         let used = network.or(device.value("parent"))?;
-        let access = self.0.value("restricted.networks.access")?;
+        let access = self.0.value(NETWORKS)?;
         let is_allowed = access.split(',').any(|name| name.trim() == used);
         (!is_allowed).then(|| "Network not allowed".to_owned())
     }

@@ -2,6 +2,7 @@
 
 pub mod admission;
 pub mod policy;
+pub mod visibility;
 
 use crate::api::{ApiError, ProjectResource, ProjectState};
 use crate::model::ProjectName;
