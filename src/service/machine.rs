@@ -19,7 +19,7 @@ pub fn stored(store: &Store, key: &Key, missing: &str) -> Result<Object, ApiErro
 }
 
 /// The objects of a kind on this host that Seedbed does not manage, by name: see
-/// [`Actuator::beside`](crate::kinds::Actuator::beside).
+/// [`Actuator::unmanaged`](crate::kinds::Actuator::unmanaged).
 ///
 /// # Errors
 /// When the host cannot be inspected.

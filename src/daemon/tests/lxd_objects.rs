@@ -168,6 +168,8 @@ async fn an_unmanaged_interface_is_shown_by_the_member_that_the_request_names() 
     assert_eq!([shown("node1").await, shown("node2").await, shown("node9").await], [200, 200, 404]);
     let _away = second.stop().await;
     assert_eq!(shown("node2").await, 503, "no other member answers in its place");
+    let pool = status(&first.client, Method::GET, "/1.0/storage-pools/typo?target=node2", Value::Null).await;
+    assert_eq!(pool.0, 404, "the store knows all pools");
 }
 
 #[tokio::test(flavor = "multi_thread")]

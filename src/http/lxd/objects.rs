@@ -101,7 +101,7 @@ async fn list(
 /// What is on a host without being managed belongs to the project `default`, and is for administrators. `project` is the
 /// one that has the objects of this kind.
 fn shows_unmanaged(kind: &dyn Kind, project: &ProjectName, caller: &Caller) -> bool {
-    kind.actuator().is_some() && project.is_default() && !caller.scope().is_restricted()
+    kind.handling().shows_unmanaged && project.is_default() && !caller.scope().is_restricted()
 }
 
 /// `GET /1.0/projects/NAME/state`: its limits, and how much of each is taken.

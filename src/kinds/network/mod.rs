@@ -110,8 +110,13 @@ impl Resource for Network {
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Everywhere;
     const SCOPE: Scope = Scope::Project { feature: "features.networks" };
     const READS: &'static [&'static str] = &["network", "member"];
-    const HANDLING: Handling =
-        Handling { rename: Rename::Alone, empty_below: &["forwards"], subnets: &SUBNETS, ..Handling::USUAL };
+    const HANDLING: Handling = Handling {
+        rename: Rename::Alone,
+        empty_below: &["forwards"],
+        shows_unmanaged: true,
+        subnets: &SUBNETS,
+        ..Handling::USUAL
+    };
     const TEXTS: Texts = Texts {
         exists_alone: "already exists",
         own_key: "member-specific key",

@@ -25,6 +25,9 @@ pub struct Handling {
     pub routes: Routes,
     /// Collections below each object that are always empty in this version. An empty list keeps clients working.
     pub empty_below: &'static [&'static str],
+    /// Whether the API also shows what [`Actuator::unmanaged`](super::Actuator::unmanaged) finds on a host. Only then is a
+    /// member asked for a name that the store does not have.
+    pub shows_unmanaged: bool,
     /// The configuration keys that hold subnets, which must not overlap with those of other objects.
     pub subnets: &'static [&'static str],
     /// Member-specific keys that a member chooses itself when they are left out.
@@ -46,6 +49,7 @@ impl Handling {
         in_lxd: true,
         routes: Routes::Generic,
         empty_below: &[],
+        shows_unmanaged: false,
         subnets: &[],
         chosen_by_members: &[],
         of_data: &[],
