@@ -157,6 +157,12 @@ async fn a_restricted_project_sees_and_changes_only_the_networks_that_it_may_use
     }
     assert_eq!(status(client, Method::POST, "/1.0/networks?project=p3", network("br9")).await.0, 403);
     assert_eq!(status(client, Method::DELETE, "/1.0/networks/br8?project=p3", Value::Null).await.0, 200);
+    let blocked = json!({"config": {"restricted": "true", "restricted.devices.nic": "block"}});
+    client.patch::<Value>("/1.0/projects/default", &blocked).await.expect("changed");
+    for (query, is_listed) in [("", false), ("?all-projects=true", true)] {
+        let paths: Vec<String> = client.get(&format!("/1.0/networks{query}")).await.expect("paths");
+        assert_eq!(paths.contains(&"/1.0/networks/br7".to_owned()), is_listed, "{paths:?}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

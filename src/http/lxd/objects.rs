@@ -65,7 +65,10 @@ async fn list(
     let with_unmanaged = shows_unmanaged(kind, &project, &caller);
     let project = Some(project).filter(|_| !query.is_set("all-projects"));
     let (filter, scope) = (ObjectFilter::read(query.value("filter"))?, caller.scope());
-    let visibility = Visibility::read(&server.replica.store(), kind, &query.project())?;
+    let visibility = match project {
+        Some(_) => Visibility::read(&server.replica.store(), kind, &query.project())?,
+        None => Visibility::ALL,
+    };
     let is_listed = |key: &Key| {
         kinds::project_of(key).is_none_or(|project| scope.includes(project.as_str()))
             && visibility.includes(&key.name, Provenance::Managed)

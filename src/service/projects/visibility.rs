@@ -12,13 +12,16 @@ use crate::store::Store;
 pub struct Visibility(Option<(VisibilityRule, Config)>);
 
 impl Visibility {
+    /// All objects: no project is asking.
+    pub const ALL: Self = Self(None);
+
     /// Reads the project, unless all projects see all objects of the kind. One that does not exist hides nothing:
     /// [`ObjectPath::key`] refuses it.
     ///
     /// # Errors
     /// When the store cannot be read.
     pub fn read(store: &Store, kind: &dyn Kind, project: &ProjectName) -> Result<Self, ApiError> {
-        let Some(rule) = kind.visibility() else { return Ok(Self(None)) };
+        let Some(rule) = kind.visibility() else { return Ok(Self::ALL) };
         let stored = store.get(&Project::key(project.as_str())).map_err(store_failed)?;
         Ok(Self(stored.map(|project| (rule, project.spec.config()))))
     }
