@@ -103,11 +103,12 @@ impl Driver for Btrfs {
 
     async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
         let source = PathBuf::from(&record.source);
-        if record.form == Backing::Directory && is_mounted(&site, &record) {
-            site.clear(&site.mount_point())?;
-        }
         if site.is_mount_point() {
             unmount(&site).await?;
+        }
+        // After the unmount, which may be busy: without its marker, the next attempt would not know the pool.
+        if record.form == Backing::Directory && Marker::is_of(&source, &record) {
+            site.clear(&source)?;
         }
         match record.form {
             Backing::Loop => block::remove_image(&source)?,

@@ -374,6 +374,11 @@ async fn a_btrfs_pool_takes_a_place_on_a_file_system_that_is_there() {
         done(lab.present("btrfs", &config).await);
         assert!(Path::new(&source).join("containers").is_dir(), "{name}");
         assert!(done(lab.present("btrfs", &config).await).1.is_empty(), "{name}");
+        // An open directory makes the first attempt fail to unmount. The next one must still know the pool.
+        let open = std::fs::File::open(lab.pool()).expect("the mount point");
+        let (host, removal) = (linux::host_with(&lab.state(), Arc::new(Tools)), work("btrfs", &config, Intent::Absent));
+        failed(AnyActuator::converge(&PoolActuator, &host, &removal, &StepContext::detached()).await);
+        drop(open);
         gone(lab.absent("btrfs", &config).await);
         assert_eq!(Path::new(&source).exists(), stays, "{name}");
     }
