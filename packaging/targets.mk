@@ -8,16 +8,10 @@ DEB_VERSION := 3.8.0
 DEB := target/debian/seedbed.deb
 STAGE := target/stage
 
-.PHONY: release function-order install uninstall sbom deb deb-test static reproducible
+.PHONY: release install uninstall sbom deb deb-test static reproducible
 
 release: toolchain
 	packaging/release
-
-# Before a release: see packaging/record-function-order.
-function-order: PACKAGES += valgrind python3
-function-order: packages toolchain
-	RUSTC_OPTIONS=-Cstrip=none packaging/release
-	packaging/record-function-order target/release/seedbed
 
 install: $(BUILT)
 	packaging/install "$(PROGRAM)" "$(PREFIX)" "$(DESTDIR)"
