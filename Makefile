@@ -9,6 +9,8 @@ PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-cert
 PACKAGES += curl git openssh-client
 # Tests delay packets with these.
 PACKAGES += vde-switch vde-wirefilter
+# The linters of scripts.
+PACKAGES += shellcheck python3-venv
 
 # A shell that has not been restarted since rustup ran does not know cargo; one that is not root's does not know `ip`.
 export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin
@@ -30,11 +32,17 @@ demo: packages toolchain
 # A plain `cargo test` is built incrementally and without optimising: sooner there after an edit, and slower to run.
 test: export CARGO_INCREMENTAL = 0
 test: export RUSTC_WORKSPACE_WRAPPER = $(CURDIR)/tests/optimise
-test: packages toolchain
+test: packages toolchain lint-scripts
 	cargo fmt --check
 	cargo clippy --all-targets -- -D warnings
 	cargo test --no-run
 	tests/run
+
+.PHONY: lint-scripts
+lint-scripts: packages
+	tests/lint/run
+
+include tests/machine/targets.mk
 
 # Licences, doubled crates and where crates come from; known holes and crates that nobody keeps, where the database of
 # advisories can be had. cargo-deny is built once, without optimising: it runs for a second.
