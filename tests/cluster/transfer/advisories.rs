@@ -111,13 +111,16 @@ fn cve_2026_48749_and_48752_no_link_of_a_backup_leads_to_the_machine() {
             ("ln -sf /etc/shadow index.yaml", "is no file"),
             ("cd container/rootfs; ln -s $OUT a; mkdir a_too; touch a_too/file", "two entries"),
             ("touch a; ln a container/rootfs/a", "a hard link leads out"),
-            ("mknod container/rootfs/disk b 8 0", "is a device"),
         ] {
             leaves_nothing(lab, &import(lab, &harmless(), script), reason);
         }
-        let line = import(lab, &harmless(), "ln -s $OUT/file container/backup.yaml; ln -s $OUT container/exec-output");
+        let line = import(
+            lab,
+            &harmless(),
+            "ln -s $OUT/file container/backup.yaml; ln -s $OUT container/exec-output; mknod container/rootfs/disk b 8 0",
+        );
         run(lab, &[&line]);
-        assert_eq!(sh(super::pool(&lab.nodes[0]), "ls containers/shop_c1"), "rootfs\n");
+        assert_eq!(sh(super::pool(&lab.nodes[0]), "ls containers/shop_c1; find . -type b"), "rootfs\n");
     });
 }
 

@@ -173,6 +173,7 @@ async fn files_are_unpacked_with_all_that_belongs_to_them() {
                 entry(EntryType::Link, "rootfs/same", "rootfs/etc/ping", b""),
                 entry(EntryType::Symlink, "rootfs/link", "/etc/shadow", b""),
                 entry(EntryType::Char, "rootfs/dev/sda", "", b""),
+                entry(EntryType::Block, "rootfs/disk", "", b""),
                 entry(EntryType::Fifo, "rootfs/pipe", "", b""),
                 file("templates/a.tpl", "template"),
                 file("other", "ignored"),
@@ -204,7 +205,7 @@ async fn hostile_archives_are_refused_before_anything_is_written_outside() {
     std::fs::create_dir(&outside).expect("a directory");
     let away = outside.to_string_lossy().into_owned();
     let link = |path: &str| entry(EntryType::Symlink, path, &away, b"");
-    let cases: [(&str, Vec<Vec<u8>>); 10] = [
+    let cases: [(&str, Vec<Vec<u8>>); 9] = [
         ("leads through something", vec![link("rootfs/a"), file("rootfs/a/x", "x")]),
         ("leads through something", vec![link("rootfs/a"), entry(EntryType::Directory, "rootfs/a/b", "", b"")]),
         ("two entries called `rootfs/a`", vec![link("rootfs/a"), file("rootfs/a", "x")]),
@@ -213,7 +214,6 @@ async fn hostile_archives_are_refused_before_anything_is_written_outside() {
         ("leads out", vec![file("rootfs/../../outside/x", "x")]),
         ("leads through something", vec![link("rootfs/a"), entry(EntryType::Link, "rootfs/b", "rootfs/a/x", b"")]),
         ("leads out", vec![entry(EntryType::Link, "rootfs/b", "metadata.yaml", b"")]),
-        ("`rootfs/disk` is a device", vec![entry(EntryType::Block, "rootfs/disk", "", b"")]),
         ("neither a file nor a directory", vec![link("templates")]),
     ];
     for (why, entries) in cases {
@@ -281,8 +281,41 @@ async fn a_squashfs_root_is_unpacked_without_its_devices() {
     let forging = pack("dev/null c 666 0 0 1 3").await;
     let _refused_or_harmless = lab.unpack(&unified(&[]), Some(&forging)).await;
     assert!(victim.exists(), "an image has removed a file of the machine");
-    std::fs::remove_file(source.join("link")).expect("removed");
-    let hostile = pack("disk b 666 0 0 8 0").await;
-    let error = lab.unpack(&unified(&[]), Some(&hostile)).await.expect_err("refused");
-    assert!(error.cause.contains("`disk` is a device"), "{error}");
+}
+
+/// What a shell command prints. It runs in `dir`.
+fn sh(dir: &Path, script: &str) -> Vec<u8> {
+    let output = std::process::Command::new("sh").args(["-ec", script]).current_dir(dir).output().expect("sh runs");
+    assert!(output.status.success(), "{script}: {}", String::from_utf8_lossy(&output.stderr));
+    output.stdout
+}
+
+const SQUASH: &str = "mksquashfs . ../packed -noappend -quiet -no-progress -processors 1 >&2; cat ../packed";
+
+#[tokio::test]
+async fn devices_are_left_out_wherever_they_are_and_whatever_their_numbers() {
+    if !rustix::process::geteuid().is_root() {
+        return skip("it needs root");
+    }
+    let lab = Lab::new();
+    let make = "mkdir -p source/dev/mapper source/var/spool/postfix/dev; cd source
+        mknod dev/null c 1 3; mknod dev/mapper/control c 10 236; mknod dev/nvme b 259 1048575
+        mknod var/spool/postfix/dev/urandom c 1 9; mknod disk b 8 0; ln disk same-disk
+        echo x > 'two\nlines'";
+    sh(lab.dir.path(), make);
+    for pack in [SQUASH, "tar -cf - .", "tar --format=pax -cf - ."] {
+        let packed = sh(&lab.dir.path().join("source"), pack);
+        let root = lab.unpack(&unified(&[]), Some(&packed)).await.expect(pack);
+        assert_eq!(sh(&root, "find . ! -type d"), b"./two\nlines\n", "{pack}");
+        assert!(root.join("var/spool/postfix/dev").is_dir(), "{pack}");
+    }
+}
+
+#[tokio::test]
+async fn a_squashfs_root_that_fills_the_disk_is_refused() {
+    let lab = Lab::new();
+    let make = "mkdir source; cd source; truncate -s 100M 0; for name in $(seq 10); do ln 0 $name; done";
+    let packed = sh(lab.dir.path(), &format!("{make}; {SQUASH}"));
+    let error = lab.unpack(&unified(&[]), Some(&packed)).await.expect_err("refused");
+    assert!(error.cause.contains("made to fill disks"), "{error}");
 }

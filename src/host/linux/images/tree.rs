@@ -1,6 +1,7 @@
 //! A new tree of files, written as an archive says. Whatever the archive says, nothing outside of it is touched: the kernel
 //! itself resolves every path, below the tree and through no link.
 
+use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom, Write};
@@ -21,7 +22,7 @@ use crate::host::linux::{Doing, io_failure};
 const DOING: &str = "unpack the image";
 
 /// What a file or directory costs beside its bytes.
-const ENTRY_BYTES: u64 = 4096;
+pub(super) const ENTRY_BYTES: u64 = 4096;
 /// So much memory the directories of a tree may take until its end: a million usual ones.
 const REMEMBERED_BYTES_MAX: usize = 256 << 20;
 
@@ -32,6 +33,8 @@ pub struct TreeWriter {
     last: Option<(PathBuf, OwnedFd)>,
     /// Directories get their attributes at the end: what is put into one changes its time.
     directories: Vec<ArchiveEntry>,
+    /// The devices that were not written. Hard links to them are left out, too.
+    left_out: BTreeSet<PathBuf>,
     remembered_bytes: usize,
     /// How many bytes may still be written.
     left: u64,
@@ -42,7 +45,14 @@ impl TreeWriter {
     pub fn new(root: &Path, bytes_max: u64) -> Result<Self, HostError> {
         let flags = OFlags::DIRECTORY | OFlags::RDONLY | OFlags::CLOEXEC;
         let root = open(root, flags, Mode::empty()).doing("open", root)?;
-        Ok(Self { root, last: None, directories: Vec::new(), remembered_bytes: 0, left: bytes_max })
+        Ok(Self {
+            root,
+            last: None,
+            directories: Vec::new(),
+            left_out: BTreeSet::new(),
+            remembered_bytes: 0,
+            left: bytes_max,
+        })
     }
 
     /// Writes an entry, whose bytes are read from `holds`.
@@ -50,7 +60,12 @@ impl TreeWriter {
         self.spend(ENTRY_BYTES, task)?;
         if entry.kind == EntryKind::Device {
             // Containers get their devices from the machine. One in an image could be the machine's disk.
-            return if is_usual_device(&entry.path) { Ok(()) } else { refuse_device(&entry.path) };
+            self.remember(size_of::<PathBuf>() + entry.path.as_os_str().len())?;
+            self.left_out.insert(entry.path);
+            return Ok(());
+        }
+        if matches!(&entry.kind, EntryKind::Hardlink(to) if self.left_out.contains(to)) {
+            return Ok(());
         }
         let name = match entry.path.file_name() {
             Some(name) => name.to_owned(),
@@ -74,7 +89,7 @@ impl TreeWriter {
     /// Writes the device 0:0, which leads nowhere. Containers that run containers themselves have many.
     pub fn whiteout(&mut self, entry: &ArchiveEntry, task: &TaskContext) -> Result<(), HostError> {
         self.spend(ENTRY_BYTES, task)?;
-        let Some(name) = entry.path.file_name() else { return refuse_device(&entry.path) };
+        let Some(name) = entry.path.file_name() else { return refuse("the root of its file system is no directory") };
         self.enter(entry.path.parent().unwrap_or(Path::new("")))?;
         let made = mknodat(self.here(), name, FileType::CharacterDevice, Mode::from_raw_mode(entry.mode), 0);
         made.or_else(|cause| failed(&entry.path, cause))?;
@@ -142,11 +157,16 @@ impl TreeWriter {
             made => made.doing("make", &entry.path)?,
         }
         let attributes = entry.attributes.iter().map(|both| size_of_val(both) + both.0.len() + both.1.len());
-        self.remembered_bytes += size_of::<ArchiveEntry>() + entry.path.as_os_str().len() + attributes.sum::<usize>();
+        self.remember(size_of::<ArchiveEntry>() + entry.path.as_os_str().len() + attributes.sum::<usize>())?;
+        self.directories.push(entry);
+        Ok(())
+    }
+
+    fn remember(&mut self, bytes: usize) -> Result<(), HostError> {
+        self.remembered_bytes += bytes;
         if self.remembered_bytes > REMEMBERED_BYTES_MAX {
             return refuse("its directories and their attributes would fill the memory");
         }
-        self.directories.push(entry);
         Ok(())
     }
 
@@ -208,11 +228,6 @@ pub fn below() -> ResolveFlags {
 /// Whether an image may have a device here, which is left out: many are made from a running system.
 pub fn is_usual_device(path: &Path) -> bool {
     path.starts_with("dev") || path.starts_with("rootfs/dev")
-}
-
-/// The refusal of a device.
-pub fn refuse_device(path: &Path) -> Result<(), HostError> {
-    refuse(format!("`{}` is a device", name_of(path)))
 }
 
 /// Gives a file or directory what belongs to it. The owner comes first: the kernel takes rights away when it changes.
