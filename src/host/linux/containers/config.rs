@@ -4,7 +4,8 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use super::cgroups::Setting;
-use crate::host::{DesiredContainer, Device, Disk, HostError, Nic};
+use super::lxcfs;
+use crate::host::{DesiredContainer, Disk, HostError, Nic};
 
 /// What the machine decides about a container.
 #[derive(Clone, Debug, Default)]
@@ -15,27 +16,14 @@ pub struct Surroundings {
     pub root: PathBuf,
     /// Whether the kernel translates the owners of its files. They are those of the machine otherwise.
     pub is_translated: bool,
-    /// What each disk device shows, by the device's name.
-    pub disks: Vec<(String, MountSource)>,
+    /// The files that lxcfs offers, relative to the root directory.
+    pub lxcfs: Vec<PathBuf>,
     /// Its limits.
     pub limits: Vec<Setting>,
     /// Whether the machine has AppArmor, and the program that loads its rules.
     pub has_apparmor: bool,
     /// Whether the kernel can refuse system calls.
     pub has_seccomp: bool,
-}
-
-/// What a disk device shows.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct MountSource {
-    /// Where the engine finds it, and the container's users can pass.
-    pub path: PathBuf,
-    /// Its device and inode when it was checked. The path may lead elsewhere by the time it is mounted.
-    pub identity: (u64, u64),
-    /// Whether it is a file rather than a directory.
-    pub is_file: bool,
-    /// Whether the kernel is to translate the owners of its files.
-    pub is_translated: bool,
 }
 
 /// System calls that reach beyond a container, as LXD refuses them.
@@ -81,10 +69,6 @@ pub fn text(desired: &DesiredContainer, around: &Surroundings) -> Result<String,
     let hook = format!("/bin/sh {}", quoted(&file(HOOK)));
     lines.set("lxc.hook.start-host", &hook)?;
     lines.set("lxc.hook.post-stop", &hook)?;
-    if !around.disks.is_empty() {
-        lines.set("lxc.monitor.unshare", "1")?;
-        lines.set("lxc.hook.pre-start", &hook)?;
-    }
     guards(&mut lines, desired, around)?;
     for Setting { is_v2, file, value, .. } in &around.limits {
         lines.set(&format!("lxc.cgroup{}.{file}", if *is_v2 { "2" } else { "" }), value)?;
@@ -105,6 +89,10 @@ fn guards(lines: &mut Lines, desired: &DesiredContainer, around: &Surroundings) 
     if around.has_apparmor && desired.nesting {
         lines.set("lxc.apparmor.allow_nesting", "1")?;
     }
+    if around.has_apparmor {
+        // systemd mounts `proc` and other file systems to confine its services. The user namespace limits what can be mounted.
+        lines.set("lxc.apparmor.raw", "mount,")?;
+    }
     match around.has_seccomp {
         true => lines.set("lxc.seccomp.profile", &around.folder.join(SECCOMP_FILE).to_string_lossy()),
         false => Ok(()),
@@ -121,10 +109,9 @@ fn mounts(lines: &mut Lines, desired: &DesiredContainer, around: &Surroundings) 
         lines.set("lxc.mount.entry", "proc dev/.lxc/proc proc create=dir,optional 0 0")?;
         lines.set("lxc.mount.entry", "sys dev/.lxc/sys sysfs create=dir,optional 0 0")?;
     }
-    for (name, source) in &around.disks {
-        if let Some(Device::Disk(disk)) = desired.devices.get(name) {
-            lines.set("lxc.mount.entry", &disk_entry(name, disk, source)?)?;
-        }
+    for file in &around.lxcfs {
+        let source = Path::new(lxcfs::MOUNT_POINT).join(file);
+        lines.set("lxc.mount.entry", &format!("{} {} none bind,optional 0 0", field(&source), field(file)))?;
     }
     Ok(())
 }
@@ -144,15 +131,6 @@ pub fn inner_path<'a>(name: &str, disk: &'a Disk) -> Result<&'a Path, HostError>
         return Err(refused(&format!("{name}.path"), &why));
     };
     Ok(inner)
-}
-
-fn disk_entry(name: &str, disk: &Disk, source: &MountSource) -> Result<String, HostError> {
-    let inner = inner_path(name, disk)?;
-    let mut options = vec!["bind", if source.is_file { "create=file" } else { "create=dir" }];
-    options.extend(disk.read_only.then_some("ro"));
-    options.extend((!disk.required).then_some("optional"));
-    options.extend(source.is_translated.then_some("idmap=container"));
-    Ok(format!("{} {} none {} 0 0", field(&source.path), field(inner), options.join(",")))
 }
 
 fn nics(lines: &mut Lines, desired: &DesiredContainer) -> Result<(), HostError> {

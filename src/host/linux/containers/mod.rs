@@ -13,9 +13,12 @@ mod exit_watch;
 mod inside;
 mod interfaces;
 mod logs;
+mod lxcfs;
 mod power;
 mod prepare;
 mod record;
+mod start;
+mod start_gate;
 mod tail;
 mod terminal;
 
@@ -200,22 +203,6 @@ impl LinuxContainers {
         folder.forget()?;
         ids.as_mut().map(|ids| ids.remove(&folder.name));
         Ok(())
-    }
-
-    async fn start(&self, folder: &Folder, desired: &DesiredContainer, doing: &str) -> Result<(), HostError> {
-        if folder.desired().as_ref() != Some(desired) {
-            return Err(HostError::passing(doing, "OutOfOrder", "it is not configured as it is to be started"));
-        }
-        let running = match power::settle(folder).await? {
-            Some(running) => running,
-            None => {
-                self.unplug(folder).await?;
-                self.prepare(folder, desired, doing).await?;
-                power::start(self.runner.as_ref(), folder, doing).await?
-            }
-        };
-        self.exit_watch.watch(running.monitor);
-        self.plug(folder, desired, running).await
     }
 
     async fn unfreeze(&self, folder: &Folder, running: Running, doing: &str) -> Result<(), HostError> {

@@ -1,21 +1,19 @@
 //! Everything that a container needs of the machine before it starts, and the limits that it has while it runs.
 
 use std::collections::BTreeSet;
-use std::os::unix::fs::{MetadataExt, symlink};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rustix::fs::{CWD, Mode, OFlags, ResolveFlags, openat2};
 use tokio::time::sleep;
 
-use super::config::{self, HOOK, MountSource, SECCOMP, SECCOMP_FILE, Surroundings};
+use super::config::{self, HOOK, SECCOMP, SECCOMP_FILE, Surroundings};
+use super::devices::{MountSource, PreparedDisk};
 use super::engine::{self, has_apparmor, has_seccomp};
 use super::record::{self, Folder, Running};
-use super::{LinuxContainers, user_of};
-use crate::host::linux::files::gone;
-use crate::host::linux::mounts::must_hold_none;
-use crate::host::linux::storage::make_directory;
-use crate::host::linux::{Doing, volumes};
+use super::{LinuxContainers, lxcfs, user_of};
+use crate::host::linux::volumes;
 use crate::host::{Cpus, DesiredContainer, Device, Disk, DiskSource, HostError, Nic, VolumeId};
 
 /// Written into the container's folder, so that it is the same for as long as the container runs.
@@ -26,13 +24,13 @@ const INTERFACE_STEPS: u32 = 200;
 const STEP: Duration = Duration::from_millis(10);
 
 impl LinuxContainers {
-    /// Writes the files that the engine starts a container from.
-    pub(super) async fn prepare(
+    /// Writes the files that the engine starts a container from. Returns the disks to mount, outer ones first.
+    pub(super) async fn prepare<'a>(
         &self,
         folder: &Folder,
-        desired: &DesiredContainer,
+        desired: &'a DesiredContainer,
         doing: &str,
-    ) -> Result<(), HostError> {
+    ) -> Result<Vec<PreparedDisk<'a>>, HostError> {
         engine::must_fit(&self.engine_now().await, doing)?;
         self.cgroups.must_be_there()?;
         for nic in desired.nics() {
@@ -41,30 +39,18 @@ impl LinuxContainers {
         let is_translated = self.give(&desired.root, desired, doing).await?;
         let mut started = desired.clone();
         started.devices.retain(|_, device| device.is_of_engine());
-        let mut disks: Vec<(String, &Disk, MountSource)> = Vec::new();
+        let mut disks = Vec::new();
         for (name, device) in Device::in_order(&desired.devices) {
-            if let Device::Disk(disk) = device
-                && let Some(source) = self.source(disk, desired, doing).await?
-            {
-                // The engine mounts translated disks last, over the others. What they would hide is added right after the start.
-                let at = Path::new(&disk.path);
-                if !source.is_translated
-                    && disks.iter().any(|(_, above, its)| its.is_translated && at.starts_with(&above.path))
-                {
-                    started.devices.remove(name);
-                    continue;
-                }
-                folder.remember_source(name, source.identity)?;
-                disks.push((name.clone(), disk, source));
+            if let Device::Disk(disk) = device {
+                disks.extend(self.prepare_disk(desired, (name, disk), doing).await?);
             }
         }
-        let disks = stage(folder, disks, doing)?;
         let cpus = self.chosen_cpus(desired)?;
         let around = Surroundings {
             folder: folder.path(""),
             root: volumes::files_of(&self.state, &desired.root)?,
             is_translated,
-            disks,
+            lxcfs: lxcfs::files(Path::new(lxcfs::MOUNT_POINT)),
             limits: self.cgroups.settings(&desired.limits, cpus.as_ref(), false),
             has_apparmor: has_apparmor(),
             has_seccomp: has_seccomp(),
@@ -73,7 +59,8 @@ impl LinuxContainers {
         folder.write(HOOK, HOOK_TEXT)?;
         folder.write(SECCOMP_FILE, SECCOMP)?;
         folder.write("config", &config::text(desired, &around)?)?;
-        folder.start(&started)
+        folder.start(&started)?;
+        Ok(disks)
     }
 
     /// Lets a running container have the limits that are asked for.
@@ -174,48 +161,4 @@ impl LinuxContainers {
 fn metadata_without_links(path: &Path) -> std::io::Result<std::fs::Metadata> {
     let opened = openat2(CWD, path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), ResolveFlags::NO_SYMLINKS)?;
     std::fs::File::from(opened).metadata()
-}
-
-/// Directories that every user of a machine can pass. The engine's process alone sees what is mounted over one of them.
-const STAGES: [&str; 4] = ["/mnt", "/srv", "/media", "/opt"];
-
-/// Writes down for the engine's hook what disk devices show, and returns where the container finds it.
-fn stage(
-    folder: &Folder,
-    disks: Vec<(String, &Disk, MountSource)>,
-    doing: &str,
-) -> Result<Vec<(String, MountSource)>, HostError> {
-    let (sources, places, link) = (folder.path("sources"), folder.path("disks"), folder.path("stage"));
-    must_hold_none(&places)?;
-    for left in [&sources, &places] {
-        gone(std::fs::remove_dir_all(left)).doing("remove", left)?;
-    }
-    gone(std::fs::remove_file(&link)).doing("remove", &link)?;
-    if disks.is_empty() {
-        return Ok(Vec::new());
-    }
-    let can_pass = |at: &&&str| std::fs::metadata(at).is_ok_and(|found| found.is_dir() && found.mode() & 1 != 0);
-    let is_free = |at: &&&str| !folder.home.starts_with(at);
-    let Some(stage) = STAGES.iter().filter(can_pass).find(is_free) else {
-        let cause = format!("the machine has none of the directories {}", STAGES.join(", "));
-        return Err(HostError::lasting(doing, "NoStage", cause).hinting("make one of them"));
-    };
-    make_directory(&sources)?;
-    make_directory(&places)?;
-    symlink(stage, &link).doing("make", &link)?;
-    let mut staged = Vec::new();
-    for (number, (name, disk, source)) in disks.into_iter().enumerate() {
-        let number = format!("{number}{}", if disk.read_only { ".ro" } else { "" });
-        symlink(&source.path, sources.join(&number)).doing("make", &sources)?;
-        if matches!(disk.source, DiskSource::Path { refuses_links: true, .. }) {
-            let (device, inode) = source.identity;
-            std::fs::write(sources.join(format!(".{number}")), format!("{device}:{inode}")).doing("make", &sources)?;
-        }
-        match source.is_file {
-            true => std::fs::File::create(places.join(&number)).map(drop).doing("make", &places)?,
-            false => make_directory(&places.join(&number))?,
-        }
-        staged.push((name, MountSource { path: Path::new(stage).join(number), ..source }));
-    }
-    Ok(staged)
 }

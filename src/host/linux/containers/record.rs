@@ -13,6 +13,7 @@ use crate::host::{DesiredContainer, Device, Disk, DiskSource, Ending, HostError,
 
 const DESIRED: &str = "asked.json";
 const STARTED: &str = "started.json";
+const ENDED: &str = "ended";
 const UNFINISHED: &str = "unfinished.json";
 const SOURCES: &str = "sources.json";
 const LINKS: &str = "links.json";
@@ -196,7 +197,17 @@ impl Folder {
 
     /// How it ended; `None` when it did so in an earlier life of the machine.
     pub fn ended(&self) -> Option<Ending> {
-        ending(&fs::read_to_string(self.path("ended")).ok()?, &boot_id())
+        ending(&self.ending_record(), &boot_id())
+    }
+
+    /// What the hook has recorded of the last ending; empty when there is none.
+    pub fn ending_record(&self) -> String {
+        fs::read_to_string(self.path(ENDED)).unwrap_or_default()
+    }
+
+    /// Replaces that record.
+    pub fn set_ending_record(&self, record: &str) -> Result<(), HostError> {
+        self.write(ENDED, record)
     }
 
     /// Processes of the engine that start or keep this very container, whatever is written down.

@@ -1,7 +1,7 @@
 //! The whole text of a configuration, and texts that would be more than one setting.
 
 use super::*;
-use crate::host::{DiskSource, IdRange, Limits, VolumeId, VolumeKind};
+use crate::host::{Device, DiskSource, IdRange, Limits, VolumeId, VolumeKind};
 use crate::model::Revision;
 
 fn volume(kind: VolumeKind, name: &str) -> VolumeId {
@@ -37,12 +37,11 @@ fn desired() -> DesiredContainer {
 }
 
 fn around() -> Surroundings {
-    let source = MountSource { path: "/pool/v".into(), is_translated: true, ..MountSource::default() };
     Surroundings {
         folder: "/s'/c1".into(),
         root: "/pool/c1/rootfs".into(),
         is_translated: true,
-        disks: vec![("d".to_owned(), source)],
+        lxcfs: vec!["proc/meminfo".into()],
         limits: vec![Setting { is_v2: true, controller: "memory", file: "memory.max", value: "5".to_owned() }],
         has_apparmor: false,
         has_seccomp: true,
@@ -64,7 +63,7 @@ fn a_whole_configuration() {
         "lxc.seccomp.profile = \"/s'/c1/seccomp\"",
         "lxc.cgroup2.memory.max = \"5\"",
         "lxc.environment = \"A= b \" \"",
-        "lxc.mount.entry = \"/pool/v srv/my\\040data none bind,create=dir,ro,optional,idmap=container 0 0\"",
+        "lxc.mount.entry = \"/var/lib/lxcfs/proc/meminfo proc/meminfo none bind,optional 0 0\"",
         "lxc.net.0.type = \"veth\"",
         "lxc.net.0.link = \"br0\"",
         "lxc.net.0.veth.pair = \"veth1\"",
@@ -120,14 +119,16 @@ fn a_line_end_never_begins_another_setting() {
     for change in changes {
         assert_eq!(set(change).expect_err("refused").reason, "SettingRefused");
     }
+}
+
+#[test]
+fn a_disk_is_mounted_below_the_root() {
     let disk = |path: &str| {
-        let mut desired = desired();
-        if let Some(Device::Disk(disk)) = desired.devices.get_mut("d") {
-            path.clone_into(&mut disk.path);
-        }
-        text(&desired, &around())
+        let source = DiskSource::Volume(volume(VolumeKind::Custom, "default_v"));
+        let disk = Disk { source, path: path.to_owned(), read_only: false, required: true };
+        inner_path("d", &disk).map(Path::to_owned)
     };
-    assert!(disk("/a\nb").expect("escaped").contains("/pool/v a\\012b none"));
+    assert_eq!(disk("/srv/my data").expect("a path"), Path::new("srv/my data"));
     for path in ["", "/", "srv", "/../etc", "/srv/../../etc"] {
         assert_eq!(disk(path).expect_err("refused").reason, "SettingRefused", "{path}");
     }

@@ -1,35 +1,47 @@
-//! Mounts disks in a running container, and unmounts them.
+//! Mounts disks in a starting or running container, and unmounts them.
 
 use std::path::PathBuf;
 
 use crate::host::linux::bind_mount::BindMount;
 use crate::host::linux::containers::LinuxContainers;
 use crate::host::linux::containers::config::inner_path;
+use crate::host::linux::containers::inside::Inside;
 use crate::host::linux::containers::record::Folder;
 use crate::host::linux::process::Process;
-use crate::host::linux::{io_failure, namespaces};
-use crate::host::{DesiredContainer, Disk, HostError};
+use crate::host::linux::{Doing, io_failure, namespaces};
+use crate::host::{DesiredContainer, Disk, HostError, IdRange};
 
-impl LinuxContainers {
-    /// Mounts a disk in the container whose first process is `init`.
-    pub(super) async fn mount(
-        &self,
-        folder: &Folder,
-        started: &DesiredContainer,
-        (name, disk): (&str, &Disk),
+/// What a disk device shows.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MountSource {
+    /// Its path on the machine.
+    pub path: PathBuf,
+    /// Its device and inode when it was checked. The path may lead elsewhere by the time it is mounted.
+    pub identity: (u64, u64),
+    /// Whether it is a file rather than a directory.
+    pub is_file: bool,
+    /// Whether the kernel is to translate the owners of its files.
+    pub is_translated: bool,
+}
+
+impl MountSource {
+    /// Mounts it at a path of the container whose first process is `init`.
+    pub async fn mount(
+        self,
+        (at, read_only): (PathBuf, bool),
+        ids: IdRange,
         init: Process,
         doing: &str,
     ) -> Result<(), HostError> {
-        let at = inner_path(name, disk)?.to_owned();
-        let Some(source) = self.source(disk, started, doing).await? else { return Ok(()) };
-        folder.remember_source(name, source.identity)?;
-        let (is_file, read_only) = (source.is_file, disk.read_only);
+        let root = PathBuf::from(format!("/proc/{}/root", init.pid));
+        // Opening the namespace below proves that this was still the root of `init`.
+        let (inside, is_file) = (Inside::running(&root, ids).doing("open", &root)?, self.is_file);
         let prepared = tokio::task::spawn_blocking(move || {
-            let mount = if read_only { BindMount::read_only(&source.path) } else { BindMount::of(&source.path) }?;
-            if mount.identity()? != source.identity {
+            let mount = if read_only { BindMount::read_only(&self.path) } else { BindMount::of(&self.path) }?;
+            if mount.identity()? != self.identity {
                 return Err(std::io::Error::other("its source was replaced while it was mounted"));
             }
-            if source.is_translated {
+            if self.is_translated {
                 mount.translate(&namespaces::of(init, "user")?)?;
             }
             Ok((mount, namespaces::of(init, "mnt")?))
@@ -37,12 +49,56 @@ impl LinuxContainers {
         let prepared: std::io::Result<_> =
             prepared.await.map_err(|cause| HostError::passing(doing, "Panicked", cause))?;
         let (mount, mounts) = prepared.map_err(|cause| io_failure(doing, &cause))?;
-        let mounted = self.inside(&folder.name, doing)?.with(doing.to_owned(), move |inside| {
+        let mounted = inside.with(doing.to_owned(), move |inside| {
             let place = inside.mount_point(&at, is_file)?;
             namespaces::enter_mounts(&mounts)?;
             mount.mount_on(place)
         });
         mounted.await
+    }
+}
+
+/// A disk device whose source is checked and belongs to the container.
+pub struct PreparedDisk<'a> {
+    /// The name of the device.
+    pub name: &'a str,
+    /// The device.
+    pub disk: &'a Disk,
+    at: PathBuf,
+    source: MountSource,
+}
+
+impl PreparedDisk<'_> {
+    /// Mounts it in the container whose first process is `init`.
+    pub async fn mount(self, folder: &Folder, ids: IdRange, init: Process, doing: &str) -> Result<(), HostError> {
+        folder.remember_source(self.name, self.source.identity)?;
+        self.source.mount((self.at, self.disk.read_only), ids, init, doing).await
+    }
+}
+
+impl LinuxContainers {
+    /// Checks a disk and gives its volume to the container; `None` for one that is missing and not required.
+    pub(in crate::host::linux::containers) async fn prepare_disk<'a>(
+        &self,
+        container: &DesiredContainer,
+        (name, disk): (&'a str, &'a Disk),
+        doing: &str,
+    ) -> Result<Option<PreparedDisk<'a>>, HostError> {
+        let at = inner_path(name, disk)?.to_owned();
+        Ok(self.source(disk, container, doing).await?.map(|source| PreparedDisk { name, disk, at, source }))
+    }
+
+    /// Mounts a disk in the container whose first process is `init`.
+    pub(super) async fn mount(
+        &self,
+        folder: &Folder,
+        started: &DesiredContainer,
+        device: (&str, &Disk),
+        init: Process,
+        doing: &str,
+    ) -> Result<(), HostError> {
+        let Some(disk) = self.prepare_disk(started, device, doing).await? else { return Ok(()) };
+        disk.mount(folder, started.ids, init, doing).await
     }
 
     /// Unmounts a disk, if it is where it was put. Programs keep the files that they have open.

@@ -13,6 +13,8 @@ use super::LinuxContainers;
 use super::record::{Folder, Running};
 use crate::host::{DesiredContainer, Device, DeviceChanges, HostError, ProxyMode};
 
+pub use disk::{MountSource, PreparedDisk};
+
 impl LinuxContainers {
     /// Whether a running container has the devices that are asked for, and nothing is left of those of one that has ended.
     pub(super) async fn has_devices(&self, folder: &Folder, desired: &DesiredContainer, runs: bool) -> bool {

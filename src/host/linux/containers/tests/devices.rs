@@ -125,3 +125,46 @@ async fn an_interface_is_on_its_bridge_and_gone_with_the_container() {
     lab.act(&desired, ContainerStep::Kill).await;
     assert_eq!(lab.host.network.link("vethc1").await.expect("asked"), None);
 }
+
+/// Another mount of a volume would keep its data set or logical volume busy after the disk is detached.
+#[tokio::test]
+async fn disks_are_there_before_init_runs_and_are_mounted_in_the_container_only() {
+    let Some(lab) = Lab::with_engine() else { return };
+    lab.pool("data", "dir").await;
+    let (outer, inner) = (lab.path("outer"), lab.path("inner"));
+    for dir in [&outer, &inner] {
+        std::fs::create_dir(dir).expect("made");
+    }
+    std::fs::write(inner.join("note"), "from the inner disk").expect("written");
+    let of = |path: &Path, shift| DiskSource::Path { path: path.to_owned(), shift, refuses_links: false };
+    let (outer_disk, inner_disk) = (disk(of(&outer, true), "/srv"), disk(of(&inner, false), "/srv/inner"));
+    let desired = with(desired("c1"), [("a", Device::Disk(inner_disk)), ("b", Device::Disk(outer_disk))]);
+    lab.make(&desired).await;
+    let init = "#!/bin/sh\nread -r note < /srv/inner/note\necho $note > /seen\nexec sleep 1000\n";
+    std::fs::write(files_of(&lab.state(), &desired.root).expect("a place").join("sbin/init"), init).expect("written");
+    lab.act(&desired, ContainerStep::Start).await;
+    assert_eq!(lab.sh("c1", "until [ -s /seen ]; do sleep 0.1; done; cat /seen").await.0, "from the inner disk\n");
+    let running = Folder::of(&lab.state(), "c1").expect("a name").running().expect("it runs");
+    let mounts = |pid: i32| std::fs::read_to_string(format!("/proc/{pid}/mountinfo")).expect("it runs");
+    let source = inner.to_string_lossy();
+    let name = &source[source.rfind("/.tmp").expect("a scratch directory")..];
+    assert!(mounts(running.init.pid).contains(name) && !mounts(running.monitor.pid).contains(name));
+}
+
+#[tokio::test]
+async fn a_failed_start_is_no_ending() {
+    let Some(lab) = Lab::with_engine() else { return };
+    lab.pool("data", "dir").await;
+    let file = DiskSource::Path { path: "/etc/passwd".into(), shift: false, refuses_links: false };
+    let unmountable = with(desired("c1"), [("d", Device::Disk(disk(file, "/etc/passwd/below")))]);
+    let without_init = desired("c2");
+    lab.make(&unmountable).await;
+    lab.make(&without_init).await;
+    std::fs::remove_file(files_of(&lab.state(), &without_init.root).expect("a place").join("sbin/init")).expect("gone");
+    for (desired, cause) in [(unmountable, "mount the disk `d`"), (without_init, "/sbin/init")] {
+        let error = lab.host.containers.act(&desired, &ContainerStep::Start).await.expect_err("it cannot start");
+        assert!(error.to_string().contains(cause), "{error}");
+        let now = observed(&lab, &desired).await;
+        assert_eq!((now.power, now.ended), (Power::Stopped, None), "{cause}");
+    }
+}
