@@ -5,6 +5,7 @@ mod durable;
 mod error;
 mod events;
 mod form;
+mod halt;
 mod images;
 mod listen;
 mod liveness;
@@ -27,6 +28,7 @@ mod webhooks;
 
 pub use crate::service::{Failpoint, Failpoints};
 pub use error::DaemonError;
+pub(crate) use halt::stop_containers;
 pub use listen::with_port;
 pub use options::{DaemonOptions, HostChoice, SourceReading};
 pub use run::{Daemon, run};

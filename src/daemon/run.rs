@@ -26,7 +26,7 @@ use super::{certificate, initial_records, machine, notify, recovery};
 use crate::host::fake::FakeHost;
 use crate::host::linux::{self, SystemClock, limits};
 use crate::host::{ClusterClock, Host, Locks};
-use crate::http::{router, serve_unix};
+use crate::http::{router, serve_guests, serve_unix};
 use crate::model::AttemptMetrics;
 use crate::service::access::password::Passwords;
 use crate::service::recovery::kept_snapshots::KeptSnapshots;
@@ -183,6 +183,9 @@ impl Daemon {
         let listener = listen_unix(&socket, group)?;
         server.trust.refresh(&server.replica.store());
         let (stop, stopped) = watch::channel(false);
+        if let Some(sockets) = server.host.containers.guest_sockets() {
+            tokio::spawn(serve_guests(sockets, stopped.clone()));
+        }
         match daemon.dir.prepared()? {
             None => {
                 recovery::begin(&daemon, &server).await?;

@@ -39,6 +39,15 @@ pub struct DatabaseOwner {
     pub listen: Config,
 }
 
+/// Locks a state directory against other daemons.
+pub(super) fn lock(state_dir: &Path) -> Result<DirLock, DaemonError> {
+    let lock = state_dir.join("seedbed.lock");
+    DirLock::take(&lock).map_err(|refused| match refused {
+        TryLockError::WouldBlock => DaemonError::Busy(state_dir.to_owned()),
+        TryLockError::Error(cause) => DaemonError::disk("lock", lock, cause),
+    })
+}
+
 impl StateDir {
     /// Creates what is missing, and locks the directory.
     ///
@@ -54,11 +63,7 @@ impl StateDir {
             .mode(0o711)
             .create(path)
             .map_err(failed("create the state directory", path))?;
-        let lock = path.join("seedbed.lock");
-        let lock = DirLock::take(&lock).map_err(|refused| match refused {
-            TryLockError::WouldBlock => DaemonError::Busy(path.to_owned()),
-            TryLockError::Error(cause) => DaemonError::disk("lock", lock, cause),
-        })?;
+        let lock = lock(path)?;
         for below in ["storage-pools", "networks"] {
             let below = path.join(below);
             fs::DirBuilder::new().recursive(true).mode(0o711).create(&below).map_err(failed("create", &below))?;

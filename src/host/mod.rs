@@ -43,6 +43,7 @@ pub use containers::{
     NewContent, NewFile, Nic, NoProxyAddress, ObservedContainer, Power, Protocol, Proxy, ProxyAddress, ProxyMode,
     ProxySocket, TerminalSize,
 };
+pub(crate) use containers::{GuestData, GuestSocket, HaltPolicy, LiveSettings};
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;
 pub use hardware::Hardware;

@@ -3,6 +3,7 @@
 //! It has the routes, the envelope of responses, authentication and streaming. [`service`](crate::service) carries
 //! requests out.
 
+mod guest;
 mod internal;
 mod lxd;
 mod maintenance;
@@ -11,6 +12,7 @@ mod seedbed;
 mod server;
 mod ui;
 
+pub(crate) use guest::serve_guests;
 pub use internal::raft::{SNAPSHOT, TO};
 pub use server::router::{metrics_router, router};
 pub use server::serve::{serve_tls, serve_unix};

@@ -13,6 +13,7 @@ use futures_util::stream::FuturesUnordered;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::after_boot::AfterBoot;
 use super::attempt::{FinishedAttempt, attempt};
 use super::attempts::{Attempts, Next};
 use super::backoff::wait_ms;
@@ -44,6 +45,7 @@ pub struct Controller {
     kinds_in_waves: BTreeSet<KindName>,
     /// Whether it has yet to look at all objects of a confirmed state.
     is_starting: bool,
+    after_boot: AfterBoot,
     reports: Vec<PlacementReport>,
     tally: AttemptMetrics,
     under_way: watch::Sender<StepsUnderWay>,
@@ -73,6 +75,7 @@ impl Controller {
     ) -> Self {
         Self {
             me,
+            after_boot: AfterBoot::new(host.containers.as_ref()),
             host,
             registry,
             queue: WorkQueue::default(),
@@ -111,6 +114,9 @@ impl Controller {
         self.cancel_removed(&objects, state)?;
         let now = self.host.clock.now();
         self.attempts.keep(&self.me, &objects, trigger);
+        if trigger == Trigger::Resync {
+            self.after_boot.list(&objects);
+        }
         let mut tasks = self.tasks(&objects, state, trigger, now)?;
         if self.is_starting && trigger == Trigger::Resync && !self.is_unconfirmed {
             self.is_starting = false;
@@ -129,15 +135,19 @@ impl Controller {
 
     /// Starts an attempt at every object that is ready.
     pub fn start(&mut self, state: &dyn Lister) {
-        while let Some((key, task)) = self.queue.next() {
+        while let Some((key, mut task)) = self.queue.next() {
             if !self.is_current(&task, state) {
                 self.queue.done(&key);
                 continue;
             }
+            self.after_boot.adjust(&mut task);
             let (cancel, cancelled) = watch::channel(false);
             let context = StepContext::new(key.clone(), self.under_way.clone(), cancelled);
             self.at_work.insert(key, AtWork { version: task.version.clone(), since: Instant::now(), cancel });
             self.running.push(Box::pin(attempt(self.host.clone(), task, context)));
+        }
+        if !self.is_starting && !self.is_working() {
+            self.after_boot.finish(self.host.containers.as_ref());
         }
     }
 
@@ -292,6 +302,9 @@ impl Controller {
         self.at_work.remove(&key);
         let ending = if matches!(outcome, ActOutcome::Failed(_)) { AttemptResult::Failed } else { AttemptResult::Done };
         self.tally.record(&key.kind, ending, took_ms);
+        if matches!(outcome, ActOutcome::Converged { .. } | ActOutcome::Gone) {
+            self.after_boot.converged(&key);
+        }
         if task.version.is_kept {
             if let ActOutcome::Failed(error) = outcome {
                 tracing::warn!(object = %key, %error, "the version that this member keeps until its wave could not be restored");

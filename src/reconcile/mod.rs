@@ -13,6 +13,7 @@ mod leader_duty;
 mod levels;
 mod member;
 
+mod after_boot;
 mod attempt;
 mod attempts;
 mod commit_confirm;

@@ -123,6 +123,11 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ),
     ("container_full", "src/daemon/tests/instances.rs", "lists_are_filtered_and_have_as_much_as_is_asked_for"),
     (
+        "container_host_shutdown_timeout",
+        "tests/cluster/containers/halt.rs",
+        "containers_stop_in_order_without_a_quorum_and_start_again",
+    ),
+    (
         "container_only_migration",
         "src/daemon/tests/instances.rs",
         "an_instance_and_its_snapshots_are_copied_on_their_member",
@@ -133,11 +138,17 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "what_is_protected_is_not_deleted_and_what_is_ephemeral_goes_when_it_stops",
     ),
     (
+        "container_stop_priority",
+        "tests/cluster/containers/halt.rs",
+        "containers_stop_in_order_without_a_quorum_and_start_again",
+    ),
+    (
         "custom_volume_backup",
         "tests/cluster/transfer/backups.rs",
         "a_volume_is_exported_imported_copied_and_moved_between_members",
     ),
     ("database_leader", "src/daemon/tests/extensions.rs", "members_have_what_people_choose_and_what_they_are"),
+    ("devlxd_events", "tests/cluster/containers/guest_api.rs", "changes_arrive_on_a_websocket_and_as_a_stream"),
     (
         "directory_manipulation",
         "src/daemon/tests/instances.rs",
@@ -263,6 +274,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ("resources_numa", "src/host/linux/hardware/tests.rs", "graphics_cards_have_their_device_files_and_numa_nodes"),
     ("resources_system", "src/host/linux/hardware/tests.rs", "the_machine_is_described_by_its_firmware"),
     ("resources_v2", "src/host/linux/hardware/tests.rs", "memory_is_told_in_all_and_by_node"),
+    ("restrict_devlxd", "tests/cluster/containers/guest_api.rs", "the_socket_follows_its_key_and_outlasts_the_daemon"),
     (
         "snapshot_expiry_creation",
         "src/daemon/tests/instances.rs",

@@ -53,6 +53,9 @@ pub struct DaemonArgs {
     /// Only show which features this machine supports, and what is missing
     #[arg(long)]
     check: bool,
+    /// Only stop the containers of a stopped daemon in order, as for a halt of the machine; the next daemon starts them again
+    #[arg(long, conflicts_with = "check")]
+    stop_containers: bool,
 }
 
 /// The machine that a daemon works on.
@@ -90,6 +93,12 @@ pub async fn run(args: &DaemonArgs, session: &Session) -> Result<Exit, Failure> 
         HostWord::Fake => HostChoice::Fake,
     };
     log(args)?;
+    if args.stop_containers {
+        return daemon::stop_containers(&session.state_dir).await.map(|()| Exit::Done).map_err(|error| match error {
+            DaemonError::Busy(_) => failure_of(&error),
+            _ => Failure::new(Exit::Failed, with_causes(&error)),
+        });
+    }
     let traces = args.otlp_endpoint.as_deref().filter(|url| !url.is_empty()).map(TraceExporter::new).transpose();
     let options = DaemonOptions {
         state_dir: session.state_dir.clone(),

@@ -9,6 +9,9 @@ mod limits;
 mod observed;
 mod proxy;
 mod proxy_address;
+mod settings;
+
+use tokio::sync::mpsc;
 
 use super::{Disturbance, HostFuture};
 
@@ -23,6 +26,7 @@ pub use observed::{
 };
 pub use proxy::{Account, Proxy, ProxyMode};
 pub use proxy_address::{NoProxyAddress, Protocol, ProxyAddress, ProxySocket};
+pub(crate) use settings::{GuestData, GuestSocket, HaltPolicy, LiveSettings};
 
 /// The containers of one machine. Their roots are [volumes](super::Volumes), which are made before and removed after them.
 ///
@@ -70,4 +74,27 @@ pub trait Containers: Send + Sync {
     fn disturbed(&self) -> Disturbance<'_> {
         Box::pin(std::future::pending())
     }
+
+    /// Whether a running container has these settings.
+    fn has_settings(&self, _name: &str, _settings: &LiveSettings) -> bool {
+        true
+    }
+
+    /// Gives a configured container these settings, for now and for its next start.
+    fn set_settings<'a>(&'a self, _name: &'a str, _settings: &'a LiveSettings) -> HostFuture<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// The guest API sockets of all containers that run now or start later. Only the first call gets them.
+    fn guest_sockets(&self) -> Option<mpsc::UnboundedReceiver<GuestSocket>> {
+        None
+    }
+
+    /// Whether the machine has booted, or its containers were stopped as for a halt, since [`finish_boot`](Self::finish_boot).
+    fn has_booted(&self) -> bool {
+        false
+    }
+
+    /// Records that the member has tried to bring back everything that it had before the boot.
+    fn finish_boot(&self) {}
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
@@ -24,6 +25,7 @@ pub struct FakeContainers {
     faults: Faults,
     containers: Persisted<BTreeMap<String, FakeContainer>>,
     disturbance: Notify,
+    has_booted: AtomicBool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -39,7 +41,12 @@ struct FakeContainer {
 impl FakeContainers {
     /// No containers, or those that are kept below `persisted`.
     pub fn new(faults: Faults, persisted: Option<&Path>) -> Self {
-        Self { faults, containers: Persisted::new(persisted, "fake-containers.json"), disturbance: Notify::new() }
+        Self {
+            faults,
+            containers: Persisted::new(persisted, "fake-containers.json"),
+            disturbance: Notify::new(),
+            has_booted: AtomicBool::new(false),
+        }
     }
 
     /// Whether a container runs.
@@ -57,6 +64,7 @@ impl FakeContainers {
 
     /// Loses what a restart of the machine loses: everything that runs, and how other containers had ended.
     pub fn reboot(&self) {
+        self.has_booted.store(true, Ordering::Relaxed);
         for container in self.containers.get().values_mut() {
             container.stop(None);
             container.ended = None;
@@ -330,6 +338,14 @@ impl Containers for FakeContainers {
 
     fn disturbed(&self) -> Disturbance<'_> {
         Box::pin(self.disturbance.notified())
+    }
+
+    fn has_booted(&self) -> bool {
+        self.has_booted.load(Ordering::Relaxed)
+    }
+
+    fn finish_boot(&self) {
+        self.has_booted.store(false, Ordering::Relaxed);
     }
 }
 

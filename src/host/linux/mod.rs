@@ -26,7 +26,7 @@ mod volumes;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::{Dirs, Host, NoSource, locks};
+use super::{Dirs, Host, HostError, NoSource, locks};
 
 pub use clock::SystemClock;
 pub use confine::{Bounds, confine};
@@ -39,6 +39,11 @@ pub use user::User;
 /// This machine, with everything kept below `state_dir`.
 pub fn host(state_dir: &Path) -> Host {
     host_with(state_dir, Arc::new(Tools))
+}
+
+/// Stops the containers of `state_dir` in order, for a halt of the machine. No daemon may run meanwhile.
+pub(crate) async fn stop_containers(state_dir: &Path) -> Result<(), HostError> {
+    containers::LinuxContainers::new(state_dir, Arc::new(Tools), Arc::default()).stop_for_halt().await
 }
 
 /// This machine with another runner for programs: tests use one that records them and chooses their results.

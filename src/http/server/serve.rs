@@ -151,12 +151,12 @@ fn serve_one(
 }
 
 /// Waits until the server is to stop. The guard of the channel must not be held across an await.
-async fn stopped(stop: &mut watch::Receiver<bool>) {
+pub(in crate::http) async fn stopped(stop: &mut watch::Receiver<bool>) {
     drop(stop.wait_for(|stop| *stop).await);
 }
 
 /// Logs a failure to accept, and waits: when descriptors have run out, connections must end first.
-async fn pause(what: &str, error: &io::Error) {
+pub(in crate::http) async fn pause(what: &str, error: &io::Error) {
     tracing::warn!(%error, "cannot accept a connection on {what}; trying again");
     tokio::time::sleep(ACCEPT_AGAIN).await;
 }

@@ -6,6 +6,7 @@ use super::InstanceSpec;
 use super::autostart::Autostart;
 use super::desired::{bare, bare_other, desired, reservations, root};
 use super::expand::expand;
+use super::live_settings::live_settings;
 use super::names::machine_name;
 use super::origin::RootOrigin;
 use super::power::LAST_POWER;
@@ -14,7 +15,7 @@ use super::{host_paths, templates, volumes, without_effect};
 use crate::host::transfer::receive_volume;
 use crate::host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
-    ObservedContainer, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image,
+    ObservedContainer, Power, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image,
 };
 use crate::kinds::registry::actuator::typed;
 use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
@@ -66,7 +67,9 @@ impl Actuator for InstanceActuator {
         let reserved = reserved(host, local).await?;
         let abilities = host.volumes.abilities(&volume.id.pool).await.unwrap_or_default();
         let is_copy_on_write = abilities.is_copy_on_write;
-        Ok(Some(ObservedInstance { container, volume, root, is_copy_on_write, other, reserved }))
+        let runs = container.as_ref().is_some_and(|container| container.power != Power::Stopped);
+        let has_stale_settings = runs && has_stale_settings(host, local);
+        Ok(Some(ObservedInstance { container, volume, root, is_copy_on_write, other, reserved, has_stale_settings }))
     }
 
     fn steps(
@@ -115,9 +118,11 @@ impl Actuator for InstanceActuator {
                 host.containers.act(&container, &ContainerStep::Unfreeze).await.and(done)
             }
             Step::Reserve(addresses) => host.network.reserve(&machine_name(&local.key), addresses).await,
+            Step::UpdateSettings => update_settings(host, local, &findable(local)).await,
             Step::Container(step @ ContainerStep::Start) => {
                 let container = findable(local);
                 templates::apply(host, local, &container).await?;
+                update_settings(host, local, &container).await?;
                 host.containers.act(&container, step).await
             }
             Step::Container(step) => host.containers.act(&findable(local), step).await,
@@ -176,6 +181,18 @@ fn ignored_keys(local: &Local<InstanceSpec>) -> Option<Notice> {
     let keys: Vec<String> = warnings.iter().map(|warning| warning.path[1..].join(".")).collect();
     let message = format!("these keys have no effect on containers: {}", keys.join(", "));
     (!keys.is_empty()).then_some(Notice { reason: Condition::KEYS_IGNORED, message })
+}
+
+fn has_stale_settings(host: &Host, local: &Local<InstanceSpec>) -> bool {
+    desired(local).is_ok_and(|it| !host.containers.has_settings(&it.name, &live_settings(local, &it)))
+}
+
+async fn update_settings(
+    host: &Host,
+    local: &Local<InstanceSpec>,
+    container: &DesiredContainer,
+) -> Result<(), HostError> {
+    host.containers.set_settings(&container.name, &live_settings(local, container)).await
 }
 
 async fn fetch(host: &Host, image: &Fingerprint, context: &StepContext) -> Result<(), HostError> {

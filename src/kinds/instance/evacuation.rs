@@ -2,11 +2,10 @@
 
 use super::InstanceSpec;
 use super::check::expanded;
+use crate::host::HaltPolicy;
 use crate::model::{ClusterState, Config, Object};
 
-/// The seconds that an instance gets to shut down, unless it asks for others.
-const SHUTDOWN_S: u32 = 30;
-/// No instance holds up the maintenance of its member for longer.
+/// No instance holds up the maintenance or the halt of its member for longer.
 const SHUTDOWN_S_MAX: u32 = 3600;
 
 /// What is done with an instance.
@@ -45,10 +44,15 @@ impl EvacuationPolicy {
                 ));
             }
         };
-        let requested = all.config.value("boot.host_shutdown_timeout").and_then(|text| text.parse::<u32>().ok());
-        let timeout_s = if mode == "force-stop" { 0 } else { requested.unwrap_or(SHUTDOWN_S).min(SHUTDOWN_S_MAX) };
+        let timeout_s = if mode == "force-stop" { 0 } else { shutdown_timeout_s(&all.config) };
         Ok(Self { stays, must_move: mode == "migrate", timeout_s })
     }
+}
+
+/// The seconds that an instance with these keys gets to shut down before it is killed.
+pub fn shutdown_timeout_s(config: &Config) -> u32 {
+    let requested = config.value("boot.host_shutdown_timeout").and_then(|text| text.parse::<u32>().ok());
+    requested.unwrap_or(HaltPolicy::default().timeout_s).min(SHUTDOWN_S_MAX)
 }
 
 /// Whether a device means the same on another member. Where volumes are is known to the scheduler.

@@ -31,6 +31,7 @@ mod desired;
 mod evacuation;
 mod expand;
 mod host_paths;
+mod live_settings;
 mod moving;
 mod names;
 mod origin;

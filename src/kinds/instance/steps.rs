@@ -36,6 +36,8 @@ pub struct ObservedInstance {
     pub other: Option<ObservedContainer>,
     /// What the DHCP servers of the machine keep for it.
     pub reserved: ServiceState,
+    /// Whether it runs with other live settings than it should have.
+    pub has_stale_settings: bool,
 }
 
 /// One step.
@@ -53,6 +55,8 @@ pub enum Step {
     StillRoot(DesiredVolume, VolumeStep),
     /// Lets the DHCP servers of the machine keep exactly this for it.
     Reserve(Vec<Reservation>),
+    /// Gives the running container its live settings.
+    UpdateSettings,
     /// Changes the container.
     Container(ContainerStep),
     /// Lets the instances wait that start after it.
@@ -71,6 +75,7 @@ impl fmt::Display for Step {
             Self::StillRoot(_, step) => write!(f, "root: {step} while it stands still"),
             Self::Reserve(all) if all.is_empty() => f.write_str("release its addresses"),
             Self::Reserve(_) => f.write_str("reserve its addresses"),
+            Self::UpdateSettings => f.write_str("update its guest API and its stop order"),
             Self::Container(step) => step.fmt(f),
             Self::Delay(delay) => write!(f, "let the next one wait {} s", delay.as_secs()),
             Self::RemoveEarlier => f.write_str("remove what is left under its earlier name"),
@@ -142,6 +147,7 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     if container.is_none_or(|container| !container.is_configured) {
         steps.push(Step::Container(ContainerStep::Configure));
     }
+    steps.extend(have.filter(|have| have.has_stale_settings).map(|_| Step::UpdateSettings));
     steps.extend(root_steps(local, wanted.clone(), have)?);
     if steps.contains(&Step::Resolve) {
         return Ok(vec![Step::Resolve]);

@@ -207,6 +207,44 @@ async fn drift_of_an_object_on_hold_is_only_reported_until_the_hold_ends() {
 }
 
 #[tokio::test]
+async fn what_a_boot_has_undone_is_no_drift_and_comes_back_also_without_healing() {
+    for heal in [Heal::default(), Heal::Off] {
+        let (mut bench, mut object) = (Bench::new(), pool());
+        object.management.heal = heal;
+        let object = stored(object.clone(), &bench.change(&object).await);
+        let restart_daemon = |bench: &mut Bench| {
+            bench.machine.storage.disturb("data", |seen| seen.mounted = false);
+            bench.controller = Controller::new(me(), bench.machine.host(), watch::Sender::default());
+        };
+        bench.machine.reboot();
+        restart_daemon(&mut bench);
+        bench.machine.fail("storage.mount", "data", 1, refused());
+        let reports = bench.sync(&object, Trigger::Resync).await;
+        assert_eq!(reports[0].condition.state.to_string(), "reconciling", "a failure is shown");
+        let object = stored(object, &reports);
+        bench.machine.clock.advance_ms(60_000);
+        let reports = bench.change(&object).await;
+        assert_eq!(statuses(&reports), ["Some(Created) ready Ready: "]);
+        assert!(bench.machine.storage.observed("data").is_some_and(|seen| seen.mounted));
+        let object = stored(object, &reports);
+        restart_daemon(&mut bench);
+        let reports = bench.sync(&object, Trigger::Resync).await;
+        assert_eq!(reports[0].condition.reason, if heal == Heal::Off { "HealOff" } else { "Restored" });
+    }
+}
+
+#[tokio::test]
+async fn a_hold_outlasts_a_boot() {
+    let (mut bench, object) = (Bench::new(), pool());
+    let object = stored(object.clone(), &bench.change(&object).await);
+    bench.machine.reboot();
+    bench.machine.storage.disturb("data", |seen| seen.mounted = false);
+    bench.controller = Controller::new(me(), bench.machine.host(), watch::Sender::default());
+    bench.controller.hold([object.key.clone()].into());
+    assert_eq!(bench.sync(&object, Trigger::Resync).await[0].condition.reason, "Held");
+}
+
+#[tokio::test]
 async fn drift_that_cannot_be_repaired_is_drifted() {
     let (mut bench, object) = (Bench::new(), pool());
     let object = stored(object.clone(), &bench.change(&object).await);

@@ -25,6 +25,9 @@ pub const LIMIT: Duration = Duration::from_secs(60);
 const PARALLEL_MAX: usize = 8;
 
 pub async fn inspect_host(server: &Server, only: Option<&Key>) -> Result<Vec<HostFinding>, ApiError> {
+    if server.host.containers.has_booted() {
+        return Err(ApiError::unavailable("its machine has booted, and it is still bringing its objects back"));
+    }
     let node = server.replica.node();
     let mut placed = Vec::new();
     for kind in kinds::all().iter().filter(|kind| kind.placement_policy() != PlacementPolicy::Record) {

@@ -102,10 +102,10 @@ fn keys_that_do_nothing_are_told_as_long_as_they_are_set() {
     with_members(1, |lab| {
         let status = || lab.nodes[0].run_exit(&["status"], 0);
         run(lab, "profile device set default root limits.read=1MB");
-        run(lab, "init busybox c1 --config boot.stop.priority=3");
-        assert!(status().contains("boot.stop.priority, root.limits.read"), "{}", status());
+        run(lab, "init busybox c1 --config limits.cpu.priority=3");
+        assert!(status().contains("limits.cpu.priority, root.limits.read"), "{}", status());
         run(lab, "profile device unset default root limits.read");
-        run(lab, "config unset c1 boot.stop.priority");
+        run(lab, "config unset c1 limits.cpu.priority");
         assert!(!status().contains("no effect"), "{}", status());
     });
 }

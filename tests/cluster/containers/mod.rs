@@ -1,5 +1,7 @@
 //! Real containers on real members: their devices, their networks, and what they survive.
 
+mod guest_api;
+mod halt;
 mod hostile;
 mod hotplug;
 mod networks;

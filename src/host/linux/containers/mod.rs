@@ -4,21 +4,23 @@
 //! started. The engine's own process keeps it from then on, and two hooks write down who runs and how it ended, so that a daemon
 //! that comes later knows as much as the one that started it.
 
+mod boot;
 mod cgroups;
 mod config;
 mod devices;
 mod engine;
 mod exec;
 mod exit_watch;
+mod guest_sockets;
 mod inside;
 mod interfaces;
 mod logs;
 mod lxcfs;
+mod observe;
 mod power;
 mod prepare;
 mod record;
 mod start;
-mod start_gate;
 mod tail;
 mod terminal;
 
@@ -28,20 +30,22 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::io::AsyncWriteExt;
-use tokio::sync::OnceCell;
+use tokio::sync::{OnceCell, mpsc};
 
 use super::locks::Locks;
 use super::network::Kernel;
 use super::{Doing, Runner};
 use crate::host::{
-    ByteStream, ContainerEntry, ContainerLog, ContainerMedium, ContainerState, ContainerStep, Containers,
-    DesiredContainer, Disturbance, Engine, ExecRequest, Execution, FoundContent, FoundFile, HostError, HostFuture,
-    IdRange, NewContent, NewFile, ObservedContainer, Power, TerminalSize,
+    ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers, DesiredContainer, Disturbance,
+    Engine, ExecRequest, Execution, FoundContent, FoundFile, GuestSocket, HostError, HostFuture, IdRange, LiveSettings,
+    NewContent, NewFile, ObservedContainer, TerminalSize,
 };
 use cgroups::Cgroups;
 use exit_watch::ExitWatch;
+use guest_sockets::GuestSockets;
 use inside::{Belongings, Found, Inside};
 use logs::{clear_log, read_log};
+use observe::medium;
 use record::{Folder, Running};
 
 pub use record::user_of;
@@ -54,6 +58,7 @@ pub struct LinuxContainers {
     cgroups: Cgroups,
     locks: Locks,
     exit_watch: Arc<ExitWatch>,
+    guest_sockets: GuestSockets,
     /// What the engine has said of itself, once it has nothing missing.
     engine: OnceCell<Engine>,
     /// The numbers of every container by its name, once they were read. Two are never given the same ones, however many are
@@ -73,6 +78,7 @@ impl LinuxContainers {
             cgroups: Cgroups::new(Path::new("/")),
             locks: Locks::default(),
             exit_watch: Arc::default(),
+            guest_sockets: GuestSockets::default(),
             engine: OnceCell::new(),
             ids: Mutex::default(),
             translates: Mutex::default(),
@@ -88,44 +94,6 @@ impl LinuxContainers {
             let _somebody_was_faster = self.engine.set(engine.clone());
         }
         engine
-    }
-
-    fn power(&self, running: Option<Running>) -> Power {
-        // An earlier daemon may have started it, and mounted them for itself alone.
-        if running.is_some()
-            && let Err(error) = self.cgroups.must_be_there()
-        {
-            tracing::debug!(%error, "a frozen container looks like one that runs");
-        }
-        match running {
-            None => Power::Stopped,
-            Some(running) if power::is_frozen(&self.cgroups, running) => Power::Frozen,
-            Some(_) => Power::Running,
-        }
-    }
-
-    async fn observe_now(&self, desired: &DesiredContainer) -> Result<Option<ObservedContainer>, HostError> {
-        let folder = Folder::of(&self.state, &desired.name)?;
-        if !folder.exists() {
-            return Ok(None);
-        }
-        let running = folder.running();
-        if let Some(running) = running {
-            self.exit_watch.watch(running.monitor);
-        }
-        let (recorded, started) = (folder.desired(), folder.started().filter(|_| running.is_some()));
-        let desired = &desired.with_ids_of(recorded.as_ref());
-        let needs_restart = started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
-        Ok(Some(ObservedContainer {
-            medium: medium(desired, recorded.as_ref(), &folder),
-            root: recorded.as_ref().map(|recorded| recorded.root.clone()),
-            power: self.power(running),
-            is_configured: recorded.as_ref() == Some(desired),
-            is_limited: started.is_none_or(|started| started.limits == desired.limits),
-            has_devices: self.has_devices(&folder, desired, running.is_some()).await,
-            needs_restart: needs_restart.into_iter().map(str::to_owned).collect(),
-            ended: if running.is_none() { folder.ended() } else { None },
-        }))
     }
 
     async fn act_now(&self, desired: &DesiredContainer, step: &ContainerStep) -> Result<(), HostError> {
@@ -212,24 +180,6 @@ impl LinuxContainers {
         }
     }
 
-    async fn state_now(&self, name: &str) -> Result<ContainerState, HostError> {
-        let running = Folder::of(&self.state, name)?.running();
-        let Some(running) = running else { return Ok(ContainerState::default()) };
-        let pid = running.init.pid;
-        let links = interfaces::links_of(pid).await;
-        if !running.init.runs() {
-            return Ok(ContainerState::default());
-        }
-        Ok(ContainerState {
-            power: self.power(Some(running)),
-            pid,
-            processes: self.cgroups.processes_of(pid),
-            cpu_ns: self.cgroups.cpu_ns_of(pid),
-            memory: self.cgroups.memory_of(pid),
-            links: links?,
-        })
-    }
-
     fn running(&self, name: &str, doing: &str) -> Result<(Folder, Running), HostError> {
         let folder = Folder::of(&self.state, name)?;
         let running = folder.running().filter(|running| running.init.runs());
@@ -277,17 +227,6 @@ impl LinuxContainers {
             ContainerLog::Console => "console.log",
             ContainerLog::Engine => "lxc.log",
         }))
-    }
-}
-
-fn medium(desired: &DesiredContainer, recorded: Option<&DesiredContainer>, folder: &Folder) -> ContainerMedium {
-    match recorded {
-        Some(recorded) if recorded.uid != desired.uid => ContainerMedium::Foreign {
-            what: format!("an earlier container `{}` is still there", desired.name),
-            hint: format!("once nobody needs it, stop it and remove `{}`", folder.path("").display()),
-        },
-        // Without a record, something was only begun.
-        Some(_) | None => ContainerMedium::Ours,
     }
 }
 
@@ -370,6 +309,31 @@ impl Containers for LinuxContainers {
 
     fn disturbed(&self) -> Disturbance<'_> {
         Box::pin(self.exit_watch.next())
+    }
+
+    fn has_settings(&self, name: &str, settings: &LiveSettings) -> bool {
+        Folder::of(&self.state, name).is_ok_and(|folder| folder.has_settings(settings))
+    }
+
+    fn set_settings<'a>(&'a self, name: &'a str, settings: &'a LiveSettings) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            let folder = Folder::of(&self.state, name)?;
+            let _held = self.locks.hold(name).await;
+            folder.set_settings(settings)?;
+            folder.running().map_or(Ok(()), |_| self.guest_sockets.update(&folder))
+        })
+    }
+
+    fn guest_sockets(&self) -> Option<mpsc::UnboundedReceiver<GuestSocket>> {
+        self.guest_sockets.take(record::all(&self.state).unwrap_or_default())
+    }
+
+    fn has_booted(&self) -> bool {
+        boot::has_booted(&self.state)
+    }
+
+    fn finish_boot(&self) {
+        boot::finish(&self.state);
     }
 }
 

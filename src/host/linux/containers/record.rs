@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 use crate::host::linux::Doing;
 use crate::host::linux::files::Files;
 use crate::host::linux::process::Process;
-use crate::host::{DesiredContainer, Device, Disk, DiskSource, Ending, HostError, VolumeId};
+use crate::host::{DesiredContainer, Device, Disk, DiskSource, Ending, HaltPolicy, HostError, LiveSettings, VolumeId};
 
 const DESIRED: &str = "asked.json";
 const STARTED: &str = "started.json";
+const SETTINGS: &str = "settings.json";
 const ENDED: &str = "ended";
 const UNFINISHED: &str = "unfinished.json";
 const SOURCES: &str = "sources.json";
@@ -109,6 +110,21 @@ impl Folder {
     /// Writes down its desired state.
     pub fn set_desired(&self, desired: &DesiredContainer) -> Result<(), HostError> {
         self.files.write(DESIRED, desired)
+    }
+
+    /// Its live settings; `None` for a container that an earlier version has started.
+    pub fn settings(&self) -> Option<LiveSettings> {
+        self.files.read(SETTINGS)
+    }
+
+    /// Records its live settings.
+    pub fn set_settings(&self, settings: &LiveSettings) -> Result<(), HostError> {
+        self.files.write(SETTINGS, settings)
+    }
+
+    /// Whether it has these live settings. Without a record it has no guest API until its next start, which is no difference.
+    pub fn has_settings(&self, settings: &LiveSettings) -> bool {
+        self.settings().map_or(settings.halt == HaltPolicy::default(), |recorded| recorded == *settings)
     }
 
     /// How it was started; its limits and devices are those that it has now.
@@ -233,7 +249,7 @@ impl Folder {
 }
 
 /// The present life of the machine.
-fn boot_id() -> String {
+pub fn boot_id() -> String {
     fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default()
 }
 

@@ -1,13 +1,15 @@
 //! The start of a container: its files are written, liblxc sets it up, its disks are mounted, and its init runs.
 
+mod gate;
+
 use std::pin::pin;
 
 use super::devices::PreparedDisk;
 use super::record::{Folder, Running};
-use super::start_gate::StartGate;
 use super::{LinuxContainers, power};
 use crate::host::linux::io_failure;
 use crate::host::{DesiredContainer, HostError};
+use gate::StartGate;
 
 impl LinuxContainers {
     /// Starts a container with its devices, or completes a start that an earlier daemon has begun.
@@ -53,6 +55,7 @@ impl LinuxContainers {
         };
         let mounted = async {
             let init = paused.map_err(failed)?;
+            self.guest_sockets.attach(folder, desired.ids, init, &format!("{doing}: mount the guest API")).await?;
             for disk in disks {
                 let (doing, is_required) = (format!("{doing}: mount the disk `{}`", disk.name), disk.disk.required);
                 match disk.mount(folder, desired.ids, init, &doing).await {

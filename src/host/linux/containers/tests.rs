@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::*;
 use crate::host::linux::lab::{Lab, desired};
-use crate::host::{Cpus, Ending, Limits, Memory, NewContent};
+use crate::host::{ContainerMedium, Cpus, Ending, Limits, Memory, NewContent, Power};
 
 const STOP: ContainerStep = ContainerStep::Stop { within: Duration::from_secs(10) };
 

@@ -45,7 +45,7 @@ fn what_this_version_does_not_have_is_refused_or_told() {
         (json!({"config": {"security.privileged": "true"}}), "error SB032 config/security.privileged"),
         (json!({"config": {"raw.lxc": "x"}}), "error SB032 config/raw.lxc"),
         (json!({"config": {"limits.cpu.allowance": "10%"}}), "warning SB032 config/limits.cpu.allowance"),
-        (json!({"config": {"boot.stop.priority": "3"}}), "warning SB032 config/boot.stop.priority"),
+        (json!({"config": {"limits.cpu.priority": "3"}}), "warning SB032 config/limits.cpu.priority"),
         (json!({"config": {"security.syscalls.deny": "ptrace"}}), "error SB032 config/security.syscalls.deny"),
         (
             device(json!({"type": "nic", "network": "lan", "queue.tx.length": "9"})),

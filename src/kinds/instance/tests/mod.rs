@@ -1,6 +1,7 @@
 //! Tests of instances on fake machines: their lives, crashes in the middle, and what is refused.
 
 mod checks;
+mod live_settings;
 mod lives;
 mod origin;
 mod power;

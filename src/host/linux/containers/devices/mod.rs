@@ -49,6 +49,7 @@ impl LinuxContainers {
 
     /// Removes what the devices of a container that has ended have left on the machine.
     pub(super) async fn unplug(&self, folder: &Folder) -> Result<(), HostError> {
+        self.guest_sockets.close(folder);
         let devices = folder.started().map(|started| started.devices).unwrap_or_default();
         for (name, device) in devices.iter().filter(|(_, device)| !device.is_of_engine()) {
             self.detach(folder, name, device, None).await?;

@@ -10,7 +10,7 @@ use rustix::fs::{CWD, FileType, Mode, mknodat};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::unix::pipe::{OpenOptions, Receiver, Sender};
 
-use super::record::Folder;
+use crate::host::linux::containers::record::Folder;
 use crate::host::linux::files::gone;
 use crate::host::linux::process::Process;
 

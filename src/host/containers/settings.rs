@@ -1,0 +1,68 @@
+//! Settings that take effect in a running container at once: what its guest API shows, and how it stops at a halt.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use tokio::net::UnixListener;
+use tokio::sync::watch;
+
+use crate::model::Config;
+
+/// The settings of one container. The machine records them, so that they are available without the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LiveSettings {
+    /// How it is stopped when the machine halts.
+    pub halt: HaltPolicy,
+    /// What its guest API shows; `None` when it has none.
+    pub guest: Option<GuestData>,
+}
+
+/// How a container is stopped when the machine halts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HaltPolicy {
+    /// Higher ones are stopped first, equal ones together.
+    pub priority: i64,
+    /// The seconds that it gets to shut down before it is killed.
+    pub timeout_s: u32,
+}
+
+impl Default for HaltPolicy {
+    fn default() -> Self {
+        Self { priority: 0, timeout_s: 30 }
+    }
+}
+
+/// Everything that a container can read through its guest API.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GuestData {
+    /// The member that it runs on.
+    pub location: String,
+    /// Its name.
+    pub hostname: String,
+    /// When this changes, cloud-init sets the container up again at its next start.
+    pub instance_id: String,
+    /// Its `user.*` and `cloud-init.*` keys.
+    pub config: BTreeMap<String, String>,
+    /// Its devices by name.
+    pub devices: BTreeMap<String, Config>,
+}
+
+impl GuestData {
+    /// The prefixes of the keys that a guest may read, as in LXD.
+    pub const PREFIXES: [&str; 2] = ["cloud-init.", "user."];
+
+    /// Whether a guest may read this key.
+    pub fn shows(key: &str) -> bool {
+        Self::PREFIXES.iter().any(|prefix| key.starts_with(prefix))
+    }
+}
+
+/// The guest API socket of one container, to be served.
+pub struct GuestSocket {
+    /// Only the root user of that container can connect.
+    pub listener: UnixListener,
+    /// The current data. The channel closes when the socket is no longer to be served.
+    pub data: watch::Receiver<Arc<GuestData>>,
+}

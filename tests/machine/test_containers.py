@@ -1,0 +1,75 @@
+"""Containers under Debian's AppArmor profiles, with systemd and lxcfs."""
+
+from lab import GuestTest, until
+
+
+class Containers(GuestTest):
+    def test_disks_and_proxies_under_the_stock_profile_of_lxc_start(self) -> None:
+        run = self.guest.run
+        self.assertIn("/usr/bin/lxc-start (enforce)", run("cat /sys/kernel/security/apparmor/profiles"))
+        self.addCleanup(self.guest.attempt, "seedbed storage volume delete local home; rm -r /srv/site")
+        self.addCleanup(self.guest.attempt, "seedbed delete --force disks")
+        run("""
+            mkdir -m 777 /srv/site; echo hello > /srv/site/index.html
+            seedbed storage volume create local home
+            seedbed init busybox disks
+            seedbed config device add disks home disk pool=local source=home path=/home
+            seedbed config device add disks inner disk source=/srv/site path=/home/site shift=true
+            seedbed config device add disks site disk source=/srv/site path=/site readonly=true
+            seedbed config device add disks web proxy listen=tcp:127.0.0.1:8080 connect=tcp:127.0.0.1:80
+            seedbed start disks
+        """)
+        inside = "seedbed exec disks -- sh -ec"
+        self.assertRegex(run(f"{inside} 'cat /proc/1/attr/current'"), r"^lxc-disks_.*\(enforce\)")
+        self.assertEqual(run(f"{inside} 'echo x > /home/a; echo y > /home/site/b; cat /home/a /site/b'"), "x\ny")
+        self.assertEqual(run("stat -c %u /srv/site/b"), "0")
+        refusal = self.guest.refusal(f"{inside} 'busybox mount -o remount,bind,rw /site || true; echo > /site/c'")
+        self.assertIn("Read-only file system", refusal)
+        run(f"{inside} 'busybox httpd -h /site' >/dev/null 2>&1")
+        self.assertEqual(run("curl -sS --retry 5 --retry-all-errors http://127.0.0.1:8080/"), "hello")
+
+    def test_a_pool_without_idmapped_mounts(self) -> None:
+        run = self.guest.run
+        self.addCleanup(self.guest.attempt, "seedbed storage delete plain; umount /srv/plain; rmdir /srv/plain")
+        self.addCleanup(self.guest.attempt, "seedbed storage volume delete plain home")
+        self.addCleanup(self.guest.attempt, "seedbed delete --force shifted")
+        # The kernel of Debian 12 has no idmapped mounts of tmpfs.
+        run("""
+            mkdir /srv/plain; mount -t tmpfs none /srv/plain
+            seedbed storage create plain dir source=/srv/plain
+            seedbed storage volume create plain home
+            seedbed init busybox shifted --storage plain
+            seedbed config device add shifted home disk pool=plain source=home path=/home
+            seedbed start shifted
+        """)
+        owners = run("seedbed exec shifted -- sh -ec 'echo > /a; echo > /home/b; busybox stat -c %u /a /home/b'")
+        self.assertEqual(owners, "0\n0")
+        self.assertGreaterEqual(int(run("stat -c %u /srv/plain/containers/shifted/rootfs/a")), 65536)
+
+    def test_debian_boots_without_a_failed_unit_and_gets_a_lease(self) -> None:
+        self.launch("plain", "debian")
+
+        def inside(command: str) -> str:
+            return self.guest.attempt(f"seedbed exec debian -- {command}").stdout.strip()
+
+        until("the end of the boot", lambda: inside("systemctl is-system-running --wait") in ("running", "degraded"))
+        self.assertEqual(inside("systemctl --failed --no-legend"), "")
+        self.assertEqual(inside("systemctl is-active systemd-networkd systemd-logind"), "active\nactive")
+        address = until("a lease", lambda: inside("ip -4 -brief address show eth0")).split()[2].split("/")[0]
+        self.assertIn(address, self.guest.run("cat /var/lib/seedbed/networks/br0/*leases"))
+        self.guest.run("seedbed stop debian --timeout 120")
+        self.assertIn("Reached target", self.guest.run("tail /var/lib/seedbed/containers/debian/console.log"))
+
+    def test_limits_show_inside_through_lxcfs(self) -> None:
+        self.launch("busybox", "limited", "--config limits.memory=128MiB --config limits.cpu=1")
+
+        def inside(command: str) -> str:
+            return self.guest.run(f"seedbed exec limited -- busybox {command}")
+
+        self.assertEqual(self.guest.run("grep -c ^processor /proc/cpuinfo"), "2")
+        self.assertEqual(inside("grep -c ^processor /proc/cpuinfo"), "1")
+        self.assertRegex(inside("free -m"), r"Mem: +128 ")
+        self.guest.run("seedbed config set limited limits.memory=256MiB")
+        self.assertRegex(inside("free -m"), r"Mem: +256 ")
+        uptime = float(inside("cat /proc/uptime").split()[0])
+        self.assertLess(uptime + 10, float(self.guest.run("cat /proc/uptime").split()[0]))
