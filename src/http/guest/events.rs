@@ -14,8 +14,7 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 
-use super::routes::error;
-use super::{Guest, REQUEST_BYTES_MAX};
+use super::{Guest, REQUEST_BYTES_MAX, error};
 use crate::api::{Event, Socket, SocketMessage};
 use crate::host::GuestData;
 use crate::http::server::websocket::accept;

@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use percent_encoding::percent_decode_str;
 use serde_json::json;
 
-use super::{Guest, events};
+use super::{Guest, error, events};
 use crate::host::GuestData;
 
 const CONFIG: &str = "/1.0/config/";
@@ -37,11 +37,6 @@ pub(super) fn respond(request: Request, guest: Guest) -> Response {
             None => error(StatusCode::NOT_FOUND, "404 page not found"),
         },
     }
-}
-
-/// An error as LXD's guests expect it.
-pub(super) fn error(status: StatusCode, message: &str) -> Response {
-    (status, format!("{message}\n")).into_response()
 }
 
 fn raw(text: String) -> Response {

@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use super::LinuxContainers;
 use super::record::{self, Folder, boot_id};
 use crate::host::linux::files::Files;
-use crate::host::{ContainerStep, DesiredContainer, HostError};
+use crate::host::{ContainerStep, DesiredContainer, HostError, Power};
 
 /// The ID of the last boot after which the member has brought its objects back.
 const RESTORED_BOOT: &str = "boot-id";
@@ -40,7 +40,8 @@ impl LinuxContainers {
     pub async fn stop_for_halt(&self) -> Result<(), HostError> {
         record_boot(&self.state, "");
         let mut by_priority: BTreeMap<i64, Vec<(Folder, u32)>> = BTreeMap::new();
-        for folder in record::all(&self.state)?.into_iter().filter(|folder| folder.running().is_some()) {
+        // `power` also makes the control groups visible, without which a frozen container is not thawed.
+        for folder in record::all(&self.state)?.into_iter().filter(|it| self.power(it.running()) != Power::Stopped) {
             let policy = folder.settings().unwrap_or_default().halt;
             by_priority.entry(policy.priority).or_default().push((folder, policy.timeout_s));
         }
