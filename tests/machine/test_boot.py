@@ -20,7 +20,7 @@ class Boot(GuestTest):
     def create(self, name: str, options: str = "") -> None:
         self.addCleanup(self.guest.attempt, f"seedbed delete --force {name}")
         script = f"""
-            seedbed init busybox {name} {options}
+            seedbed launch --stopped busybox {name} {options}
             root=/var/lib/seedbed/storage-pools/local/containers/{name}/rootfs
             rm $root/sbin/init; cat > $root/sbin/init; chmod 755 $root/sbin/init
             install -m 666 /dev/null /srv/halt.log.new; mv -n /srv/halt.log.new /srv/halt.log

@@ -12,7 +12,7 @@ class Containers(GuestTest):
         run("""
             mkdir -m 777 /srv/site; echo hello > /srv/site/index.html
             seedbed storage volume create local home
-            seedbed init busybox disks
+            seedbed launch --stopped busybox disks
             seedbed config device add disks home disk pool=local source=home path=/home
             seedbed config device add disks inner disk source=/srv/site path=/home/site shift=true
             seedbed config device add disks site disk source=/srv/site path=/site readonly=true
@@ -38,7 +38,7 @@ class Containers(GuestTest):
             mkdir /srv/plain; mount -t tmpfs none /srv/plain
             seedbed storage create plain dir source=/srv/plain
             seedbed storage volume create plain home
-            seedbed init busybox shifted --storage plain
+            seedbed launch --stopped busybox shifted --storage plain
             seedbed config device add shifted home disk pool=plain source=home path=/home
             seedbed start shifted
         """)
@@ -47,7 +47,7 @@ class Containers(GuestTest):
         self.assertGreaterEqual(int(run("stat -c %u /srv/plain/containers/shifted/rootfs/a")), 65536)
 
     def test_debian_boots_without_a_failed_unit_and_gets_a_lease(self) -> None:
-        self.launch("plain", "debian")
+        self.launch("plain", "debian", "--config limits.memory=512MiB")
 
         def inside(command: str) -> str:
             return self.guest.attempt(f"seedbed exec debian -- {command}").stdout.strip()
@@ -55,6 +55,7 @@ class Containers(GuestTest):
         until("the end of the boot", lambda: inside("systemctl is-system-running --wait") in ("running", "degraded"))
         self.assertEqual(inside("systemctl --failed --no-legend"), "")
         self.assertEqual(inside("systemctl is-active systemd-networkd systemd-logind"), "active\nactive")
+        self.assertRegex(inside("free -m"), r"Mem: +512 ")
         address = until("a lease", lambda: inside("ip -4 -brief address show eth0")).split()[2].split("/")[0]
         self.assertIn(address, self.guest.run("cat /var/lib/seedbed/networks/br0/*leases"))
         self.guest.run("seedbed stop debian --timeout 120")
@@ -68,8 +69,8 @@ class Containers(GuestTest):
 
         self.assertEqual(self.guest.run("grep -c ^processor /proc/cpuinfo"), "2")
         self.assertEqual(inside("grep -c ^processor /proc/cpuinfo"), "1")
-        self.assertRegex(inside("free -m"), r"Mem: +128 ")
+        self.assertRegex(inside("cat /proc/meminfo"), r"MemTotal: +131072 kB")
         self.guest.run("seedbed config set limited limits.memory=256MiB")
-        self.assertRegex(inside("free -m"), r"Mem: +256 ")
+        self.assertRegex(inside("cat /proc/meminfo"), r"MemTotal: +262144 kB")
         uptime = float(inside("cat /proc/uptime").split()[0])
         self.assertLess(uptime + 10, float(self.guest.run("cat /proc/uptime").split()[0]))

@@ -10,6 +10,7 @@ USER_DATA = """#cloud-config
 users:
 - {name: alice, shell: /bin/bash}
 ssh_genkeytypes: [ed25519]
+locale: false
 """
 NETWORK = """version: 2
 ethernets:
