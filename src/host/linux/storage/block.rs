@@ -6,6 +6,7 @@ use std::path::Path;
 
 use super::context::PoolContext;
 use super::files::{make_directory, remove_file, sync_names};
+use super::record::KnownDevice;
 use crate::host::linux::{Doing, ToolCommand, disk_full};
 use crate::host::{HostError, PoolMedium};
 use crate::model::ByteSize;
@@ -15,8 +16,10 @@ use crate::model::ByteSize;
 pub struct Contents {
     /// A description: `an ext4 file system`, `a gpt partition table`.
     pub what: String,
-    /// The UUID of its file system.
+    /// The UUID of its file system, label or partition table.
     pub uuid: Option<String>,
+    /// Its name in the partition table of its disk.
+    pub partition_name: Option<String>,
 }
 
 /// Whether a path is a block device.
@@ -46,7 +49,7 @@ pub async fn grow_image(site: &PoolContext<'_>, path: &Path, size: u64) -> Resul
     let file = OpenOptions::new().write(true).open(path).doing("open", path)?;
     let now = file.metadata().doing("look at", path)?.len();
     if now < size {
-        file.set_len(size).doing("grow", path)?;
+        file.set_len(size).and_then(|()| file.sync_all()).doing("grow", path)?;
     }
     let device = loop_device(site, path).await?;
     if let Some(device) = &device {
@@ -93,7 +96,7 @@ pub async fn probe(site: &PoolContext<'_>, path: &Path) -> Result<Option<Content
     }
     // Exit code 8: several signatures were found, so that it is not empty.
     if output.code == Some(8) {
-        return Ok(Some(Contents { what: "several overlapping signatures".to_owned(), uuid: None }));
+        return Ok(Some(Contents { what: "several overlapping signatures".to_owned(), uuid: None, partition_name: None }));
     }
     Ok(read_probe(&output.checked(&doing)?))
 }
@@ -109,7 +112,29 @@ fn read_probe(text: &str) -> Option<Contents> {
         (None, Some(table)) => format!("a {table} partition table"),
         (None, None) => return None,
     };
-    Some(Contents { what, uuid: value("UUID").map(str::to_owned) })
+    let uuid = value("UUID").or_else(|| value("PTUUID")).map(str::to_owned);
+    Some(Contents { what, uuid, partition_name: value("PART_ENTRY_NAME").map(str::to_owned) })
+}
+
+/// The content of a block device; `None` also when the path names none.
+pub async fn probe_device(site: &PoolContext<'_>, path: &Path) -> Result<Option<Contents>, HostError> {
+    if is_device(path) { probe(site, path).await } else { Ok(None) }
+}
+
+/// A device with the identity of its content; `None` when it has none.
+pub async fn identify(site: &PoolContext<'_>, path: &Path) -> Result<Option<KnownDevice>, HostError> {
+    let uuid = probe_device(site, path).await?.and_then(|found| found.uuid);
+    Ok(uuid.map(|uuid| KnownDevice { path: path.to_owned(), uuid }))
+}
+
+/// Removes all signatures from those of the devices that still have the recorded content.
+pub async fn wipe_known(site: &PoolContext<'_>, devices: &[KnownDevice]) -> Result<(), HostError> {
+    for device in devices {
+        if identify(site, &device.path).await?.as_ref() == Some(device) {
+            wipe(site, &device.path).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Fails when a device is mounted, or used by another device or pool.
@@ -162,7 +187,7 @@ pub fn refused(site: &PoolContext<'_>, device: &Path, found: &Contents) -> Optio
 }
 
 /// Removes all signatures from a device.
-pub async fn wipe(site: &PoolContext<'_>, device: &Path) -> Result<(), HostError> {
+async fn wipe(site: &PoolContext<'_>, device: &Path) -> Result<(), HostError> {
     site.run("wipefs", ["-a", "-q", &device.to_string_lossy()]).await.map(|_| ())
 }
 

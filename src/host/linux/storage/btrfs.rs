@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::block;
 use super::context::{self, PoolContext, StorageTools};
-use super::record::{Backing, Marker, PoolRecord, RecordState};
+use super::record::{Backing, KnownDevice, Marker, PoolRecord, RecordState};
 use super::{Driver, conflicting, state_of};
 use crate::host::linux::{Doing, ToolCommand};
 use crate::host::{BTRFS_MOUNT_OPTIONS, DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
@@ -101,8 +101,13 @@ impl Driver for Btrfs {
         site.must_be_empty(verb)
     }
 
-    async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
+    async fn remove(&self, site: PoolContext<'_>, mut record: PoolRecord) -> Result<(), HostError> {
         let source = PathBuf::from(&record.source);
+        if record.form == Backing::Device {
+            let found = find_device(&site, &record).await?;
+            let devices = found.map(|path| KnownDevice { path: path.into(), uuid: record.token.clone() });
+            record.begin_removal(site.state, site.name(), devices.into_iter().collect())?;
+        }
         if site.is_mount_point() {
             unmount(&site).await?;
         }
@@ -112,7 +117,7 @@ impl Driver for Btrfs {
         }
         match record.form {
             Backing::Loop => block::remove_image(&source)?,
-            Backing::Device => wipe_ours(&site, &source, &record).await?,
+            Backing::Device => block::wipe_known(&site, &record.devices).await?,
             _ if record.owned && source.exists() => {
                 let left = context::contents(&source)?;
                 if !left.is_empty() {
@@ -329,25 +334,19 @@ async fn mount(site: &PoolContext<'_>, record: &PoolRecord) -> Result<(), HostEr
 
 // The device is found by the UUID of its file system, because device names change.
 async fn find_device(site: &PoolContext<'_>, record: &PoolRecord) -> Result<Option<String>, HostError> {
-    let device = Path::new(&record.source);
-    let found = if block::is_device(device) { block::probe(site, device).await? } else { None };
-    if found.is_some_and(|found| found.uuid.as_deref() == Some(&record.token)) {
+    let holds_pool = async |device: &str| {
+        let found = block::identify(site, Path::new(device)).await?;
+        Ok::<_, HostError>(found.is_some_and(|found| found.uuid == record.token))
+    };
+    if holds_pool(&record.source).await? {
         return Ok(Some(record.source.clone()));
     }
+    // This answer comes from a cache, which may be out of date.
     let output = site.machine.runner.run(ToolCommand::new("blkid", ["-U", &record.token])).await?;
-    Ok(Some(output.stdout.trim().to_owned()).filter(|name| output.is_good() && !name.is_empty()))
+    let device = output.stdout.trim();
+    Ok(holds_pool(device).await?.then(|| device.to_owned()))
 }
 
 async fn unmount(site: &PoolContext<'_>) -> Result<(), HostError> {
     site.run("umount", [&*site.mount_point().to_string_lossy()]).await.map(|_| ())
-}
-
-async fn wipe_ours(site: &PoolContext<'_>, device: &Path, record: &PoolRecord) -> Result<(), HostError> {
-    if !block::is_device(device) {
-        return Ok(());
-    }
-    match block::probe(site, device).await? {
-        Some(found) if found.uuid.as_deref() == Some(&record.token) => block::wipe(site, device).await,
-        _ => Ok(()),
-    }
 }

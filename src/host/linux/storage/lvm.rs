@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::block;
 use super::context::{self, PoolContext, StorageTools};
-use super::record::{Backing, PoolRecord};
+use super::record::{Backing, KnownDevice, PoolRecord};
 use super::{Driver, Inspection, inspect_record, state_of};
 use crate::host::linux::ToolCommand;
 use crate::host::{DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
@@ -61,7 +61,7 @@ impl Driver for Lvm {
         if record.form == Backing::Loop {
             block::attach(&site, Path::new(&record.source)).await?;
         }
-        site.run("vgchange", ["-ay", &name]).await?;
+        // Logical volumes are activated one by one, when they are used.
         match group(&site, &name).await? {
             Some(group) if group.tags.contains(&format!("{TAG}{}", record.token)) => Ok(()),
             Some(_) => taken(&name).refuse(site.doing("mount")),
@@ -97,13 +97,16 @@ impl Driver for Lvm {
         if found.is_empty() { site.must_be_empty(verb) } else { Err(context::in_use(&site, verb, &found)) }
     }
 
-    async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
+    async fn remove(&self, site: PoolContext<'_>, mut record: PoolRecord) -> Result<(), HostError> {
         let name = vg_name(&record);
         let tag = format!("{TAG}{}", record.token);
         let is_ours = group(&site, &name).await?.is_some_and(|group| group.tags.contains(&tag));
         if is_ours {
+            let devices = if record.form == Backing::Device { devices(&site, &name).await? } else { Vec::new() };
+            record.begin_removal(site.state, site.name(), devices)?;
             remove_group(&site, &record, &name, &tag).await?;
         }
+        block::wipe_known(&site, &record.devices).await?;
         if record.form == Backing::Loop {
             block::detach(&site, Path::new(&record.source)).await?;
             block::remove_image(Path::new(&record.source))?;
@@ -368,13 +371,15 @@ async fn remove_group(site: &PoolContext<'_>, record: &PoolRecord, name: &str, t
     if !record.owned {
         return site.run("vgchange", ["--deltag", tag, name]).await.map(|_| ());
     }
-    site.run("vgremove", [name]).await?;
-    let device = match record.form {
-        Backing::Loop => block::loop_device(site, Path::new(&record.source)).await?,
-        _ => Some(record.source.clone()),
+    site.run("vgremove", [name]).await.map(drop)
+}
+
+/// The physical volumes of a group, under the names that they have now.
+async fn devices(site: &PoolContext<'_>, name: &str) -> Result<Vec<KnownDevice>, HostError> {
+    let listed = site.run("vgs", ["--noheadings", "-o", "pv_name,pv_uuid", name]).await?;
+    let device = |line: &str| {
+        let (path, uuid) = line.trim().rsplit_once(' ')?;
+        Some(KnownDevice { path: path.trim().into(), uuid: uuid.to_owned() })
     };
-    match device {
-        Some(device) => site.run("pvremove", ["--yes", &device]).await.map(|_| ()),
-        None => Ok(()),
-    }
+    Ok(listed.lines().filter_map(device).collect())
 }

@@ -10,6 +10,7 @@ mod lvm;
 mod record;
 mod watch;
 mod zfs;
+mod zpool;
 
 use std::future::Future;
 use std::path::{Path, PathBuf};

@@ -33,7 +33,7 @@ pub struct PoolRecord {
     pub form: Backing,
     /// Whether the daemon has made the source itself, so that it is removed with the pool.
     pub owned: bool,
-    /// Whether the pool is complete. An incomplete one has never held a volume.
+    /// Whether the pool is complete. An incomplete one holds no volume.
     pub made: bool,
     /// The mount options in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -47,6 +47,18 @@ pub struct PoolRecord {
     /// What the daemon has made inside a source of others: a thin pool.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<String>,
+    /// The devices that held the pool when its removal began. They are wiped last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub devices: Vec<KnownDevice>,
+}
+
+/// A device, with the identity of its content. Its path may name another device after a boot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownDevice {
+    /// Where it was seen.
+    pub path: PathBuf,
+    /// The UUID of its file system, label or partition table.
+    pub uuid: String,
 }
 
 /// What the source of a pool is.
@@ -96,7 +108,14 @@ impl PoolRecord {
             size: None,
             keys: Config::default(),
             parts: Vec::new(),
+            devices: Vec::new(),
         }
+    }
+
+    /// Records that the removal of an empty pool has begun. After a crash it goes on without mounting the pool.
+    pub fn begin_removal(&mut self, state: &Path, name: &str, devices: Vec<KnownDevice>) -> Result<(), HostError> {
+        (self.made, self.devices) = (false, devices);
+        self.write(state, name)
     }
 
     /// Compares the record with the desired state.

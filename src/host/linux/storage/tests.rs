@@ -141,7 +141,7 @@ async fn zfs_imports_grows_and_destroys() {
     let all: String = zfs::DATASETS.iter().map(|set| format!("data/{set}\n")).collect();
     let import = [
         ZFS,
-        ("zpool import -f -d DIR/disks data", 0, ""),
+        ("zpool import -f -d DIR/disks/data.img data", 0, ""),
         ("zfs get -H -o value seedbed:pool data", 0, "TOKEN\n"),
         ("zfs list -H -r -t filesystem,volume -o name data", 0, &*all),
     ];
@@ -251,7 +251,6 @@ async fn lvm_activates_grows_and_removes() {
         LVM,
         THIN,
         ("losetup --find --show --nooverlap DIR/disks/data.img", 0, "/dev/loop3\n"),
-        ("vgchange -ay data", 0, ""),
         ("vgs --noheadings -o vg_tags data", 0, "  seedbed_TOKEN\n"),
     ];
     machine.act(&desired, PoolStep::Mount, &mount).await.expect("activated");
@@ -268,8 +267,6 @@ async fn lvm_activates_grows_and_removes() {
         ("lvs --noheadings -o lv_name data", 0, "  LXDThinPool\n"),
         ("lvremove -f data/LXDThinPool", 0, ""),
         ("vgremove data", 0, ""),
-        ("losetup -j DIR/disks/data.img -n -O NAME", 0, "/dev/loop3\n"),
-        ("pvremove --yes /dev/loop3", 0, ""),
         ("losetup -j DIR/disks/data.img -n -O NAME", 0, "/dev/loop3\n"),
         ("losetup -d /dev/loop3", 0, ""),
     ];

@@ -5,15 +5,13 @@ use std::path::{Path, PathBuf};
 use super::block;
 use super::context::{self, PoolContext, StorageTools};
 use super::record::{Backing, PoolRecord};
+use super::zpool::{self, OWNER, owner};
 use super::{Driver, Inspection, inspect_record, state_of};
 use crate::host::linux::ToolCommand;
 use crate::host::{DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
 
 /// The driver `zfs`.
 pub struct Zfs;
-
-/// The data set property with the token of the pool that owns it.
-const OWNER: &str = "seedbed:pool";
 
 /// LXD's data sets of a pool. Deleted ones that still have clones are moved below `deleted`.
 pub const DATASETS: [&str; 9] = [
@@ -61,16 +59,7 @@ impl Driver for Zfs {
         must_be_there(&site).await?;
         site.make_mount_point()?;
         let name = pool_name(&record);
-        let zpool = name.split('/').next().unwrap_or(&name);
-        let folder = site.state.join("disks");
-        let mut args = vec!["import", "-f"];
-        let folder = folder.to_string_lossy();
-        if record.form == Backing::Loop {
-            args.extend(["-d", &folder]);
-        }
-        args.push(zpool);
-        site.run("zpool", args).await?;
-        match owner(&site, &name).await? {
+        match zpool::import(&site, &record, &name).await? {
             Some(owner) if owner == record.token => Ok(()),
             Some(_) => taken(&name).refuse(site.doing("mount")),
             None => lost(&record).refuse(site.doing("mount")),
@@ -111,18 +100,21 @@ impl Driver for Zfs {
         if volumes.is_empty() { site.must_be_empty(verb) } else { Err(context::in_use(&site, verb, &volumes)) }
     }
 
-    async fn remove(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
+    async fn remove(&self, site: PoolContext<'_>, mut record: PoolRecord) -> Result<(), HostError> {
         let name = pool_name(&record);
         let is_ours = owner(&site, &name).await?.is_some_and(|owner| owner == record.token);
+        if is_ours {
+            let devices = if record.form == Backing::Device { zpool::devices(&site, &name).await? } else { Vec::new() };
+            record.begin_removal(site.state, site.name(), devices)?;
+        }
         if is_ours && record.form == Backing::Named {
             release_dataset(&site, &record, &name).await?;
         } else if is_ours {
             site.run("zpool", ["destroy", &name]).await?;
         }
-        match record.form {
-            Backing::Loop => block::remove_image(Path::new(&record.source))?,
-            Backing::Device if is_ours => block::wipe(&site, Path::new(&record.source)).await?,
-            _ => {}
+        block::wipe_known(&site, &record.devices).await?;
+        if record.form == Backing::Loop {
+            block::remove_image(Path::new(&record.source))?;
         }
         site.clear(&site.mount_point())?;
         site.remove_mount_point()
@@ -192,17 +184,6 @@ fn begin(site: &PoolContext<'_>, form: Backing, begun: Option<&PoolRecord>) -> P
         record.size = begun.size;
     }
     record
-}
-
-/// The token of the pool that owns a data set; `-` when it has none, and `None` when the data set does not exist.
-async fn owner(site: &PoolContext<'_>, dataset: &str) -> Result<Option<String>, HostError> {
-    let command = ToolCommand::new("zfs", ["get", "-H", "-o", "value", OWNER, dataset]);
-    let doing = format!("{}: run `{command}`", site.doing("look at"));
-    let output = site.machine.runner.run(command).await?;
-    if !output.is_good() && output.stderr.contains("does not exist") {
-        return Ok(None);
-    }
-    Ok(Some(output.checked(&doing)?.trim().to_owned()))
 }
 
 /// The data sets below the pool's root, relative to it.
