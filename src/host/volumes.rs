@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::transfer::{VolumeExport, VolumeImport};
+use super::transfer::{StreamFormat, VolumeExport, VolumeImport};
 use super::{ByteStream, Fingerprint, HostError, HostFuture, StepContext};
 use crate::model::{ByteSize, Revision};
 
@@ -44,6 +44,36 @@ pub trait Volumes: Send + Sync {
         archive: ByteStream,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()>;
+
+    /// The format in which a pool sends and receives volumes best.
+    #[doc(hidden)]
+    fn native_format(&self, _pool: &str) -> StreamFormat {
+        StreamFormat::Tar
+    }
+
+    /// [`Self::export`] for another member, as tar or in the pool's native format. A running container is sent as it is
+    /// at one moment.
+    #[doc(hidden)]
+    fn send<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        export: VolumeExport,
+        _format: StreamFormat,
+    ) -> HostFuture<'a, ByteStream> {
+        self.export(volume, export)
+    }
+
+    /// [`Self::import`] of what [`Self::send`] has written.
+    #[doc(hidden)]
+    fn receive<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        import: VolumeImport,
+        (_format, stream): (StreamFormat, ByteStream),
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        self.import(volume, import, stream, context)
+    }
 
     /// How many bytes are in it; `None` where only counting every file would tell.
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>>;
@@ -262,12 +292,12 @@ impl fmt::Display for VolumeStep {
 pub fn no_volumes(pool: &str, driver: &str) -> HostError {
     let cause = format!("storage pools of the driver `{driver}` keep no containers, images and volumes yet");
     HostError::lasting(format!("use storage pool `{pool}`"), "VolumesUnsupported", cause)
-        .hinting("use a pool of the driver dir or btrfs")
+        .hinting("use a pool of the driver dir, btrfs, zfs or lvm")
 }
 
 /// The refusal to limit a volume in a pool that cannot.
 pub fn no_quota(doing: impl Into<String>, driver: &str, size: u64) -> HostError {
     let cause = format!("a storage pool of the driver `{driver}` cannot limit a volume to {}", ByteSize(size));
     HostError::lasting(doing, "QuotaUnsupported", cause)
-        .hinting("leave `size` out, or keep the volume in a pool of the driver btrfs")
+        .hinting("leave `size` out, or keep the volume in a pool of the driver btrfs, zfs or lvm")
 }

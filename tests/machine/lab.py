@@ -104,8 +104,8 @@ class Guest:
         self._control = Path(f"/run/{lan.namespace}-{name}.ssh")
 
     def attempt(self, script: str, stdin: str = "", seconds: float = 900) -> subprocess.CompletedProcess[str]:
-        """Runs a script with `sh -e`, whatever its exit code."""
-        command = [*self._ssh(), f"sh -ec {shlex.quote(script)}"]
+        """Runs a script with `sh -e`, whatever its exit code. `lxc` talks to Seedbed there."""
+        command = [*self._ssh(), f"LXD_DIR=/var/lib/seedbed sh -ec {shlex.quote(script)}"]
         return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=seconds, check=False)
 
     def run(self, script: str, stdin: str = "", seconds: float = 900) -> str:

@@ -53,7 +53,7 @@ impl FakeVolumes {
         let doing = || format!("use storage pool `{pool}`");
         match self.storage.driver(pool).as_deref() {
             None => Err(HostError::passing(doing(), "PoolMissing", "it is not there (yet)")),
-            Some("btrfs") => Ok(VolumeAbilities { is_copy_on_write: true, has_quotas: true }),
+            Some("btrfs" | "zfs" | "lvm") => Ok(VolumeAbilities { is_copy_on_write: true, has_quotas: true }),
             Some("dir") => Ok(VolumeAbilities::default()),
             Some(other) => Err(no_volumes(pool, other)),
         }

@@ -43,22 +43,29 @@ pub fn host(state_dir: &Path) -> Host {
 
 /// Stops the containers of `state_dir` in order, for a halt of the machine. No daemon may run meanwhile.
 pub(crate) async fn stop_containers(state_dir: &Path) -> Result<(), HostError> {
-    containers::LinuxContainers::new(state_dir, Arc::new(Tools), Arc::default()).stop_for_halt().await
+    let drivers = Arc::new(volumes::Drivers::new(state_dir, Arc::new(Tools)));
+    containers::LinuxContainers::new(state_dir, Arc::new(Tools), Arc::default(), drivers).stop_for_halt().await
 }
 
 /// This machine with another runner for programs: tests use one that records them and chooses their results.
 pub fn host_with(state_dir: &Path, runner: Arc<dyn Runner>) -> Host {
     let kernel = Arc::<network::Kernel>::default();
+    let drivers = Arc::new(volumes::Drivers::new(state_dir, Arc::clone(&runner)));
     Host {
         storage: Arc::new(storage::LinuxStorage::new(state_dir, Arc::clone(&runner))),
-        volumes: Arc::new(volumes::LinuxVolumes::new(state_dir, Arc::clone(&runner))),
+        volumes: Arc::new(volumes::LinuxVolumes::new(state_dir, Arc::clone(&drivers))),
         metadata: Arc::new(volumes::LinuxMetadata::new(state_dir)),
         volume_peers: Arc::new(NoSource),
         images: Arc::new(images::LinuxImages::new(state_dir)),
         image_source: Arc::new(NoSource),
         image_catalog: Arc::new(NoSource),
         image_locks: Arc::default(),
-        containers: Arc::new(containers::LinuxContainers::new(state_dir, Arc::clone(&runner), Arc::clone(&kernel))),
+        containers: Arc::new(containers::LinuxContainers::new(
+            state_dir,
+            Arc::clone(&runner),
+            Arc::clone(&kernel),
+            drivers,
+        )),
         hardware: Arc::new(hardware::LinuxHardware::new("/", Arc::clone(&runner))),
         network: Arc::new(network::LinuxNetwork::new(state_dir, runner, kernel)),
         clock: Arc::new(SystemClock),

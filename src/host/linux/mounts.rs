@@ -2,14 +2,46 @@
 
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::io::Errno;
+use rustix::mount::{UnmountFlags, unmount};
 
 use crate::host::HostError;
+use crate::host::linux::Doing;
+
+/// A program that is being started has copies of the daemon's open files for a moment.
+const BUSY_PAUSE: Duration = Duration::from_millis(50);
+const BUSY_ATTEMPTS: u32 = 20;
 
 /// Every mount point.
 pub fn mount_points() -> Vec<PathBuf> {
     let table = std::fs::read("/proc/self/mountinfo").unwrap_or_default();
     table.split(|byte| *byte == b'\n').filter_map(|line| line.split(|byte| *byte == b' ').nth(4).map(path)).collect()
+}
+
+/// Whether another file system than that of its parent is mounted at a directory.
+pub fn is_mount_root(at: &Path) -> bool {
+    let device = |path: &Path| path.symlink_metadata().ok().map(|found| found.dev());
+    device(at).zip(at.parent().and_then(device)).is_some_and(|(own, above)| own != above)
+}
+
+/// Unmounts the file system at a directory, if there is one, and removes the directory. That also takes the mount out
+/// of every other mount namespace. It blocks until the file system is written.
+pub fn release(at: &Path) -> Result<(), HostError> {
+    let mut attempts = 1..BUSY_ATTEMPTS;
+    while is_mount_root(at) {
+        match unmount(at, UnmountFlags::NOFOLLOW) {
+            Err(Errno::BUSY) if attempts.next().is_some() => std::thread::sleep(BUSY_PAUSE),
+            unmounted => unmounted.doing("unmount", at)?,
+        }
+    }
+    match std::fs::remove_dir(at) {
+        Err(cause) if cause.kind() == std::io::ErrorKind::NotFound => Ok(()),
+        removed => removed.doing("remove the mount point", at),
+    }
 }
 
 /// Refuses to remove a tree in which something else is mounted: whoever removes all files in it would reach into that.

@@ -7,5 +7,9 @@ mod stream;
 mod types;
 
 pub use backup_files::BackupFiles;
+pub(crate) use stream::send_to_member;
 pub use stream::{receive_volume, send_volume};
-pub use types::{RemoteVolume, Transfer, VolumeExport, VolumeImport, VolumePart, VolumePeers, bad_archive};
+pub(crate) use types::VolumeRequest;
+pub use types::{
+    RemoteVolume, StreamFormat, Transfer, VolumeExport, VolumeImport, VolumePart, VolumePeers, bad_archive,
+};

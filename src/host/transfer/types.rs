@@ -49,10 +49,41 @@ pub enum VolumePart {
     Snapshot(Revision),
 }
 
+/// How a volume is written on its way between members.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum StreamFormat {
+    /// Streams of `zfs send`.
+    Zfs,
+    /// A tar archive, which every member and driver has. It also stands for the formats of later releases.
+    #[default]
+    #[serde(other)]
+    Tar,
+}
+
+/// The request of a member for a volume of another.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct VolumeRequest {
+    /// The volume.
+    #[serde(flatten)]
+    pub volume: RemoteVolume,
+    /// What the member takes besides tar.
+    #[serde(default)]
+    pub accepts: StreamFormat,
+}
+
 /// Where a machine gets the volumes of other members.
 pub trait VolumePeers: Send + Sync {
     /// What [`send_volume`](super::send_volume) writes on a member that has the volume.
     fn open<'a>(&'a self, volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream>;
+
+    /// The same for a pool that takes another format besides tar. The other member chooses.
+    #[doc(hidden)]
+    fn open_accepting<'a>(&'a self, volume: &'a RemoteVolume, _format: StreamFormat) -> HostFuture<'a, ByteStream> {
+        self.open(volume)
+    }
 }
 
 impl VolumePeers for NoSource {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::InstanceSpec;
-use crate::host::{DesiredVolume, HostError, ObservedContainer, Power, VolumeId, VolumeSource, VolumeStep};
+use crate::host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
 use crate::model::Revision;
 
 /// Where the root of an instance comes from, when it is neither an image nor empty. It matters until the root is made.
@@ -51,16 +51,16 @@ impl RootOrigin {
     /// How the root is made of the observed state of the other instance. `doing` is what is done, for errors.
     ///
     /// # Errors
-    /// When the other one is gone, and when its files are being written.
+    /// When the other one is gone.
     pub fn root_step(
         &self,
         spec: &InstanceSpec,
         wanted: &DesiredVolume,
-        (other, is_copy_on_write): (Option<&ObservedContainer>, bool),
+        (other, _is_copy_on_write): (Option<&ObservedContainer>, bool),
         doing: String,
     ) -> Result<VolumeStep, HostError> {
         let name = &self.other().name;
-        let Some((other, root)) = other.and_then(|other| Some((other, other.root.clone()?))) else {
+        let Some(root) = other.and_then(|other| other.root.clone()) else {
             return Err(HostError::lasting(doing, "SourceGone", format!("the instance `{name}` is gone"))
                 .hinting("delete this one, which has no root yet"));
         };
@@ -73,12 +73,6 @@ impl RootOrigin {
             Self::Renamed { .. } => Ok(VolumeStep::Rename { from: root.name }),
             Self::Copy { snapshot: Some(snapshot), .. } => {
                 Ok(VolumeStep::Make(VolumeSource::Snapshot { of: root, snapshot: snapshot.to_string() }))
-            }
-            Self::Copy { snapshot: None, .. }
-                if other.power == Power::Running && !(is_same_pool && is_copy_on_write) =>
-            {
-                let cause = format!("`{name}` runs, and would write while its files are copied one by one");
-                Err(HostError::lasting(doing, "SourceRuns", cause).hinting("stop it, or copy a snapshot of it"))
             }
             Self::Copy { snapshot: None, .. } => Ok(VolumeStep::Make(with_snapshots(root, spec))),
         }

@@ -160,9 +160,12 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     let addresses = reservations(local)?;
     let is_otherwise = have.map_or(!addresses.is_empty(), |have| have.reserved == ServiceState::Otherwise);
     let reserve = is_otherwise.then_some(Step::Reserve(addresses));
-    // An address or a limit that cannot be had does not keep it running.
+    // An address, a limit or a size that cannot be had does not keep it running.
     if power != Power::Stopped && local.spec.state == Some(PowerState::Stopped) && !local.inputs.is_moving() {
+        let resize: Vec<Step> =
+            steps.extract_if(.., |step| matches!(step, Step::Root(_, VolumeStep::Resize))).collect();
         steps.extend(desired_power(local).steps(power, ended).into_iter().map(Step::Container).chain(reserve));
+        steps.extend(resize);
         return Ok(steps);
     }
     steps.extend(reserve);

@@ -68,7 +68,7 @@ pub struct StorageVolumeSpec {
     pub unknown: UnknownFields,
 }
 
-/// The entities of the key table with its keys: those of the drivers that keep volumes.
+/// The entities of the key table with its keys. Volumes have the same keys with every driver.
 const ENTITIES: [&str; 2] = ["storage-volume-dir", "storage-volume-btrfs"];
 
 /// The keys of a pool that begin so are the defaults of its new volumes.
@@ -177,7 +177,7 @@ fn unsupported(spec: &StorageVolumeSpec) -> Vec<Problem> {
         Problem::at_key(
             "SB050",
             &["config", key],
-            format!("`{key}` is no key of volumes in dir and btrfs pools, the only ones of this version"),
+            format!("`{key}` is a key of LXD or Incus that the volumes of this version do not have"),
         )
     });
     fields.chain(keys).collect()

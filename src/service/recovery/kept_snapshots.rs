@@ -4,7 +4,7 @@
 use std::sync::{Arc, Weak};
 
 use super::lost_revisions::LostRevisions;
-use crate::host::transfer::{VolumeExport, VolumeImport};
+use crate::host::transfer::{StreamFormat, VolumeExport, VolumeImport};
 use crate::host::{
     ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
     VolumeStep, Volumes,
@@ -75,6 +75,29 @@ impl Volumes for KeptSnapshots {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
         self.volumes.import(volume, import, archive, context)
+    }
+
+    fn native_format(&self, pool: &str) -> StreamFormat {
+        self.volumes.native_format(pool)
+    }
+
+    fn send<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        export: VolumeExport,
+        format: StreamFormat,
+    ) -> HostFuture<'a, ByteStream> {
+        self.volumes.send(volume, export, format)
+    }
+
+    fn receive<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        import: VolumeImport,
+        stream: (StreamFormat, ByteStream),
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        self.volumes.receive(volume, import, stream, context)
     }
 
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {

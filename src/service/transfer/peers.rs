@@ -11,8 +11,8 @@ use tokio::time::timeout;
 use super::volume::volume_of;
 use crate::api::{ApiError, internal};
 use crate::client::{self, BodyReader};
-use crate::host::transfer::{RemoteVolume, VolumePeers, send_volume};
-use crate::host::{ByteStream, HostError, HostFuture};
+use crate::host::transfer::{RemoteVolume, StreamFormat, VolumePeers, VolumeRequest, send_to_member};
+use crate::host::{ByteStream, HostError, HostFuture, VolumeKind};
 use crate::model::{Assignment, MemberName, Object};
 use crate::service::error::store_failed;
 use crate::service::machine::failed;
@@ -27,13 +27,18 @@ pub struct MemberVolumes(pub Weak<Server>);
 
 impl VolumePeers for MemberVolumes {
     fn open<'a>(&'a self, volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream> {
+        self.open_accepting(volume, StreamFormat::Tar)
+    }
+
+    fn open_accepting<'a>(&'a self, volume: &'a RemoteVolume, accepts: StreamFormat) -> HostFuture<'a, ByteStream> {
         Box::pin(async move {
+            let request = VolumeRequest { volume: volume.clone(), accepts };
             let doing = format!("get the files of {}", volume.of);
             let missing = |cause: &str| HostError::passing(&doing, "SourceMissing", cause);
             let server = self.0.upgrade().ok_or_else(|| missing("the daemon is shutting down"))?;
             let mut refusals = Vec::new();
             for member in holders(&server, volume).map_err(|error| missing(&error.message))? {
-                match open(&server, &member, volume).await {
+                match open(&server, &member, &request).await {
                     Ok(stream) => return Ok(stream),
                     Err(cause) => refusals.push(format!("{member}: {cause}")),
                 }
@@ -47,15 +52,19 @@ impl VolumePeers for MemberVolumes {
     }
 }
 
-/// A volume of this member, for another one.
+/// A volume of this member, in a format that the other member accepts.
 ///
 /// # Errors
-/// When this member does not have it, and when a container runs with it.
-pub async fn send(server: &Server, volume: &RemoteVolume) -> Result<ByteStream, ApiError> {
+/// When this member does not have it, and when a container runs with a volume that moves.
+pub async fn send(server: &Server, request: &VolumeRequest) -> Result<ByteStream, ApiError> {
+    let VolumeRequest { volume, accepts } = request;
     // From here on this member knows of the move, and passes requests for the instance on.
     server.replica.store().read_index().await.map_err(store_failed)?;
     let object = find(server, volume)?.ok_or_else(|| ApiError::not_found(format!("{} is gone", volume.of)))?;
-    send_volume(&server.host, &volume_of(server, &object).await?, volume.part).await.map_err(failed)
+    let own = volume_of(server, &object).await?;
+    // What is written after the moment of a move would be lost. A custom volume moves as a copy that is then deleted.
+    let may_run = own.id.kind == VolumeKind::Container && !object.is_moving();
+    send_to_member(&server.host, &own, volume.part, *accepts, may_run).await.map_err(failed)
 }
 
 fn find(server: &Server, volume: &RemoteVolume) -> Result<Option<Object>, ApiError> {
@@ -70,7 +79,7 @@ fn holders(server: &Server, volume: &RemoteVolume) -> Result<Vec<MemberName>, Ap
     Ok(placements.into_keys().collect())
 }
 
-async fn open(server: &Server, member: &MemberName, volume: &RemoteVolume) -> Result<ByteStream, String> {
+async fn open(server: &Server, member: &MemberName, volume: &VolumeRequest) -> Result<ByteStream, String> {
     let record = server.replica.member(member).map_err(|error| error.message)?;
     let client = server.peers.client(record.spec.text("address"), Channel::Calls).map_err(|error| error.message)?;
     let request = Request::post(internal::VOLUMES).body(client::body(Bytes::from(json!(volume).to_string())));

@@ -17,6 +17,7 @@ mod interfaces;
 mod logs;
 mod lxcfs;
 mod observe;
+mod pause;
 mod power;
 mod prepare;
 mod record;
@@ -34,6 +35,7 @@ use tokio::sync::{OnceCell, mpsc};
 
 use super::locks::Locks;
 use super::network::Kernel;
+use super::volumes::Drivers;
 use super::{Doing, Runner};
 use crate::host::{
     ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers, DesiredContainer, Disturbance,
@@ -48,6 +50,7 @@ use logs::{clear_log, read_log};
 use observe::medium;
 use record::{Folder, Running};
 
+pub use pause::Pause;
 pub use record::user_of;
 
 /// The containers of this machine.
@@ -55,6 +58,7 @@ pub struct LinuxContainers {
     state: PathBuf,
     runner: Arc<dyn Runner>,
     kernel: Arc<Kernel>,
+    drivers: Arc<Drivers>,
     cgroups: Cgroups,
     locks: Locks,
     exit_watch: Arc<ExitWatch>,
@@ -70,11 +74,12 @@ pub struct LinuxContainers {
 
 impl LinuxContainers {
     /// Keeps what belongs to containers below `state_dir`. Programs are run through `runner`.
-    pub fn new(state_dir: &Path, runner: Arc<dyn Runner>, kernel: Arc<Kernel>) -> Self {
+    pub fn new(state_dir: &Path, runner: Arc<dyn Runner>, kernel: Arc<Kernel>, drivers: Arc<Drivers>) -> Self {
         Self {
             state: state_dir.to_owned(),
             runner,
             kernel,
+            drivers,
             cgroups: Cgroups::new(Path::new("/")),
             locks: Locks::default(),
             exit_watch: Arc::default(),

@@ -1,5 +1,6 @@
 //! The observed state of containers, from their records and their processes.
 
+use super::pause;
 use super::record::{Folder, Running};
 use super::{LinuxContainers, interfaces, power};
 use crate::host::{ContainerMedium, ContainerState, DesiredContainer, HostError, ObservedContainer, Power};
@@ -34,7 +35,7 @@ impl LinuxContainers {
         Ok(Some(ObservedContainer {
             medium: medium(desired, recorded.as_ref(), &folder),
             root: recorded.as_ref().map(|recorded| recorded.root.clone()),
-            power: self.power(running),
+            power: if running.is_some() && pause::is_paused(&folder) { Power::Running } else { self.power(running) },
             is_configured: recorded.as_ref() == Some(desired),
             is_limited: started.is_none_or(|started| started.limits == desired.limits),
             has_devices: self.has_devices(&folder, desired, running.is_some()).await,

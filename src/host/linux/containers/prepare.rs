@@ -90,6 +90,7 @@ impl LinuxContainers {
 
     /// Gives the files of a volume to the container. Returns whether the kernel translates their owners.
     async fn give(&self, id: &VolumeId, desired: &DesiredContainer, doing: &str) -> Result<bool, HostError> {
+        self.drivers.open(id).await?;
         let lock = || self.translates.lock();
         let known = lock().get(&id.pool).copied();
         if known != Some(true)
@@ -115,7 +116,11 @@ impl LinuxContainers {
     ) -> Result<Option<MountSource>, HostError> {
         let (path, is_translated): (PathBuf, bool) = match &disk.source {
             DiskSource::Volume(id) => match self.give(id, desired, doing).await {
-                Err(error) if error.reason == "VolumeMissing" && !disk.required => return Ok(None),
+                Err(error)
+                    if matches!(error.reason, "VolumeMissing" | "PoolMissing" | "PoolNotMounted") && !disk.required =>
+                {
+                    return Ok(None);
+                }
                 given => (volumes::files_of(&self.state, id)?, given?),
             },
             DiskSource::Path { path, shift, .. } => (path.clone(), *shift),

@@ -231,7 +231,8 @@ async fn where_owners_are_not_translated_files_get_those_of_the_machine() {
     let desired = desired("c1");
     lab.make(&desired).await;
     let kernel = Arc::default();
-    let containers = LinuxContainers::new(&lab.state(), Arc::new(crate::host::linux::Tools), kernel);
+    let drivers = Arc::new(Drivers::new(&lab.state(), Arc::new(crate::host::linux::Tools)));
+    let containers = LinuxContainers::new(&lab.state(), Arc::new(crate::host::linux::Tools), kernel, drivers);
     containers.translates.lock().insert("data".to_owned(), false);
     containers.act(&desired, &ContainerStep::Start).await.expect("started");
     assert_eq!(lab.sh("c1", "touch /tmp/x; stat -c %u / /bin/busybox /tmp/x").await.0, "0\n0\n0\n");

@@ -96,7 +96,11 @@ pub async fn probe(site: &PoolContext<'_>, path: &Path) -> Result<Option<Content
     }
     // Exit code 8: several signatures were found, so that it is not empty.
     if output.code == Some(8) {
-        return Ok(Some(Contents { what: "several overlapping signatures".to_owned(), uuid: None, partition_name: None }));
+        return Ok(Some(Contents {
+            what: "several overlapping signatures".to_owned(),
+            uuid: None,
+            partition_name: None,
+        }));
     }
     Ok(read_probe(&output.checked(&doing)?))
 }

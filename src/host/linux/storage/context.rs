@@ -5,12 +5,13 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::files::{make_directory, remove_empty};
+use super::files::{make_directory, remove_empty, sync_names};
 use super::record::{Marker, PoolRecord};
-use crate::host::linux::mounts::mount_points;
+use crate::host::linux::background::in_background;
+use crate::host::linux::mounts::{self, mount_points};
 use crate::host::linux::volumes::is_marked;
 use crate::host::linux::{Doing, Runner, ToolCommand};
-use crate::host::{DesiredPool, Fingerprint, HostError, PoolUsage};
+use crate::host::{DesiredPool, Fingerprint, HostError, PoolUsage, StepContext};
 use crate::model::ByteSize;
 
 /// LXD's subdirectories of a pool, which have the volumes.
@@ -137,7 +138,8 @@ impl<'a> PoolContext<'a> {
         if Marker::is_damaged(&at) {
             Marker::of(record, self.name(), self.state).claim(&at, &self.doing("repair the marker of"))?;
         }
-        SUBDIRECTORIES.iter().try_for_each(|name| make_directory(&at.join(name)))
+        SUBDIRECTORIES.iter().try_for_each(|name| make_directory(&at.join(name)))?;
+        sync_names(&at)
     }
 
     /// Fails when the pool holds volumes.
@@ -159,7 +161,20 @@ impl<'a> PoolContext<'a> {
         for name in SUBDIRECTORIES {
             remove_empty(&root.join(name))?;
         }
-        Marker::remove(root)
+        Marker::remove(root)?;
+        if root.is_dir() { sync_names(root) } else { Ok(()) }
+    }
+
+    /// Unmounts the images of an empty `zfs` or `lvm` pool, and removes the mount points that volumes have left.
+    pub async fn release_mounts(&self) -> Result<(), HostError> {
+        let root = self.mount_point();
+        let release = move |_: &_| {
+            for folder in SUBDIRECTORIES.map(|name| root.join(name)) {
+                names_in(&folder)?.iter().try_for_each(|name| mounts::release(&folder.join(name)))?;
+            }
+            Ok(())
+        };
+        in_background(&StepContext::detached(), "unmounting the images", release).await
     }
 
     /// The size of a new loop file: the one asked for, or a part of the free space.
@@ -207,6 +222,11 @@ pub fn contents(root: &Path) -> Result<Vec<String>, HostError> {
 fn is_unpacked(images: &Path, name: &str) -> bool {
     let begun = name.strip_prefix('.').and_then(|name| name.strip_suffix(".new"));
     begun.is_some_and(|name| name.parse::<Fingerprint>().is_ok()) || is_marked(&images.join(name))
+}
+
+/// Whether a data set or logical volume of this name, without its folder, is an image or is becoming one.
+pub fn is_image(name: &str) -> bool {
+    name.split([':', '+']).next().is_some_and(|name| name.parse::<Fingerprint>().is_ok())
 }
 
 /// The sorted names in a directory; none when it does not exist.

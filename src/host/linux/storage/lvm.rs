@@ -5,19 +5,20 @@ use std::path::{Path, PathBuf};
 
 use super::block;
 use super::context::{self, PoolContext, StorageTools};
-use super::record::{Backing, KnownDevice, PoolRecord};
+use super::record::{Backing, PoolRecord};
+use super::volume_group::{
+    devices, group, logical_volumes, make_group, make_thin_pool, remove_group, tag, take_group, taken, vg_name,
+};
 use super::{Driver, Inspection, inspect_record, state_of};
 use crate::host::linux::ToolCommand;
 use crate::host::{DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
+use crate::model::ByteSize;
 
 /// The driver `lvm`.
 pub struct Lvm;
 
 /// The name of the thin pool when none is given, as in LXD.
 const THIN_POOL: &str = "LXDThinPool";
-
-/// The prefix of the tag that marks the daemon's volume groups. The record's token follows.
-const TAG: &str = "seedbed_";
 
 /// The prefixes of volume names, as in LXD.
 const VOLUMES: [&str; 4] = ["containers_", "custom_", "images_", "virtual-machines_"];
@@ -40,7 +41,7 @@ impl Driver for Lvm {
         must_be_there(&site).await?;
         let form = form(&site);
         let mut record = begin(&site, form, begun.as_ref());
-        let tag = format!("{TAG}{}", record.token);
+        let tag = tag(&record);
         match (form, group(&site, &vg_name(&record)).await?) {
             (_, Some(group)) if group.tags.contains(&tag) => {}
             (Backing::Named, Some(group)) => take_group(&site, &record, &group).await?,
@@ -63,7 +64,7 @@ impl Driver for Lvm {
         }
         // Logical volumes are activated one by one, when they are used.
         match group(&site, &name).await? {
-            Some(group) if group.tags.contains(&format!("{TAG}{}", record.token)) => Ok(()),
+            Some(group) if group.tags.contains(&tag(&record)) => Ok(()),
             Some(_) => taken(&name).refuse(site.doing("mount")),
             None => lost(&record).refuse(site.doing("mount")),
         }
@@ -88,19 +89,24 @@ impl Driver for Lvm {
         record.write(site.state, site.name())
     }
 
-    async fn furnish(&self, site: PoolContext<'_>, record: PoolRecord) -> Result<(), HostError> {
+    async fn furnish(&self, site: PoolContext<'_>, mut record: PoolRecord) -> Result<(), HostError> {
+        if record.volume_size != volume_size(&site) {
+            record.volume_size = volume_size(&site);
+            record.write(site.state, site.name())?;
+        }
         site.furnish(&record)
     }
 
     async fn must_be_empty(&self, site: PoolContext<'_>, record: &PoolRecord, verb: &str) -> Result<(), HostError> {
         let found = volumes(record, &logical_volumes(&site, &vg_name(record)).await?);
-        if found.is_empty() { site.must_be_empty(verb) } else { Err(context::in_use(&site, verb, &found)) }
+        if found.is_empty() { Ok(()) } else { Err(context::in_use(&site, verb, &found)) }
     }
 
     async fn remove(&self, site: PoolContext<'_>, mut record: PoolRecord) -> Result<(), HostError> {
         let name = vg_name(&record);
-        let tag = format!("{TAG}{}", record.token);
+        let tag = tag(&record);
         let is_ours = group(&site, &name).await?.is_some_and(|group| group.tags.contains(&tag));
+        site.release_mounts().await?;
         if is_ours {
             let devices = if record.form == Backing::Device { devices(&site, &name).await? } else { Vec::new() };
             record.begin_removal(site.state, site.name(), devices)?;
@@ -131,11 +137,6 @@ impl Driver for Lvm {
             }
         }
     }
-}
-
-/// An existing volume group.
-struct Group {
-    tags: Vec<String>,
 }
 
 async fn tool_version(machine: StorageTools<'_>) -> Result<String, HostError> {
@@ -195,10 +196,6 @@ fn begin(site: &PoolContext<'_>, form: Backing, begun: Option<&PoolRecord>) -> P
     record
 }
 
-fn vg_name(record: &PoolRecord) -> String {
-    record.keys.value("lvm.vg_name").unwrap_or(&record.source).to_owned()
-}
-
 /// The columns of an LVM report with one line.
 async fn report(site: &PoolContext<'_>, tool: &'static str, columns: &str, of: &str) -> Result<Vec<String>, HostError> {
     let args = ["--noheadings", "--nosuffix", "--units", "b", "--separator", "|", "-o", columns, of];
@@ -220,23 +217,6 @@ fn thin_usage(cells: &[String]) -> PoolUsage {
     PoolUsage { used: u64::try_from(used).unwrap_or(total), total, ..PoolUsage::default() }
 }
 
-async fn group(site: &PoolContext<'_>, name: &str) -> Result<Option<Group>, HostError> {
-    let command = ToolCommand::new("vgs", ["--noheadings", "-o", "vg_tags", name]);
-    let doing = format!("{}: run `{command}`", site.doing("look at"));
-    let output = site.machine.runner.run(command).await?;
-    if !output.is_good() && output.stderr.contains("not found") {
-        return Ok(None);
-    }
-    let text = output.checked(&doing)?;
-    let tags = text.trim().split(',').filter(|tag| !tag.is_empty()).map(str::to_owned).collect();
-    Ok(Some(Group { tags }))
-}
-
-async fn logical_volumes(site: &PoolContext<'_>, name: &str) -> Result<Vec<String>, HostError> {
-    let text = site.run("lvs", ["--noheadings", "-o", "lv_name", name]).await?;
-    Ok(text.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect())
-}
-
 /// The volumes of users in the pool. In a volume group of others, only names with LXD's prefixes count.
 fn volumes(record: &PoolRecord, all: &[String]) -> Vec<String> {
     let thin = record.keys.value("lvm.thinpool_name");
@@ -244,7 +224,14 @@ fn volumes(record: &PoolRecord, all: &[String]) -> Vec<String> {
         true => thin != Some(name),
         false => VOLUMES.iter().any(|prefix| name.starts_with(prefix)),
     };
-    all.iter().filter(|name| is_volume(name)).cloned().collect()
+    let is_image = |name: &String| name.strip_prefix("images_").is_some_and(context::is_image);
+    all.iter().filter(|name| is_volume(name) && !is_image(name)).cloned().collect()
+}
+
+/// The size that the pool's settings give to new volumes.
+fn volume_size(site: &PoolContext<'_>) -> Option<u64> {
+    let size: ByteSize = site.desired.config.value("volume.size")?.parse().ok()?;
+    Some(size.0).filter(|size| *size > 0)
 }
 
 async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<ObservedPool, HostError> {
@@ -255,20 +242,13 @@ async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -
             Ok(ObservedPool { medium: lost(record), ..observed })
         }
         None => Ok(ObservedPool { medium, ..observed }),
-        Some(group) if !group.tags.contains(&format!("{TAG}{}", record.token)) => {
-            Ok(ObservedPool { medium: taken(&name), ..observed })
-        }
+        Some(group) if !group.tags.contains(&tag(record)) => Ok(ObservedPool { medium: taken(&name), ..observed }),
         Some(_) => {
             let volumes = volumes(record, &logical_volumes(site, &name).await?);
-            Ok(ObservedPool { medium, mounted: true, missing: site.missing(), volumes, ..observed })
+            let mut missing = site.missing();
+            missing.extend((record.volume_size != volume_size(site)).then(|| "volume.size".to_owned()));
+            Ok(ObservedPool { medium, mounted: true, missing, volumes, ..observed })
         }
-    }
-}
-
-fn taken(name: &str) -> PoolMedium {
-    PoolMedium::Foreign {
-        what: format!("there is already a volume group `{name}`, and it is not this pool's"),
-        hint: "choose another lvm.vg_name; or give an empty volume group as `source`".to_owned(),
     }
 }
 
@@ -282,104 +262,4 @@ fn lost(record: &PoolRecord) -> PoolMedium {
 fn no_group(site: &PoolContext<'_>, record: &PoolRecord) -> HostError {
     let cause = format!("there is no volume group `{}`", vg_name(record));
     site.lasting("make", "MissingSource", cause).hinting("create it, or give a block device as `source`")
-}
-
-async fn make_group(site: &PoolContext<'_>, record: &mut PoolRecord, is_begun: bool) -> Result<(), HostError> {
-    let path = PathBuf::from(&record.source);
-    let device = match record.form {
-        Backing::Loop => {
-            make_image(site, record, &path, is_begun)?;
-            block::attach(site, &path).await?
-        }
-        _ if block::is_device(&path) => {
-            // An interrupted attempt may have left a physical volume, on which nothing was ever stored.
-            let is_leftover = is_begun && is_bare_volume(site, &record.source).await?;
-            if !is_leftover {
-                block::must_be_empty(site, &path, None).await?;
-            }
-            record.write(site.state, site.name())?;
-            record.source.clone()
-        }
-        _ => return Err(block::no_source(site, &record.source, "a block device")),
-    };
-    site.run("pvcreate", ["--yes", &device]).await?;
-    let tag = format!("{TAG}{}", record.token);
-    site.run("vgcreate", ["--addtag", &tag, &vg_name(record), &device]).await.map(|_| ())
-}
-
-fn make_image(site: &PoolContext<'_>, record: &mut PoolRecord, path: &Path, is_begun: bool) -> Result<(), HostError> {
-    if path.exists() && !is_begun {
-        let medium = PoolMedium::Foreign {
-            what: format!("there is already a file `{}`", path.display()),
-            hint: "it may hold the data of an earlier pool: move it away".to_owned(),
-        };
-        medium.refuse(site.doing("make"))?;
-    }
-    let size = site.loop_size()?;
-    record.size = Some(size.0);
-    record.write(site.state, site.name())?;
-    block::make_image(path, size)
-}
-
-/// Whether a device is a physical volume without a group.
-async fn is_bare_volume(site: &PoolContext<'_>, device: &str) -> Result<bool, HostError> {
-    let command = ToolCommand::new("pvs", ["--noheadings", "-o", "vg_name", device]);
-    let output = site.machine.runner.run(command).await?;
-    Ok(output.is_good() && output.stdout.trim().is_empty())
-}
-
-async fn take_group(site: &PoolContext<'_>, record: &PoolRecord, group: &Group) -> Result<(), HostError> {
-    let name = vg_name(record);
-    if group.tags.iter().any(|tag| tag.starts_with(TAG)) {
-        return taken(&name).refuse(site.doing("make"));
-    }
-    let found = logical_volumes(site, &name).await?;
-    if !found.is_empty() && !site.desired.flag("lvm.vg.force_reuse", false) {
-        let refusal = PoolMedium::not_empty(&name, &found).refuse(site.doing("make"));
-        return refusal.map_err(|error| error.hinting("give an empty volume group, or set lvm.vg.force_reuse=true"));
-    }
-    record.write(site.state, site.name())?;
-    site.run("vgchange", ["--addtag", &format!("{TAG}{}", record.token), &name]).await.map(|_| ())
-}
-
-async fn make_thin_pool(site: &PoolContext<'_>, record: &mut PoolRecord) -> Result<(), HostError> {
-    let Some(thin) = record.keys.value("lvm.thinpool_name").map(str::to_owned) else { return Ok(()) };
-    let name = vg_name(record);
-    if logical_volumes(site, &name).await?.contains(&thin) {
-        return Ok(());
-    }
-    let path = format!("{name}/{thin}");
-    let metadata = site.desired.config.value("lvm.thinpool_metadata_size").filter(|size| *size != "0");
-    let metadata = metadata.map(str::parse::<crate::model::ByteSize>).transpose();
-    let metadata = metadata.map_err(|cause| site.lasting("make", "InvalidSize", cause))?;
-    let metadata = metadata.map(|size| format!("{}b", size.0));
-    let mut args = vec!["--yes", "--wipesignatures", "y", "--thin", "--extents", "100%FREE"];
-    if let Some(size) = &metadata {
-        args.extend(["--poolmetadatasize", size]);
-    }
-    args.push(&path);
-    record.parts = vec![thin];
-    record.write(site.state, site.name())?;
-    site.run("lvcreate", args).await.map(|_| ())
-}
-
-async fn remove_group(site: &PoolContext<'_>, record: &PoolRecord, name: &str, tag: &str) -> Result<(), HostError> {
-    let have = logical_volumes(site, name).await?;
-    for part in record.parts.iter().filter(|part| have.contains(part)) {
-        site.run("lvremove", ["-f", &format!("{name}/{part}")]).await?;
-    }
-    if !record.owned {
-        return site.run("vgchange", ["--deltag", tag, name]).await.map(|_| ());
-    }
-    site.run("vgremove", [name]).await.map(drop)
-}
-
-/// The physical volumes of a group, under the names that they have now.
-async fn devices(site: &PoolContext<'_>, name: &str) -> Result<Vec<KnownDevice>, HostError> {
-    let listed = site.run("vgs", ["--noheadings", "-o", "pv_name,pv_uuid", name]).await?;
-    let device = |line: &str| {
-        let (path, uuid) = line.trim().rsplit_once(' ')?;
-        Some(KnownDevice { path: path.trim().into(), uuid: uuid.to_owned() })
-    };
-    Ok(listed.lines().filter_map(device).collect())
 }

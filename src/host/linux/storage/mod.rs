@@ -8,6 +8,7 @@ mod files;
 mod lookup;
 mod lvm;
 mod record;
+mod volume_group;
 mod watch;
 mod zfs;
 mod zpool;
@@ -26,8 +27,9 @@ use record::{PoolRecord, RecordState};
 use watch::RootWatch;
 
 pub use context::{names_in, pool_mount_point};
-pub use files::make_directory;
-pub use lookup::pool_driver;
+pub use files::{make_directory, sync_names};
+pub use lookup::{LvmMedium, VolumeStore, default_volume_size, find_pool, not_mounted};
+pub use zpool::OWNER as ZFS_OWNER;
 
 macro_rules! with_driver {
     ($desired:expr, |$driver:ident| $body:expr) => {

@@ -47,6 +47,9 @@ pub struct PoolRecord {
     /// What the daemon has made inside a source of others: a thin pool.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<String>,
+    /// `volume.size` of an `lvm` pool, in bytes: every logical volume needs a size.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume_size: Option<u64>,
     /// The devices that held the pool when its removal began. They are wiped last.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub devices: Vec<KnownDevice>,
@@ -108,6 +111,7 @@ impl PoolRecord {
             size: None,
             keys: Config::default(),
             parts: Vec::new(),
+            volume_size: None,
             devices: Vec::new(),
         }
     }

@@ -178,9 +178,8 @@ async fn zfs_takes_an_empty_data_set_and_gives_it_back() {
         ("zfs list -H -r -t filesystem,volume -o name tank/seed", 0, sets),
         ("zfs get -H -o value seedbed:pool tank/seed", 0, "TOKEN\n"),
         ("zfs list -H -r -t filesystem,volume -o name tank/seed", 0, sets),
-        ("zfs destroy tank/seed/deleted/images", 0, ""),
-        ("zfs destroy tank/seed/deleted", 0, ""),
         ("zfs destroy tank/seed/containers", 0, ""),
+        ("zfs destroy -r tank/seed/deleted", 0, ""),
         ("zfs inherit seedbed:pool tank/seed", 0, ""),
     ];
     machine.act(&desired, PoolStep::Remove, &remove).await.expect("removed");
@@ -264,6 +263,7 @@ async fn lvm_activates_grows_and_removes() {
     let remove = [
         ("lvs --noheadings -o lv_name data", 0, "  LXDThinPool\n"),
         ("vgs --noheadings -o vg_tags data", 0, "  seedbed_TOKEN\n"),
+        ("lvremove -f --select 'vg_name=data && lv_tags={seedbed_TOKEN}'", 0, ""),
         ("lvs --noheadings -o lv_name data", 0, "  LXDThinPool\n"),
         ("lvremove -f data/LXDThinPool", 0, ""),
         ("vgremove data", 0, ""),
@@ -287,6 +287,7 @@ async fn lvm_takes_an_empty_volume_group_and_gives_it_back() {
     let remove = [
         ("lvs --noheadings -o lv_name vg0", 0, "  theirs\n"),
         ("vgs --noheadings -o vg_tags vg0", 0, "  theirs,seedbed_TOKEN\n"),
+        ("lvremove -f --select 'vg_name=vg0 && lv_tags={seedbed_TOKEN}'", 0, ""),
         ("lvs --noheadings -o lv_name vg0", 0, "  theirs\n"),
         ("vgchange --deltag seedbed_TOKEN vg0", 0, ""),
     ];

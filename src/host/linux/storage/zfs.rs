@@ -97,7 +97,7 @@ impl Driver for Zfs {
 
     async fn must_be_empty(&self, site: PoolContext<'_>, record: &PoolRecord, verb: &str) -> Result<(), HostError> {
         let volumes = volumes(&datasets(&site, &pool_name(record)).await?);
-        if volumes.is_empty() { site.must_be_empty(verb) } else { Err(context::in_use(&site, verb, &volumes)) }
+        if volumes.is_empty() { Ok(()) } else { Err(context::in_use(&site, verb, &volumes)) }
     }
 
     async fn remove(&self, site: PoolContext<'_>, mut record: PoolRecord) -> Result<(), HostError> {
@@ -107,6 +107,7 @@ impl Driver for Zfs {
             let devices = if record.form == Backing::Device { zpool::devices(&site, &name).await? } else { Vec::new() };
             record.begin_removal(site.state, site.name(), devices)?;
         }
+        site.release_mounts().await?;
         if is_ours && record.form == Backing::Named {
             release_dataset(&site, &record, &name).await?;
         } else if is_ours {
@@ -168,7 +169,7 @@ fn dataset(site: &PoolContext<'_>) -> String {
     }
 }
 
-fn pool_name(record: &PoolRecord) -> String {
+pub fn pool_name(record: &PoolRecord) -> String {
     record.keys.value("zfs.pool_name").unwrap_or(&record.source).to_owned()
 }
 
@@ -193,8 +194,11 @@ async fn datasets(site: &PoolContext<'_>, root: &str) -> Result<Vec<String>, Hos
     Ok(text.lines().filter_map(|line| line.trim().strip_prefix(&below)).map(str::to_owned).collect())
 }
 
+/// The data sets of users. Images can be unpacked again, and deleted volumes are kept only for their clones.
 fn volumes(datasets: &[String]) -> Vec<String> {
-    datasets.iter().filter(|name| !DATASETS.contains(&name.as_str())).cloned().collect()
+    let is_image = |name: &str| name.strip_prefix("images/").is_some_and(context::is_image);
+    let is_ours = |name: &str| DATASETS.contains(&name) || name.starts_with("deleted/") || is_image(name);
+    datasets.iter().filter(|name| !is_ours(name)).cloned().collect()
 }
 
 async fn made(site: &PoolContext<'_>, record: &PoolRecord, medium: PoolMedium) -> Result<ObservedPool, HostError> {
@@ -288,8 +292,11 @@ async fn take_dataset(site: &PoolContext<'_>, record: &mut PoolRecord, owner: Op
 
 async fn release_dataset(site: &PoolContext<'_>, record: &PoolRecord, name: &str) -> Result<(), HostError> {
     let have = datasets(site, name).await?;
-    for dataset in DATASETS.iter().rev().filter(|dataset| have.iter().any(|name| name == *dataset)) {
-        site.run("zfs", ["destroy", &format!("{name}/{dataset}")]).await?;
+    // In this order, clones go before the images that they are made of.
+    for dataset in DATASETS.iter().filter(|dataset| !dataset.contains('/') && have.iter().any(|name| name == *dataset))
+    {
+        let recursive = ["deleted", "images"].contains(dataset).then_some("-r");
+        site.run("zfs", ["destroy"].into_iter().chain(recursive).chain([&*format!("{name}/{dataset}")])).await?;
     }
     if record.owned {
         site.run("zfs", ["destroy", name]).await.map(|_| ())

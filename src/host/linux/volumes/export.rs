@@ -2,45 +2,67 @@
 
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
+use tokio::sync::oneshot;
+
+use super::drivers::Driver;
 use super::mark::{Mark, Owners};
 use super::pack::Packer;
 use super::pipe::{CHUNK_BYTES, PipeWriter, pipe};
-use super::place::{VolumePaths, files};
+use super::place::{Slot, VolumePaths, files};
+use super::step::StepGuard;
+use super::still::Still;
 use crate::host::archive::{ArchiveEntry, EntryKind, Section, Writer};
+use crate::host::linux::background::in_background;
 use crate::host::linux::containers::user_of;
 use crate::host::linux::io_failure;
 use crate::host::linux::locks::Held;
 use crate::host::transfer::VolumeExport;
-use crate::host::{ByteStream, DesiredVolume, HostError, ImageMetadata, MetadataFile, VolumeId, VolumeKind};
+use crate::host::{
+    ByteStream, DesiredVolume, HostError, ImageMetadata, MetadataFile, StepContext, VolumeId, VolumeKind,
+};
 
 const METADATA: &str = "metadata.yaml";
 
-/// Begins to write the archive. `held` keeps the volume and its snapshots where they are until it is written.
-pub fn export(
-    state: &Path,
+/// How the files of a volume are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reading {
+    /// As an archive, while a container may write them.
+    Live,
+    /// As an archive of one moment.
+    Still,
+    /// As streams of `zfs send`.
+    Datasets,
+}
+
+/// Begins to write the stream. `held` keeps the volume and its snapshots where they are until it is written.
+pub async fn export(
+    (state, driver): (&Path, Arc<Driver>),
     desired: &DesiredVolume,
-    export: VolumeExport,
+    (export, reading): (VolumeExport, Reading),
     held: Held,
 ) -> Result<ByteStream, HostError> {
     let place = VolumePaths::of(state, &desired.id)?;
-    let job = Export { state: state.to_owned(), id: desired.id.clone(), place, export };
-    let (at, mark) = job.find(&Section::volume(""))?;
-    if mark.uid != desired.uid {
-        super::foreign(&desired.id, &at, true).refuse(job.doing())?;
-    }
+    let job = Export { state: state.to_owned(), id: desired.id.clone(), root: place.main(), place, export };
     // Once the stream has begun, another member only learns that it broke off.
-    job.must_be_unused()?;
-    job.export.sections.iter().try_for_each(|section| job.find(section).map(drop))?;
-    if job.export.must_be_unused && !mark.was_sent {
-        Mark { was_sent: true, ..mark }.write(&at)?;
+    for section in job.export.sections.iter().chain([&Section::volume("")]) {
+        let slot = job.slot(section)?;
+        if !driver.exists(&slot).await? {
+            return Err(job.missing(&slot));
+        }
     }
+    if driver.read_mark(&job.root).await?.uid != desired.uid {
+        super::foreign(&desired.id, &job.root.path, true).refuse(job.doing())?;
+    }
+    job.must_be_unused()?;
     let (writer, reader) = pipe();
-    tokio::task::spawn_blocking(move || {
-        let _until_it_is_done = held;
-        if let Err(error) = job.write(writer.clone()) {
-            tracing::warn!(volume = %job.id, %error, "an archive was not written to its end");
-            writer.fail(io::Error::other(error));
+    tokio::spawn(async move {
+        let (context, id) = (StepContext::detached(), job.id.clone());
+        let written = job.run(&driver, reading, &writer, &StepGuard { context: &context, held }).await;
+        if let Err(error) = written {
+            tracing::warn!(volume = %id, %error, "an archive was not written to its end");
+            writer.fail(io::Error::other(error)).await;
         }
     });
     Ok(Box::pin(reader))
@@ -50,11 +72,50 @@ struct Export {
     state: PathBuf,
     id: VolumeId,
     place: VolumePaths,
+    /// Where the volume itself is read.
+    root: Slot,
     export: VolumeExport,
 }
 
 impl Export {
-    fn write(&self, into: PipeWriter) -> Result<(), HostError> {
+    async fn run(
+        mut self,
+        driver: &Driver,
+        reading: Reading,
+        into: &PipeWriter,
+        guard: &StepGuard<'_>,
+    ) -> Result<(), HostError> {
+        let names: Vec<String> = self.export.sections.iter().filter_map(|section| section.snapshot.clone()).collect();
+        if let Some(pool) = driver.zfs().filter(|_| reading == Reading::Datasets) {
+            return pool.send(&self.root, &names, into, || self.must_be_unused()).await;
+        }
+        for name in &names {
+            driver.open(&self.place.snapshot(name)?).await?;
+        }
+        let still = match reading == Reading::Still && names.len() < self.export.sections.len() {
+            true => Still::begin(&self.state, driver, self.root, guard).await?,
+            false => Still::of(self.root),
+        };
+        self.root = still.slot().clone();
+        let (place, writer) = (self.place.clone(), into.clone());
+        let ((files_read, await_files), (verdict, await_verdict)) = (oneshot::channel::<()>(), oneshot::channel());
+        // The archive gets its end, which says that it is whole, only if the files have stayed still.
+        let has_stayed_still = move || {
+            drop(files_read);
+            await_verdict.blocking_recv().unwrap_or_default()
+        };
+        let write = in_background(guard.context, "packing the files", move |_| self.write(writer, has_stayed_still));
+        let end = async {
+            let _closed = await_files.await;
+            let ended = still.end(driver, guard).await;
+            let _the_writer_may_have_failed = verdict.send(ended.is_ok());
+            ended
+        };
+        let (written, ended) = tokio::join!(write, end);
+        written.and(ended).and(driver.close_snapshots(&place).await)
+    }
+
+    fn write(&self, into: PipeWriter, may_finish: impl FnOnce() -> bool) -> Result<(), HostError> {
         let failed = |cause| io_failure(self.doing(), &cause);
         let mut archive = Writer::new(BufWriter::with_capacity(CHUNK_BYTES, into), self.export.compressor);
         for (path, text) in &self.export.texts {
@@ -64,11 +125,12 @@ impl Export {
             self.write_section(section, &mut archive)?;
         }
         self.must_be_unused()?;
-        archive.finish().map(drop).map_err(failed)
+        if may_finish() { archive.finish().map(drop).map_err(failed) } else { Ok(()) }
     }
 
     fn write_section(&self, section: &Section, archive: &mut Writer<impl Write>) -> Result<(), HostError> {
-        let (at, mark) = self.find(section)?;
+        let slot = self.slot(section)?;
+        let (mark, at) = (Mark::read(&slot.path).ok_or_else(|| self.missing(&slot))?, slot.path);
         let shifted = match (mark.owners, mark.becoming) {
             (Owners::Machine(ids), _) | (_, Some(Owners::Machine(ids))) => Some(ids),
             (Owners::Inside, _) => None,
@@ -91,12 +153,12 @@ impl Export {
         own.chain([MetadataFile::TEMPLATES, files]).try_for_each(|top| packer.add(top))
     }
 
-    fn find(&self, section: &Section) -> Result<(PathBuf, Mark), HostError> {
-        let at = section.snapshot.as_ref().map_or_else(|| Ok(self.place.volume()), |name| self.place.snapshot(name))?;
-        match Mark::read(&at) {
-            Some(mark) => Ok((at, mark)),
-            None => Err(HostError::lasting(self.doing(), "VolumeMissing", format!("`{}` is not there", at.display()))),
-        }
+    fn slot(&self, section: &Section) -> Result<Slot, HostError> {
+        section.snapshot.as_ref().map_or_else(|| Ok(self.root.clone()), |name| self.place.snapshot(name))
+    }
+
+    fn missing(&self, slot: &Slot) -> HostError {
+        HostError::lasting(self.doing(), "VolumeMissing", format!("`{}` is not there", slot.path.display()))
     }
 
     fn must_be_unused(&self) -> Result<(), HostError> {

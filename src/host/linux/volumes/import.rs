@@ -1,102 +1,110 @@
 //! A new volume from an archive. It gets its name last, when it is on the disk with all of its snapshots: whoever sent it may
 //! remove their own then.
 
-use std::fs::File;
 use std::io::Read;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use super::driver::Driver;
 use super::make::{close, make_snapshots, must_be_free};
 use super::mark::Mark;
 use super::pipe::pipe;
-use super::place::{VolumePaths, files};
+use super::place::{Slot, files};
 use super::{VolumeContext, change};
 use crate::host::archive::{self, ArchiveEntry, EntryKind, Layout};
 use crate::host::linux::Doing;
 use crate::host::linux::background::{TaskContext, in_background};
 use crate::host::linux::images::{TreeWriter, belongs};
-use crate::host::linux::locks::Held;
-use crate::host::transfer::{VolumeImport, bad_archive};
-use crate::host::{ByteStream, HostError, MetadataFile, StepContext, VolumeKind};
+use crate::host::transfer::{StreamFormat, VolumeImport, bad_archive};
+use crate::host::{ByteStream, HostError, MetadataFile, VolumeKind};
 
-/// A volume that is being received.
-pub struct VolumeReceiver<'a> {
-    pub(super) site: VolumeContext<'a>,
-    pub(super) driver: Driver<'a>,
-    pub(super) place: VolumePaths,
-    pub(super) context: &'a StepContext,
-    pub(super) held: Held,
+/// Makes the volume, unless it is there.
+pub async fn import(
+    site: &VolumeContext<'_>,
+    import: VolumeImport,
+    format: StreamFormat,
+    stream: ByteStream,
+) -> Result<(), HostError> {
+    if must_be_free(site, &doing(site)).await? {
+        return Ok(());
+    }
+    site.driver.must_limit(site.desired.size, &doing(site))?;
+    // An earlier attempt may have left snapshots, which are not whole without their volume.
+    change::remove(site).await?;
+    let received = match format {
+        StreamFormat::Tar => receive_archive(site, import, stream).await,
+        StreamFormat::Zfs => receive_datasets(site, &import, stream).await,
+    };
+    if let Err(error) = received {
+        // It must not fill the pool until the next attempt.
+        let _first_error_wins = change::remove(site).await;
+        return Err(error);
+    }
+    site.driver.rename(&site.place.staging(), &site.place.main()).await
 }
 
-impl VolumeReceiver<'_> {
-    /// Makes the volume, unless it is there.
-    pub async fn run(&self, import: VolumeImport, archive: ByteStream) -> Result<(), HostError> {
-        must_be_free(&self.site, &self.place, &self.doing())?;
-        if self.place.volume().exists() {
-            return Ok(());
-        }
-        self.driver.must_limit(self.site.desired.size, &self.doing())?;
-        self.clear().await?;
-        if let Err(error) = self.receive(import, archive).await {
-            // It must not fill the pool until the next attempt.
-            let _first_error_wins = self.clear().await;
-            return Err(error);
-        }
-        let at = self.place.volume();
-        std::fs::rename(self.place.beside(), &at).doing("name", &at)?;
-        let save = move |_: &TaskContext| File::open(at.join("..")).and_then(|all| all.sync_all()).doing("sync", &at);
-        in_background(self.context, "saving the files", save).await
+async fn receive_datasets(
+    site: &VolumeContext<'_>,
+    import: &VolumeImport,
+    stream: ByteStream,
+) -> Result<(), HostError> {
+    let pool = site.driver.zfs().ok_or_else(|| bad_archive("it is a stream of ZFS, and the pool is no zfs pool"))?;
+    if import.sections.iter().any(|section| section.snapshot.is_some()) {
+        make_snapshots(site).await?;
     }
-
-    /// Removes what an attempt has left. Snapshots without their volume are not whole.
-    async fn clear(&self) -> Result<(), HostError> {
-        self.driver.remove(&self.place.beside(), self.context, &self.held).await?;
-        change::remove(&self.driver, &self.place, self.context, &self.held).await
+    pool.receive(&site.place, stream, site.guard.context).await?;
+    let staging = site.place.staging();
+    // Its files keep the owners that they had on the other member, which its mark says.
+    let mark = site.driver.read_mark(&staging).await?;
+    site.finish_staging(Mark { fulfilled: import.fulfilled, ..mark }).await?;
+    match site.desired.size {
+        Some(size) => site.driver.resize(&staging, Some(size)).await.map(drop),
+        None => Ok(()),
     }
+}
 
-    async fn receive(&self, import: VolumeImport, archive: ByteStream) -> Result<(), HostError> {
-        let (desired, held, beside) = (self.site.desired, self.held.clone(), self.place.beside());
-        let mark = Mark { uid: desired.uid, size: desired.size, fulfilled: import.fulfilled, ..Mark::default() };
-        let (kind, directories) = (desired.id.kind, self.prepare(&import).await?);
-        let (writer, reader) = pipe();
-        let write = move |task: &TaskContext| {
-            let _until_it_is_done = held;
-            unpack(reader, &import, (kind, &directories), task).map_err(as_of_archive)?;
-            directories.iter().try_for_each(|at| mark.write(at).and_then(|()| close(at)))?;
-            rustix::fs::syncfs(File::open(&beside).doing("open", &beside)?).doing("sync", &beside)
+async fn receive_archive(site: &VolumeContext<'_>, import: VolumeImport, archive: ByteStream) -> Result<(), HostError> {
+    let (desired, held, context) = (site.desired, site.guard.held.clone(), site.guard.context);
+    let mark = Mark { uid: desired.uid, size: desired.size, fulfilled: import.fulfilled, ..Mark::default() };
+    let (kind, slots) = (desired.id.kind, prepare(site, &import).await?);
+    let directories: Vec<PathBuf> = slots.iter().map(|slot| slot.staging().path).collect();
+    let (writer, reader) = pipe();
+    let write = move |task: &TaskContext| {
+        let _until_it_is_done = held;
+        unpack(reader, &import, (kind, &directories), task).map_err(as_of_archive)?;
+        directories.iter().try_for_each(|at| mark.write(at).and_then(|()| close(at)))
+    };
+    let (fed, written) = tokio::join!(writer.feed(archive), in_background(context, "receiving the files", write));
+    fed.map_err(|cause| {
+        HostError::passing(doing(site), "TransferBroken", cause).hinting("the log of the sending member may say why")
+    })?;
+    written?;
+    for slot in &slots {
+        site.driver.sync(&slot.staging(), context).await?;
+        if slot.role.snapshot_name().is_some() {
+            site.driver.rename(&slot.staging(), slot).await?;
+        }
+    }
+    Ok(())
+}
+
+/// The slot of each section. Its staging slot has an empty volume afterwards.
+async fn prepare(site: &VolumeContext<'_>, import: &VolumeImport) -> Result<Vec<Slot>, HostError> {
+    let mut slots = Vec::new();
+    for section in &import.sections {
+        let slot = match &section.snapshot {
+            Some(name) => make_snapshots(site).await.and_then(|()| site.place.snapshot(name))?,
+            None => site.place.main(),
         };
-        let (fed, written) =
-            tokio::join!(writer.feed(archive), in_background(self.context, "receiving the files", write));
-        fed.map_err(|cause| {
-            HostError::passing(self.doing(), "TransferBroken", cause)
-                .hinting("the log of the sending member may say why")
-        })?;
-        written
+        site.driver.create(&slot.staging(), site.desired.size).await?;
+        let files = slot.staging().path.join(files(site.desired.id.kind));
+        std::fs::DirBuilder::new().mode(0o755).create(&files).doing("make directory", &files)?;
+        slots.push(slot);
     }
+    Ok(slots)
+}
 
-    /// Makes an empty volume for each section.
-    async fn prepare(&self, import: &VolumeImport) -> Result<Vec<PathBuf>, HostError> {
-        let mut directories = Vec::new();
-        for section in &import.sections {
-            let at = match &section.snapshot {
-                Some(name) => {
-                    make_snapshots(&self.place, self.site.desired.uid).and_then(|()| self.place.snapshot(name))?
-                }
-                None => self.place.beside(),
-            };
-            self.driver.create(&at).await?;
-            let files = at.join(files(self.site.desired.id.kind));
-            std::fs::DirBuilder::new().mode(0o755).create(&files).doing("make directory", &files)?;
-            directories.push(at);
-        }
-        self.driver.set_limit(&self.place.beside(), (None, self.site.desired.size), &self.doing()).await?;
-        Ok(directories)
-    }
-
-    fn doing(&self) -> String {
-        format!("receive the volume `{}`", self.site.desired.id)
-    }
+fn doing(site: &VolumeContext<'_>) -> String {
+    format!("receive the volume `{}`", site.desired.id)
 }
 
 fn unpack(

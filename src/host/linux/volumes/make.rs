@@ -1,73 +1,50 @@
 //! New volumes: empty, from an image that is unpacked once for each pool, or from other volumes.
 
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use super::VolumeContext;
-use super::driver::Driver;
+use super::drivers::sync_parent;
 use super::mark::Mark;
-use super::place::{VolumePaths, files};
+use super::place::{Slot, VolumePaths, files};
+use super::step::StepGuard;
+use super::still::Still;
 use crate::host::linux::Doing;
 use crate::host::linux::images::{Unpack, unpack};
-use crate::host::linux::locks::Held;
-use crate::host::{Fingerprint, HostError, StepContext, VolumeId, VolumeKind, VolumeSource, VolumeStep};
+use crate::host::linux::storage::make_directory;
+use crate::host::{Fingerprint, HostError, VolumeId, VolumeKind, VolumeSource, VolumeStep};
 
-/// Makes a volume.
-pub async fn make(
-    site: VolumeContext<'_>,
-    driver: &Driver<'_>,
-    place: &VolumePaths,
-    source: &VolumeSource,
-    context: &StepContext,
-    held: &Held,
-) -> Result<(), HostError> {
+/// Makes a volume. Its files are on the disk before its name is, because a move deletes what they were copied from.
+pub async fn make(site: &VolumeContext<'_>, source: &VolumeSource) -> Result<(), HostError> {
     let doing = site.doing(&VolumeStep::Make(source.clone()));
-    let (at, beside) = (place.volume(), place.beside());
-    must_be_free(&site, place, &doing)?;
-    if at.exists() {
+    if must_be_free(site, &doing).await? {
         return Ok(());
     }
-    driver.must_limit(site.desired.size, &doing)?;
+    site.driver.must_limit(site.desired.size, &doing)?;
     let earlier = match source {
-        VolumeSource::Empty => {
-            driver.create(&beside).await?;
-            let files = beside.join(files(site.desired.id.kind));
-            std::fs::DirBuilder::new().mode(0o711).create(&files).doing("make directory", &files)?;
-            Mark::default()
-        }
-        VolumeSource::Image(image) => {
-            let unpacked = unpacked(site, driver, image, context).await?;
-            driver.copy(&unpacked, &beside, context).await?;
-            Mark::default()
-        }
-        VolumeSource::Volume { of, snapshots } => {
-            let other = VolumePaths::of(site.state, of)?;
-            if *snapshots {
-                copy_snapshots(&site, driver, place, &other, context, held).await?;
-            }
-            copied(driver, &other.volume(), &beside, &doing, context).await?
-        }
-        VolumeSource::Snapshot { of, snapshot } => {
-            let other = VolumePaths::of(site.state, of)?.snapshot(snapshot)?;
-            copied(driver, &other, &beside, &doing, context).await?
-        }
+        VolumeSource::Empty => stage_image(site, None).await.map(|()| Mark::default())?,
+        VolumeSource::Image(image) => stage_image(site, Some(image)).await.map(|()| Mark::default())?,
+        VolumeSource::Volume { of, snapshots } => stage_copy(site, of, None, *snapshots).await?,
+        VolumeSource::Snapshot { of, snapshot } => stage_copy(site, of, Some(snapshot), false).await?,
     };
-    driver.set_limit(&beside, (None, site.desired.size), &doing).await?;
-    let mark = Mark { uid: site.desired.uid, size: site.desired.size, ..earlier };
-    if matches!(source, VolumeSource::Empty | VolumeSource::Image(_)) {
-        return name(&beside, &at, &mark);
-    }
-    // A move is a copy whose source is deleted: first its files are saved, then its name.
-    driver.sync(&beside, context).await?;
-    name(&beside, &at, &mark)?;
-    driver.sync(&at, context).await
+    site.finish_staging(earlier).await?;
+    site.driver.rename(&site.place.staging(), &site.place.main()).await
 }
 
-/// Gives a volume that is whole its name.
-pub fn name(beside: &Path, at: &Path, mark: &Mark) -> Result<(), HostError> {
-    mark.write(beside)?;
-    close(beside)?;
-    std::fs::rename(beside, at).doing("name", at)
+/// Fills the staging slot with an image, or with an empty directory.
+pub async fn stage_image(site: &VolumeContext<'_>, image: Option<&Fingerprint>) -> Result<(), HostError> {
+    let (staging, size) = (site.place.staging(), site.desired.size);
+    match image {
+        Some(image) if site.driver.keeps_images() => {
+            site.driver.copy(&unpacked(site, image).await?, &staging, size, site.guard.context).await
+        }
+        Some(image) => unpack_into(site, image, &staging, &site.guard).await,
+        None => {
+            site.driver.create(&staging, size).await?;
+            let files = staging.path.join(files(site.desired.id.kind));
+            std::fs::DirBuilder::new().mode(0o711).create(&files).doing("make directory", &files)
+        }
+    }
 }
 
 /// Lets only root pass a volume: see [`place`](super::place).
@@ -75,94 +52,95 @@ pub fn close(volume: &Path) -> Result<(), HostError> {
     std::fs::set_permissions(volume, PermissionsExt::from_mode(0o100)).doing("close", volume)
 }
 
-/// Refuses a place where a volume of somebody else stands, or its snapshots alone.
-pub fn must_be_free(site: &VolumeContext<'_>, place: &VolumePaths, doing: &str) -> Result<(), HostError> {
-    let found = [Some(place.volume()), place.snapshots()].into_iter().flatten().filter(|at| at.exists());
-    for at in found {
+/// Refuses a place where a volume of somebody else stands, or its snapshots alone. Returns whether the volume is there.
+pub async fn must_be_free(site: &VolumeContext<'_>, doing: &str) -> Result<bool, HostError> {
+    let (volume, exists) = (site.place.volume(), site.driver.open(&site.place.main()).await?);
+    for at in exists.then(|| volume.clone()).into_iter().chain(site.place.snapshots().filter(|at| at.exists())) {
         let mark = Mark::read(&at);
         // A crash has come between making the directory of the snapshots and marking it.
-        let is_begun = at != place.volume() && std::fs::read_dir(&at).is_ok_and(|mut names| names.next().is_none());
+        let is_begun = at != volume && std::fs::read_dir(&at).is_ok_and(|mut names| names.next().is_none());
         if mark.as_ref().map_or(!is_begun, |mark| mark.uid != site.desired.uid) {
             super::foreign(&site.desired.id, &at, mark.is_some()).refuse(doing)?;
         }
     }
-    Ok(())
+    Ok(exists)
 }
 
-async fn copied(
-    driver: &Driver<'_>,
-    from: &Path,
-    to: &Path,
-    doing: &str,
-    context: &StepContext,
-) -> Result<Mark, HostError> {
-    let Some(mark) = Mark::read(from) else {
-        return Err(HostError::lasting(doing, "SourceMissing", format!("there is no volume at `{}`", from.display())));
-    };
-    driver.copy(from, to, context).await?;
-    Ok(mark)
+/// Makes the directory of a volume's snapshots, marked as the volume is. It is there as long as any of them is.
+pub async fn make_snapshots(site: &VolumeContext<'_>) -> Result<(), HostError> {
+    let mark = Mark { uid: site.desired.uid, ..Mark::default() };
+    let Some(at) = site.place.snapshots().filter(|at| Mark::read(at).as_ref() != Some(&mark)) else { return Ok(()) };
+    make_directory(&at)?;
+    mark.save(&at).await?;
+    sync_parent(&at).await
 }
 
-async fn copy_snapshots(
+/// Fills the staging slot with another volume or its snapshot. Returns the mark of that.
+async fn stage_copy(
     site: &VolumeContext<'_>,
-    driver: &Driver<'_>,
-    place: &VolumePaths,
-    other: &VolumePaths,
-    context: &StepContext,
-    held: &Held,
-) -> Result<(), HostError> {
-    let names = other.snapshot_names()?;
-    if !names.is_empty() {
-        make_snapshots(place, site.desired.uid)?;
-    }
+    of: &VolumeId,
+    snapshot: Option<&str>,
+    with_snapshots: bool,
+) -> Result<Mark, HostError> {
+    let (other, driver) = (VolumePaths::of(site.state, of)?, site.drivers.of(&of.pool)?);
+    let from = snapshot.map_or_else(|| Ok(other.main()), |name| other.snapshot(name))?;
+    let guard = site.lock_other(&from).await?;
+    let names = if with_snapshots { driver.snapshot_names(&other).await? } else { Vec::new() };
     for name in names {
-        let (at, beside) = (place.snapshot(&name)?, place.snapshot_beside(&name)?);
-        if !at.exists() {
-            driver.remove(&beside, context, held).await?;
-            driver.copy(&other.snapshot(&name)?, &beside, context).await?;
-            driver.sync(&beside, context).await?;
-            std::fs::rename(&beside, &at).doing("name", &at)?;
+        let (from, to) = (other.snapshot(&name)?, site.place.snapshot(&name)?);
+        if !site.driver.exists(&to).await? {
+            let size = driver.read_mark(&from).await?.size;
+            make_snapshots(site).await?;
+            site.driver.remove(&to.staging(), &site.guard).await?;
+            site.driver.copy(&from, &to.staging(), size, guard.context).await?;
+            site.driver.sync(&to.staging(), guard.context).await?;
+            site.driver.rename(&to.staging(), &to).await?;
+            driver.close_snapshots(&other).await?;
         }
     }
-    Ok(())
-}
-
-/// Makes the directory of a volume's snapshots, marked as the volume is.
-pub fn make_snapshots(place: &VolumePaths, uid: crate::model::Revision) -> Result<(), HostError> {
-    place.make_snapshots()?;
-    place.snapshots().map_or(Ok(()), |at| Mark { uid, ..Mark::default() }.write(&at))
+    let mark = driver.read_mark(&from).await?;
+    let is_atomic = of.pool == site.desired.id.pool && driver.abilities().is_copy_on_write;
+    let still = if is_atomic { Still::of(from) } else { Still::begin(site.state, &driver, from, &guard).await? };
+    let copied = site.driver.copy(still.slot(), &site.place.staging(), site.desired.size, guard.context).await;
+    let ended = still.end(&driver, &guard).await;
+    driver.close_snapshots(&other).await?;
+    copied.and(ended).map(|()| mark)
 }
 
 /// The volume of an unpacked image. It is made for the first that asks; all others copy it.
-pub async fn unpacked(
-    site: VolumeContext<'_>,
-    driver: &Driver<'_>,
-    image: &Fingerprint,
-    context: &StepContext,
-) -> Result<PathBuf, HostError> {
+async fn unpacked(site: &VolumeContext<'_>, image: &Fingerprint) -> Result<Slot, HostError> {
     let id = VolumeId { kind: VolumeKind::Image, name: image.to_string(), ..site.desired.id.clone() };
-    let place = VolumePaths::of(site.state, &id)?;
-    let held = site.locks.hold(&id.to_string()).await;
-    let (at, beside) = (place.volume(), place.beside());
+    let (place, driver) = (VolumePaths::of(site.state, &id)?, &site.driver);
+    let (volume, staging) = (place.main(), place.staging());
+    let guard = site.lock_other(&volume).await?;
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-    match Mark::read(&at) {
+    match driver.open(&volume).await?.then(|| Mark::read(&volume.path)).flatten() {
         // The machine has lost its power before all of it was on disk: what every container begins with must be whole.
         Some(mark) if mark.unsaved.as_ref().is_some_and(|then| *then != boot) => {
-            driver.remove(&at, context, &held).await?
+            driver.remove(&staging, &guard).await?;
+            driver.remove(&volume, &guard).await?;
         }
-        Some(_) => return Ok(at),
-        None => {}
+        Some(_) => return Ok(volume),
+        None => driver.remove(&staging, &guard).await?,
     }
-    driver.remove(&beside, context, &held).await?;
-    driver.create(&beside).await?;
-    let files = Unpack::of(site.state, image, beside.clone(), held.clone());
-    if let Err(error) = unpack(site.runner, files, context).await {
+    if let Err(error) = unpack_into(site, image, &staging, &guard).await {
         // An image that is refused is not tried again soon, and must not fill the pool meanwhile.
-        let _first_error_wins = driver.remove(&beside, context, &held).await;
+        driver.discard(&staging, &guard).await;
         return Err(error);
     }
-    let mark = Mark { unsaved: Some(boot), ..Mark::default() };
-    name(&beside, &at, &mark)?;
-    driver.save(&at, mark).await?;
-    Ok(at)
+    Mark::default().write(&staging.path)?;
+    close(&staging.path)?;
+    driver.sync(&staging, guard.context).await?;
+    driver.rename(&staging, &volume).await.map(|()| volume)
+}
+
+async fn unpack_into(
+    site: &VolumeContext<'_>,
+    image: &Fingerprint,
+    staging: &Slot,
+    guard: &StepGuard<'_>,
+) -> Result<(), HostError> {
+    site.driver.create(staging, site.desired.size).await?;
+    let files = Unpack::of(site.state, image, staging.path.clone(), guard.held.clone());
+    unpack(site.driver.runner().as_ref(), files, guard.context).await
 }

@@ -7,7 +7,9 @@ use rustix::fs::{XattrFlags, lgetxattr, lsetxattr};
 use serde::{Deserialize, Serialize};
 
 use crate::host::linux::Doing;
-use crate::host::{HostError, IdRange};
+use crate::host::linux::background::in_background;
+use crate::host::linux::storage::sync_names;
+use crate::host::{HostError, IdRange, StepContext};
 use crate::model::Revision;
 
 /// Attributes of this name only root of the machine itself can see.
@@ -21,15 +23,12 @@ pub struct Mark {
     /// How many bytes it may hold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub size: Option<u64>,
-    /// The life of the machine in which its files were written, as long as a loss of power could take them.
+    /// The boot in which an image was unpacked and not yet synced. Only release 0.1.0 writes this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unsaved: Option<String>,
     /// The latest request for a snapshot, or to restore one, that was fulfilled.
     #[serde(default, skip_serializing_if = "Revision::is_zero")]
     pub fulfilled: Revision,
-    /// Whether it was ever sent to another member, where it may live on.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub was_sent: bool,
     /// Whose its files are.
     #[serde(default)]
     pub owners: Owners,
@@ -61,6 +60,13 @@ impl Mark {
     pub fn write(&self, volume: &Path) -> Result<(), HostError> {
         let text = serde_json::to_vec(self).map_err(std::io::Error::other).doing("mark", volume)?;
         lsetxattr(volume, NAME, &text, XattrFlags::empty()).doing("mark", volume)
+    }
+
+    /// Notes it, and waits for the disk.
+    pub async fn save(self, volume: &Path) -> Result<(), HostError> {
+        let volume = volume.to_owned();
+        let save = move |_: &_| self.write(&volume).and_then(|()| sync_names(&volume));
+        in_background(&StepContext::detached(), "saving the mark", save).await
     }
 }
 

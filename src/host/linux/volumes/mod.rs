@@ -1,8 +1,9 @@
-//! Volumes of this machine: directories of its storage pools. A volume appears as a whole or not at all: it is made beside its
-//! place, and then given its name.
+//! Volumes of this machine: directories, subvolumes, data sets and logical volumes of its storage pools. A volume appears
+//! as a whole or not at all: it is made beside its place, and then given its name. A step returns when what it has
+//! changed is on the disk.
 
 mod change;
-mod driver;
+mod drivers;
 mod export;
 mod import;
 mod make;
@@ -14,22 +15,26 @@ mod pipe;
 mod place;
 mod rebuild;
 mod snapshots;
+mod step;
+mod still;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::Runner;
 use super::containers::user_of;
 use super::locks::Locks;
-use crate::host::transfer::{VolumeExport, VolumeImport};
+use crate::host::transfer::{StreamFormat, VolumeExport, VolumeImport};
 use crate::host::{
     ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
     VolumeKind, VolumeMedium, VolumeStep, Volumes,
 };
-use driver::Driver;
+use drivers::Driver;
+use export::Reading;
 use mark::Mark;
-use place::VolumePaths;
+use place::{Slot, VolumePaths};
+use step::StepGuard;
 
+pub use drivers::Drivers;
 pub use mark::is_marked;
 pub use metadata::LinuxMetadata;
 pub use ownership::{give, shifted};
@@ -38,36 +43,52 @@ pub use place::files_of;
 /// The volumes of this machine.
 pub struct LinuxVolumes {
     state: PathBuf,
-    runner: Arc<dyn Runner>,
+    drivers: Arc<Drivers>,
     locks: Locks,
 }
 
-/// One volume at hand.
-#[derive(Clone, Copy)]
+/// One volume, while a step has its lock.
 struct VolumeContext<'a> {
     state: &'a Path,
-    runner: &'a dyn Runner,
+    drivers: &'a Drivers,
     locks: &'a Locks,
     desired: &'a DesiredVolume,
+    driver: Arc<Driver>,
+    place: VolumePaths,
+    guard: StepGuard<'a>,
 }
 
 impl LinuxVolumes {
-    /// The volumes of the pools below `state_dir`. Programs are run through `runner`.
-    pub fn new(state_dir: &Path, runner: Arc<dyn Runner>) -> Self {
-        Self { state: state_dir.to_owned(), runner, locks: Locks::default() }
+    /// The volumes of the pools below `state_dir`.
+    pub fn new(state_dir: &Path, drivers: Arc<Drivers>) -> Self {
+        Self { state: state_dir.to_owned(), drivers, locks: Locks::default() }
     }
 
-    fn driver(&self, pool: &str) -> Result<Driver<'_>, HostError> {
-        Driver::of(&self.state, self.runner.as_ref(), pool)
+    async fn site<'a>(
+        &'a self,
+        desired: &'a DesiredVolume,
+        context: &'a StepContext,
+    ) -> Result<VolumeContext<'a>, HostError> {
+        let (place, driver) = (VolumePaths::of(&self.state, &desired.id)?, self.drivers.of(&desired.id.pool)?);
+        let guard = StepGuard { context, held: self.locks.hold(&desired.id.to_string()).await };
+        Ok(VolumeContext {
+            state: &self.state,
+            drivers: &self.drivers,
+            locks: &self.locks,
+            desired,
+            driver,
+            place,
+            guard,
+        })
     }
 
     async fn observe_now(&self, desired: &DesiredVolume) -> Result<Option<ObservedVolume>, HostError> {
         let place = VolumePaths::of(&self.state, &desired.id)?;
         // Where the pool does not exist, an empty directory would look like a lost volume.
-        self.driver(&desired.id.pool)?;
+        let driver = self.drivers.of(&desired.id.pool)?;
         let at = place.volume();
-        if !at.exists() {
-            let is_begun = place.beside().exists() || place.snapshots().is_some_and(|at| at.exists());
+        if !driver.open(&place.main()).await? {
+            let is_begun = driver.exists(&place.staging()).await? || place.snapshots().is_some_and(|at| at.exists());
             return Ok(is_begun.then(ObservedVolume::default));
         }
         let mark = Mark::read(&at);
@@ -76,7 +97,8 @@ impl LinuxVolumes {
             mark => foreign(&desired.id, &at, mark.is_some()),
         };
         let (size, fulfilled) = mark.map(|mark| (mark.size, mark.fulfilled)).unwrap_or_default();
-        Ok(Some(ObservedVolume { is_made: true, medium, size, snapshots: place.snapshot_names()?, fulfilled }))
+        let snapshots = driver.snapshot_names(&place).await?;
+        Ok(Some(ObservedVolume { is_made: true, medium, size, snapshots, fulfilled }))
     }
 
     async fn act_now(
@@ -85,53 +107,70 @@ impl LinuxVolumes {
         step: &VolumeStep,
         context: &StepContext,
     ) -> Result<(), HostError> {
-        let place = VolumePaths::of(&self.state, &desired.id)?;
-        let driver = self.driver(&desired.id.pool)?;
-        // The lock goes along with what works in the background.
-        let held = self.locks.hold(&desired.id.to_string()).await;
-        let site = VolumeContext { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, desired };
-        site.must_be_ours(&place, step)?;
+        let site = &self.site(desired, context).await?;
+        site.must_be_ours(step).await?;
         site.must_be_unused(step)?;
         // Under the lock, whatever stands there was left by a crash.
-        driver.remove(&place.beside(), context, &held).await?;
-        match step {
-            VolumeStep::Make(source) => make::make(site, &driver, &place, source, context, &held).await,
-            VolumeStep::Resize => change::resize(site, &driver, &place).await,
-            VolumeStep::Rename { from } => change::rename(site, &place, from),
-            VolumeStep::Remove => change::remove(&driver, &place, context, &held).await,
-            VolumeStep::Snapshot { name, request } => {
-                snapshots::make(site, &driver, &place, (name, *request), context, &held).await
-            }
-            VolumeStep::Restore { snapshot, request } => {
-                snapshots::restore(site, &driver, &place, (snapshot, *request), context, &held).await
-            }
-            VolumeStep::Rebuild { image, request } => {
-                rebuild::rebuild(site, &driver, &place, (image.as_ref(), *request), context, &held).await
-            }
-            VolumeStep::RenameSnapshot { from, to } => snapshots::rename(&place, from, to),
-            VolumeStep::RemoveSnapshot { name } => {
-                let (at, beside) = (place.snapshot(name)?, place.snapshot_beside(name)?);
-                driver.remove(&beside, context, &held).await?;
-                driver.remove(&at, context, &held).await
-            }
+        site.driver.remove(&site.place.staging(), &site.guard).await?;
+        let done = match step {
+            VolumeStep::Make(source) => make::make(site, source).await,
+            VolumeStep::Resize => change::resize(site).await,
+            VolumeStep::Rename { from } => change::rename(site, from).await,
+            VolumeStep::Remove => change::remove(site).await,
+            VolumeStep::Snapshot { name, request } => snapshots::make(site, name, *request).await,
+            VolumeStep::Restore { snapshot, request } => snapshots::restore(site, snapshot, *request).await,
+            VolumeStep::Rebuild { image, request } => rebuild::rebuild(site, image.as_ref(), *request).await,
+            VolumeStep::RenameSnapshot { from, to } => snapshots::rename(site, from, to).await,
+            VolumeStep::RemoveSnapshot { name } => snapshots::remove(site, name).await,
+        };
+        if done.is_err() {
+            site.driver.discard(&site.place.staging(), &site.guard).await;
         }
+        done
+    }
+
+    async fn export_now(
+        &self,
+        volume: &DesiredVolume,
+        export: VolumeExport,
+        reading: Reading,
+    ) -> Result<ByteStream, HostError> {
+        let driver = self.drivers.of(&volume.id.pool)?;
+        let held = self.locks.hold(&volume.id.to_string()).await;
+        export::export((&self.state, driver), volume, (export, reading), held).await
     }
 }
 
-impl VolumeContext<'_> {
+impl<'a> VolumeContext<'a> {
     fn doing(&self, step: &VolumeStep) -> String {
         format!("{step} (volume `{}`)", self.desired.id)
     }
 
+    /// Waits for the lock of another volume, which the step reads or takes over.
+    async fn lock_other(&self, other: &Slot) -> Result<StepGuard<'a>, HostError> {
+        if other.id == self.desired.id {
+            return Err(other.missing());
+        }
+        Ok(StepGuard { context: self.guard.context, held: self.locks.hold(&other.id.to_string()).await })
+    }
+
+    /// Marks what is staged as this volume, with the rest of `mark`, and writes it to the disk.
+    async fn finish_staging(&self, mark: Mark) -> Result<(), HostError> {
+        let staging = self.place.staging();
+        Mark { uid: self.desired.uid, size: self.desired.size, ..mark }.write(&staging.path)?;
+        make::close(&staging.path)?;
+        self.driver.sync(&staging, self.guard.context).await
+    }
+
     // Making and renaming look for themselves.
-    fn must_be_ours(&self, place: &VolumePaths, step: &VolumeStep) -> Result<(), HostError> {
-        let at = place.volume();
-        if matches!(step, VolumeStep::Make(_) | VolumeStep::Rename { .. }) || !at.exists() {
+    async fn must_be_ours(&self, step: &VolumeStep) -> Result<(), HostError> {
+        let at = self.place.main();
+        if matches!(step, VolumeStep::Make(_) | VolumeStep::Rename { .. }) || !self.driver.open(&at).await? {
             return Ok(());
         }
-        match Mark::read(&at) {
+        match Mark::read(&at.path) {
             Some(mark) if is_for(&mark, self.desired) => Ok(()),
-            mark => foreign(&self.desired.id, &at, mark.is_some()).refuse(self.doing(step)),
+            mark => foreign(&self.desired.id, &at.path, mark.is_some()).refuse(self.doing(step)),
         }
     }
 
@@ -174,11 +213,11 @@ impl Volumes for LinuxVolumes {
     }
 
     fn abilities<'a>(&'a self, pool: &'a str) -> HostFuture<'a, VolumeAbilities> {
-        Box::pin(async move { Ok(self.driver(pool)?.abilities()) })
+        Box::pin(async move { Ok(self.drivers.of(pool)?.abilities()) })
     }
 
     fn list<'a>(&'a self, pool: &'a str) -> HostFuture<'a, Vec<VolumeId>> {
-        Box::pin(async move { place::list(&self.state, pool) })
+        Box::pin(async move { self.drivers.of(pool)?.list(pool).await })
     }
 
     fn observe<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
@@ -195,10 +234,7 @@ impl Volumes for LinuxVolumes {
     }
 
     fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream> {
-        Box::pin(async move {
-            self.driver(&volume.id.pool)?;
-            export::export(&self.state, volume, export, self.locks.hold(&volume.id.to_string()).await)
-        })
+        Box::pin(self.export_now(volume, export, Reading::Live))
     }
 
     fn import<'a>(
@@ -208,19 +244,37 @@ impl Volumes for LinuxVolumes {
         archive: ByteStream,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
-        Box::pin(async move {
-            let (place, driver) = (VolumePaths::of(&self.state, &volume.id)?, self.driver(&volume.id.pool)?);
-            let held = self.locks.hold(&volume.id.to_string()).await;
-            let site =
-                VolumeContext { state: &self.state, runner: self.runner.as_ref(), locks: &self.locks, desired: volume };
-            import::VolumeReceiver { site, driver, place, context, held }.run(import, archive).await
-        })
+        self.receive(volume, import, (StreamFormat::Tar, archive), context)
+    }
+
+    fn native_format(&self, pool: &str) -> StreamFormat {
+        if self.drivers.of(pool).is_ok_and(|it| it.zfs().is_some()) { StreamFormat::Zfs } else { StreamFormat::Tar }
+    }
+
+    fn send<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        export: VolumeExport,
+        format: StreamFormat,
+    ) -> HostFuture<'a, ByteStream> {
+        let reading = if format == StreamFormat::Zfs { Reading::Datasets } else { Reading::Still };
+        Box::pin(self.export_now(volume, export, reading))
+    }
+
+    fn receive<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        import: VolumeImport,
+        (format, stream): (StreamFormat, ByteStream),
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        Box::pin(async move { import::import(&self.site(volume, context).await?, import, format, stream).await })
     }
 
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
         Box::pin(async move {
-            let at = VolumePaths::of(&self.state, volume)?.volume();
-            self.driver(&volume.pool)?.usage(&at).await
+            let (at, driver) = (VolumePaths::of(&self.state, volume)?.main(), self.drivers.of(&volume.pool)?);
+            if driver.open(&at).await? { driver.usage(&at).await } else { Ok(None) }
         })
     }
 }

@@ -77,6 +77,9 @@ fn change(
 ) -> Result<(), HostError> {
     task.did(1)?;
     let found = path.symlink_metadata().doing("look at", path)?;
+    if !found.is_symlink() {
+        translate_acls(path, found.is_dir(), translate)?;
+    }
     if let (Some(uid), Some(gid)) = (translate(found.uid()), translate(found.gid())) {
         let mut rights = vec![0; 64];
         let length = lgetxattr(path, CAPABILITY, &mut *rights).unwrap_or(0);
@@ -95,6 +98,26 @@ fn change(
         }
     }
     Ok(())
+}
+
+/// Gives the users and groups in the access control lists of a file their new numbers.
+fn translate_acls(path: &Path, is_directory: bool, translate: &dyn Fn(u32) -> Option<u32>) -> Result<(), HostError> {
+    for name in ["system.posix_acl_access"].into_iter().chain(is_directory.then_some("system.posix_acl_default")) {
+        let Ok(length) = lgetxattr(path, name, &mut [0_u8; 0][..]) else { continue };
+        let mut acl = vec![0; length];
+        lgetxattr(path, name, &mut *acl).doing("read the access control list of", path)?;
+        map_acl_ids(&mut acl, |id| translate(id).unwrap_or(id));
+        lsetxattr(path, name, &acl, XattrFlags::empty()).doing("change the access control list of", path)?;
+    }
+    Ok(())
+}
+
+/// Replaces the users and groups in an access control list, as the kernel writes it.
+pub fn map_acl_ids(acl: &mut [u8], map: impl Fn(u32) -> u32) {
+    // A version of four bytes; then each entry has four of tag and rights, and four of the user or group.
+    for id in acl.as_chunks_mut::<4>().0.iter_mut().skip(2).step_by(2) {
+        *id = map(u32::from_le_bytes(*id)).to_le_bytes();
+    }
 }
 
 /// Rights of a program, as the kernel keeps them: with the number of the root that they hold for, where that is not the

@@ -14,7 +14,7 @@ use rustix::fs::{FileType, Mode, OFlags, SeekFrom, fgetxattr, flistxattr, openat
 use rustix::io::Errno;
 
 use super::mark::Owners;
-use super::ownership::{CAPABILITY, rights_for};
+use super::ownership::{CAPABILITY, map_acl_ids, rights_for};
 use crate::host::archive::{ArchiveEntry, EntryKind, PARTS_MAX, Writer, is_taken_along, shown};
 use crate::host::linux::images::{below, is_usual_device};
 use crate::host::linux::{Doing, io_failure};
@@ -146,10 +146,7 @@ fn unshifted_attribute(name: &str, value: &[u8], shifted: Option<IdRange>) -> Ve
         return rights_for(&value, Owners::Inside).unwrap_or(value);
     }
     if name.starts_with("system.posix_acl_") {
-        // A version of four bytes; then each entry has four of tag and rights, and four of the user or group.
-        for id in value.as_chunks_mut::<4>().0.iter_mut().skip(2).step_by(2) {
-            *id = unshifted(u32::from_le_bytes(*id), shifted).to_le_bytes();
-        }
+        map_acl_ids(&mut value, |id| unshifted(id, shifted));
     }
     value
 }

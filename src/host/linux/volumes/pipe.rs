@@ -34,21 +34,31 @@ pub fn pipe() -> (PipeWriter, PipeReader) {
     (PipeWriter(sender), PipeReader { chunks, rest: Bytes::new() })
 }
 
+/// Awaits a read from another machine, which fails when that is silent for too long.
+pub async fn in_time<T>(read: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    timeout(SILENCE_MAX, read).await?
+}
+
 impl PipeWriter {
+    /// Writes bytes, from a task.
+    pub async fn send(&self, bytes: &[u8]) -> io::Result<()> {
+        self.0.send(Ok(Bytes::copy_from_slice(bytes))).await.map_err(|_| io::ErrorKind::BrokenPipe.into())
+    }
+
     /// Passes a stream on, until its end or until nobody reads any more.
     pub async fn feed(self, mut from: ByteStream) -> io::Result<()> {
         loop {
             let mut chunk = BytesMut::with_capacity(CHUNK_BYTES);
-            let count = timeout(SILENCE_MAX, from.read_buf(&mut chunk)).await??;
+            let count = in_time(from.read_buf(&mut chunk)).await?;
             if count == 0 || self.0.send(Ok(chunk.freeze())).await.is_err() {
                 return Ok(());
             }
         }
     }
 
-    /// Ends the stream with an error, from a thread.
-    pub fn fail(self, cause: io::Error) {
-        let _nobody_may_read = self.0.blocking_send(Err(cause));
+    /// Ends the stream with an error.
+    pub async fn fail(self, cause: io::Error) {
+        let _nobody_may_read = self.0.send(Err(cause)).await;
     }
 }
 

@@ -3,13 +3,40 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::host::linux::storage::{make_directory, names_in, pool_mount_point};
+use crate::host::linux::storage::pool_mount_point;
 use crate::host::{HostError, VolumeId, VolumeKind};
+use crate::model::ByteSize;
 
 /// Where a volume is, and what belongs to it.
+#[derive(Clone, Debug)]
 pub struct VolumePaths {
     pool: PathBuf,
     id: VolumeId,
+}
+
+/// A place in a pool for one tree of files. Depending on the driver, it is a directory or is mounted at one.
+#[derive(Clone, Debug)]
+pub struct Slot {
+    /// The volume that it belongs to.
+    pub id: VolumeId,
+    /// What it is for that volume.
+    pub role: Role,
+    /// Where its files appear.
+    pub path: PathBuf,
+    pool: PathBuf,
+}
+
+/// What a slot is for its volume.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// The volume itself.
+    Volume,
+    /// Where the volume is made before it has its name. What is here after a crash is removed.
+    Staging,
+    /// A snapshot.
+    Snapshot(String),
+    /// Where a snapshot is made before it has its name.
+    SnapshotStaging(String),
 }
 
 /// Names are no longer than this: more would not fit beside what is added to them.
@@ -26,17 +53,6 @@ pub fn files(kind: VolumeKind) -> &'static str {
         VolumeKind::Container | VolumeKind::Image => "rootfs",
         VolumeKind::Custom => "files",
     }
-}
-
-/// Every volume of a pool. What was only begun is none.
-pub fn list(state: &Path, pool: &str) -> Result<Vec<VolumeId>, HostError> {
-    let root = pool_mount_point(state, pool);
-    let mut found = Vec::new();
-    for kind in [VolumeKind::Container, VolumeKind::Custom, VolumeKind::Image] {
-        let names = names_in(&root.join(kind.folder()))?.into_iter().filter(|name| !name.starts_with('.'));
-        found.extend(names.map(|name| VolumeId { pool: pool.to_owned(), kind, name }));
-    }
-    Ok(found)
 }
 
 impl VolumePaths {
@@ -61,9 +77,26 @@ impl VolumePaths {
         self.pool.join(self.id.kind.folder()).join(&self.id.name)
     }
 
-    /// Where it is made before it has its name, and taken to before it is removed.
-    pub fn beside(&self) -> PathBuf {
-        self.pool.join(self.id.kind.folder()).join(format!(".{}.new", self.id.name))
+    /// One of its slots.
+    pub fn slot(&self, role: Role) -> Slot {
+        let snapshots = || self.snapshots().unwrap_or_default();
+        let path = match &role {
+            Role::Volume => self.volume(),
+            Role::Staging => self.volume().with_file_name(format!(".{}.new", self.id.name)),
+            Role::Snapshot(name) => snapshots().join(name),
+            Role::SnapshotStaging(name) => snapshots().join(format!(".{name}.new")),
+        };
+        Slot { id: self.id.clone(), role, path, pool: self.pool.clone() }
+    }
+
+    /// The slot of the volume itself.
+    pub fn main(&self) -> Slot {
+        self.slot(Role::Volume)
+    }
+
+    /// The slot in which it is made.
+    pub fn staging(&self) -> Slot {
+        self.slot(Role::Staging)
     }
 
     /// Its snapshots.
@@ -71,27 +104,64 @@ impl VolumePaths {
         self.id.kind.snapshot_folder().map(|folder| self.pool.join(folder).join(&self.id.name))
     }
 
-    /// The names of its snapshots.
-    pub fn snapshot_names(&self) -> Result<Vec<String>, HostError> {
-        let names = self.snapshots().map(|at| names_in(&at)).transpose()?.unwrap_or_default();
-        Ok(names.into_iter().filter(|name| !name.starts_with('.')).collect())
-    }
-
-    /// One of its snapshots.
-    pub fn snapshot(&self, name: &str) -> Result<PathBuf, HostError> {
+    /// The slot of one of its snapshots.
+    pub fn snapshot(&self, name: &str) -> Result<Slot, HostError> {
         must_be_name(name)?;
         let none = || HostError::lasting("look for a snapshot", "NoSnapshots", "unpacked images have none");
-        self.snapshots().map(|at| at.join(name)).ok_or_else(none)
+        self.snapshots().map(|_| self.slot(Role::Snapshot(name.to_owned()))).ok_or_else(none)
+    }
+}
+
+impl Slot {
+    /// The slot of its volume.
+    pub fn volume(&self) -> Self {
+        self.place().main()
     }
 
-    /// Where a snapshot is made before it has its name.
-    pub fn snapshot_beside(&self, name: &str) -> Result<PathBuf, HostError> {
-        Ok(self.snapshot(name)?.with_file_name(format!(".{name}.new")))
+    /// The slot in which it is made.
+    pub fn staging(&self) -> Self {
+        self.place()
+            .slot(self.role.snapshot_name().map_or(Role::Staging, |name| Role::SnapshotStaging(name.to_owned())))
     }
 
-    /// Makes the directory of its snapshots.
-    pub fn make_snapshots(&self) -> Result<(), HostError> {
-        self.snapshots().map_or(Ok(()), |at| make_directory(&at))
+    /// Whether the size of its volume limits it. Images and snapshots hold whatever they are made of.
+    pub fn has_quota(&self) -> bool {
+        self.id.kind != VolumeKind::Image && self.role.snapshot_name().is_none()
+    }
+
+    /// The error of a slot that is to be read, and is empty.
+    pub fn missing(&self) -> HostError {
+        let cause = format!("there is no volume at `{}`", self.path.display());
+        HostError::lasting(format!("read the volume `{}`", self.id), "SourceMissing", cause)
+    }
+
+    /// The error of a size that the files do not fit into.
+    pub fn too_small(&self, size: u64) -> HostError {
+        let cause = format!("its files do not fit into {}", ByteSize(size));
+        HostError::lasting(format!("limit the volume `{}`", self.id), "QuotaTooSmall", cause)
+            .hinting("give it a larger `size`")
+    }
+
+    fn place(&self) -> VolumePaths {
+        VolumePaths { pool: self.pool.clone(), id: self.id.clone() }
+    }
+}
+
+impl Role {
+    /// The role of an entry in the directory of a volume's snapshots.
+    pub fn of_snapshot_entry(entry: String) -> Self {
+        match entry.strip_prefix('.').and_then(|name| name.strip_suffix(".new")) {
+            Some(name) => Self::SnapshotStaging(name.to_owned()),
+            None => Self::Snapshot(entry),
+        }
+    }
+
+    /// The name of the snapshot that it is for.
+    pub fn snapshot_name(&self) -> Option<&str> {
+        match self {
+            Self::Snapshot(name) | Self::SnapshotStaging(name) => Some(name),
+            Self::Volume | Self::Staging => None,
+        }
     }
 }
 

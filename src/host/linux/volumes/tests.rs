@@ -107,23 +107,40 @@ async fn a_volume_of_btrfs_lives_from_its_making_to_its_removal() {
 }
 
 #[tokio::test]
-async fn a_snapshot_of_a_directory_outlasts_a_power_cut() {
-    let Some(lab) = Lab::open(&["mkfs.ext4"]) else { return };
+async fn what_a_step_has_reported_outlasts_a_power_cut() {
+    let Some(lab) = Lab::open(&["mkfs.ext4", "busybox"]) else { return };
     let sh = |script: &str| {
         let done = std::process::Command::new("sh").args(["-ec", script]).current_dir(lab.path(".")).output();
         let done = done.expect("a shell");
         assert!(done.status.success(), "{script}: {}", String::from_utf8_lossy(&done.stderr));
-        done.stdout
+        String::from_utf8_lossy(&done.stdout).into_owned()
     };
-    sh("mkfs.ext4 -q disk 16M; mount -o loop disk state");
+    sh("mkfs.ext4 -q disk 32M; mount -o loop,commit=600 disk state; mkdir after");
     lab.pool("data", "dir").await;
-    let one = custom("default_one");
-    done(&lab.host, &one, VolumeStep::Make(VolumeSource::Empty)).await;
-    write(&lab, &one, "precious");
-    done(&lab.host, &one, snapshot("first")).await;
-    // A copy of the disk has only what has reached it.
-    sh("cp disk cut; mkdir after; mount -o loop cut after");
-    assert_eq!(sh("find after -path '*/first/*' -name file -exec cat {} +"), b"precious");
+    let (image, one, two) = (lab.image().await, root(&desired("c1")), root(&desired("c2")));
+    let steps = [
+        (custom("default_one"), VolumeStep::Make(VolumeSource::Empty)),
+        (one.clone(), VolumeStep::Make(VolumeSource::Image(image))),
+        (one.clone(), snapshot("first")),
+        (one.clone(), VolumeStep::Rebuild { image: None, request: Revision(21) }),
+        (one.clone(), VolumeStep::RenameSnapshot { from: "first".to_owned(), to: "second".to_owned() }),
+        (one.clone(), VolumeStep::Restore { snapshot: "second".to_owned(), request: Revision(22) }),
+        (two.clone(), VolumeStep::Rename { from: "c1".to_owned() }),
+        (one.clone(), copy_of(&two, true)),
+        (one, VolumeStep::RemoveSnapshot { name: "second".to_owned() }),
+        (two, VolumeStep::Remove),
+    ];
+    let pool_in = |top: &str| {
+        let list = "find . | sort; find . -type f -exec cksum {} + | sort; getfattr -Rhdm trusted . | sort";
+        sh(&format!("cd {top}/storage-pools/data; {list}"))
+    };
+    for (volume, step) in steps {
+        done(&lab.host, &volume, step.clone()).await;
+        // A copy of the disk has only what has reached it.
+        sh("cp disk cut; mount -o loop cut after");
+        assert_eq!(pool_in("after"), pool_in("state"), "{step}");
+        sh("umount after; rm cut");
+    }
 }
 
 /// lxd issue of July 2026, pitfall 14: an image that two containers want at once was unpacked twice, or half.
@@ -165,9 +182,6 @@ async fn an_image_that_a_loss_of_power_may_have_torn_is_unpacked_again() {
     done(&lab.host, &first, make.clone()).await;
     let id = VolumeId { kind: VolumeKind::Image, name: lab.image().await.to_string(), ..first.id.clone() };
     let (image, file) = (VolumePaths::of(&lab.state(), &id).expect("a place").volume(), "rootfs/etc/passwd");
-    while Mark::read(&image).expect("marked").unsaved.is_some() {
-        tokio::time::sleep(std::time::Duration::from_millis(5)).await;
-    }
     std::fs::write(image.join(file), "").expect("torn");
     done(&lab.host, &second, make.clone()).await;
     Mark { unsaved: Some("an earlier life".to_owned()), ..Mark::default() }.write(&image).expect("marked");

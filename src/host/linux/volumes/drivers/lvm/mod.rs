@@ -1,0 +1,6 @@
+//! The volumes of `lvm` pools.
+
+mod pool;
+mod session;
+
+pub use pool::LvmPool;

@@ -1,0 +1,14 @@
+//! What the drivers of pools do differently with volumes. The steps are written once, against [`Driver`].
+
+mod driver;
+mod lvm;
+mod mount;
+mod names;
+mod pools;
+mod tools;
+mod tree;
+mod zfs;
+
+pub use driver::Driver;
+pub use pools::Drivers;
+pub use tree::sync_parent;

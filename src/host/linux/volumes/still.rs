@@ -1,0 +1,53 @@
+//! The files of a volume at one moment, while a container may run with it.
+
+use std::path::Path;
+
+use super::drivers::Driver;
+use super::place::{Role, Slot};
+use super::step::StepGuard;
+use crate::host::linux::containers::{Pause, user_of};
+use crate::host::{HostError, VolumeKind};
+
+/// A slot that does not change while it is read.
+pub struct Still {
+    slot: Slot,
+    pause: Option<Pause>,
+}
+
+impl Still {
+    /// A slot that needs no precaution.
+    pub fn of(slot: Slot) -> Self {
+        Self { slot, pause: None }
+    }
+
+    /// Clones the root of a running container where that takes no time, and freezes the container elsewhere.
+    pub async fn begin(state: &Path, driver: &Driver, slot: Slot, guard: &StepGuard<'_>) -> Result<Self, HostError> {
+        let is_root = slot.id.kind == VolumeKind::Container && slot.role == Role::Volume;
+        let Some(container) = user_of(state, &slot.id).filter(|_| is_root) else { return Ok(Self::of(slot)) };
+        if !driver.abilities().is_copy_on_write {
+            return Ok(Self { slot, pause: Pause::begin(state, &container, driver.runner()).await? });
+        }
+        driver.remove(&slot.staging(), guard).await?;
+        driver.copy(&slot, &slot.staging(), None, guard.context).await?;
+        Ok(Self::of(slot.staging()))
+    }
+
+    /// The open slot with the files.
+    pub fn slot(&self) -> &Slot {
+        &self.slot
+    }
+
+    /// Removes the clone, or thaws the container.
+    ///
+    /// # Errors
+    /// When the container was thawed meanwhile, so that the files may have changed.
+    pub async fn end(self, driver: &Driver, guard: &StepGuard<'_>) -> Result<(), HostError> {
+        if self.slot.role == Role::Staging {
+            driver.discard(&self.slot, guard).await;
+        }
+        match self.pause {
+            Some(pause) => pause.end().await,
+            None => Ok(()),
+        }
+    }
+}
