@@ -147,8 +147,9 @@ class Guest:
             return
         if not self.directory.exists():
             self._assemble()
-        # Self-tests, mitigations and watchdogs cost minutes under emulation.
-        options = "cryptomgr.notests init_on_alloc=0 mitigations=off nowatchdog tsc=reliable no_timer_check"
+        # Self-tests, mitigations and watchdogs cost minutes under emulation. With random addresses, QEMU would
+        # translate a program anew at each start.
+        options = "cryptomgr.notests init_on_alloc=0 norandmaps mitigations=off nowatchdog tsc=reliable no_timer_check"
         kernel = f"root=/dev/vda ro console=ttyS0 quiet systemd.show_status=1 net.ifnames=0 {options}"
         kernel += f" systemd.hostname={self.name} LAN_ADDRESS={self.address}/24 LAN_ROUTER={ROUTER}"
         drives = [f"file={self.directory / disk},format=raw" for disk in ["vda", *EMPTY_DISKS]]
