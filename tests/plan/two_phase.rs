@@ -206,8 +206,12 @@ fn one_step_defines_and_creates_on_all_members() {
         let mut world = World::with_members(3);
         done(&mut world, key, Call::CreateEverywhere, plain(key));
         assert_eq!((world.object(key).phase, world.object(key).placements.len()), (Phase::Creating, 3));
-        // What was defined for one member stays as it was defined.
+        // A member without a definition beside one that has it was forgotten.
         let mut world = half_defined(key);
+        let (status, text) = refused(&mut world, key, Call::CreateEverywhere, plain(key));
+        assert!(status == 500 && text.ends_with("not defined on nodes: node2, node3"), "{status} {text}");
+        assert_eq!((world.object(key).phase, world.object(key).placements.len()), (Phase::Pending, 1));
+        let mut world = defined(key);
         done(&mut world, key, Call::CreateEverywhere, plain(key));
         world.settle();
         assert_eq!((world.object(key).phase, world.object(key).placements.len()), (Phase::Created, 3));

@@ -45,8 +45,8 @@ pub fn create(request: &ApiRequest<'_>, spec: &Spec, rng: &mut dyn Rng) -> Resul
     }
 }
 
-/// Defines an object on all members and creates it in one step. Keys of existing definitions stay; all other members
-/// get the member-specific keys of the request.
+/// Defines an object on all members and creates it in one step: each gets the member-specific keys of the request. Once
+/// a member has a definition, every member needs one.
 ///
 /// # Errors
 /// LXD's refusals; see `messages`. Missing keys that a member needs are among them.
@@ -67,6 +67,9 @@ pub fn create_everywhere(request: &ApiRequest<'_>, spec: &Spec, rng: &mut dyn Rn
     let (requested, existing) = (variant(&shared_spec), stored.map(|stored| variant(&stored.spec)));
     if let Some(existing) = existing.filter(|existing| !requested.is_empty() && requested != *existing) {
         return Err(messages.other_variant_at_create(&requested, &existing));
+    }
+    if let Some(stored) = stored {
+        require_definitions(request, &messages, stored)?;
     }
     guard::require_reachable(request, &request.members())?;
     let mut placements: BTreeMap<MemberName, Config> =
@@ -150,11 +153,7 @@ fn finalize(
     if !requested.is_empty() && requested != existing {
         return Err(messages.other_variant_at_create(&requested, &existing));
     }
-    let missing: Vec<MemberName> =
-        members.iter().filter(|member| !stored.placements.contains_key(*member)).cloned().collect();
-    if !missing.is_empty() {
-        return Err(messages.not_defined_on(&missing));
-    }
+    require_definitions(request, &messages, stored)?;
     let placements = stored.member_configs();
     if stored.phase != Phase::Pending {
         // The global configuration is fixed by now, so the request can only retry the failed members.
@@ -166,6 +165,12 @@ fn finalize(
     }
     guard::require_reachable(request, &members)?;
     go_live(request, kind, &overlaid(&stored.spec, shared_spec), placements, rng)
+}
+
+fn require_definitions(request: &ApiRequest<'_>, messages: &Messages<'_>, stored: &Object) -> Result<(), Refusal> {
+    let mut missing = request.members();
+    missing.retain(|member| !stored.placements.contains_key(member));
+    if missing.is_empty() { Ok(()) } else { Err(messages.not_defined_on(&missing)) }
 }
 
 // The fields of the definition, overlaid with those of the create request.
