@@ -25,6 +25,7 @@ pub use connection::{Body, BufferedResponse, body, detect_dead_peer, reader_body
 pub use download::{DownloadError, Downloader};
 pub use error::ClientError;
 pub use external::{ExternalServer, ExternalServerError};
+pub(crate) use tls::fetch_member_certificate;
 pub use tls::{Identity, der_of, fetch_certificate, fingerprint, pem_of};
 
 use crate::api::{Socket, client_socket, paths, websocket_accept, websocket_key};

@@ -52,11 +52,20 @@ pub fn der_of(certificate: &str) -> Option<Vec<u8>> {
 /// # Errors
 /// When the server is unreachable.
 pub async fn fetch_certificate(address: &str) -> Result<String, ClientError> {
+    fetch_as(address, server_name(address)).await
+}
+
+/// The same for the certificate that a member of a cluster has for itself, its `server.crt`.
+pub(crate) async fn fetch_member_certificate(address: &str) -> Result<String, ClientError> {
+    fetch_as(address, member_name()).await
+}
+
+async fn fetch_as(address: &str, name: ServerName<'static>) -> Result<String, ClientError> {
     let config = config_with(Verifier { pinned: None }, None)?;
     let stream = dial(address).await?;
     let unreachable =
         |cause: std::io::Error| ClientError::Unreachable { address: address.to_owned(), cause: cause.to_string() };
-    let stream = TlsConnector::from(config).connect(server_name(address), stream).await.map_err(unreachable)?;
+    let stream = TlsConnector::from(config).connect(name, stream).await.map_err(unreachable)?;
     let (_, session) = stream.get_ref();
     let Some(certificate) = session.peer_certificates().and_then(|chain| chain.first()) else {
         return Err(ClientError::Protocol { target: format!("`{address}`"), cause: "it has no certificate".into() });

@@ -1,5 +1,7 @@
 //! The two example files of the project's founding document, as they are printed: only the certificate differs.
 
+use serde_json::json;
+
 use crate::lab::{Lab, exists, with};
 
 const BOOTSTRAP: &str = include_str!("seed/bootstrap.yaml");
@@ -8,11 +10,17 @@ const JOIN: &str = include_str!("seed/join.yaml");
 /// The addresses that the files name; the third machine joins with the second's file under its own name.
 const ADDRESSES: [&str; 3] = ["10.55.60.171", "10.55.60.155", "10.55.60.156"];
 
+/// What the document's `sed` command prints for `server.crt`.
+fn server_certificate(lab: &Lab, number: usize) -> String {
+    let file = lab.nodes[number].state_dir.join("server.crt");
+    lab.nodes[number].shell(&format!(r"sed ':a;N;$!ba;s/\n/\n\n/g' {}", file.display()))
+}
+
 fn join_text(lab: &Lab, number: usize) -> String {
     let elided = JOIN.split_once("-----BEGIN").and_then(|(_, rest)| rest.split_once("-----END CERTIFICATE-----\n"));
     let (body, _) = elided.expect("the printed certificate");
     let printed = format!("-----BEGIN{body}-----END CERTIFICATE-----\n");
-    let text = JOIN.replace(&printed, &lab.nodes[0].certificate_doubled());
+    let text = JOIN.replace(&printed, &server_certificate(lab, 0));
     text.replace("10.55.60.155", &lab.nodes[number].address).replace("node2", &lab.nodes[number].name)
 }
 
@@ -113,13 +121,94 @@ fn a_certificate_of_somebody_else_is_refused_before_any_password_is_shown() {
         lab.start_all();
         assert!(lab.nodes[0].run_with(&["init", "--preseed"], BOOTSTRAP).status.success());
         let right = join_text(lab, 1);
-        let (ours, theirs) = (lab.nodes[0].certificate_doubled(), lab.nodes[1].certificate_doubled());
+        let (ours, theirs) = (server_certificate(lab, 0), server_certificate(lab, 1));
         let out = lab.nodes[1].run_with(&["init", "--preseed"], &right.replace(&ours, &theirs));
         let talk = String::from_utf8_lossy(&out.stderr).into_owned();
         assert_ne!(out.status.code(), Some(0), "{talk}");
         assert!(talk.contains("certificate") && talk.contains("10.55.60.171:8443"), "{talk}");
         lab.nodes[0].wait_members(1, "Online");
-        let out = lab.nodes[1].run_with(&["init", "--preseed"], &right);
+        // The certificate that all members share is accepted, too.
+        let shared = right.replace(&ours, &lab.nodes[0].certificate_doubled());
+        let out = lab.nodes[1].run_with(&["init", "--preseed"], &shared);
         assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
+    });
+}
+
+#[test]
+fn a_create_after_definitions_for_some_members_names_the_others() {
+    with(&ADDRESSES, |lab| {
+        form(lab);
+        let one = &lab.nodes[0];
+        for create in [&["storage", "create", "data", "dir"][..], &["network", "create", "my-network"]] {
+            let on = |member| one.run_ok(&[create, &["--target", member]].concat());
+            on("node1");
+            assert!(one.run_exit(create, 1).contains("not defined on nodes: node2, node3"));
+            on("node2");
+            assert!(one.run_exit(create, 1).contains("not defined on nodes: node3"));
+            on("node3");
+            one.run_ok(create);
+        }
+    });
+}
+
+/// The requests of `lxd init --preseed`: it creates the file's objects, and then asks to join.
+#[test]
+fn a_server_with_the_empty_objects_of_the_cluster_joins_through_the_api() {
+    with(&ADDRESSES[..2], |lab| {
+        lab.start_all();
+        assert!(lab.nodes[0].run_with(&["init", "--preseed"], BOOTSTRAP).status.success());
+        let (joiner, text) = (&lab.nodes[1], join_text(lab, 1));
+        let objects = text.split_once("cluster:\n").expect("a cluster section").0;
+        assert!(joiner.run_with(&["init", "--preseed"], objects).status.success());
+        let join = |password: &str| {
+            let body = json!({
+                "enabled": true, "server_name": "node2", "cluster_address": "10.55.60.171:8443",
+                "cluster_certificate": server_certificate(lab, 0), "cluster_password": password,
+            });
+            let (status, operation) = joiner.request("PUT", "/1.0/cluster", Some(&body));
+            let Some(id) = operation["id"].as_str().filter(|_| status < 300) else { return operation.to_string() };
+            let (_, ended) = joiner.request("GET", &format!("/1.0/operations/{id}/wait"), None);
+            ended["err"].as_str().map_or_else(|| ended.to_string(), str::to_owned)
+        };
+        let refused = |password: &str, reason: &str| {
+            let answer = join(password);
+            assert!(answer.contains(reason), "{answer}");
+            joiner.wait_status("/1.0/storage-pools/default", "Created");
+            assert_eq!(joiner.get("/1.0/profiles/default").expect("the profile")["devices"]["root"]["pool"], "default");
+        };
+        refused("guess", "the cluster refuses this member");
+        joiner.run_ok(&["storage", "volume", "create", "default", "data"]);
+        refused("sekret", "objects of its own");
+        joiner.run_ok(&["storage", "volume", "delete", "default", "data"]);
+        joiner.run_ok(&["profile", "create", "mine"]);
+        refused("sekret", "profile/mine");
+        joiner.run_ok(&["profile", "delete", "mine"]);
+        // This fails only after the joiner has removed its objects.
+        lab.nodes[0].run_ok(&["network", "create", "taken", "ipv4.address=none", "ipv6.address=none"]);
+        joiner.shell("ip link add taken type bridge");
+        refused("sekret", "preflight");
+        joiner.shell("ip link delete taken");
+        assert_eq!(join("sekret"), "");
+        joiner.wait_members(2, "Online");
+        assert!(joiner.shell("ip -o addr show dev lxdbr0").contains("192.168.100.14/24"));
+    });
+}
+
+#[test]
+#[ignore = "needs the program `lxd`: make interop"]
+fn the_real_lxd_init_forms_a_cluster_of_the_printed_files() {
+    with(&ADDRESSES, |lab| {
+        lab.start_all();
+        for (number, node) in lab.nodes.iter().enumerate() {
+            let text = if number == 0 { BOOTSTRAP.to_owned() } else { join_text(lab, number) };
+            let line = format!("cat {} | lxd init --preseed", lab.write("preseed.yaml", &text));
+            let out = node.type_in(lab.dir.path(), &line);
+            assert!(out.status.success(), "{}: {}", node.name, String::from_utf8_lossy(&out.stderr));
+        }
+        for node in &lab.nodes {
+            node.wait_members(3, "Online");
+            node.wait_status("/1.0/storage-pools/default", "Created");
+            assert!(node.shell("ip -o addr show dev lxdbr0").contains("192.168.100.14/24"), "{}", node.name);
+        }
     });
 }

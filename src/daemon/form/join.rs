@@ -21,7 +21,7 @@ use crate::daemon::context::DaemonContext;
 use crate::kinds::server::TRUST_PASSWORD;
 use crate::kinds::{self, Export, records};
 use crate::model::{
-    ConditionState, Desired, Finding, Key, MemberName, Object, Phase, PlacementPhase, ReadSet, Revision,
+    ClusterState, ConditionState, Desired, Finding, Key, MemberName, Object, Phase, PlacementPhase, ReadSet, Revision,
 };
 use crate::service::{Failpoint, Server, store_failed};
 
@@ -81,17 +81,27 @@ async fn examine(
     desired: Desired,
 ) -> Result<(JoinClient, JoinRequest, JoinPreview), ApiError> {
     refuse_if_not_empty(server)?;
-    let (identity, certificate) = (server.credentials.identity()?, &server.credentials.server().certificate);
-    let contact = join_client::reach(endpoints, (&part.name, &server.passwords), &identity, certificate).await?;
-    let request = request(server, part, desired, &contact);
-    let mut preview: JoinPreview =
-        contact.client.post(internal::JOIN_PREVIEW, &request).await.map_err(join_client::refused)?;
+    let (contact, request, mut preview) = preview(server, part, endpoints, desired).await?;
     let lacking = preflight::check(&server.host, &part.name, &preview.placements).await;
     preview.preflight.findings.extend(lacking);
     let own = request.desired.objects.get(&Key::server()).map(|server| server.of(&part.name)).unwrap_or_default();
     if let Err(error) = server.lifecycle.listen(&own).await {
         preview.preflight.findings.push(Finding::error(preflight::LACKS, error.message));
     }
+    Ok((contact, request, preview))
+}
+
+/// Asks the cluster what the join would lead to.
+pub async fn preview(
+    server: &Server,
+    part: &MemberFormation,
+    endpoints: &Endpoints,
+    desired: Desired,
+) -> Result<(JoinClient, JoinRequest, JoinPreview), ApiError> {
+    let (identity, certificate) = (server.credentials.identity()?, &server.credentials.server().certificate);
+    let contact = join_client::reach(endpoints, (&part.name, &server.passwords), &identity, certificate).await?;
+    let request = request(server, part, desired, &contact);
+    let preview = contact.client.post(internal::JOIN_PREVIEW, &request).await.map_err(join_client::refused)?;
     Ok((contact, request, preview))
 }
 
@@ -121,15 +131,20 @@ fn request(server: &Server, part: &MemberFormation, mut desired: Desired, contac
     }
 }
 
-/// Refuses to join when this member has objects of its own, which would be lost.
-fn refuse_if_not_empty(server: &Server) -> Result<(), ApiError> {
-    let state = server.replica.store().state().map_err(store_failed)?;
+/// The objects of a standalone server that joining would lose.
+pub fn own_objects(state: &ClusterState) -> Vec<Key> {
     // The initial records are no loss, and the cluster has its own trusted certificates.
     let is_lost = |key: &&Key| match kinds::of(key) {
         Some(kind) => kind.handling().export == Export::Always && !kind.is_permanent(key),
         None => records::find(key.kind.as_str()).is_none(),
     };
-    let kept: Vec<String> = state.objects.keys().filter(is_lost).map(Key::to_string).collect();
+    state.objects.keys().filter(is_lost).cloned().collect()
+}
+
+/// Refuses to join when this member has objects of its own, which would be lost.
+fn refuse_if_not_empty(server: &Server) -> Result<(), ApiError> {
+    let state = server.replica.store().state().map_err(store_failed)?;
+    let kept: Vec<String> = own_objects(&state).iter().map(Key::to_string).collect();
     if kept.is_empty() {
         return Ok(());
     }

@@ -1,7 +1,7 @@
 //! Join client: tries each address, verifies the certificate of the cluster, and proves what it was given.
 
 use crate::api::{ApiError, JoinChallenge, JoinHello, JoinOffer, JoinProof, JoinRequest, JoinWelcome, internal};
-use crate::client::{Client, ClientError, Identity, fetch_certificate, fingerprint};
+use crate::client::{Client, ClientError, Identity, der_of, fetch_certificate, fetch_member_certificate, fingerprint};
 use crate::model::MemberName;
 use crate::service::access::password::Passwords;
 
@@ -59,21 +59,7 @@ async fn connect(
     (name, passwords): (&MemberName, &Passwords),
     (identity, certificate): (&Identity, &str),
 ) -> Result<JoinClient, ApiError> {
-    let pinned = match &endpoints.known {
-        ClusterIdentity::Certificate(certificate) => certificate.clone(),
-        ClusterIdentity::Fingerprint(wanted) => {
-            let shown = fetch_certificate(address).await.map_err(not_reached)?;
-            if fingerprint(&shown).map_err(not_reached)? != *wanted {
-                let text =
-                    format!("Certificate fingerprint mismatch between join token and cluster member {address:?}");
-                return Err(ApiError::bad_request(text));
-            }
-            shown
-        }
-        ClusterIdentity::ByPassword => fetch_certificate(address).await.map_err(not_reached)?,
-    };
-    let client = Client::https(address, &pinned, Some(identity)).map_err(not_reached)?;
-    let cluster = fingerprint(&pinned).map_err(not_reached)?;
+    let (client, cluster) = pin(&endpoints.known, address, identity).await?;
     let joiner = fingerprint(certificate).map_err(not_reached)?;
     let challenge: JoinChallenge = client.get(internal::JOIN_CHALLENGE).await.map_err(not_reached)?;
     if !challenge.enabled {
@@ -99,6 +85,31 @@ async fn connect(
         ));
     }
     Ok(JoinClient { client, proof })
+}
+
+/// A client that accepts only the server that is meant, and the fingerprint of its cluster's certificate.
+async fn pin(known: &ClusterIdentity, address: &str, identity: &Identity) -> Result<(Client, String), ApiError> {
+    let shown = fetch_certificate(address).await.map_err(not_reached)?;
+    let cluster = fingerprint(&shown).map_err(not_reached)?;
+    let client = match known {
+        // All requests then go to the owner of that `server.crt`. A wrong `cluster` could only make the proof fail.
+        ClusterIdentity::Certificate(given)
+            if der_of(given) != der_of(&shown) && is_of_member(given, address).await =>
+        {
+            Client::to_member(address, given, identity)
+        }
+        ClusterIdentity::Certificate(given) => Client::https(address, given, Some(identity)),
+        ClusterIdentity::Fingerprint(wanted) if *wanted != cluster => {
+            let text = format!("Certificate fingerprint mismatch between join token and cluster member {address:?}");
+            return Err(ApiError::bad_request(text));
+        }
+        ClusterIdentity::Fingerprint(_) | ClusterIdentity::ByPassword => Client::https(address, &shown, Some(identity)),
+    };
+    Ok((client.map_err(not_reached)?, cluster))
+}
+
+async fn is_of_member(certificate: &str, address: &str) -> bool {
+    fetch_member_certificate(address).await.is_ok_and(|own| der_of(&own) == der_of(certificate))
 }
 
 impl JoinClient {

@@ -11,6 +11,7 @@ mod leave;
 mod leftovers;
 mod lifecycle;
 mod part;
+mod preconfigured;
 mod preflight;
 mod removal_notice;
 mod rename;
@@ -123,7 +124,20 @@ pub async fn put(
         member_config: request.member_config,
         ..ClusterSection::default()
     };
-    init(daemon, server, InitRequest { desired, cluster: Some(section), ..InitRequest::default() }, by).await
+    let is_preconfigured = section.server_address.is_empty() && !section.cluster_address.is_empty();
+    let objects = if is_preconfigured { preconfigured::objects(server)? } else { None };
+    let request = |desired| InitRequest { desired, cluster: Some(section.clone()), ..InitRequest::default() };
+    let Some(objects) = objects else { return init(daemon, server, request(desired), by).await };
+    desired.objects.extend(objects.objects.clone());
+    preconfigured::check(server, &section, desired.clone()).await?;
+    let joined = async {
+        preconfigured::remove(server, &objects).await?;
+        init(daemon, server, request(desired), by).await
+    };
+    match Box::pin(joined).await {
+        Ok(reply) => Ok(reply),
+        Err(error) => Err(preconfigured::restore(server, objects, by, error).await),
+    }
 }
 
 fn nothing() -> Declared {

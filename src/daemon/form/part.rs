@@ -62,7 +62,7 @@ pub struct Endpoints {
 /// How the cluster is recognised.
 #[derive(Clone, Debug)]
 pub enum ClusterIdentity {
-    /// By its certificate, as PEM.
+    /// By its certificate, or by that of the member that is contacted, as PEM.
     Certificate(String),
     /// By the fingerprint of its certificate.
     Fingerprint(String),
