@@ -11,6 +11,7 @@ pub mod image_spec;
 pub mod instance;
 pub mod member;
 pub mod network;
+mod never_created;
 pub mod profile;
 pub mod project;
 pub mod records;

@@ -17,6 +17,7 @@ use crate::host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
     ObservedContainer, Power, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image,
 };
+use crate::kinds::never_created::observe_volume;
 use crate::kinds::registry::actuator::typed;
 use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
 use crate::kinds::snapshots::{RestoreRequest, lost_notice};
@@ -53,10 +54,14 @@ impl Actuator for InstanceActuator {
             (Some(id), Err(_)) => DesiredVolume { id, uid: local.uid, size: None },
             (None, Ok(wanted)) => wanted,
             (None, Err(_)) if container.is_none() && other.is_none() => return Ok(None),
-            (None, Err(_)) if container.is_none() => DesiredVolume { id: bare(local).root, uid: local.uid, size: None },
+            (None, Err(_)) if container.is_none() || !local.known => {
+                DesiredVolume { id: bare(local).root, uid: local.uid, size: None }
+            }
             (None, Err(error)) => return Err(error),
         };
-        let root = match host.volumes.observe(&volume).await {
+        // A renamed instance has the data of its earlier name.
+        let is_new = !local.known && !matches!(local.spec.origin, Some(RootOrigin::Renamed { .. }));
+        let root = match observe_volume(host, &volume, is_new).await {
             // The root is removed before the configuration, so a pool that cannot be read holds nothing of the instance.
             Err(_) if container.is_none() => None,
             found => found?,

@@ -9,6 +9,7 @@ use crate::host::{
     VolumeStep, no_quota,
 };
 use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::never_created::observe_volume;
 use crate::kinds::registry::{Actuator, Intent, Local, Notice};
 use crate::kinds::snapshots;
 use crate::kinds::tables::value::read_size;
@@ -53,11 +54,9 @@ impl Actuator for VolumeActuator {
         host: &Host,
         local: &Local<StorageVolumeSpec>,
     ) -> Result<Option<ObservedCustomVolume>, HostError> {
-        let own = match host.volumes.observe(&desired(local)?).await {
-            // Such a pool has nothing of it: making it fails by name, and deleting it has to work.
-            Err(error) if error.reason == "VolumesUnsupported" => None,
-            found => found?,
-        };
+        // A renamed volume has the data of its earlier name.
+        let is_new = !local.known && !matches!(local.spec.origin, Some(VolumeOrigin::Renamed { .. }));
+        let own = observe_volume(host, &desired(local)?, is_new).await?;
         let is_made = own.as_ref().is_some_and(|own| own.is_made && own.medium == VolumeMedium::Ours);
         let other = if is_made { None } else { other(host, local).await? };
         Ok((own.is_some() || other.is_some()).then_some(ObservedCustomVolume { own, other }))
