@@ -1,4 +1,4 @@
-//! `seedbed launch`: makes an instance from an image, and starts it.
+//! `seedbed launch`: makes an instance from an image, and starts it. An instance that does not start is deleted.
 
 use std::collections::BTreeMap;
 
@@ -12,6 +12,7 @@ use crate::cli::failure::Failure;
 use crate::cli::instance::{InProject, image_source, operate};
 use crate::cli::layers::variable;
 use crate::cli::session::Session;
+use crate::client::ClientError;
 
 /// The arguments of `seedbed launch`.
 #[derive(Args, Debug)]
@@ -61,7 +62,9 @@ pub async fn run(args: &LaunchArgs, session: &Session) -> Result<Exit, Failure> 
     if !args.stopped {
         let start = json!({"action": "start"});
         let path = args.place.one(&name, "/state", &[]);
-        operate(session, (Method::PUT, &path), &start, &format!("Starting {name}")).await?;
+        if let Err(failure) = operate(session, (Method::PUT, &path), &start, &format!("Starting {name}")).await {
+            return Err(take_back(args, session, &name, failure).await);
+        }
     }
     let (shown, _) = session.fetch(&args.place.one(&name, "", &[])).await?;
     if session.screen.format.is_for_programs() {
@@ -73,6 +76,31 @@ pub async fn run(args: &LaunchArgs, session: &Session) -> Result<Exit, Failure> 
     let location = if instance.location == "none" { String::new() } else { format!(" on {}", instance.location) };
     session.screen.say(&format!("{name} is {}{location}", instance.status.to_lowercase()));
     Ok(Exit::Done)
+}
+
+/// Deletes an instance whose start has failed, and adds the result to the failure.
+async fn take_back(args: &LaunchArgs, session: &Session, name: &str, mut failure: Failure) -> Failure {
+    // The daemon has not answered in time: the start may still succeed.
+    if failure.exit == Exit::Timeout {
+        return failure;
+    }
+    let (state, path) = (args.place.one(name, "/state", &[]), args.place.one(name, "", &[]));
+    let stop = json!({"action": "stop", "force": true});
+    // This ends the member's further attempts. If it fails, the deletion shows whether that matters.
+    let _stopped = operate(session, (Method::PUT, &state), &stop, &format!("Stopping {name}")).await;
+    let deleted = operate(session, (Method::DELETE, &path), &Value::Null, &format!("Deleting {name}")).await;
+    // An ephemeral instance is deleted by its stop.
+    let is_gone = matches!(session.client.get::<Value>(&path).await, Err(ClientError::Api { status: 404, .. }));
+    match deleted {
+        Err(kept) if !is_gone => failure.detail(format!("{name} was created, and cannot be deleted: {}", kept.message)),
+        Ok(_) | Err(_) => {
+            let promises = ["; the next attempt follows", "; its member tries again"];
+            let end = promises.iter().filter_map(|promise| failure.message.find(promise)).min();
+            failure.message.truncate(end.unwrap_or(failure.message.len()));
+            let hint = "to keep it for a diagnosis, launch it with --stopped, and then start it";
+            failure.untouched(format!("{name} did not start, and was deleted.")).hint(hint)
+        }
+    }
 }
 
 fn body(args: &LaunchArgs, source: &InstanceSource) -> Value {

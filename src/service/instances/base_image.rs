@@ -68,10 +68,7 @@ impl RemoteLaunch {
         let fingerprint = pull(server, caller, &key.project, &remote, handle).await?;
         post.source = InstanceSource { kind: post.source.kind, fingerprint, ..InstanceSource::default() };
         create::create(server, caller, key.project.clone(), target, &post).await?;
-        progress::follow(server, &key, handle).await.map_err(|error| {
-            let message = format!("{}; its member tries again; to give up: seedbed delete {}", error.message, key.name);
-            ApiError { message, ..error }
-        })
+        progress::follow_new(server, caller, &key, handle).await
     }
 }
 

@@ -4,12 +4,14 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use super::place::member_of;
+use super::place::{member_of, path};
 use crate::api::{ApiError, RunningStep, paths};
 use crate::host::StepProgress;
 use crate::model::{Key, MemberName};
+use crate::service::access::caller::Caller;
 use crate::service::commit;
 use crate::service::error::store_failed;
+use crate::service::objects::change;
 use crate::service::operations::handle::OperationHandle;
 use crate::service::peers::connections::Channel;
 use crate::service::server::Server;
@@ -20,6 +22,7 @@ const WAIT_MAX: Duration = Duration::from_secs(3600);
 const QUERY_INTERVAL: Duration = Duration::from_millis(300);
 /// The time limit for one answer.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
+const GOES_ON: &str = "; it continues with";
 /// LXD's clients show what is under a name with this ending.
 pub const SHOWN_AS: &str = "create_instance_from_image_unpack_progress";
 
@@ -47,6 +50,34 @@ pub async fn follow_existing(server: &Server, key: &Key, handle: &OperationHandl
     if is_there { Ok(()) } else { Err(ApiError::not_found(format!("{key} was deleted meanwhile"))) }
 }
 
+/// The same for a new instance, which is deleted when its member cannot create it.
+///
+/// # Errors
+/// Those of [`follow_existing`], with what has become of the instance.
+pub async fn follow_new(server: &Server, caller: &Caller, key: &Key, handle: &OperationHandle) -> Result<(), ApiError> {
+    let Err(error) = follow_existing(server, key, handle).await else { return Ok(()) };
+    if error.status == 404 {
+        return Err(error);
+    }
+    let left = match change::begin_delete(server, caller, &path(key.project.clone(), &key.name)).await {
+        Ok(removed) => match change::wait_until_gone(server, &removed).await {
+            Ok(()) => "no instance was created".to_owned(),
+            Err(_) => format!("{key} is being deleted"),
+        },
+        Err(_) => {
+            let project = if key.project.is_default() { String::new() } else { format!(" --project {}", key.project) };
+            format!("its member tries again; to give up: seedbed delete {}{project}", key.name)
+        }
+    };
+    Err(ApiError { message: format!("{}; {left}", without_retry(&error.message)), ..error })
+}
+
+/// An error of a member without its promise of a further attempt.
+fn without_retry(message: &str) -> &str {
+    let end = ["; the next attempt follows", GOES_ON].iter().find_map(|promise| message.rfind(promise));
+    &message[..end.unwrap_or(message.len())]
+}
+
 /// Shows the progress until the member is offline.
 async fn show(server: &Server, key: &Key, handle: &OperationHandle) -> ApiError {
     loop {
@@ -58,7 +89,7 @@ async fn show(server: &Server, key: &Key, handle: &OperationHandle) -> ApiError 
         } else if server.replica.liveness().is_reachable(member) {
             there(server, key, member).await
         } else {
-            return ApiError::unavailable(format!("member {member} has gone offline: {key} goes on when it is back"));
+            return ApiError::unavailable(format!("member {member} has gone offline{GOES_ON} {key} when it is back"));
         };
         if let Some(reported) = reported {
             handle.show(SHOWN_AS, reported);

@@ -63,7 +63,7 @@ fn cve_2026_23954_neither_the_path_nor_the_name_of_a_template_leads_to_the_machi
         let victim = site.lab.write("victim", "of the machine");
         site.script(&METADATA.replace("/etc/motd", &format!("{}{victim}", "/..".repeat(12))), "dots");
         site.server.list(site.lab, "dots", "20260101");
-        site.fails(0, "seedbed launch images:dots c1", "no plain path in the container");
+        site.fails(0, "seedbed launch images:dots c1 --stopped && seedbed start c1", "no plain path in the container");
         for method in ["GET", "POST", "DELETE"] {
             let path = "/1.0/instances/c1/metadata/templates?path=../metadata.yaml";
             assert_eq!(site.lab.nodes[0].request(method, path, None).0, 400, "{method}");

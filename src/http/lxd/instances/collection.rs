@@ -22,7 +22,6 @@ use crate::service::instances::place::{self, member_of};
 use crate::service::instances::runtime::{self, Detail};
 use crate::service::instances::view::View;
 use crate::service::instances::{create, progress, subject};
-use crate::service::objects::change;
 use crate::service::peers::request_origin;
 use crate::service::server::Server;
 use crate::service::wire::parse;
@@ -94,20 +93,8 @@ pub async fn create((State(server), Extension(caller), query): CollectionRequest
     }
     let key = create::create(&server, &caller, query.project(), query.target(), &post).await?;
     let (subject, here) = (subject(&server, "Creating instance", &key), Arc::clone(&server));
-    let is_copy = post.source.kind == SourceType::Copy;
     let operation = server.operations.start(subject, async move |handle| {
-        let Err(error) = progress::follow_existing(&here, &key, &handle).await else { return Ok(Map::new()) };
-        if error.status == 404 {
-            return Err(error);
-        }
-        // A later copy would not be what was asked for.
-        let path = place::path(key.project.clone(), &key.name);
-        let is_gone = is_copy && change::begin_delete(&here, &caller, &path).await.is_ok();
-        let left = match is_gone {
-            true => "no copy was made".to_owned(),
-            false => format!("its member tries again; to give up: seedbed delete {}", key.name),
-        };
-        Err(ApiError { message: format!("{}; {left}", error.message), ..error })
+        progress::follow_new(&here, &caller, &key, &handle).await.map(|()| Map::new())
     });
     ApiResponse::operation(&operation)
 }
