@@ -23,7 +23,7 @@ pub fn io_failure(doing: impl Into<String>, cause: &io::Error) -> HostError {
 /// The error of a full disk.
 pub fn disk_full(doing: impl Into<String>) -> HostError {
     HostError::passing(doing, "DiskFull", "no space is left on the disk")
-        .hinting("free some space, or choose a source on another disk; the daemon retries by itself")
+        .hinting("free some space, or enlarge the disk or its quota")
 }
 
 /// The error message of a tool as a host error, with a reason where the message is known.

@@ -1,6 +1,8 @@
 //! The files of a container, as it sees them itself while it runs, and as they are on disk while it does not. The kernel resolves
 //! every path within the container's root: no link leads out.
 
+pub mod upload;
+
 use std::ffi::OsStr;
 use std::fs::File;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -99,12 +101,11 @@ impl Inside {
         Ok((self.attributes(&stat), content))
     }
 
-    /// Opens a file for writing; makes it when it is not there.
-    pub fn write(&self, path: &Path, append: bool, belongings: Belongings) -> rustix::io::Result<File> {
+    /// Opens a file for writing; makes it when it is not there. Its content stays.
+    fn write(&self, path: &Path, belongings: Belongings) -> rustix::io::Result<File> {
         let is_new = matches!(self.open(path, OFlags::PATH, Mode::empty()), Err(Errno::NOENT));
-        let how = if append { OFlags::APPEND } else { OFlags::TRUNC };
         // Neither waits for the other end of a pipe, nor becomes the terminal of this program.
-        let flags = OFlags::WRONLY | OFlags::CREATE | OFlags::NONBLOCK | OFlags::NOCTTY | how;
+        let flags = OFlags::WRONLY | OFlags::CREATE | OFlags::NONBLOCK | OFlags::NOCTTY;
         let file = self.open(path, flags, Mode::RUSR | Mode::WUSR)?;
         if FileType::from_raw_mode(fstat(&file)?.st_mode) != FileType::RegularFile || is_of_the_kernel(&file)? {
             return Err(Errno::NXIO);

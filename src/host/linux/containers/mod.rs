@@ -30,7 +30,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tokio::io::AsyncWriteExt;
 use tokio::sync::{OnceCell, mpsc};
 
 use super::locks::Locks;
@@ -217,12 +216,9 @@ impl LinuxContainers {
         match content {
             NewContent::Directory => inside.with(doing, move |inside| inside.make_directory(&at, belongings)).await,
             NewContent::Symlink(to) => inside.with(doing, move |inside| inside.link(&at, &to, belongings)).await,
-            NewContent::File { mut bytes, append } => {
-                let file = inside.with(doing.clone(), move |inside| inside.write(&at, append, belongings)).await?;
-                let mut file = tokio::fs::File::from_std(file);
-                let copied = tokio::io::copy(&mut bytes, &mut file).await;
-                copied.map_err(|cause| super::io_failure(&doing, &cause))?;
-                file.flush().await.map_err(|cause| super::io_failure(&doing, &cause))
+            NewContent::File { bytes, append } => {
+                let to = inside::upload::UploadTarget { path: at, append, belongings };
+                inside::upload::receive(|| self.inside(name, &doing), to, bytes, &doing).await
             }
         }
     }

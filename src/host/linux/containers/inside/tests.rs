@@ -44,7 +44,7 @@ fn no_link_leads_out_of_the_container() {
     let inside = lab.inside(None);
     for path in ["/absolute/key", "/upwards/key", "/../secret/key", "../secret/key", "/machine/etc/passwd"] {
         assert!(matches!(inside.read(Path::new(path)), Err(Errno::NOENT)), "{path}");
-        assert!(inside.write(Path::new(path), false, Belongings::default()).is_err(), "{path}");
+        assert!(inside.write(Path::new(path), Belongings::default()).is_err(), "{path}");
         assert!(
             inside.remove(Path::new(path)).is_err()
                 && inside.link(Path::new(path), "x", Belongings::default()).is_err()
@@ -52,7 +52,7 @@ fn no_link_leads_out_of_the_container() {
     }
     let (_, found) = inside.read(Path::new("/key")).expect("a link");
     assert!(matches!(found, Found::Symlink(to) if Path::new(&to) == secret.join("key")), "it is told, not followed");
-    assert!(matches!(inside.write(Path::new("/key"), false, Belongings::default()), Err(Errno::NOENT)));
+    assert!(matches!(inside.write(Path::new("/key"), Belongings::default()), Err(Errno::NOENT)));
     inside.link(Path::new("/key"), "etc", Belongings::default()).expect("replaced");
     assert_eq!(std::fs::read_to_string(secret.join("key")).expect("there"), "secret");
 }
@@ -62,11 +62,10 @@ fn files_directories_and_links_are_made_read_and_removed() {
     let lab = Lab::new();
     let inside = lab.inside(None);
     lab.link("config", Path::new("/etc"));
-    let mut file =
-        inside.write(Path::new("/config/a"), false, Belongings { mode: Some(0o600), ..Belongings::default() });
+    let mut file = inside.write(Path::new("/config/a"), Belongings { mode: Some(0o600), ..Belongings::default() });
     file.as_mut().expect("made").write_all(b"one").expect("written");
-    let more = inside.write(Path::new("etc/a"), true, Belongings::default());
-    more.expect("opened").write_all(b" two").expect("written");
+    let more = inside.write(Path::new("etc/a"), Belongings::default());
+    more.expect("opened").write_all(b"one two").expect("written");
     let (attributes, found) = inside.read(Path::new("/etc/a")).expect("there");
     let Found::File(mut file, size) = found else { panic!("no file") };
     let mut text = String::new();
@@ -75,7 +74,7 @@ fn files_directories_and_links_are_made_read_and_removed() {
     inside.make_directory(Path::new("/etc/d"), Belongings::default()).expect("made");
     inside.make_directory(Path::new("/etc/d"), Belongings::default()).expect("it stays");
     assert!(matches!(inside.read(Path::new("/etc")).expect("there").1, Found::Directory(names) if names == ["a", "d"]));
-    inside.write(Path::new("/etc/d/x"), false, Belongings::default()).expect("made");
+    inside.write(Path::new("/etc/d/x"), Belongings::default()).expect("made");
     assert!(matches!(inside.remove(Path::new("/etc/d")), Err(Errno::NOTEMPTY)));
     for path in ["/etc/d/x", "/etc/d", "/etc/a", "/config"] {
         inside.remove(Path::new(path)).expect(path);
@@ -94,7 +93,7 @@ fn what_would_never_end_is_refused() {
     let pipe = lab.dir.path().join("root/pipe");
     rustix::fs::mknodat(CWD, &pipe, FileType::Fifo, Mode::RWXU, 0).expect("a pipe");
     assert!(matches!(inside.read(Path::new("/pipe")), Err(Errno::NXIO)));
-    assert!(matches!(inside.write(Path::new("/pipe"), false, Belongings::default()), Err(Errno::NXIO)));
+    assert!(matches!(inside.write(Path::new("/pipe"), Belongings::default()), Err(Errno::NXIO)));
 }
 
 #[tokio::test]
@@ -106,7 +105,7 @@ async fn owners_are_those_of_the_container() {
     let ids = IdRange { first: 1_000_000, count: 65_536 };
     let belongings = Belongings { uid: Some(33), ..Belongings::default() };
     let made = lab.inside(Some(ids)).with("write".to_owned(), move |inside| {
-        inside.write(Path::new("/etc/a"), false, belongings)?;
+        inside.write(Path::new("/etc/a"), belongings)?;
         inside.make_directory(Path::new("/etc/d"), Belongings::default())?;
         inside.read(Path::new("/etc/a")).map(|(attributes, _)| attributes)
     });
@@ -115,8 +114,7 @@ async fn owners_are_those_of_the_container() {
     let found = std::fs::metadata(lab.dir.path().join("root/etc/a")).expect("there");
     assert_eq!((found.uid(), found.gid()), (1_000_033, 1_000_000));
     let big = Belongings { uid: Some(70_000), ..Belongings::default() };
-    let refused =
-        lab.inside(Some(ids)).with("write".to_owned(), move |inside| inside.write(Path::new("/b"), false, big));
+    let refused = lab.inside(Some(ids)).with("write".to_owned(), move |inside| inside.write(Path::new("/b"), big));
     assert_eq!(refused.await.expect_err("refused").reason, "InvalidPath");
 }
 
@@ -124,6 +122,6 @@ async fn owners_are_those_of_the_container() {
 #[test]
 fn nothing_is_written_to_the_kernel() {
     let inside = Inside::new(Path::new("/"), None).expect("a root");
-    let refused = inside.write(Path::new("/proc/self/comm"), false, Belongings::default());
+    let refused = inside.write(Path::new("/proc/self/comm"), Belongings::default());
     assert_eq!(refused.err(), Some(Errno::NXIO));
 }
