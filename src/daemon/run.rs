@@ -36,12 +36,14 @@ use crate::service::{
     Bodies, ConnectionLimits, Credentials, Events, Operations, Peers, Recordings, Replica, Server, Strangers, Trust,
     configuration, listen_keys, step_down,
 };
-use crate::store::StoreError;
+use crate::store::{StoreError, reserve};
 
 /// The time limit for the transfer of leadership and vote: it must not delay a machine that shuts down.
 const HANDOVER_LIMIT: Duration = Duration::from_secs(4);
 /// The time that running requests get at the end.
 const ANSWER_LIMIT: Duration = Duration::from_millis(500);
+
+const RESERVE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A running daemon.
 pub struct Daemon {
@@ -61,9 +63,11 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
     let mut interrupt =
         signal(SignalKind::interrupt()).map_err(|source| DaemonError::disk("wait for signals of", "/", source))?;
     limits::prepare();
+    linux::tool_group::enable();
     tokio::spawn(limits::trim_after_growth());
     let notify_socket = options.notify_socket.clone();
     let daemon = Daemon::start(options).await?;
+    tokio::spawn(keep_reserve(daemon.daemon.dir.database()));
     if let Some(socket) = notify_socket {
         notify::ready(&socket);
     }
@@ -87,6 +91,17 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
     tracing::info!("stopping");
     daemon.stop().await;
     ended
+}
+
+/// Reserves disk space for the database, and does so again after it was used or the database was replaced.
+async fn keep_reserve(database: PathBuf) {
+    loop {
+        let dir = database.clone();
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || reserve::refill(&dir)).await {
+            tracing::debug!(%error, "cannot reserve space for the database");
+        }
+        tokio::time::sleep(RESERVE_INTERVAL).await;
+    }
 }
 
 /// Returns when the current store, or that of a running join, has failed.

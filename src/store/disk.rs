@@ -10,6 +10,7 @@ use rusqlite::{Connection, ErrorCode, OpenFlags, Transaction, TransactionBehavio
 
 use super::error::StoreError;
 use super::lock::DirLock;
+use super::reserve::{self, SpaceNeed};
 
 /// The identity, the schema and the settings of one file.
 pub(super) struct DatabaseFormat {
@@ -149,13 +150,16 @@ pub(super) fn make_dir(dir: &Path) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Locks the directory for this process: two writers would destroy each other's log.
+/// Locks the directory for this process: two writers would destroy each other's log. On a full disk it also makes room
+/// to open the files.
 pub(super) fn lock_dir(dir: &Path) -> Result<DirLock, StoreError> {
     let path = dir.join("lock");
-    DirLock::take(&path).map_err(|refused| match refused {
+    let lock = DirLock::take(&path).map_err(|refused| match refused {
         fs::TryLockError::WouldBlock => StoreError::InUse { path: dir.to_owned() },
         fs::TryLockError::Error(source) => StoreError::Disk { doing: "lock", path, source },
-    })
+    })?;
+    reserve::release_if_full(dir, SpaceNeed::Start);
+    Ok(lock)
 }
 
 /// Makes the names in a directory durable.

@@ -21,6 +21,7 @@ mod log;
 mod machine;
 mod options;
 mod recovery;
+pub(crate) mod reserve;
 mod submit;
 mod tasks;
 

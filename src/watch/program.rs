@@ -8,6 +8,8 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::time::timeout;
 
+use crate::host::linux::tool_group::TiedGroup;
+
 /// The `PATH` of programs.
 const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// Output beyond this is dropped.
@@ -73,6 +75,7 @@ impl Program {
         let mut child = command.spawn().map_err(|cause| ProgramError::Start(name.clone(), cause))?;
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
         let mut group = Group(child.id().and_then(|id| rustix::process::Pid::from_raw(i32::try_from(id).ok()?)));
+        let _ends_with_the_daemon = group.0.map(|group| TiedGroup::new(group.as_raw_nonzero().get()));
         let work = async { tokio::join!(child.wait(), read(stdout), read(stderr)) };
         let Ok((status, stdout, stderr)) = timeout(limit, work).await else {
             return Err(ProgramError::Late(name, limit.as_secs()));

@@ -20,6 +20,7 @@ pub mod proxy;
 mod run;
 mod signals;
 mod storage;
+pub(crate) mod tool_group;
 mod user;
 mod volumes;
 

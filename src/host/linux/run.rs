@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 
 use super::failure::tool_failure;
-use super::signals;
+use super::{signals, tool_group};
 use crate::host::HostError;
 
 /// A program to run.
@@ -157,12 +157,15 @@ impl Runner for Tools {
 }
 
 /// A program of this machine that begins with an environment of its own: nothing of the daemon's reaches it, and what it
-/// starts in turn.
+/// starts in turn. It ends with the daemon, unless it is given a process group or a session of its own.
 pub fn program(name: &str) -> tokio::process::Command {
     let places = SEARCH_PATH.split(':').map(|dir| Path::new(dir).join(name));
     let found = places.into_iter().find(|path| path.is_file());
     let mut program = tokio::process::Command::new(found.unwrap_or_else(|| PathBuf::from(name)));
     program.env_clear().env("LC_ALL", "C").env("PATH", SEARCH_PATH);
+    if let Some(group) = tool_group::id() {
+        program.process_group(group);
+    }
     program
 }
 
@@ -170,6 +173,8 @@ async fn spawn(command: &ToolCommand) -> std::io::Result<Output> {
     let mut program = program(command.program);
     if command.has_default_signals {
         signals::reset_in(&mut program);
+        // It starts a container, which outlives the daemon.
+        program.process_group(0);
     }
     let mut child = program
         .args(&command.args)

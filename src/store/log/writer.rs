@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use crate::store::blocking::Worker;
 use crate::store::failure::FatalFailure;
 use crate::store::raft::types::Config;
+use crate::store::reserve::{self, SpaceNeed};
 
 /// How long the commit index waits for another change to be written with it.
 const COMMITTED_LAG_MAX: Duration = Duration::from_millis(50);
@@ -89,6 +90,9 @@ impl LogWriter {
         // After a failed sync the content of the disk is unknown: a retry could acknowledge entries that are not there.
         if self.is_broken {
             return Err("the log has failed before".to_owned());
+        }
+        if let Some(dir) = self.path.parent() {
+            reserve::release_if_full(dir, SpaceNeed::Write);
         }
         let write = |connection: &mut Connection| {
             let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;

@@ -1,5 +1,6 @@
 //! Real containers on real members: their devices, their networks, and what they survive.
 
+mod failures;
 mod guest_api;
 mod halt;
 mod hostile;
