@@ -1,0 +1,162 @@
+//! What earlier releases have stored still opens, with every object: see tests/fixtures/README.md.
+
+use std::fs;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::lab::{Lab, Node, wait_for, with};
+
+const RELEASES: [&str; 1] = ["a5b9871b"];
+const TIMEOUT: Duration = Duration::from_secs(90);
+
+fn fixture(release: &str, name: &str) -> String {
+    format!("{}/tests/fixtures/{release}/{name}", env!("CARGO_MANIFEST_DIR"))
+}
+
+/// Unpacks an archive of state directories, and returns what was recorded with them.
+fn unpack(lab: &Lab, archive: &str) -> Value {
+    let dir = lab.dir.path();
+    let line = format!("chmod 711 . && tar --numeric-owner --xattrs --xattrs-include='*' -xf {archive}");
+    let out = lab.nodes[0].type_in(dir, &line);
+    assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
+    serde_json::from_slice(&fs::read(dir.join("recorded.json")).expect("the record")).expect("JSON")
+}
+
+/// Starts a daemon at the recorded path and time, so that holds, tokens and saved plans have not expired.
+fn start(node: &mut Node, recorded: &Value) {
+    let skew = recorded["time"].as_i64().expect("a time") + 60 - jiff::Timestamp::now().as_second();
+    let script = format!(
+        "mount -t tmpfs none /dev/shm; mount -t tmpfs none /var/lib; mkdir /var/lib/seedbed
+        mount --bind {} /var/lib/seedbed
+        export 'LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1' FAKETIME={skew:+} FAKETIME_DONT_FAKE_MONOTONIC=1
+        exec \"$0\" daemon",
+        node.state_dir.display()
+    );
+    node.start_as(&["sh", "-ec", &script], &[]);
+}
+
+/// Whether `now` has everything that `then` has. A later release may add fields.
+fn keeps(now: &Value, then: &Value) -> bool {
+    match then.as_object() {
+        Some(fields) => fields.iter().all(|(name, value)| keeps(&now[name], value)),
+        None => now == then,
+    }
+}
+
+/// A recorded object without what a running daemon updates by itself.
+fn lasting(object: &Value) -> Value {
+    let mut object = object.clone();
+    let remove = |value: &mut Value, names: &[&str]| {
+        value.as_object_mut().into_iter().for_each(|fields| fields.retain(|name, _| !names.contains(&name.as_str())));
+    };
+    match object["key"]["kind"].as_str() {
+        Some("source-status" | "webhook-status") => return json!({"key": object["key"], "uid": object["uid"]}),
+        Some("member") => remove(&mut object["spec"], &["api_extensions", "extensions_digest", "version", "schema"]),
+        _ => {}
+    }
+    remove(&mut object, &["generation", "updated_at", "referred", "phase"]);
+    for placement in object["placements"].as_object_mut().into_iter().flat_map(|all| all.values_mut()) {
+        *placement = json!({"config": placement["config"]});
+    }
+    object
+}
+
+fn stored(node: &Node) -> Vec<Value> {
+    let mut state = None;
+    wait_for("the objects", TIMEOUT, || {
+        state = node.get("/1.0/seedbed/objects");
+        state.is_some()
+    });
+    state.and_then(|state| state["objects"].as_array().cloned()).expect("a list")
+}
+
+fn assert_has_all(node: &Node, recorded: &Value, is_expected: impl Fn(&Value) -> bool) {
+    let (now, then) = (stored(node), recorded["objects"].as_array().expect("a list"));
+    assert!(then.len() > 25, "only {} objects were recorded", then.len());
+    for then in then.iter().filter(|object| is_expected(object)) {
+        let found = now.iter().find(|object| object["key"] == then["key"]).unwrap_or(&Value::Null);
+        assert!(keeps(found, &lasting(then)), "{} has\n{found}\nin the place of\n{then}", node.name);
+    }
+    let is_new = |object: &&Value| then.iter().all(|then| then["key"] != object["key"]);
+    let new: Vec<&Value> = now.iter().filter(is_new).map(|object| &object["key"]).collect();
+    // A webhook gets its status with its first delivery.
+    assert!(new.iter().all(|key| key["kind"] == "webhook-status" || !is_expected(&json!({"key": key}))), "{new:?}");
+}
+
+/// Opens the state directories of every release, compares the objects, and uses them.
+fn opens(kind: &str, end: &str, more: impl Fn(&Lab, &str)) {
+    let addresses = ["10.93.0.1", "10.93.0.2", "10.93.0.3"];
+    for release in RELEASES {
+        with(&addresses[..if kind == "single" { 1 } else { 3 }], |lab| {
+            let recorded = unpack(lab, &fixture(release, &format!("{kind}-{end}.tar.xz")));
+            lab.nodes.iter_mut().for_each(|node| start(node, &recorded));
+            lab.nodes.iter().for_each(Node::wait_ready);
+            let one = &lab.nodes[0];
+            wait_for("a quorum", TIMEOUT, || one.run(&["audit", "verify"]).status.success());
+            lab.nodes.iter().for_each(|node| assert_has_all(node, &recorded, |_| true));
+            for node in &lab.nodes {
+                wait_for("the bridge", TIMEOUT, || node.shell("ip -o addr show dev br7").contains("10.77.0.1/24"));
+            }
+            assert_eq!(one.run_ok(&["file", "pull", "c1/notes", "-"]), "after the snapshot");
+            one.run_ok(&["restore", "c1", "first"]);
+            assert_eq!(one.run_ok(&["file", "pull", "c1/notes", "-"]), "before the snapshot");
+            one.run_ok(&["storage", "volume", "restore", "data", "home", "first"]);
+            one.run_ok(&["apply", &fixture(release, &format!("{kind}.plan"))]);
+            one.run_ok(&["apply", "--plan", "later"]);
+            assert!(one.get("/1.0/profiles/planned").is_some() && one.get("/1.0/profiles/saved").is_some());
+            more(lab, release);
+        });
+    }
+}
+
+#[test]
+fn a_single_server_opens_after_a_clean_stop_and_imports_a_backup_of_an_instance() {
+    opens("single", "clean", |lab, release| {
+        let node = &lab.nodes[0];
+        node.run_ok(&["backup", "import", &fixture(release, "instance.tar.gz"), "again"]);
+        assert_eq!(node.get("/1.0/instances/again").expect("imported")["config"]["user.note"], "two\nlines");
+        assert_eq!(node.run_ok(&["file", "pull", "again/notes", "-"]), "after the snapshot");
+        node.run_ok(&["restore", "again", "first"]);
+        assert_eq!(node.run_ok(&["file", "pull", "again/notes", "-"]), "before the snapshot");
+    });
+}
+
+#[test]
+fn a_single_server_opens_after_a_power_cut() {
+    opens("single", "power-cut", |lab, _| assert!(lab.nodes[0].get("/1.0/profiles/late4").is_some()));
+}
+
+#[test]
+fn three_members_open_after_a_clean_stop() {
+    opens("cluster", "clean", |lab, _| {
+        assert_eq!(lab.nodes[2].run_ok(&["file", "pull", "c2/etc/motd", "-"]), "of the image\n");
+    });
+}
+
+#[test]
+fn three_members_open_after_a_power_cut() {
+    opens("cluster", "power-cut", |lab, _| assert!(lab.nodes[2].get("/1.0/profiles/late4").is_some()));
+}
+
+#[test]
+fn a_backup_of_the_database_is_verified_and_restored() {
+    for release in RELEASES {
+        with(&["10.93.0.1"], |lab| {
+            let recorded = unpack(lab, &fixture(release, "cluster-clean.tar.xz"));
+            let (dir, node) = (lab.dir.path().to_owned(), &mut lab.nodes[0]);
+            let restore = format!(
+                "set -e; rm -r node1; xz -dc {} > database.tar; seedbed backup verify database.tar
+                seedbed restore --database database.tar --inspect --state-dir node1",
+                fixture(release, "database.tar.xz")
+            );
+            let out = node.type_in(&dir, &restore);
+            assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
+            start(node, &recorded);
+            node.wait_ready();
+            // A restore revokes tokens, suspends sources, halts evacuations, and forms a cluster of its own.
+            let rewritten = ["token", "source", "evacuation", "cluster", "member", "recovery"];
+            assert_has_all(node, &recorded, |object| !rewritten.iter().any(|kind| object["key"]["kind"] == *kind));
+        });
+    }
+}
