@@ -7,6 +7,10 @@ PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-cert
     attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools tmux openssl
 # What the commands of the book use besides.
 PACKAGES += curl git openssh-client
+# The firewalls beside which bridges are tested. Installing ufw does not enable it.
+PACKAGES += iptables ufw
+# The fixtures of earlier releases are compressed.
+PACKAGES += xz-utils
 # Tests delay packets with these.
 PACKAGES += vde-switch vde-wirefilter
 # The linters of scripts.

@@ -25,6 +25,12 @@ pub trait HostNetwork: Send + Sync {
     /// nothing.
     fn attachable<'a>(&'a self, bridge: &'a DesiredBridge, port: &'a str) -> HostFuture<'a, ()>;
 
+    /// The chains of other programs' firewalls that drop traffic of a bridge, with the commands that open them: `chain …
+    /// drops …; to open it: command && command`. The default is a machine without such firewalls.
+    fn blocked_by_firewall<'a>(&'a self, _bridge: &'a DesiredBridge) -> HostFuture<'a, Option<String>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
+
     /// Every interface of the machine, in the order of their names.
     fn links(&self) -> HostFuture<'_, Vec<Link>>;
 

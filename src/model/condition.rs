@@ -45,6 +45,8 @@ impl Condition {
     pub const RESTART_NEEDED: &str = "RestartNeeded";
     /// The reason of an instance with keys that do nothing.
     pub const KEYS_IGNORED: &str = "KeysIgnored";
+    /// The reason of a network whose traffic the firewall of another program drops.
+    pub(crate) const FIREWALL_DROPS: &str = "FirewallDrops";
     /// The reason of an instance that has lost a snapshot.
     pub const SNAPSHOT_LOST: &str = "SnapshotLost";
 

@@ -86,9 +86,10 @@ impl StatusUpdate {
         let Condition { state, reason, message, since } = &placement.condition;
         let is_same_text = (*state, reason, message) == (self.state, &self.reason, &self.message)
             && self.restored.is_none_or(|at| at == *since);
-        // What needed a restart has had it, what was lost is back, and what was ignored is unset.
+        // What needed a restart has had it, what was lost is back, what was ignored is unset, and a firewall is open.
         let is_over =
-            [Condition::RESTART_NEEDED, Condition::SNAPSHOT_LOST, Condition::KEYS_IGNORED].contains(&reason.as_str());
+            [Condition::RESTART_NEEDED, Condition::SNAPSHOT_LOST, Condition::KEYS_IGNORED, Condition::FIREWALL_DROPS]
+                .contains(&reason.as_str());
         let still_ready = self.reason == "Ready" && *state == ConditionState::Ready && !is_over;
         let has_computed = self.computed.iter().all(|(key, value)| placement.config.get(key) == Some(value));
         // The store keeps the inputs of successful attempts only.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Cell, DisplayTime, Row, State, StatusView};
-use crate::model::{MemberName, Phase, Revision, plural};
+use crate::model::{Condition, MemberName, Phase, Revision, plural};
 
 impl StatusView {
     /// `5 objects: 4 converged, 1 waits · 3 members, 1 offline · revision 12`.
@@ -60,7 +60,7 @@ impl StatusView {
             return self.only_defined(row).into_iter().collect();
         }
         let reporting = row.cells.iter().filter(|(_, cell)| cell.state != State::Offline);
-        reporting.filter_map(|(member, cell)| complaint(row, member, cell)).collect()
+        reporting.flat_map(|(member, cell)| complaint(row, member, cell)).collect()
     }
 
     // `silence` explains a definition that waits for a member without an answer.
@@ -130,11 +130,23 @@ impl StatusView {
     }
 }
 
-fn complaint(row: &Row, member: &MemberName, cell: &Cell) -> Option<String> {
+fn complaint(row: &Row, member: &MemberName, cell: &Cell) -> Vec<String> {
     if cell.message.is_empty() {
-        return None;
+        return Vec::new();
     }
-    Some(format!("{} on {member}: {} ({})", row.key, cell.message, cell.reason))
+    let (message, commands) = cell.firewall().unwrap_or((&cell.message, Vec::new()));
+    let mut lines = vec![format!("{} on {member}: {message} ({})", row.key, cell.reason)];
+    lines.extend((!commands.is_empty()).then(|| format!("  To open it, on {member}:")));
+    lines.extend(commands.iter().map(|command| format!("    {command}")));
+    lines
+}
+
+impl Cell {
+    /// What a firewall drops of a network's traffic, and the commands that open it.
+    pub(crate) fn firewall(&self) -> Option<(&str, Vec<&str>)> {
+        let parts = self.message.split_once("; to open it: ").filter(|_| self.reason == Condition::FIREWALL_DROPS);
+        parts.map(|(message, commands)| (message, commands.split(" && ").collect()))
+    }
 }
 
 fn names(members: &[MemberName]) -> String {

@@ -9,6 +9,7 @@ mod confirm;
 mod containers;
 mod demo;
 mod exports;
+mod firewall;
 mod fixtures;
 mod forming;
 mod founding;

@@ -50,8 +50,9 @@ impl IdRange {
 
     /// The refusal of one container more than the machine has numbers for.
     pub fn exhausted(doing: &str) -> HostError {
-        HostError::lasting(doing, "NoIds", "all numbers for the users of containers are taken")
-            .hinting("give root more of them in /etc/subuid and /etc/subgid, or remove containers")
+        HostError::lasting(doing, "NoIds", "all numbers for the users of containers are taken").hinting(
+            "give root more of them in /etc/subuid and /etc/subgid (`seedbed doctor` shows how), or remove containers",
+        )
     }
 
     /// The number on the machine of a number in the container.

@@ -8,17 +8,19 @@ use super::desired::{bare, desired};
 use super::steps::steps;
 use super::{NetworkSpec, NetworkType};
 use crate::host::{
-    BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, ObservedBridge, RejectedSetting, StepContext,
+    BridgeMedium, BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, ObservedBridge, RejectedSetting,
+    StepContext,
 };
-use crate::kinds::registry::{Actuator, Intent, Local};
+use crate::kinds::registry::{Actuator, Intent, Local, Notice};
+use crate::model::Condition;
 
 /// Creates, changes and removes networks on one member.
 pub struct NetworkActuator;
 
 /// The observed state of a network on a member.
 pub enum ObservedNetwork {
-    /// A bridge or parts of one.
-    Bridge(ObservedBridge),
+    /// A bridge or parts of one, and what the firewalls of other programs drop of its traffic.
+    Bridge(ObservedBridge, Option<String>),
     /// The parent interface of a network of another type.
     Parent,
 }
@@ -30,7 +32,13 @@ impl Actuator for NetworkActuator {
 
     async fn observe(&self, host: &Host, local: &Local<NetworkSpec>) -> Result<Option<ObservedNetwork>, HostError> {
         if local.spec.kind == NetworkType::Bridge {
-            return Ok(host.network.observe(&findable(local)).await?.map(ObservedNetwork::Bridge));
+            let bridge = findable(local);
+            let Some(observed) = host.network.observe(&bridge).await? else { return Ok(None) };
+            let blocked = match observed.medium {
+                BridgeMedium::Ours(_) => host.network.blocked_by_firewall(&bridge).await?,
+                BridgeMedium::Absent | BridgeMedium::Foreign { .. } => None,
+            };
+            return Ok(Some(ObservedNetwork::Bridge(observed, blocked)));
         }
         match parent(local) {
             Some(name) => Ok(host.network.link(&name).await?.map(|_| ObservedNetwork::Parent)),
@@ -45,7 +53,7 @@ impl Actuator for NetworkActuator {
         have: Option<&ObservedNetwork>,
     ) -> Result<Vec<BridgeStep>, HostError> {
         match (local.spec.kind, intent, have) {
-            (NetworkType::Bridge, _, Some(ObservedNetwork::Bridge(observed))) => {
+            (NetworkType::Bridge, _, Some(ObservedNetwork::Bridge(observed, _))) => {
                 steps(&wanted(local, intent)?, intent, Some(observed))
             }
             (NetworkType::Bridge, _, _) => steps(&wanted(local, intent)?, intent, None),
@@ -103,6 +111,11 @@ impl Actuator for NetworkActuator {
         _: &StepContext,
     ) -> Result<(), HostError> {
         host.network.act(&findable(local), step).await
+    }
+
+    fn notice(&self, _: &Local<NetworkSpec>, have: &ObservedNetwork) -> Option<Notice> {
+        let ObservedNetwork::Bridge(_, Some(blocked)) = have else { return None };
+        Some(Notice { reason: Condition::FIREWALL_DROPS, message: blocked.clone() })
     }
 
     fn occupies(&self, local: &Local<NetworkSpec>) -> Vec<String> {

@@ -146,6 +146,9 @@ fn of_object(row: &Row) -> Vec<Diagnosis> {
         return vec![CheckSeverity::Warning.of(&key, "defined, but not created", &details)];
     }
     let found = row.cells.iter().filter_map(|(member, cell)| {
+        if let Some((message, commands)) = cell.firewall() {
+            return Some(CheckSeverity::Warning.of(&format!("{key} on {member}"), message, &commands.join("\n")));
+        }
         let attempts = format!("seedbed logs {member} --grep {key}");
         let (severity, remedy) = match cell.state {
             State::Stalled => (CheckSeverity::Error, attempts.as_str()),

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod diagnosis;
+mod id_range;
 
 use std::time::Duration;
 
@@ -31,6 +32,9 @@ pub async fn run(session: &Session) -> Result<Exit, Failure> {
     let is_local = session.client.socket().is_some();
     let tools = if is_local { check::tools(&session.state_dir).await } else { Vec::new() };
     let mut all: Vec<Diagnosis> = tools.iter().map(of_need).collect();
+    if is_local {
+        all.extend(id_range::examine(&session.state_dir).await);
+    }
     match cluster::examine(&session.client.with_timeout(ANSWER_LIMIT)).await.map_err(failure) {
         Ok(found) => all.extend(found),
         Err(Failure { exit, message, hints, .. }) => {

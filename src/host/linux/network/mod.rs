@@ -1,6 +1,7 @@
 //! Networks of this machine: interfaces through netlink, packet rules through `nft`, DHCP and DNS through `dnsmasq`.
 
 mod arguments;
+mod firewall;
 mod kernel;
 mod leases;
 mod links;
@@ -20,6 +21,7 @@ use data_encoding::HEXLOWER;
 use rtnetlink::LinkUnspec;
 use sha2::{Digest, Sha256};
 
+use self::firewall::Firewalls;
 use self::watch::Watch;
 use super::Runner;
 use super::files::Files;
@@ -41,6 +43,7 @@ pub struct LinuxNetwork {
     runner: Arc<dyn Runner>,
     kernel: Arc<Kernel>,
     watch: Arc<Watch>,
+    firewalls: Arc<Firewalls>,
     /// Starts to listen to the kernel at the first call of `disturbed`.
     listening: Once,
     /// Distinguishes the bridges of this daemon from those of another one on the machine.
@@ -53,7 +56,9 @@ impl LinuxNetwork {
         // The tag must not depend on how the path is written.
         let spelled = state_dir.canonicalize().or_else(|_| std::path::absolute(state_dir));
         let tag = digest(&[&spelled.as_deref().unwrap_or(state_dir).to_string_lossy()])[..8].to_owned();
-        Self { state: state_dir.to_owned(), runner, kernel, watch: Arc::default(), listening: Once::new(), tag }
+        let watch = Arc::<Watch>::default();
+        let firewalls = Firewalls::new(Arc::clone(&runner), Arc::clone(&kernel), Arc::clone(&watch));
+        Self { state: state_dir.to_owned(), runner, kernel, watch, firewalls, listening: Once::new(), tag }
     }
 
     fn files(&self, bridge: &str) -> Files {
@@ -280,6 +285,10 @@ impl HostNetwork for LinuxNetwork {
 
     fn attachable<'a>(&'a self, bridge: &'a DesiredBridge, port: &'a str) -> HostFuture<'a, ()> {
         Box::pin(async move { self.free(bridge, port).await.map(|_| ()) })
+    }
+
+    fn blocked_by_firewall<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<String>> {
+        Box::pin(async move { Ok(self.firewalls.check(bridge).await) })
     }
 
     fn links(&self) -> HostFuture<'_, Vec<Link>> {

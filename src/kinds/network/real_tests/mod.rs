@@ -117,7 +117,7 @@ impl Machine {
     async fn facts(&self) -> BridgeFacts {
         let local = typed(NONE);
         match NetworkActuator.observe(&self.host, &local).await.expect("it can be looked at") {
-            Some(super::actuator::ObservedNetwork::Bridge(observed)) => match observed.medium {
+            Some(super::actuator::ObservedNetwork::Bridge(observed, _)) => match observed.medium {
                 BridgeMedium::Ours(facts) => facts,
                 other => panic!("it should be ours: {other:?}"),
             },
