@@ -3,7 +3,7 @@
 //! One program, `seedbed`, is two things: a clustered daemon in the manner of LXD, whose members share one replicated
 //! database and answer LXD's REST API, and a reconciler in the manner of a Kubernetes operator, which drives every
 //! member until it has what a manifest declares. This page explains the architecture. The
-//! [README](https://docs.rs/crate/seedbed/latest/source/README.md) explains how to use the program.
+//! repository's `README.md` explains how to use the program.
 //!
 //! # The layers
 //!
@@ -31,7 +31,7 @@
 //!
 //! `status` is a layer so that the terminal and the web page say the same. `ui` cannot reach `service`: it asks a
 //! backend in `http/ui`, which acts in the name of the visitor. `http` reads the store directly, and serves Raft's calls.
-//! It uses `host` for the streams of files, images and terminals, and `watch` uses it only in a test.
+//! It uses `host` for the streams of files, images and terminals, and `watch` to end git with the daemon.
 //! There is no layer `remote`, because nothing applies a plan to an existing LXD or Incus yet.
 //!
 //! # How one manifest flows
