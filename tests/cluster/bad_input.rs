@@ -104,15 +104,15 @@ fn a_full_disk_refuses_writes_and_loses_none() {
     let dir = tempfile::tempdir().expect("a directory");
     let script = format!(
         r#"set -e
-mount -t tmpfs -o size=12m tmpfs {dir}
-export SEEDBED_DIR={dir}/state
+mkdir {dir}/disk; mount -t tmpfs -o size=12m tmpfs {dir}/disk
+export SEEDBED_DIR={dir}/disk/state
 {PROGRAM} daemon --host fake --state-dir $SEEDBED_DIR 2>{dir}/log & pid=$!
 {PROGRAM} waitready --timeout 20
 {PROGRAM} profile create before
-dd if=/dev/zero of={dir}/filler bs=64k 2>/dev/null || true
-for n in $(seq 60); do {PROGRAM} profile create full$n >{dir}/out 2>&1 && echo "full$n" || {{ cat {dir}/out >&2; break; }}; done
+dd if=/dev/zero of={dir}/disk/filler bs=64k 2>/dev/null || true
+for n in $(seq 600); do {PROGRAM} profile create full$n >{dir}/out 2>&1 && echo "full$n" || {{ cat {dir}/out >&2; break; }}; done
 echo ---
-rm {dir}/filler
+rm {dir}/disk/filler
 kill -9 $pid 2>/dev/null || true
 wait $pid 2>/dev/null || true
 grep ' ERROR ' {dir}/log >&2
