@@ -9,7 +9,7 @@ use std::str::FromStr;
 
 use data_encoding::HEXLOWER;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{ByteStream, HostError, HostFuture};
 
@@ -131,18 +131,19 @@ pub struct ExpectedImage {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImageMetadata {
     /// The processor that it is made for, as the kernel calls it: `x86_64`.
+    #[serde(deserialize_with = "null_as_default")]
     pub architecture: String,
     /// When it was made, in seconds since 1970.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "null_as_default")]
     pub creation_date: i64,
     /// When it should be replaced, in seconds since 1970; 0 for never.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "null_as_default")]
     pub expiry_date: i64,
     /// `os`, `release`, `description` and others.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "without_nulls")]
     pub properties: BTreeMap<String, String>,
     /// Files that are made anew in each container, by their path in it.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "without_nulls")]
     pub templates: BTreeMap<String, ImageTemplate>,
 }
 
@@ -150,25 +151,36 @@ pub struct ImageMetadata {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImageTemplate {
     /// At what it is made: `create`, `copy`, `rename`, `start`.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "null_as_default")]
     pub when: Vec<String>,
     /// Whether a file that is there stays as it is.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "null_as_default")]
     pub create_only: bool,
     /// The template's name in the image's directory `templates`: a name, never a path.
     pub template: String,
     /// The number of the file's owner; empty to leave it.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "String::is_empty")]
     pub uid: String,
     /// The number of its group.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "String::is_empty")]
     pub gid: String,
     /// Its mode, in octal.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "String::is_empty")]
     pub mode: String,
     /// Values for it.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "without_nulls")]
     pub properties: BTreeMap<String, String>,
+}
+
+/// Reads a key without a value as LXD does: as if it were missing.
+fn null_as_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(from: D) -> Result<T, D::Error> {
+    Ok(Option::deserialize(from)?.unwrap_or_default())
+}
+
+/// The same for a map and for each of its keys.
+fn without_nulls<'de, D: Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<BTreeMap<String, T>, D::Error> {
+    let map: BTreeMap<String, Option<T>> = null_as_default(from)?;
+    Ok(map.into_iter().filter_map(|(key, value)| Some((key, value?))).collect())
 }
 
 impl Fingerprint {

@@ -7,7 +7,7 @@ use std::path::{Component, Path, PathBuf};
 use tar::Header;
 
 use super::pax::About;
-use super::sparse::{self, DataExtent};
+use super::sparse::{self, DataExtent, SparseRecords};
 use super::{ArchiveError, shown};
 
 const BLOCK: u64 = 512;
@@ -122,7 +122,7 @@ impl<R: Read> Entries<R> {
     }
 
     fn skip(&mut self) -> Result<(), ArchiveError> {
-        let rest = self.left + self.fill;
+        let rest = self.left.saturating_add(self.fill);
         let skipped = std::io::copy(&mut (&mut self.archive).take(rest), &mut std::io::sink())?;
         (self.left, self.fill) = (0, 0);
         if skipped == rest { Ok(()) } else { Err(std::io::Error::from(std::io::ErrorKind::UnexpectedEof).into()) }
@@ -166,20 +166,19 @@ impl<R: Read> Entries<R> {
         (self.left, self.fill) = (size, (BLOCK - size % BLOCK) % BLOCK);
     }
 
-    fn entry(&mut self, header: &Header, about: About) -> Result<ArchiveEntry, ArchiveError> {
-        let path = about.path.unwrap_or_else(|| header.path_bytes().into_owned());
+    fn entry(&mut self, header: &Header, mut about: About) -> Result<ArchiveEntry, ArchiveError> {
+        let real_path = about.sparse.as_mut().and_then(|sparse| sparse.path.take());
+        let path = real_path.or(about.path).unwrap_or_else(|| header.path_bytes().into_owned());
         let size = match about.size {
             Some(size) => size,
             None => header.entry_size()?,
         };
+        // What is another name of a file has nothing of its own, whatever its header says.
+        self.begin(if header.entry_type().is_hard_link() { 0 } else { size });
         let kind = match header.entry_type().as_byte() {
             // Before 1988, directories were files whose names end in a slash.
             b'0' | 0 | b'7' if path.ends_with(b"/") => EntryKind::Directory,
-            b'0' | 0 | b'7' => EntryKind::File { size, parts: vec![(0, size)] },
-            b'S' => {
-                let (parts, size) = sparse::parts(header, &mut self.archive)?;
-                EntryKind::File { size, parts }
-            }
+            b'0' | 0 | b'7' | b'S' => self.file(header, about.sparse)?,
             b'1' => EntryKind::Hardlink(inner(&link(header, about.link))?),
             b'2' => EntryKind::Symlink(path_of(&link(header, about.link))),
             b'3' | b'4' => EntryKind::Device,
@@ -192,8 +191,6 @@ impl<R: Read> Entries<R> {
         };
         self.is_whiteout = header.entry_type().is_character_special()
             && matches!((header.device_major(), header.device_minor()), (Ok(Some(0)), Ok(Some(0))));
-        // What is another name of a file has nothing of its own, whatever its header says.
-        self.begin(if matches!(kind, EntryKind::Hardlink(_)) { 0 } else { size });
         let number =
             |id: u64| u32::try_from(id).map_err(|_| ArchiveError::refused(format!("a user has the number {id}")));
         Ok(ArchiveEntry {
@@ -205,6 +202,17 @@ impl<R: Read> Entries<R> {
             modified: about.modified.map_or_else(|| header.mtime().map(|time| time.try_into().unwrap_or(0)), Ok)?,
             attributes: about.attributes,
         })
+    }
+
+    /// The file that the present entry is. After its map of holes, only its data is left to read.
+    fn file(&mut self, header: &Header, records: Option<SparseRecords>) -> Result<EntryKind, ArchiveError> {
+        let (parts, size) = match records {
+            _ if header.entry_type().is_gnu_sparse() => sparse::parts(header, &mut self.archive)?,
+            Some(records) => records.parts(self)?,
+            None => (vec![(0, self.left)], self.left),
+        };
+        sparse::check_length(&parts, self.left)?;
+        Ok(EntryKind::File { size, parts })
     }
 }
 
@@ -234,14 +242,14 @@ fn link(header: &Header, long: Option<Vec<u8>>) -> Vec<u8> {
     long.unwrap_or_else(|| header.link_name_bytes().unwrap_or_default().into_owned())
 }
 
-/// A path of the archive, which must not lead out of it.
+/// A path of the archive, which must not lead out of it. As for `tar`, a leading slash is the top of the archive.
 fn inner(path: &[u8]) -> Result<PathBuf, ArchiveError> {
     let mut inner = PathBuf::new();
     for part in path_of(path).components() {
         match part {
             Component::Normal(name) => inner.push(name),
-            Component::CurDir => {}
-            Component::RootDir | Component::ParentDir | Component::Prefix(_) => {
+            Component::RootDir | Component::CurDir => {}
+            Component::ParentDir | Component::Prefix(_) => {
                 return Err(ArchiveError::refused(format!("the path `{}` leads out of it", shown(path))));
             }
         }

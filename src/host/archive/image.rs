@@ -66,6 +66,31 @@ mod tests {
         assert_eq!(metadata.templates["/etc/hostname"].template, "hostname.tpl");
     }
 
+    #[test]
+    fn a_key_without_a_value_is_as_good_as_none() {
+        let bare = parse("architecture: x86_64").expect("an image");
+        let template =
+            |more: &str| parse(&format!("architecture: x86_64\ntemplates:\n  /x:\n    template: x\n    {more}"));
+        for null in ["", "null", "~", "Null"] {
+            for key in [
+                "creation_date:",
+                "expiry_date:",
+                "properties:",
+                "templates:",
+                "properties:\n  os:",
+                "templates:\n  /x:",
+            ] {
+                assert_eq!(parse(&format!("architecture: x86_64\n{key} {null}\n")).expect(key), bare, "{key} {null}");
+            }
+            for key in ["when", "create_only", "uid", "gid", "mode", "properties"] {
+                assert_eq!(template(&format!("{key}: {null}\n")).expect(key), template("").expect("an image"));
+            }
+            assert!(parse(&format!("architecture: {null}")).expect_err("refused").to_string().contains("names no"));
+        }
+        let texts = parse("architecture: x86_64\nproperties: {a: 'null', b: 22.10, c: no, d: ''}").expect("an image");
+        assert_eq!(texts.properties.into_values().collect::<Vec<_>>(), ["null", "22.10", "no", ""]);
+    }
+
     /// CVE-2026-23954 and CVE-2026-33897: a template by its path had files of the host read.
     #[test]
     fn a_template_is_a_name_and_never_a_path() {

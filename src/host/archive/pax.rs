@@ -3,6 +3,7 @@
 //! The crate `tar` splits these records at line ends, and the lists of rights that they hold have bytes of all values.
 
 use super::ArchiveError;
+use super::sparse::SparseRecords;
 
 /// What was said of the next entry.
 #[derive(Debug, Default)]
@@ -21,6 +22,8 @@ pub struct About {
     pub modified: Option<i64>,
     /// Its extended attributes.
     pub attributes: Vec<(String, Vec<u8>)>,
+    /// Where its holes are, if it has any.
+    pub sparse: Option<SparseRecords>,
 }
 
 /// Attributes that an image may bring along. Others mean something to the machine itself, such as `trusted.overlay.*` and our
@@ -40,6 +43,9 @@ impl About {
     }
 
     fn take(&mut self, key: &str, value: &[u8]) -> Result<(), ArchiveError> {
+        if let Some(key) = key.strip_prefix("GNU.sparse.") {
+            return self.sparse.get_or_insert_default().take(key, value);
+        }
         let text = || std::str::from_utf8(value).unwrap_or_default();
         let number = || text().parse::<u64>().map_err(|_| ArchiveError::refused(format!("its `{key}` is no number")));
         match key {
@@ -50,11 +56,6 @@ impl About {
             "gid" => self.gid = Some(number()?),
             // With a fraction.
             "mtime" => self.modified = text().split('.').next().and_then(|seconds| seconds.parse().ok()),
-            _ if key.starts_with("GNU.sparse.") => {
-                return Err(ArchiveError::refused(
-                    "it has files with holes in a form that is not read here: pack it without `--sparse`, or with `--format=gnu`",
-                ));
-            }
             _ => {
                 let attribute = key.strip_prefix("SCHILY.xattr.").filter(|name| is_taken_along(name));
                 self.attributes.extend(attribute.map(|name| (name.to_owned(), value.to_vec())));

@@ -1,6 +1,8 @@
 //! Archives as programs write them, and as nobody's program does.
 
+use std::collections::BTreeMap;
 use std::io::{Seek, Write};
+use std::os::unix::fs::FileExt as _;
 
 use tar::{Builder, EntryType};
 
@@ -99,7 +101,7 @@ fn every_compression_is_told_by_its_first_bytes_and_read() {
 
 #[test]
 fn paths_that_lead_out_are_refused() {
-    for path in ["/etc/passwd", "../x", "rootfs/../../x", "rootfs/.."] {
+    for path in ["/../etc/passwd", "../x", "rootfs/../../x", "rootfs/.."] {
         assert!(refusal(&archive(EntryType::Regular, path, "", b"x")).contains("leads out"), "{path}");
         assert!(refusal(&archive(EntryType::Link, "rootfs/x", path, b"")).contains("leads out"), "{path}");
     }
@@ -130,23 +132,98 @@ fn what_is_damaged_is_told() {
     assert!(refusal(&archive(EntryType::new(b'V'), "x", "", b"")).contains("unknown kind `V`"));
 }
 
+/// The archive that a command line of `tar` or `bsdtar` writes of the directory.
+fn packed(dir: &Path, line: &str) -> Vec<u8> {
+    let output = std::process::Command::new("sh").args(["-c", line]).current_dir(dir).output().expect("sh runs");
+    assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+    output.stdout
+}
+
+/// The files of an archive, with zeros in their holes.
+fn contents(bytes: &[u8]) -> BTreeMap<PathBuf, Vec<u8>> {
+    let (mut archive, mut files) = (Entries::new(bytes), BTreeMap::new());
+    while let Some(entry) = archive.next_entry().expect("an entry") {
+        let EntryKind::File { size, parts } = entry.kind else { continue };
+        let mut content = vec![0; size as usize];
+        for (from, length) in parts {
+            archive.read_exact(&mut content[from as usize..][..length as usize]).expect("a part");
+        }
+        files.insert(entry.path, content);
+    }
+    archive.finish().expect("its end");
+    files
+}
+
 #[test]
-fn a_file_with_holes_has_only_its_parts() {
+fn files_with_holes_come_out_of_every_format_as_they_went_in() {
     let dir = tempfile::tempdir().expect("a directory");
-    let mut file = std::fs::File::create(dir.path().join("x")).expect("a file");
-    file.write_all(&[1; 4096]).expect("written");
-    file.seek(std::io::SeekFrom::Start(1 << 20)).expect("sought");
-    file.write_all(&[2; 4096]).expect("written");
-    drop(file);
-    let packed = |format: &str| {
-        let args = ["--sparse", &format!("--format={format}"), "-cf", "-", "x"];
-        let output = std::process::Command::new("tar").args(args).current_dir(dir.path()).output().expect("tar runs");
-        output.stdout
+    // The map of the last one takes several blocks, and its name does not fit into a header.
+    let long = "long".repeat(40);
+    let layouts = [
+        ("hole", vec![], 1 << 20),
+        ("no-hole", vec![0], 100),
+        ("hole-first", vec![1 << 20], (1 << 20) + 100),
+        ("hole-last", vec![0], 1 << 20),
+        (&long, (0..80).map(|part| part << 16).collect(), 81 << 16),
+    ];
+    let mut written = BTreeMap::new();
+    for (name, offsets, size) in layouts {
+        let file = std::fs::File::create(dir.path().join(name)).expect("a file");
+        for (offset, byte) in offsets.into_iter().zip(1..) {
+            file.write_all_at(&[byte; 100], offset).expect("written");
+        }
+        file.set_len(size).expect("sized");
+        written.insert(PathBuf::from(name), std::fs::read(dir.path().join(name)).expect("read"));
+    }
+    for program in [
+        "tar --sparse --format=gnu",
+        "tar --sparse --format=oldgnu",
+        "tar --sparse --xattrs",
+        "tar --format=pax --sparse-version=0.0",
+        "tar --format=pax --sparse-version=0.1",
+        "tar --format=pax --sparse-version=1.0",
+        "bsdtar",
+        "bsdtar --format=pax",
+    ] {
+        let archive = packed(dir.path(), &format!("{program} -cf - ."));
+        assert!(archive.len() < 1 << 20, "{program} has written the holes");
+        assert!(contents(&archive) == written, "{program}");
+    }
+}
+
+#[test]
+fn a_map_of_holes_that_does_not_fit_its_file_is_refused() {
+    let sparse = |records: &[(&str, &str)], content: &[u8]| {
+        let mut builder = Builder::new(Vec::new());
+        let keys: Vec<String> = records.iter().map(|(key, _)| format!("GNU.sparse.{key}")).collect();
+        let records = keys.iter().zip(records).map(|(key, (_, value))| (key.as_str(), value.as_bytes()));
+        builder.append_pax_extensions(records).expect("added");
+        builder.append_data(&mut header(EntryType::Regular, content.len()), "x", content).expect("added");
+        builder.into_inner().expect("an archive")
     };
-    let found = entries(&packed("gnu")).expect("an archive");
-    let EntryKind::File { size, parts } = &found[0].kind else { panic!("{found:?}") };
-    assert_eq!((*size, parts[0], parts[1]), ((1 << 20) + 4096, (0, 4096), (1 << 20, 4096)));
-    assert!(refusal(&packed("pax")).contains("without `--sparse`"));
+    assert_eq!(contents(&sparse(&[("size", "4"), ("map", "1,2")], b"ab"))[Path::new("x")], b"\0ab\0");
+    for map in ["3,2", "1,1", "1,3", "1", "2,1,0,1", "1,x", "18446744073709551615,2"] {
+        assert!(refusal(&sparse(&[("size", "4"), ("map", map)], b"ab")).contains("do not fit together"), "{map}");
+    }
+    let leading = |map: &str| sparse(&[("major", "1"), ("realsize", "4")], format!("{map:\0<512}").as_bytes());
+    assert!(refusal(&leading("100001\n")).contains("more than 100000 parts"));
+    assert!(refusal(&leading("2\n0\n0\n")).contains("do not fit together"));
+    assert!(refusal(&sparse(&[("major", "2"), ("realsize", "4")], b"")).contains("unknown form"));
+    assert!(refusal(&sparse(&[("size", "0"), ("name", "../x")], b"")).contains("leads out"));
+}
+
+#[test]
+fn a_leading_slash_is_the_top_of_the_archive() {
+    let dir = tempfile::tempdir().expect("a directory");
+    std::fs::write(dir.path().join("a"), "x").expect("written");
+    std::fs::hard_link(dir.path().join("a"), dir.path().join("b")).expect("linked");
+    let top = dir.path().strip_prefix("/").expect("absolute");
+    for program in ["tar", "tar --format=pax", "bsdtar"] {
+        let found = entries(&packed(dir.path(), &format!("{program} -Pcf - {0}/a {0}/b", dir.path().display())));
+        let found = found.expect(program);
+        assert_eq!((&found[0].path, &found[1].path), (&top.join("a"), &top.join("b")), "{program}");
+        assert_eq!(found[1].kind, EntryKind::Hardlink(top.join("a")), "{program}");
+    }
 }
 
 /// CVE-2026-48750: `metadata.yaml` as a link had a file of the host shown.
