@@ -1,10 +1,10 @@
-# `make fuzz` looks for inputs that break reading and planning.
+# `make fuzz` looks for inputs that break reading images and manifests, and planning.
 # `make deny` looks at what the program is built from.
 # `make demo` shows the main job on this machine, `make test` checks everything, `make bench` measures beside LXD and etcd.
 
 # Debian packages that the daemon, its tests and its build use at run time.
 PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-certificates libxml2-utils faketime \
-    attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools tmux openssl
+    attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools libarchive-tools tmux openssl
 # What the commands of the book use besides.
 PACKAGES += curl git openssh-client
 # The firewalls beside which bridges are tested. Installing ufw does not enable it.
@@ -21,7 +21,8 @@ export PATH := $(HOME)/.cargo/bin:$(PATH):/usr/sbin:/sbin
 
 FUZZ_SECONDS ?= 60
 FUZZ_OPTIONS ?=
-FUZZ_TARGETS := parse validate plan
+# A target may name its share of FUZZ_SECONDS: the readers of images are small, and get a quarter each.
+FUZZ_TARGETS := parse validate plan archive/4 stream/4
 
 DENY_VERSION := 0.20.2
 
@@ -154,10 +155,11 @@ bench-objects: release
 # New inputs stay in target/fuzz: what broke something belongs into tests/fuzz/corpus. Stable Rust has no sanitizers, but
 # the program has no unsafe code in these layers that they could watch.
 fuzz: fuzz-targets
-	@for target in $(FUZZ_TARGETS); do \
+	@for share in $(FUZZ_TARGETS); do \
+	    target=$${share%/*}; divided=$${share#"$$target"}; seconds=$$((1 + ($(FUZZ_SECONDS) - 1) $$divided)); \
 	    mkdir -p target/fuzz/corpus/$$target && \
 	    cargo fuzz run $(FUZZ_OPTIONS) --fuzz-dir tests/fuzz --sanitizer none --target-dir target/fuzz $$target \
-	        target/fuzz/corpus/$$target tests/fuzz/corpus/$$target -- -max_total_time=$(FUZZ_SECONDS) \
+	        target/fuzz/corpus/$$target tests/fuzz/corpus/$$target -- -max_total_time=$$seconds \
 	        -timeout=10 -rss_limit_mb=1024 -max_len=16384 -dict=tests/fuzz/words.dict -print_final_stats=1 || exit 1; \
 	done
 

@@ -1,5 +1,11 @@
 //! Downloads from servers outside of the cluster: over HTTPS only, through a proxy if there is one, following redirects.
 
+mod cache;
+mod no_proxy;
+mod persistent;
+mod retries;
+
+use std::io;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -7,13 +13,13 @@ use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use hyper::body::Incoming;
 use hyper::client::conn::http1::handshake;
-use hyper::header::{HOST, LOCATION, PROXY_AUTHORIZATION, RANGE, USER_AGENT};
+use hyper::header::{CONTENT_RANGE, HOST, HeaderName, LOCATION, PROXY_AUTHORIZATION, RANGE, RETRY_AFTER, USER_AGENT};
 use hyper::http::request::Builder;
-use hyper::{Request, Response, StatusCode, Uri};
+use hyper::{HeaderMap, Request, Response, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
 use percent_encoding::percent_decode_str;
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
@@ -22,6 +28,8 @@ use super::body_reader::BodyReader;
 use super::connection::body;
 use super::external::trusting;
 use super::tls::client_config;
+use no_proxy::is_direct;
+use retries::Retry;
 
 const REDIRECTS_MAX: usize = 10;
 /// The time limit until a server begins to answer.
@@ -36,7 +44,7 @@ pub struct Downloader {
     pub certificate: String,
     /// `http://USER:PASSWORD@HOST:PORT`; empty for none.
     pub proxy: String,
-    /// The hosts and domains that are reached without the proxy, separated by commas.
+    /// The hosts, domains and subnets that are reached without the proxy, separated by commas.
     pub proxy_ignored: String,
 }
 
@@ -53,6 +61,37 @@ pub enum DownloadError {
 
 use DownloadError::{Refused, Unreachable};
 
+/// A request that has failed.
+#[derive(Debug)]
+struct Failure {
+    error: DownloadError,
+    retry: Retry,
+}
+
+impl Failure {
+    /// A connection that has broken.
+    fn broken(cause: String) -> Self {
+        Self { error: Refused(cause), retry: Retry::After(Duration::ZERO) }
+    }
+
+    fn of_status(uri: &Uri, response: &Response<Incoming>) -> Self {
+        let status = response.status();
+        let pause = header(response.headers(), RETRY_AFTER).and_then(|seconds| seconds.parse().ok());
+        let retry = match status.as_u16() {
+            408 | 429 | 500 | 502..=504 => Retry::After(Duration::from_secs(pause.unwrap_or(0))),
+            _ => Retry::Never,
+        };
+        Self { error: Refused(format!("{} answered {status} for {}", host(uri), uri.path())), retry }
+    }
+}
+
+impl From<DownloadError> for Failure {
+    fn from(error: DownloadError) -> Self {
+        let retry = if matches!(error, Unreachable(_)) { Retry::IfReachable } else { Retry::Never };
+        Self { error, retry }
+    }
+}
+
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send + 'static> Stream for S {}
 
@@ -62,25 +101,49 @@ impl Downloader {
     /// # Errors
     /// See [`DownloadError`].
     pub async fn get(&self, url: &str, from: u64) -> Result<BodyReader<Incoming>, DownloadError> {
+        let (start, mut body) = self.get_from(url, from).await.map_err(|failure| failure.error)?;
+        match tokio::io::copy(&mut (&mut body).take(from - start), &mut tokio::io::sink()).await {
+            Ok(skipped) if skipped == from - start => Ok(body),
+            Ok(_) | Err(_) => Err(Refused(format!("the file breaks off before byte {from}"))),
+        }
+    }
+
+    /// The bytes of a file, and the offset of the first one. That is `from`, or less where the server ignores ranges.
+    async fn get_from(&self, url: &str, from: u64) -> Result<(u64, BodyReader<Incoming>), Failure> {
+        let range = format!("bytes={from}-").parse().ok().filter(|_| from > 0);
+        let response = self.request(url, &range.map(|range| (RANGE, range)).into_iter().collect()).await?;
+        let named = header(response.headers(), CONTENT_RANGE).and_then(|range| range.strip_prefix("bytes "));
+        let start = match response.status() {
+            StatusCode::OK => 0,
+            _ => named.and_then(|range| range.split('-').next()?.parse().ok()).unwrap_or(from),
+        };
+        if start > from || response.status() == StatusCode::NOT_MODIFIED {
+            return Err(Refused(format!("the server does not send the file from byte {from} on")).into());
+        }
+        Ok((start, BodyReader::new(response.into_body())))
+    }
+
+    /// The response to a GET with these headers, after all redirects. Its status is 200, 206 or 304.
+    async fn request(&self, url: &str, headers: &HeaderMap) -> Result<Response<Incoming>, Failure> {
         let first = secure(url)?;
         let mut uri = first.clone();
         for _ in 0..=REDIRECTS_MAX {
             let pinned = if uri.authority() == first.authority() { self.certificate.as_str() } else { "" };
             let late = |_| Unreachable(format!("{} did not answer within {} s", host(&uri), ANSWER_MAX.as_secs()));
-            let response = timeout(ANSWER_MAX, self.send(&uri, pinned, from)).await.map_err(late)??;
+            let response = timeout(ANSWER_MAX, self.send(&uri, pinned, headers)).await.map_err(late)??;
             let status = response.status();
-            if status == if from == 0 { StatusCode::OK } else { StatusCode::PARTIAL_CONTENT } {
-                return Ok(BodyReader::new(response.into_body()));
+            if matches!(status, StatusCode::OK | StatusCode::PARTIAL_CONTENT | StatusCode::NOT_MODIFIED) {
+                return Ok(response);
             }
-            match response.headers().get(LOCATION).and_then(|location| location.to_str().ok()) {
+            match header(response.headers(), LOCATION) {
                 Some(location) if status.is_redirection() => uri = redirected(&uri, location)?,
-                Some(_) | None => return Err(Refused(format!("{} answered {status} for {}", host(&uri), uri.path()))),
+                Some(_) | None => return Err(Failure::of_status(&uri, &response)),
             }
         }
-        Err(Refused(format!("{} redirects more than {REDIRECTS_MAX} times", host(&first))))
+        Err(Refused(format!("{} redirects more than {REDIRECTS_MAX} times", host(&first))).into())
     }
 
-    async fn send(&self, uri: &Uri, pinned: &str, from: u64) -> Result<Response<Incoming>, DownloadError> {
+    async fn send(&self, uri: &Uri, pinned: &str, headers: &HeaderMap) -> Result<Response<Incoming>, Failure> {
         let config = match pinned {
             "" => {
                 trusting("").map_err(|_| "this machine has no authorities (Debian package ca-certificates)".to_owned())
@@ -90,16 +153,20 @@ impl Downloader {
         let connector = TlsConnector::from(config.map_err(Refused)?);
         let name = ServerName::try_from(host(uri).to_owned()).map_err(|cause| Refused(cause.to_string()))?;
         let stream = connector.connect(name, self.connect(uri).await?).await;
-        let stream = stream.map_err(|cause| Refused(format!("no secure connection to {}: {cause}", host(uri))))?;
+        let stream = stream.map_err(|cause| {
+            let text = format!("no secure connection to {}: {cause}", host(uri));
+            // This kind is a refusal of TLS itself, such as that of a certificate.
+            if cause.kind() == io::ErrorKind::InvalidData { Refused(text).into() } else { Failure::broken(text) }
+        })?;
         let target = uri.path_and_query().map_or("/", |target| target.as_str());
         let request = Request::get(target).header(HOST, authority(uri)).header(USER_AGENT, AGENT);
-        let request = if from == 0 { request } else { request.header(RANGE, format!("bytes={from}-")) };
-        send(stream, request).await.map_err(|cause| Refused(format!("{} does not answer: {cause}", host(uri))))
+        let request = headers.iter().fold(request, |request, (name, value)| request.header(name, value));
+        send(stream, request).await.map_err(|cause| Failure::broken(format!("{} does not answer: {cause}", host(uri))))
     }
 
     async fn connect(&self, uri: &Uri) -> Result<Box<dyn Stream>, DownloadError> {
         let port = uri.port_u16().unwrap_or(443);
-        if self.proxy.is_empty() || is_listed(host(uri), &self.proxy_ignored) {
+        if self.proxy.is_empty() || is_direct(host(uri), &self.proxy_ignored) {
             return Ok(Box::new(dial(host(uri), port).await?));
         }
         let proxy = self.proxy.parse::<Uri>().ok().filter(|proxy| matches!(proxy.scheme_str(), None | Some("http")));
@@ -134,6 +201,10 @@ async fn send(stream: impl Stream, request: Builder) -> Result<Response<Incoming
     sender.send_request(request).await.map_err(|cause| cause.to_string())
 }
 
+fn header(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
+    headers.get(name)?.to_str().ok()
+}
+
 fn host(uri: &Uri) -> &str {
     uri.host().unwrap_or_default().trim_matches(['[', ']'])
 }
@@ -147,19 +218,34 @@ fn secure(url: &str) -> Result<Uri, DownloadError> {
     uri.ok_or_else(|| Refused("the server leads to an address that is not one of HTTPS".to_owned()))
 }
 
+/// Where a `Location` leads, by RFC 3986, section 5.2.
 fn redirected(from: &Uri, location: &str) -> Result<Uri, DownloadError> {
+    let location = location.split('#').next().unwrap_or_default();
+    let (target, query) = location.split_at(location.find('?').unwrap_or(location.len()));
     let directory = from.path().rsplit_once('/').map_or("", |(directory, _)| directory);
-    secure(&match location {
-        _ if location.starts_with("//") => format!("https:{location}"),
-        _ if location.starts_with('/') => format!("https://{}{location}", authority(from)),
-        _ if location.contains("://") => location.to_owned(),
-        _ => format!("https://{}{directory}/{location}", authority(from)),
-    })
+    let uri = secure(&match target {
+        "" => format!("https://{}{}", authority(from), from.path()),
+        _ if target.starts_with("//") => format!("https:{target}"),
+        _ if target.starts_with('/') => format!("https://{}{target}", authority(from)),
+        _ if target.contains("://") => target.to_owned(),
+        _ => format!("https://{}{directory}/{target}", authority(from)),
+    })?;
+    secure(&format!("https://{}{}{query}", authority(&uri), without_dot_segments(uri.path())))
 }
 
-fn is_listed(host: &str, list: &str) -> bool {
-    let mut entries = list.split(',').map(|entry| entry.trim().trim_start_matches('.'));
-    entries.any(|entry| entry == "*" || entry == host || host.ends_with(&format!(".{entry}")))
+fn without_dot_segments(path: &str) -> String {
+    let mut kept = Vec::new();
+    for segment in path.split('/').skip(1) {
+        match segment {
+            "." => {}
+            ".." => drop(kept.pop()),
+            name => kept.push(name),
+        }
+    }
+    if path.ends_with("/.") || path.ends_with("/..") {
+        kept.push("");
+    }
+    format!("/{}", kept.join("/"))
 }
 
 #[cfg(test)]
@@ -175,9 +261,28 @@ mod tests {
         assert_eq!([to("http://169.254.169.254/"), to("file:///etc/shadow")], [""; 2]);
     }
 
+    /// Most are examples of RFC 3986, section 5.4.
     #[test]
-    fn hosts_and_whole_domains_go_past_the_proxy() {
-        let listed = ["a.example", "x.b.example", "xb.example"].map(|host| is_listed(host, "a.example, .b.example"));
-        assert_eq!(listed, [true, true, false]);
+    fn a_relative_location_is_resolved() {
+        let from = Uri::from_static("https://a/b/c/d;p?q");
+        for (location, path) in [
+            ("./g", "/b/c/g"),
+            ("g/", "/b/c/g/"),
+            ("?y", "/b/c/d;p?y"),
+            ("g?y#s", "/b/c/g?y"),
+            (".", "/b/c/"),
+            ("..", "/b/"),
+            ("../g", "/b/g"),
+            ("../..", "/"),
+            ("../../../g", "/g"),
+            ("/./g", "/g"),
+            ("..g", "/b/c/..g"),
+            ("g/../h", "/b/c/h"),
+            ("g?y/../x", "/b/c/g?y/../x"),
+            ("g?from=https://m/", "/b/c/g?from=https://m/"),
+            ("https://a/b/../g", "/g"),
+        ] {
+            assert_eq!(redirected(&from, location).expect(location).to_string(), format!("https://a{path}"));
+        }
     }
 }

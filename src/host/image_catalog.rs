@@ -10,10 +10,12 @@ use super::{HostError, HostFuture, NoSource, StepContext};
 use crate::model::Key;
 
 /// The servers that have a name, as in LXD's client.
-const REMOTES: [(&str, &str); 3] = [
+const REMOTES: [(&str, &str); 5] = [
     ("images", "https://images.linuxcontainers.org"),
     ("ubuntu", "https://cloud-images.ubuntu.com/releases"),
     ("ubuntu-daily", "https://cloud-images.ubuntu.com/daily"),
+    ("ubuntu-minimal", "https://cloud-images.ubuntu.com/minimal/releases"),
+    ("ubuntu-minimal-daily", "https://cloud-images.ubuntu.com/minimal/daily"),
 ];
 
 /// The images of the cluster, as far as a member changes them. A plan cannot do that: only a server knows which image a name
@@ -63,7 +65,10 @@ pub struct ImageDeclaration {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RemoteImageError {
     /// It names no server that is known.
-    #[error("no such remote: write images:ALIAS, ubuntu:ALIAS, ubuntu-daily:ALIAS or https://SERVER/PATH#ALIAS")]
+    #[error(
+        "no such remote: write REMOTE:ALIAS with images, ubuntu, ubuntu-daily, ubuntu-minimal or ubuntu-minimal-daily, \
+         or https://SERVER/PATH#ALIAS"
+    )]
     UnknownRemote,
     /// The address cannot be used.
     #[error("the address of an image server is https://SERVER/PATH, without a user and without a query")]
@@ -167,7 +172,7 @@ mod tests {
 
     #[test]
     fn a_remote_image_is_written_as_it_is_read() {
-        for text in ["images:debian/12", "ubuntu-daily:24.04", "https://[::1]:8443/a#b/c"] {
+        for text in ["images:debian/12", "ubuntu-daily:24.04", "ubuntu-minimal:24.04", "https://[::1]:8443/a#b/c"] {
             assert_eq!(text.parse::<RemoteImage>().expect("an image").to_string(), text);
         }
         assert_eq!("ubuntu:".parse::<RemoteImage>().expect("an image").alias, "default");

@@ -1,4 +1,4 @@
-//! The part of the program that is fuzzed, under its usual name.
+//! The part of the program that is fuzzed, under its usual name. Of `service`, that is only the reader of streams.
 
 #[path = "../../src/host/mod.rs"]
 pub mod host;
@@ -10,3 +10,5 @@ pub mod manifest;
 pub mod model;
 #[path = "../../src/plan/mod.rs"]
 pub mod plan;
+#[path = "../../src/service/images/simplestreams.rs"]
+pub mod simplestreams;

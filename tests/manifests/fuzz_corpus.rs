@@ -5,6 +5,8 @@
 use std::fs;
 use std::path::Path;
 
+#[path = "../fuzz/archives.rs"]
+mod archives;
 #[path = "../fuzz/exercise.rs"]
 mod exercise;
 
@@ -33,4 +35,13 @@ fn every_text_of_the_corpus_can_be_validated_and_shown() {
 #[test]
 fn every_pair_of_the_corpus_can_be_planned() {
     replay("plan", exercise::plan);
+}
+
+#[test]
+fn every_archive_of_the_corpus_can_be_read_also_when_it_is_cut_off() {
+    replay("archive", |bytes| {
+        let whole = archives::read(bytes);
+        assert!((0..bytes.len()).step_by(97).all(|end| archives::read(&bytes[..end]) <= whole));
+    });
+    assert_eq!(archives::read(include_bytes!("../fuzz/corpus/archive/gnu.tar")), 7);
 }

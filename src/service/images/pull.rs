@@ -121,7 +121,7 @@ impl<'a> Pull<'a> {
             spec.public |= put.public;
             spec.expires_at = expires_at.unwrap_or(spec.expires_at);
             spec.properties.extend(put.properties.clone());
-            if let Some(profiles) = put.profiles.as_ref().filter(|profiles| !profiles.is_empty()) {
+            if let Some(profiles) = &put.profiles {
                 spec.profiles.clone_from(profiles);
             }
             Ok(())
@@ -194,7 +194,9 @@ impl<'a> Pull<'a> {
         let kept = upload.finish(&listed.files.expected()).await.map_err(failed)?;
         let image_metadata = host.images.metadata(image).await.map_err(failed)?;
         let filename = listed.paths.first().and_then(|path| path.rsplit('/').next()).unwrap_or_default().to_owned();
-        let (request, now) = (add::ImageRequest { filename, ..Default::default() }, self.server.replica.now());
+        let properties = listed.properties.clone();
+        let (request, now) =
+            (add::ImageRequest { filename, properties, ..Default::default() }, self.server.replica.now());
         let spec = ImageSpec { cached: true, last_used_at: now, ..add::spec_of(kept, image_metadata, &request, now) };
         match add::commit_spec(self.server, self.by, key, &spec).await {
             // Another member was faster.

@@ -2,14 +2,11 @@
 //! beyond the digests, and nothing is read beyond the size that it has announced.
 
 use std::fmt::Display;
-use std::time::Duration;
 
 use serde::de::DeserializeOwned;
-use tokio::io::AsyncReadExt as _;
-use tokio::time::{Instant, timeout};
 
 use super::settings::ImageSettings;
-use super::simplestreams::{INDEX, ListedImage, Stream, StreamIndex};
+use super::simplestreams::{self, INDEX, ListedImage, Stream, StreamIndex};
 use crate::api::ApiError;
 use crate::client::{DownloadError, Downloader};
 use crate::host::{ImagePart, ImageUpload, RemoteImage};
@@ -18,16 +15,7 @@ use crate::service::blocking;
 use crate::service::machine::failed;
 
 const STREAMS_MAX: usize = 32;
-const DOCUMENT_BYTES_MAX: u64 = 64 << 20;
-const DOCUMENT_TIME_MAX: Duration = Duration::from_secs(300);
 const IMAGE_BYTES_MAX: u64 = 32 << 30;
-const CHUNK_BYTES: usize = 256 << 10;
-/// After this pause the rest of a file is asked for anew.
-const SILENCE_MAX: Duration = Duration::from_secs(30);
-/// After this time a download must have an average rate, in bytes a second.
-const GRACE: Duration = Duration::from_secs(180);
-const RATE_MIN: u64 = 16 << 10;
-const CONNECTIONS_MAX: usize = 5;
 
 /// Is told how many bytes have arrived, and of how many.
 pub type OnProgress<'a> = &'a (dyn Fn(u64, u64) + Sync);
@@ -90,59 +78,36 @@ impl Remote {
         }
         let parts = [(ImagePart::Metadata, 0, first), (ImagePart::Root, first, root)];
         for (path, (part, before, size)) in image.paths.iter().zip(parts) {
-            self.file(path, (part, size), upload, &|done, _| progress(before + done, first + root)).await?;
+            let (mut file, mut done) = (self.downloader.file(self.url(path), size), before);
+            while let Some(chunk) = file.next_chunk().await.map_err(|error| self.not_downloaded(error))? {
+                upload.write(part, chunk).await.map_err(failed)?;
+                done += chunk.len() as u64;
+                progress(done, first + root);
+            }
         }
         Ok(())
     }
 
-    /// Takes in one file. One that breaks off is continued where it ended.
-    async fn file(
-        &self,
-        path: &str,
-        (part, size): (ImagePart, u64),
-        upload: &mut dyn ImageUpload,
-        progress: OnProgress<'_>,
-    ) -> Result<(), ApiError> {
-        let (mut done, mut chunk) = (0, vec![0; CHUNK_BYTES]);
-        let begun = Instant::now();
-        for _ in 0..CONNECTIONS_MAX {
-            let mut rest = self.open(path, done).await?.take(size - done);
-            while let Ok(Ok(count @ 1..)) = timeout(SILENCE_MAX, rest.read(&mut chunk)).await {
-                upload.write(part, &chunk[..count]).await.map_err(failed)?;
-                done += count as u64;
-                progress(done, size);
-                if begun.elapsed() > GRACE + Duration::from_secs(done / RATE_MIN) {
-                    return Err(self.error(format!("{path} arrives at less than {} a second", ByteSize(RATE_MIN))));
-                }
-            }
-            if done == size {
-                return Ok(());
-            }
-        }
-        Err(self.error(format!("{path} breaks off after {done} of {size} bytes; try again")))
-    }
-
     async fn document<D: DeserializeOwned, T>(&self, path: &str, read: impl FnOnce(D) -> T) -> Result<T, ApiError> {
-        let (mut body, mut text) = (self.open(path, 0).await?.take(DOCUMENT_BYTES_MAX), Vec::new());
-        if !matches!(timeout(DOCUMENT_TIME_MAX, body.read_to_end(&mut text)).await, Ok(Ok(_))) {
-            return Err(self.error(format!("{path} did not arrive as a whole; try again")));
-        }
-        if body.limit() == 0 {
-            return Err(self.error(format!("{path} is larger than {}", ByteSize(DOCUMENT_BYTES_MAX))));
-        }
-        // The cause would quote the document, which may be one that only this member can reach.
-        let parsed = blocking::plan(|| serde_json::from_slice(&text).map(read)).await;
-        parsed.map_err(|cause| self.error(format!("{path} is no document of simplestreams (line {})", cause.line())))
+        let parse = |text: Vec<u8>| async move {
+            // The cause would quote the document, which may be one that only this member can reach.
+            let parsed = blocking::plan(|| simplestreams::parse(&text).map(read)).await;
+            parsed.map_err(|cause| format!("{path} is no document of simplestreams (line {})", cause.line()))
+        };
+        self.downloader.document(&self.url(path), parse).await.map_err(|error| self.not_downloaded(error))
     }
 
-    async fn open(&self, path: &str, from: u64) -> Result<crate::host::ByteStream, ApiError> {
-        match self.downloader.get(&format!("{}/{}", self.image.server, path.trim_start_matches('/')), from).await {
-            Ok(body) => Ok(Box::pin(body)),
-            Err(DownloadError::Refused(cause)) => Err(self.error(cause)),
-            Err(DownloadError::Unreachable(cause)) => Err(self.error(format!(
+    fn url(&self, path: &str) -> String {
+        format!("{}/{}", self.image.server, path.trim_start_matches('/'))
+    }
+
+    fn not_downloaded(&self, error: DownloadError) -> ApiError {
+        match error {
+            DownloadError::Refused(cause) => self.error(cause),
+            DownloadError::Unreachable(cause) => self.error(format!(
                 "{cause}; if this member has no internet access, set core.proxy_https, or bring the image as a file: \
                  seedbed image import FILE"
-            ))),
+            )),
         }
     }
 

@@ -1,7 +1,7 @@
 //! A simplestreams server in the network of a laboratory. It has the names of the public ones, and is as awkward as their
 //! mirrors: files are behind a redirect, and each download breaks off once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -11,6 +11,8 @@ use std::thread;
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
+use flate2::Compression;
+use flate2::read::GzEncoder;
 use parking_lot::Mutex;
 use rustix::thread::move_into_link_name_space;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
@@ -41,6 +43,19 @@ pub struct Content {
     pub is_down: bool,
     /// While this is set, files come at 10 kB a second.
     pub is_slow: bool,
+    /// How often the stream was sent, and how often of these compressed.
+    pub n_streams: (usize, usize),
+    /// What the next requests for a path that ends so get instead of their answer.
+    pub faults: VecDeque<(&'static str, Fault)>,
+}
+
+/// A way in which servers fail.
+#[derive(Clone, Copy, Debug)]
+pub enum Fault {
+    /// This status, with further headers.
+    Status(&'static str),
+    /// The file from its first byte, whatever range was asked for, up to this share in percent.
+    NoRanges(usize),
 }
 
 pub fn digest(bytes: &[u8]) -> String {
@@ -146,7 +161,20 @@ impl Content {
     /// The status with further headers, the size that is announced, and what is sent.
     fn answer(&mut self, request: &str) -> (String, usize, Vec<u8>) {
         let whole = |status: &str, body: &[u8]| (status.to_owned(), body.len(), body.to_vec());
-        let path = request.split(' ').nth(1).unwrap_or_default().trim_start_matches("/releases");
+        let path = request.split(' ').nth(1).unwrap_or_default().trim_start_matches("/minimal");
+        let path = path.trim_start_matches("/releases");
+        let fault = self.faults.front().filter(|(end, _)| path.ends_with(end)).map(|(_, fault)| *fault);
+        match (fault, path.strip_prefix("/mirror/").and_then(|path| self.files.get(path))) {
+            (Some(Fault::Status(status)), _) => {
+                self.faults.pop_front();
+                return whole(status, b"");
+            }
+            (Some(Fault::NoRanges(percent)), Some(file)) => {
+                self.faults.pop_front();
+                return ("200 OK".to_owned(), file.len(), file[..file.len() * percent / 100].to_vec());
+            }
+            _ => {}
+        }
         let from =
             request.split_once("range: bytes=").and_then(|(_, rest)| rest.split('-').next()?.parse::<usize>().ok());
         let stream = json!({"datatype": "image-downloads", "path": "streams/v1/images.json", "products": ["some"]});
@@ -154,7 +182,8 @@ impl Content {
             _ if self.is_down => whole("503 Down", b""),
             ("/streams/v1/index.json", ..) => whole("200 OK", json!({"index": {"a": stream}}).to_string().as_bytes()),
             ("/streams/v1/images.json", ..) => {
-                whole("200 OK", json!({"products": self.products}).to_string().as_bytes())
+                let (status, body) = self.stream(request);
+                whole(&status, &body)
             }
             (_, Some(file), Some(from)) => whole("206 Rest", &file[from..]),
             (_, Some(file), None) => {
@@ -162,9 +191,26 @@ impl Content {
                 ("200 OK".to_owned(), file.len(), file[..file.len() / 2].to_vec())
             }
             _ => match path.strip_prefix("/files/") {
-                Some(file) => whole(&format!("302 Found\r\nlocation: /mirror/{file}"), b""),
+                Some(file) => whole(&format!("302 Found\r\nlocation: {}mirror/{file}", "../".repeat(9)), b""),
                 None => whole("404 Missing", b""),
             },
         }
+    }
+
+    /// The stream, unless the client has this one, and compressed if the client takes that.
+    fn stream(&mut self, request: &str) -> (String, Vec<u8>) {
+        let text = json!({"products": self.products}).to_string().into_bytes();
+        let tag = format!("\"{}\"", digest(&text));
+        if request.contains(&format!("if-none-match: {tag}")) {
+            return ("304 Not Modified".to_owned(), Vec::new());
+        }
+        self.n_streams.0 += 1;
+        if !request.to_lowercase().contains("accept-encoding: gzip") {
+            return (format!("200 OK\r\netag: {tag}"), text);
+        }
+        self.n_streams.1 += 1;
+        let mut packed = Vec::new();
+        GzEncoder::new(text.as_slice(), Compression::fast()).read_to_end(&mut packed).expect("packed");
+        (format!("200 OK\r\netag: {tag}\r\ncontent-encoding: gzip"), packed)
     }
 }

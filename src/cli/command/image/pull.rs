@@ -14,7 +14,7 @@ use crate::cli::session::Session;
 /// The arguments of `seedbed image copy`.
 #[derive(Args, Debug)]
 pub struct ImageCopyArgs {
-    #[arg(help = "images:ALIAS, ubuntu:ALIAS, ubuntu-daily:ALIAS or https://SERVER/PATH#ALIAS")]
+    #[arg(help = "images:ALIAS, ubuntu:ALIAS, ubuntu-daily:ALIAS, ubuntu-minimal:ALIAS or https://SERVER/PATH#ALIAS")]
     image: String,
     /// A name for it; may be given several times
     #[arg(long = "alias", value_name = "ALIAS")]
