@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::diff::merge::is_unset;
 use super::diff::placement::DeclaredConfigs;
+use crate::kinds::instance::without_image_keys;
 use crate::kinds::{self, Export as Exported, Kind};
 use crate::model::{
     ApplyMode, ClusterState, Config, Declared, Desired, Generation, Key, Management, MemberName, Object, Phase,
@@ -70,7 +71,9 @@ pub(super) fn declare(object: &Object) -> Declared {
     let declared_values = object.spec.0.iter().filter(|(field, value)| is_chosen(field) && !is_unset(value));
     let mut spec = Spec(declared_values.map(|(field, value)| (field.clone(), value.clone())).collect());
     let mut config = spec.config();
-    config.retain(|key, _| !key.starts_with("volatile."));
+    // The same alias may stand for another image where the declaration is applied.
+    let own_keys = without_image_keys(object);
+    config.retain(|key, _| own_keys.contains_key(key) && !key.starts_with("volatile."));
     // In a manifest, a missing key would let the system choose a value.
     for (key, means) in absent_values(object) {
         config.entry(key.to_owned()).or_insert_with(|| means.to_owned());

@@ -9,6 +9,7 @@ use super::report::{OfflineMember, Plan};
 use super::rollout::planned_waves::PlannedWaves;
 use super::rules::ownership::HELD;
 use super::rules::prune::NOT_PRUNED;
+use crate::kinds::instance::IMAGE_KEYS;
 use crate::kinds::project::Project;
 use crate::kinds::{self, Resource as _};
 use crate::model::Key;
@@ -242,7 +243,12 @@ fn goes_with_its_project(key: &Key) -> bool {
 
 // Chosen values share one line, however many there are.
 fn chosen(fields: &[FieldChange]) -> Option<Detail> {
-    let words: Vec<String> = fields.iter().filter(|field| field.computed).map(new_value).collect();
+    let word = |field: &FieldChange| match field.path.strip_prefix("config.") {
+        Some(key) if key.starts_with(IMAGE_KEYS) => format!("{IMAGE_KEYS}* from the image"),
+        Some(_) | None => new_value(field),
+    };
+    let mut words: Vec<String> = fields.iter().filter(|field| field.computed).map(word).collect();
+    words.dedup();
     let text = format!("chosen: {}", words.join(", "));
     (!words.is_empty()).then_some(Detail { symbol: " ", style: Style::Dim, text })
 }

@@ -59,6 +59,7 @@ fn is_asked(entity: &str, key: &str) -> bool {
         "storage.linstor.",
         "authorization.",
         "volatile.",
+        "image.",
     ];
     let is_outside = outside
         .iter()

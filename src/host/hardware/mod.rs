@@ -31,6 +31,11 @@ pub trait Hardware: Send + Sync {
 
     /// The space of the file system that has this path.
     fn disk_space(&self, path: PathBuf) -> HostFuture<'_, DiskSpace>;
+
+    /// Whether the machine has the hierarchy of cgroup v1 that old versions of systemd need.
+    fn has_cgroup_v1(&self) -> bool {
+        false
+    }
 }
 
 /// The hardware of a machine.

@@ -1,5 +1,6 @@
-//! What a declaration leaves open: which image an alias stands for, and the architecture of that.
+//! What a declaration leaves open: which image an alias stands for, and the architecture and the keys `image.*` of that.
 
+use super::image_keys::{IMAGE_KEYS, keys_of_image};
 use super::{InstanceSpec, PowerState};
 use crate::host::{Fingerprint, RemoteImage};
 use crate::kinds::image_spec::{self, DeclaredImageSpec, ImageSpec, NoImage};
@@ -23,13 +24,18 @@ pub fn complete(spec: &mut InstanceSpec, with: &mut Completion<'_>) {
         // An alias moves on to newer images, and the root of the instance does not.
         image.clone_into(&mut spec.image);
     }
-    let is_complete = is_fingerprint(&spec.image) && !spec.architecture.is_empty();
+    // The keys come once. A copy brings those of its original along.
+    let has_keys = held.is_some() || spec.config.keys().any(|key| key.starts_with(IMAGE_KEYS));
+    let is_complete = is_fingerprint(&spec.image) && !spec.architecture.is_empty() && has_keys;
     if spec.image.is_empty() || is_complete || is_to_be_pulled(with.key, &spec.image, with.around.state()) {
         return;
     }
     if let Ok(image) = image_of(with.key, &spec.image, with.around.state()) {
         if spec.architecture.is_empty() {
             image.spec.text("architecture").clone_into(&mut spec.architecture);
+        }
+        if held.is_none() {
+            spec.config = keys_of_image(image).overlaid(&spec.config);
         }
         spec.image.clone_from(&image.key.name);
     }

@@ -31,6 +31,7 @@ mod desired;
 mod evacuation;
 mod expand;
 mod host_paths;
+mod image_keys;
 mod live_settings;
 mod moving;
 mod names;
@@ -67,6 +68,7 @@ use crate::model::{
 pub use actuator::written_root;
 pub use evacuation::EvacuationPolicy;
 pub use expand::{Expanded, expand, expand_with};
+pub(crate) use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_image_keys};
 pub use names::machine_name;
 pub use origin::{OtherInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};

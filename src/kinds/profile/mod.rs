@@ -66,9 +66,11 @@ impl Resource for Profile {
             let text = format!("`{}` cannot name a profile: {fault}", key.name);
             problems.push(Problem::at_value("SB018", &["name"], text));
         }
-        let volatile = spec.config.keys().filter(|name| name.starts_with("volatile."));
-        problems.extend(volatile.take(PROBLEMS_MAX).map(|name| {
-            let text = format!("`{name}` belongs to one instance: `volatile.*` keys cannot be set in profiles");
+        let of_instances = spec.config.keys().filter_map(|name| {
+            Some((name, ["volatile.", "image."].into_iter().find(|family| name.starts_with(family))?))
+        });
+        problems.extend(of_instances.take(PROBLEMS_MAX).map(|(name, family)| {
+            let text = format!("`{name}` belongs to one instance: `{family}*` keys cannot be set in profiles");
             Problem::at_key("SB021", &["config", name], text)
         }));
         problems.extend(device::check(&spec.devices));

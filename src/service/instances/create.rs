@@ -6,7 +6,7 @@ use super::{copy, names, place};
 use crate::api::{ApiError, InstanceSource, InstancesPost, SourceType};
 use crate::kinds::Resource as _;
 use crate::kinds::image::{Image, ImageSpec, find};
-use crate::kinds::instance::{CLUSTER_GROUP, Instance};
+use crate::kinds::instance::{CLUSTER_GROUP, Instance, keys_of_image};
 use crate::model::{Config, Key, MemberName, Object, ProjectName, Spec};
 use crate::service::access::caller::Caller;
 use crate::service::cluster::groups::Groups;
@@ -101,7 +101,9 @@ pub(super) fn spec_of(post: &InstancesPost, image: Option<&Object>) -> Result<Sp
     if let Some(image) = image {
         fields["image"] = json!(image.key.name);
         let of_image: ImageSpec = records::typed(image)?;
-        profiles = profiles.or(Some(of_image.profiles).filter(|profiles| !profiles.is_empty()));
+        profiles = profiles.or(Some(of_image.profiles));
+        // As in LXD, they win over those of the request, which may be the configuration of another instance.
+        fields["config"] = json!(post.config.overlaid(&keys_of_image(image)));
     }
     if !post.architecture.is_empty() {
         fields["architecture"] = json!(post.architecture);
@@ -149,5 +151,7 @@ mod tests {
             (of(None, Some(&image)), of(Some(Vec::new()), Some(&image))),
             (Some(json!(["web"])), Some(json!([])))
         );
+        image.spec.0.insert("profiles".to_owned(), json!([]));
+        assert_eq!(of(None, Some(&image)), Some(json!([])));
     }
 }

@@ -5,9 +5,9 @@ use super::view::View;
 use super::{base_image, create, progress};
 use crate::api::{ApiError, InstanceSource, SourceType};
 use crate::host::{Power, RemoteImage};
-use crate::kinds::instance::InstanceSpec;
+use crate::kinds::instance::{IMAGE_KEYS, InstanceSpec, rebuilt_config};
 use crate::kinds::snapshots::RestoreRequest;
-use crate::model::{Object, Phase, ReadSet};
+use crate::model::{Config, Object, Phase, ReadSet};
 use crate::service::access::caller::Caller;
 use crate::service::commit::{Changes, commit_changes};
 use crate::service::error::store_failed;
@@ -53,14 +53,18 @@ pub async fn rebuild(
         let now = state.get(key).filter(|now| now.version() == instance.version() && now.phase != Phase::Deleting);
         let now = now.ok_or_else(|| ApiError::conflict(format!("{key} has changed meanwhile: try again")))?;
         restore = Some(RestoreRequest { snapshot: RestoreRequest::IMAGE, request: state.revision });
-        with_root(now, &image, restore)
+        let fingerprint = image.as_ref().map_or("", |image| &image.key.name);
+        with_root(now, fingerprint, rebuilt_config(now, image.as_ref()), restore)
     };
     commit_changes(server, &caller.audit(), decide).await?;
     let Err(error) = progress::follow(server, key, handle).await else { return Ok(()) };
     // Otherwise the instance could not start, and might lose its files at any later time.
     let take_back = || match store.get(key).map_err(store_failed)? {
         Some(now) if has_failed(&now) && typed::<InstanceSpec>(&now)?.restore == restore => {
-            with_root(&now, &before.image, None)
+            let (mut config, mut of_image) = (now.spec.config(), before.config.clone());
+            config.retain(|key, _| !key.starts_with(IMAGE_KEYS));
+            of_image.retain(|key, _| key.starts_with(IMAGE_KEYS));
+            with_root(&now, &before.image, config.overlaid(&of_image), None)
         }
         Some(_) | None => Ok(Changes::default()),
     };
@@ -77,23 +81,28 @@ fn has_failed(instance: &Object) -> bool {
         && instance.assigned().any(|(_, it)| it.condition.reason == RestoreRequest::REBUILD_FAILED)
 }
 
-fn with_root(instance: &Object, image: &str, restore: Option<RestoreRequest>) -> Result<Changes, ApiError> {
-    let spec = records::spec_of(&InstanceSpec { image: image.to_owned(), restore, ..typed(instance)? })?;
+fn with_root(
+    instance: &Object,
+    image: &str,
+    config: Config,
+    restore: Option<RestoreRequest>,
+) -> Result<Changes, ApiError> {
+    let spec = records::spec_of(&InstanceSpec { image: image.to_owned(), config, restore, ..typed(instance)? })?;
     Ok((vec![records::unchanged(instance)], vec![records::revised(instance, spec, instance.member_configs())]))
 }
 
-/// The fingerprint of the image; empty for an empty root.
+/// The image; `None` for an empty root.
 async fn image_of(
     server: &Server,
     caller: &Caller,
     instance: &Object,
     source: &InstanceSource,
     handle: &OperationHandle,
-) -> Result<String, ApiError> {
+) -> Result<Option<Object>, ApiError> {
     let (project, architecture) = (&instance.key.project, instance.spec.text("architecture"));
     server.replica.store().read_index().await.map_err(store_failed)?;
     let name = match source.kind {
-        SourceType::None => return Ok(String::new()),
+        SourceType::None => return Ok(None),
         SourceType::Image if source.server.is_empty() => create::image_name(source)?.unwrap_or_default().to_owned(),
         SourceType::Image => {
             let remote = RemoteImage { architecture: architecture.to_owned(), ..remote_of(source)? };
@@ -106,6 +115,6 @@ async fn image_of(
         other if !architecture.is_empty() && other != architecture => {
             Err(ApiError::bad_request(format!("the image is made for {other}, and the instance for {architecture}")))
         }
-        _ => Ok(image.key.name),
+        _ => Ok(Some(image)),
     }
 }

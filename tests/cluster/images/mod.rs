@@ -1,10 +1,12 @@
 //! Images of simplestreams servers, their templates, and rebuilds.
 
 mod debian;
+mod downloads;
 mod hostile;
 mod manifests;
 mod package;
 mod progress;
+mod properties;
 mod pulls;
 pub mod server;
 mod templates;

@@ -77,4 +77,11 @@ impl Hardware for LinuxHardware {
     fn load(&self) -> HostFuture<'_, SystemLoad> {
         Box::pin(self.read(memory::load))
     }
+
+    fn has_cgroup_v1(&self) -> bool {
+        // Under `ip netns exec` nothing is mounted there before the first container starts.
+        let is_mounted = self.top.has("sys/fs/cgroup/cgroup.controllers");
+        self.top.has("sys/fs/cgroup/systemd")
+            || !is_mounted && self.top.text("proc/self/cgroup").contains(":name=systemd:")
+    }
 }

@@ -146,3 +146,18 @@ fn an_alias_becomes_the_fingerprint_that_it_stands_for_and_stays_that() {
     let other = completed(json!({"image": new}), Some(&held), Some(&applied), &after);
     assert_eq!(shown(&Resource::edit(&Instance, &made, &other)), ["error SB061 image"]);
 }
+
+#[test]
+fn the_keys_of_the_image_come_once_and_declared_ones_win() {
+    let fingerprint = "a".repeat(64);
+    let image =
+        json!({"architecture": "x86_64", "aliases": {"base": ""}, "properties": {"os": "Debian", "release": "12"}});
+    let state = cluster(&[("image", &fingerprint, image)]);
+    let declared = json!({"image": "base", "config": {"image.os": "Mine"}});
+    let made = completed(declared.clone(), None, None, &state);
+    assert_eq!(json!(made.config), json!({"image.os": "Mine", "image.release": "12"}));
+    let (held, applied) = (Spec::of(&made).expect("a spec"), spec(declared));
+    assert!(completed(json!({"image": "base"}), Some(&held), Some(&applied), &state).config.is_empty(), "unset since");
+    let pinned = completed(json!({"image": fingerprint, "architecture": "x86_64"}), None, None, &state);
+    assert_eq!(pinned.config.value("image.os"), Some("Debian"));
+}

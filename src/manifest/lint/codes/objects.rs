@@ -105,7 +105,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "an invalid value of a server key",
         "The value is outside of the valid range.",
     ),
-    rule("SB021", "a volatile key in a profile", "`volatile.*` keys belong to a single instance, so profiles cannot set them."),
+    rule("SB021", "a volatile key in a profile", "`volatile.*` and `image.*` keys belong to a single instance, so profiles cannot set them."),
     rule(
         "SB022",
         "an invalid device",
