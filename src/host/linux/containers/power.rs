@@ -27,9 +27,11 @@ pub async fn start(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<
         .finding_others_in(WITHOUT_NEWUIDMAP)
         .with_default_signals();
     let output = runner.run(command).await?;
-    // When init cannot be executed, `lxc-start` fails before the engine's process has cleaned up.
-    if let Some(failed) = folder.running().filter(|_| !output.is_good()) {
-        let _another_start_has_succeeded = timeout(END_MAX, ended(failed)).await;
+    // When init cannot be executed, `lxc-start` fails while the engine's process still cleans up, which takes long under AppArmor.
+    if let Some(failed) = folder.running().filter(|_| !output.is_good())
+        && timeout(END_MAX, failed.init.ended()).await.is_ok()
+    {
+        kill(failed, doing).await?;
     }
     // It may be another start that has succeeded, or still goes on: that of a daemon that was killed.
     if let Some(running) = settle(folder).await? {
