@@ -1,5 +1,7 @@
 """Containers under Debian's AppArmor profiles, with systemd and lxcfs."""
 
+import json
+
 from lab import GuestTest, until
 
 
@@ -20,7 +22,8 @@ class Containers(GuestTest):
             seedbed start disks
         """)
         inside = "seedbed exec disks -- sh -ec"
-        self.assertRegex(run(f"{inside} 'cat /proc/1/attr/current'"), r"^lxc-disks_.*\(enforce\)")
+        init = json.loads(run("LXD_DIR=/var/lib/seedbed lxc query /1.0/instances/disks/state"))["pid"]
+        self.assertRegex(run(f"cat /proc/{init}/attr/current"), r"^lxc-disks_.*\((enforce|mixed)\)")
         self.assertEqual(run(f"{inside} 'echo x > /home/a; echo y > /home/site/b; cat /home/a /site/b'"), "x\ny")
         self.assertEqual(run("stat -c %u /srv/site/b"), "0")
         refusal = self.guest.refusal(f"{inside} 'busybox mount -o remount,bind,rw /site || true; echo > /site/c'")

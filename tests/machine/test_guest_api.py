@@ -38,7 +38,9 @@ class GuestApi(GuestTest):
         def inside(command: str) -> str:
             return self.guest.attempt(f"seedbed exec cloudy -- {command}").stdout.strip()
 
-        self.assertEqual(until("ds-identify", lambda: inside("grep LXD /run/cloud-init/cloud.cfg"))[:15], "datasource_list")
+        self.assertEqual(
+            until("ds-identify", lambda: inside("grep LXD /run/cloud-init/cloud.cfg"))[:15], "datasource_list"
+        )
         result = json.loads(until("cloud-init", lambda: inside("cat /run/cloud-init/result.json"), 900))["v1"]
         self.assertEqual((result["datasource"], result["errors"]), ("DataSourceLXD", []))
         self.assertRegex(inside("getent passwd alice"), r"^alice:.*:/bin/bash$")
