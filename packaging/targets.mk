@@ -8,7 +8,7 @@ DEB_VERSION := 3.8.0
 DEB := target/debian/seedbed.deb
 STAGE := target/stage
 
-.PHONY: release install uninstall sbom deb deb-test static reproducible
+.PHONY: release install uninstall sbom cargo-deb deb deb-test static reproducible
 
 release: toolchain
 	packaging/release
@@ -26,13 +26,15 @@ sbom: toolchain
 	mkdir -p target
 	packaging/sbom > target/seedbed.cdx.json
 
-# The files have the time of the newest commit, so that one program always gives the same package.
-deb: PACKAGES := dpkg-dev python3
-deb: packages sbom $(BUILT)
+cargo-deb: toolchain
 	@cargo deb --version 2>/dev/null | grep -qF $(DEB_VERSION) || { \
 	    echo "Installing cargo-deb $(DEB_VERSION)"; \
-	    cargo install --quiet --locked --debug --force --version $(DEB_VERSION) cargo-deb; \
+	    CARGO_PROFILE_DEV_DEBUG=false cargo install --quiet --locked --debug --force --version $(DEB_VERSION) cargo-deb; \
 	}
+
+# The files have the time of the newest commit, so that one program always gives the same package.
+deb: PACKAGES := dpkg-dev python3
+deb: packages sbom cargo-deb $(BUILT)
 	rm -rf $(STAGE)
 	packaging/install "$(PROGRAM)" /usr $(STAGE)
 	strip $(STAGE)/usr/bin/seedbed

@@ -3,12 +3,14 @@
 
 MACHINE_TESTS := cd tests/machine && python3 -m unittest --verbose
 
-.PHONY: test-machine test-machine-smoke bench-machine machine-smoke-guest machine-guest
+.PHONY: test-machine test-machine-smoke bench-machine machine-packages machine-smoke-guest machine-guest
 
-machine-guest machine-smoke-guest: PACKAGES += mmdebstrap qemu-system-x86 xz-utils python3
-machine-guest: packages
+machine-packages:
+	$(MAKE) packages PACKAGES='mmdebstrap qemu-system-x86 squashfs-tools xz-utils openssh-client openssl python3 dpkg-dev busybox-static'
+
+machine-guest: machine-packages
 	tests/machine/build
-machine-smoke-guest: packages
+machine-smoke-guest: machine-packages
 	tests/machine/build --without-zfs
 
 test-machine: machine-guest
