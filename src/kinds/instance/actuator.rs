@@ -6,6 +6,7 @@ use super::InstanceSpec;
 use super::autostart::Autostart;
 use super::desired::{bare, bare_other, desired, reservations, root};
 use super::expand::expand;
+use super::image_keys::check_requirements;
 use super::live_settings::live_settings;
 use super::names::machine_name;
 use super::origin::RootOrigin;
@@ -125,6 +126,8 @@ impl Actuator for InstanceActuator {
             Step::Reserve(addresses) => host.network.reserve(&machine_name(&local.key), addresses).await,
             Step::UpdateSettings => update_settings(host, local, &findable(local)).await,
             Step::Container(step @ ContainerStep::Start) => {
+                let config = expand(&local.spec, &local.inputs).config;
+                check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
                 let container = findable(local);
                 templates::apply(host, local, &container).await?;
                 update_settings(host, local, &container).await?;

@@ -7,6 +7,7 @@ use serde_json::json;
 use super::{create, place, progress};
 use crate::api::{ApiError, InstanceSource, InstancesPost};
 use crate::host::{RemoteImage, RemoteImageError};
+use crate::kinds::instance::keys_of_image;
 use crate::kinds::remote_image::DeclaredImage;
 use crate::model::{Key, MemberName, Phase, ProjectName};
 use crate::service::access::caller::Caller;
@@ -121,6 +122,7 @@ pub async fn resolve(
         })?;
         let mut spec = instance.spec.clone();
         spec.0.insert("image".to_owned(), json!(image.key.name));
+        spec.set_config(&keys_of_image(&image).overlaid(&spec.config()));
         spec.0.entry("architecture").or_insert_with(|| json!(image.spec.text("architecture")));
         Ok((vec![records::unchanged(&instance)], vec![records::revised(&instance, spec, instance.member_configs())]))
     };
