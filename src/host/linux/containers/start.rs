@@ -1,5 +1,6 @@
 //! The start of a container: its files are written, liblxc sets it up, its disks are mounted, and its init runs.
 
+mod apparmor;
 mod gate;
 
 use std::pin::pin;
@@ -35,6 +36,7 @@ impl LinuxContainers {
                 }
             }
         };
+        apparmor::strip_profile(folder);
         self.exit_watch.watch(running.monitor);
         self.plug(folder, desired, running).await
     }
