@@ -9,7 +9,7 @@ mod types;
 pub use backup_files::BackupFiles;
 pub(crate) use stream::send_to_member;
 pub use stream::{receive_volume, send_volume};
-pub(crate) use types::VolumeRequest;
+pub(crate) use types::TransferRequest;
 pub use types::{
     RemoteVolume, StreamFormat, Transfer, VolumeExport, VolumeImport, VolumePart, VolumePeers, bad_archive,
 };

@@ -65,7 +65,7 @@ pub enum StreamFormat {
 
 /// The request of a member for a volume of another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct VolumeRequest {
+pub(crate) struct TransferRequest {
     /// The volume.
     #[serde(flatten)]
     pub volume: RemoteVolume,

@@ -288,11 +288,11 @@ mod tests {
 
     #[tokio::test]
     async fn one_in_a_pool_that_keeps_no_volumes_can_be_deleted_again() {
-        let (fake, work) = (FakeHost::new(), volume("zfs", json!({})));
+        let (fake, work) = (FakeHost::new(), volume("ceph", json!({})));
         let pool = DesiredPool {
-            name: "zfs".to_owned(),
+            name: "ceph".to_owned(),
             uid: Revision(1),
-            driver: "zfs".to_owned(),
+            driver: "ceph".to_owned(),
             config: Config::default(),
         };
         fake.host().storage.act(&pool, &PoolStep::Make).await.expect("a pool");

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::volume::volume_of;
 use crate::api::{ApiError, internal};
 use crate::client::{self, BodyReader};
-use crate::host::transfer::{RemoteVolume, StreamFormat, VolumePeers, VolumeRequest, send_to_member};
+use crate::host::transfer::{RemoteVolume, StreamFormat, TransferRequest, VolumePeers, send_to_member};
 use crate::host::{ByteStream, HostError, HostFuture, VolumeKind};
 use crate::model::{Assignment, MemberName, Object};
 use crate::service::error::store_failed;
@@ -32,7 +32,7 @@ impl VolumePeers for MemberVolumes {
 
     fn open_accepting<'a>(&'a self, volume: &'a RemoteVolume, accepts: StreamFormat) -> HostFuture<'a, ByteStream> {
         Box::pin(async move {
-            let request = VolumeRequest { volume: volume.clone(), accepts };
+            let request = TransferRequest { volume: volume.clone(), accepts };
             let doing = format!("get the files of {}", volume.of);
             let missing = |cause: &str| HostError::passing(&doing, "SourceMissing", cause);
             let server = self.0.upgrade().ok_or_else(|| missing("the daemon is shutting down"))?;
@@ -56,8 +56,8 @@ impl VolumePeers for MemberVolumes {
 ///
 /// # Errors
 /// When this member does not have it, and when a container runs with a volume that moves.
-pub async fn send(server: &Server, request: &VolumeRequest) -> Result<ByteStream, ApiError> {
-    let VolumeRequest { volume, accepts } = request;
+pub async fn send(server: &Server, request: &TransferRequest) -> Result<ByteStream, ApiError> {
+    let TransferRequest { volume, accepts } = request;
     // From here on this member knows of the move, and passes requests for the instance on.
     server.replica.store().read_index().await.map_err(store_failed)?;
     let object = find(server, volume)?.ok_or_else(|| ApiError::not_found(format!("{} is gone", volume.of)))?;
@@ -79,7 +79,7 @@ fn holders(server: &Server, volume: &RemoteVolume) -> Result<Vec<MemberName>, Ap
     Ok(placements.into_keys().collect())
 }
 
-async fn open(server: &Server, member: &MemberName, volume: &VolumeRequest) -> Result<ByteStream, String> {
+async fn open(server: &Server, member: &MemberName, volume: &TransferRequest) -> Result<ByteStream, String> {
     let record = server.replica.member(member).map_err(|error| error.message)?;
     let client = server.peers.client(record.spec.text("address"), Channel::Calls).map_err(|error| error.message)?;
     let request = Request::post(internal::VOLUMES).body(client::body(Bytes::from(json!(volume).to_string())));

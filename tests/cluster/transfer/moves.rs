@@ -22,7 +22,17 @@ fn an_instance_moves_and_is_copied_with_all_of_its_files_and_snapshots() {
         let address = "exec c1 -- cat /sys/class/net/eth0/address";
         let hwaddr = run(lab, &["snapshot c1 early", "start c1", "exec c1 -- sh -c 'echo late > /notes'", address]);
         refused(lab, "move c1 --target node2", "it is running: stop it first");
-        refused(lab, "copy c1 c2 --target node2", "runs, and would write");
+        for target in ["node1", "node2"] {
+            let copied = run(lab, &[&format!("copy c1 c2 --target {target}"), "file pull c2/notes -"]);
+            assert_eq!(
+                (
+                    copied.as_str(),
+                    run(lab, &["config unset c2 security.protection.delete", "delete c2", "exec c1 -- echo runs"])
+                        .as_str()
+                ),
+                ("late", "runs")
+            );
+        }
 
         assert_eq!(run(lab, &["stop c1 --force", "move c1 --target node2", LIST]), "c1,STOPPED,node2,1");
         assert_eq!(described(root(two, "c1")), before);

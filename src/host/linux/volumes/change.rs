@@ -3,7 +3,7 @@
 use super::VolumeContext;
 use super::drivers::sync_parent;
 use super::mark::Mark;
-use super::place::Role;
+use super::place::SlotRole;
 use crate::host::linux::Doing;
 use crate::host::linux::containers::user_of;
 use crate::host::{HostError, VolumeStep};
@@ -23,7 +23,7 @@ pub async fn rename(site: &VolumeContext<'_>, from: &str) -> Result<(), HostErro
     let guard = site.lock_other(&earlier.main()).await?;
     // Nothing would find them under the earlier name.
     let begun = driver.snapshot_slots(&earlier).await?.into_iter();
-    for slot in begun.filter(|slot| matches!(slot.role, Role::SnapshotStaging(_))).chain([earlier.staging()]) {
+    for slot in begun.filter(|slot| matches!(slot.role, SlotRole::SnapshotStaging(_))).chain([earlier.staging()]) {
         driver.remove(&slot, &guard).await?;
     }
     driver.close_snapshots(&earlier).await?;

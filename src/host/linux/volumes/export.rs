@@ -10,7 +10,7 @@ use super::drivers::Driver;
 use super::mark::{Mark, Owners};
 use super::pack::Packer;
 use super::pipe::{CHUNK_BYTES, PipeWriter, pipe};
-use super::place::{Slot, VolumePaths, files};
+use super::place::{VolumePaths, VolumeSlot, files};
 use super::step::StepGuard;
 use super::still::Still;
 use crate::host::archive::{ArchiveEntry, EntryKind, Section, Writer};
@@ -27,7 +27,7 @@ const METADATA: &str = "metadata.yaml";
 
 /// How the files of a volume are read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reading {
+pub enum ExportMode {
     /// As an archive, while a container may write them.
     Live,
     /// As an archive of one moment.
@@ -40,7 +40,7 @@ pub enum Reading {
 pub async fn export(
     (state, driver): (&Path, Arc<Driver>),
     desired: &DesiredVolume,
-    (export, reading): (VolumeExport, Reading),
+    (export, mode): (VolumeExport, ExportMode),
     held: Held,
 ) -> Result<ByteStream, HostError> {
     let place = VolumePaths::of(state, &desired.id)?;
@@ -59,7 +59,7 @@ pub async fn export(
     let (writer, reader) = pipe();
     tokio::spawn(async move {
         let (context, id) = (StepContext::detached(), job.id.clone());
-        let written = job.run(&driver, reading, &writer, &StepGuard { context: &context, held }).await;
+        let written = job.run(&driver, mode, &writer, &StepGuard { context: &context, held }).await;
         if let Err(error) = written {
             tracing::warn!(volume = %id, %error, "an archive was not written to its end");
             writer.fail(io::Error::other(error)).await;
@@ -73,7 +73,7 @@ struct Export {
     id: VolumeId,
     place: VolumePaths,
     /// Where the volume itself is read.
-    root: Slot,
+    root: VolumeSlot,
     export: VolumeExport,
 }
 
@@ -81,18 +81,18 @@ impl Export {
     async fn run(
         mut self,
         driver: &Driver,
-        reading: Reading,
+        mode: ExportMode,
         into: &PipeWriter,
         guard: &StepGuard<'_>,
     ) -> Result<(), HostError> {
         let names: Vec<String> = self.export.sections.iter().filter_map(|section| section.snapshot.clone()).collect();
-        if let Some(pool) = driver.zfs().filter(|_| reading == Reading::Datasets) {
+        if let Some(pool) = driver.zfs().filter(|_| mode == ExportMode::Datasets) {
             return pool.send(&self.root, &names, into, || self.must_be_unused()).await;
         }
         for name in &names {
             driver.open(&self.place.snapshot(name)?).await?;
         }
-        let still = match reading == Reading::Still && names.len() < self.export.sections.len() {
+        let still = match mode == ExportMode::Still && names.len() < self.export.sections.len() {
             true => Still::begin(&self.state, driver, self.root, guard).await?,
             false => Still::of(self.root),
         };
@@ -153,11 +153,11 @@ impl Export {
         own.chain([MetadataFile::TEMPLATES, files]).try_for_each(|top| packer.add(top))
     }
 
-    fn slot(&self, section: &Section) -> Result<Slot, HostError> {
+    fn slot(&self, section: &Section) -> Result<VolumeSlot, HostError> {
         section.snapshot.as_ref().map_or_else(|| Ok(self.root.clone()), |name| self.place.snapshot(name))
     }
 
-    fn missing(&self, slot: &Slot) -> HostError {
+    fn missing(&self, slot: &VolumeSlot) -> HostError {
         HostError::lasting(self.doing(), "VolumeMissing", format!("`{}` is not there", slot.path.display()))
     }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use super::make::{close, make_snapshots, must_be_free};
 use super::mark::Mark;
 use super::pipe::pipe;
-use super::place::{Slot, files};
+use super::place::{VolumeSlot, files};
 use super::{VolumeContext, change};
 use crate::host::archive::{self, ArchiveEntry, EntryKind, Layout};
 use crate::host::linux::Doing;
@@ -88,7 +88,7 @@ async fn receive_archive(site: &VolumeContext<'_>, import: VolumeImport, archive
 }
 
 /// The slot of each section. Its staging slot has an empty volume afterwards.
-async fn prepare(site: &VolumeContext<'_>, import: &VolumeImport) -> Result<Vec<Slot>, HostError> {
+async fn prepare(site: &VolumeContext<'_>, import: &VolumeImport) -> Result<Vec<VolumeSlot>, HostError> {
     let mut slots = Vec::new();
     for section in &import.sections {
         let slot = match &section.snapshot {

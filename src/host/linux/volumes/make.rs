@@ -6,7 +6,7 @@ use std::path::Path;
 use super::VolumeContext;
 use super::drivers::sync_parent;
 use super::mark::Mark;
-use super::place::{Slot, VolumePaths, files};
+use super::place::{VolumePaths, VolumeSlot, files};
 use super::step::StepGuard;
 use super::still::Still;
 use crate::host::linux::Doing;
@@ -108,7 +108,7 @@ async fn stage_copy(
 }
 
 /// The volume of an unpacked image. It is made for the first that asks; all others copy it.
-async fn unpacked(site: &VolumeContext<'_>, image: &Fingerprint) -> Result<Slot, HostError> {
+async fn unpacked(site: &VolumeContext<'_>, image: &Fingerprint) -> Result<VolumeSlot, HostError> {
     let id = VolumeId { kind: VolumeKind::Image, name: image.to_string(), ..site.desired.id.clone() };
     let (place, driver) = (VolumePaths::of(site.state, &id)?, &site.driver);
     let (volume, staging) = (place.main(), place.staging());
@@ -137,7 +137,7 @@ async fn unpacked(site: &VolumeContext<'_>, image: &Fingerprint) -> Result<Slot,
 async fn unpack_into(
     site: &VolumeContext<'_>,
     image: &Fingerprint,
-    staging: &Slot,
+    staging: &VolumeSlot,
     guard: &StepGuard<'_>,
 ) -> Result<(), HostError> {
     site.driver.create(staging, site.desired.size).await?;

@@ -29,9 +29,9 @@ use crate::host::{
     VolumeKind, VolumeMedium, VolumeStep, Volumes,
 };
 use drivers::Driver;
-use export::Reading;
+use export::ExportMode;
 use mark::Mark;
-use place::{Slot, VolumePaths};
+use place::{VolumePaths, VolumeSlot};
 use step::StepGuard;
 
 pub use drivers::Drivers;
@@ -133,11 +133,11 @@ impl LinuxVolumes {
         &self,
         volume: &DesiredVolume,
         export: VolumeExport,
-        reading: Reading,
+        mode: ExportMode,
     ) -> Result<ByteStream, HostError> {
         let driver = self.drivers.of(&volume.id.pool)?;
         let held = self.locks.hold(&volume.id.to_string()).await;
-        export::export((&self.state, driver), volume, (export, reading), held).await
+        export::export((&self.state, driver), volume, (export, mode), held).await
     }
 }
 
@@ -147,7 +147,7 @@ impl<'a> VolumeContext<'a> {
     }
 
     /// Waits for the lock of another volume, which the step reads or takes over.
-    async fn lock_other(&self, other: &Slot) -> Result<StepGuard<'a>, HostError> {
+    async fn lock_other(&self, other: &VolumeSlot) -> Result<StepGuard<'a>, HostError> {
         if other.id == self.desired.id {
             return Err(other.missing());
         }
@@ -234,7 +234,7 @@ impl Volumes for LinuxVolumes {
     }
 
     fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream> {
-        Box::pin(self.export_now(volume, export, Reading::Live))
+        Box::pin(self.export_now(volume, export, ExportMode::Live))
     }
 
     fn import<'a>(
@@ -257,8 +257,8 @@ impl Volumes for LinuxVolumes {
         export: VolumeExport,
         format: StreamFormat,
     ) -> HostFuture<'a, ByteStream> {
-        let reading = if format == StreamFormat::Zfs { Reading::Datasets } else { Reading::Still };
-        Box::pin(self.export_now(volume, export, reading))
+        let mode = if format == StreamFormat::Zfs { ExportMode::Datasets } else { ExportMode::Still };
+        Box::pin(self.export_now(volume, export, mode))
     }
 
     fn receive<'a>(

@@ -16,11 +16,11 @@ pub struct VolumePaths {
 
 /// A place in a pool for one tree of files. Depending on the driver, it is a directory or is mounted at one.
 #[derive(Clone, Debug)]
-pub struct Slot {
+pub struct VolumeSlot {
     /// The volume that it belongs to.
     pub id: VolumeId,
     /// What it is for that volume.
-    pub role: Role,
+    pub role: SlotRole,
     /// Where its files appear.
     pub path: PathBuf,
     pool: PathBuf,
@@ -28,7 +28,7 @@ pub struct Slot {
 
 /// What a slot is for its volume.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Role {
+pub enum SlotRole {
     /// The volume itself.
     Volume,
     /// Where the volume is made before it has its name. What is here after a crash is removed.
@@ -78,25 +78,25 @@ impl VolumePaths {
     }
 
     /// One of its slots.
-    pub fn slot(&self, role: Role) -> Slot {
+    pub fn slot(&self, role: SlotRole) -> VolumeSlot {
         let snapshots = || self.snapshots().unwrap_or_default();
         let path = match &role {
-            Role::Volume => self.volume(),
-            Role::Staging => self.volume().with_file_name(format!(".{}.new", self.id.name)),
-            Role::Snapshot(name) => snapshots().join(name),
-            Role::SnapshotStaging(name) => snapshots().join(format!(".{name}.new")),
+            SlotRole::Volume => self.volume(),
+            SlotRole::Staging => self.volume().with_file_name(format!(".{}.new", self.id.name)),
+            SlotRole::Snapshot(name) => snapshots().join(name),
+            SlotRole::SnapshotStaging(name) => snapshots().join(format!(".{name}.new")),
         };
-        Slot { id: self.id.clone(), role, path, pool: self.pool.clone() }
+        VolumeSlot { id: self.id.clone(), role, path, pool: self.pool.clone() }
     }
 
     /// The slot of the volume itself.
-    pub fn main(&self) -> Slot {
-        self.slot(Role::Volume)
+    pub fn main(&self) -> VolumeSlot {
+        self.slot(SlotRole::Volume)
     }
 
     /// The slot in which it is made.
-    pub fn staging(&self) -> Slot {
-        self.slot(Role::Staging)
+    pub fn staging(&self) -> VolumeSlot {
+        self.slot(SlotRole::Staging)
     }
 
     /// Its snapshots.
@@ -105,14 +105,14 @@ impl VolumePaths {
     }
 
     /// The slot of one of its snapshots.
-    pub fn snapshot(&self, name: &str) -> Result<Slot, HostError> {
+    pub fn snapshot(&self, name: &str) -> Result<VolumeSlot, HostError> {
         must_be_name(name)?;
         let none = || HostError::lasting("look for a snapshot", "NoSnapshots", "unpacked images have none");
-        self.snapshots().map(|_| self.slot(Role::Snapshot(name.to_owned()))).ok_or_else(none)
+        self.snapshots().map(|_| self.slot(SlotRole::Snapshot(name.to_owned()))).ok_or_else(none)
     }
 }
 
-impl Slot {
+impl VolumeSlot {
     /// The slot of its volume.
     pub fn volume(&self) -> Self {
         self.place().main()
@@ -120,8 +120,9 @@ impl Slot {
 
     /// The slot in which it is made.
     pub fn staging(&self) -> Self {
-        self.place()
-            .slot(self.role.snapshot_name().map_or(Role::Staging, |name| Role::SnapshotStaging(name.to_owned())))
+        self.place().slot(
+            self.role.snapshot_name().map_or(SlotRole::Staging, |name| SlotRole::SnapshotStaging(name.to_owned())),
+        )
     }
 
     /// Whether the size of its volume limits it. Images and snapshots hold whatever they are made of.
@@ -147,7 +148,7 @@ impl Slot {
     }
 }
 
-impl Role {
+impl SlotRole {
     /// The role of an entry in the directory of a volume's snapshots.
     pub fn of_snapshot_entry(entry: String) -> Self {
         match entry.strip_prefix('.').and_then(|name| name.strip_suffix(".new")) {

@@ -3,26 +3,31 @@
 use std::path::Path;
 
 use super::drivers::Driver;
-use super::place::{Role, Slot};
+use super::place::{SlotRole, VolumeSlot};
 use super::step::StepGuard;
 use crate::host::linux::containers::{Pause, user_of};
 use crate::host::{HostError, VolumeKind};
 
 /// A slot that does not change while it is read.
 pub struct Still {
-    slot: Slot,
+    slot: VolumeSlot,
     pause: Option<Pause>,
 }
 
 impl Still {
     /// A slot that needs no precaution.
-    pub fn of(slot: Slot) -> Self {
+    pub fn of(slot: VolumeSlot) -> Self {
         Self { slot, pause: None }
     }
 
     /// Clones the root of a running container where that takes no time, and freezes the container elsewhere.
-    pub async fn begin(state: &Path, driver: &Driver, slot: Slot, guard: &StepGuard<'_>) -> Result<Self, HostError> {
-        let is_root = slot.id.kind == VolumeKind::Container && slot.role == Role::Volume;
+    pub async fn begin(
+        state: &Path,
+        driver: &Driver,
+        slot: VolumeSlot,
+        guard: &StepGuard<'_>,
+    ) -> Result<Self, HostError> {
+        let is_root = slot.id.kind == VolumeKind::Container && slot.role == SlotRole::Volume;
         let Some(container) = user_of(state, &slot.id).filter(|_| is_root) else { return Ok(Self::of(slot)) };
         if !driver.abilities().is_copy_on_write {
             return Ok(Self { slot, pause: Pause::begin(state, &container, driver.runner()).await? });
@@ -33,7 +38,7 @@ impl Still {
     }
 
     /// The open slot with the files.
-    pub fn slot(&self) -> &Slot {
+    pub fn slot(&self) -> &VolumeSlot {
         &self.slot
     }
 
@@ -42,7 +47,7 @@ impl Still {
     /// # Errors
     /// When the container was thawed meanwhile, so that the files may have changed.
     pub async fn end(self, driver: &Driver, guard: &StepGuard<'_>) -> Result<(), HostError> {
-        if self.slot.role == Role::Staging {
+        if self.slot.role == SlotRole::Staging {
             driver.discard(&self.slot, guard).await;
         }
         match self.pause {

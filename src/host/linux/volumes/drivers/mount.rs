@@ -10,7 +10,7 @@ use crate::host::linux::Doing;
 use crate::host::linux::background::in_background;
 use crate::host::linux::mounts::{self, is_mount_root};
 use crate::host::linux::storage::make_directory;
-use crate::host::linux::volumes::place::{Role, Slot};
+use crate::host::linux::volumes::place::{SlotRole, VolumeSlot};
 use crate::host::{HostError, StepContext};
 
 /// A file system to mount.
@@ -24,12 +24,12 @@ pub struct FileSystem {
 }
 
 /// Mounts a file system at the path of a slot, unless one is mounted there.
-pub async fn mount(file_system: FileSystem, slot: &Slot) -> Result<(), HostError> {
+pub async fn mount(file_system: FileSystem, slot: &VolumeSlot) -> Result<(), HostError> {
     if is_mount_root(&slot.path) {
         return Ok(());
     }
     make_directory(&slot.path)?;
-    let flags = if matches!(slot.role, Role::Snapshot(_)) { MountFlags::RDONLY } else { MountFlags::empty() };
+    let flags = if matches!(slot.role, SlotRole::Snapshot(_)) { MountFlags::RDONLY } else { MountFlags::empty() };
     let (FileSystem { source, kind, options }, at) = (file_system, slot.path.clone());
     let mount = move |_: &_| {
         rustix::mount::mount(&source, &at, kind, flags, options).doing(&format!("mount `{source}` at"), &at)

@@ -5,7 +5,7 @@
 
 use std::fmt::Write as _;
 
-use crate::host::linux::volumes::place::{Role, Slot};
+use crate::host::linux::volumes::place::{SlotRole, VolumeSlot};
 use crate::host::{HostError, VolumeKind};
 
 /// The kinds of volumes that a pool has.
@@ -56,13 +56,15 @@ impl Naming {
     }
 
     /// The name of a slot among those of its kind.
-    pub fn of(self, slot: &Slot) -> String {
+    pub fn of(self, slot: &VolumeSlot) -> String {
         let name = self.encode(&slot.id.name);
         match &slot.role {
-            Role::Volume => name,
-            Role::Staging => self.suffixed(&name, STAGING),
-            Role::Snapshot(snapshot) => self.suffixed(&name, &format!("{SNAPSHOT}{}", self.encode(snapshot))),
-            Role::SnapshotStaging(snapshot) => self.suffixed(&name, &format!("{STAGING}-{}", self.encode(snapshot))),
+            SlotRole::Volume => name,
+            SlotRole::Staging => self.suffixed(&name, STAGING),
+            SlotRole::Snapshot(snapshot) => self.suffixed(&name, &format!("{SNAPSHOT}{}", self.encode(snapshot))),
+            SlotRole::SnapshotStaging(snapshot) => {
+                self.suffixed(&name, &format!("{STAGING}-{}", self.encode(snapshot)))
+            }
         }
     }
 
@@ -83,16 +85,16 @@ impl Naming {
     }
 
     /// The role that a suffix stands for, if it is that of a snapshot.
-    pub fn snapshot_role(self, suffix: &str) -> Option<Role> {
+    pub fn snapshot_role(self, suffix: &str) -> Option<SlotRole> {
         match suffix.strip_prefix(SNAPSHOT) {
-            Some(name) => self.decode(name).map(Role::Snapshot),
-            None => self.decode(suffix.strip_prefix(STAGING)?.strip_prefix('-')?).map(Role::SnapshotStaging),
+            Some(name) => self.decode(name).map(SlotRole::Snapshot),
+            None => self.decode(suffix.strip_prefix(STAGING)?.strip_prefix('-')?).map(SlotRole::SnapshotStaging),
         }
     }
 }
 
 /// Refuses a volume whose name has `length` characters in a driver that takes `max`.
-pub fn must_fit(slot: &Slot, driver: &str, length: usize, max: usize) -> Result<(), HostError> {
+pub fn must_fit(slot: &VolumeSlot, driver: &str, length: usize, max: usize) -> Result<(), HostError> {
     if length <= max {
         return Ok(());
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::driver::{Backend, Driver};
+use super::driver::{Driver, PoolBackend};
 use super::lvm::LvmPool;
 use super::tree::TreePool;
 use super::zfs::ZfsPool;
@@ -41,10 +41,10 @@ impl Drivers {
         }
         let (runner, root) = (Arc::clone(&self.runner), pool_mount_point(&self.state, pool));
         let backend = match store {
-            VolumeStore::Directory => Backend::Tree(TreePool { runner, root, is_btrfs: false }),
-            VolumeStore::Btrfs => Backend::Tree(TreePool { runner, root, is_btrfs: true }),
-            VolumeStore::Zfs { dataset } => Backend::Zfs(ZfsPool::new(runner, pool, dataset, token.clone())),
-            VolumeStore::Lvm(medium) => Backend::Lvm(LvmPool::new(runner, self.state.clone(), pool, medium)),
+            VolumeStore::Directory => PoolBackend::Tree(TreePool { runner, root, is_btrfs: false }),
+            VolumeStore::Btrfs => PoolBackend::Tree(TreePool { runner, root, is_btrfs: true }),
+            VolumeStore::Zfs { dataset } => PoolBackend::Zfs(ZfsPool::new(runner, pool, dataset, token.clone())),
+            VolumeStore::Lvm(medium) => PoolBackend::Lvm(LvmPool::new(runner, self.state.clone(), pool, medium)),
         };
         let driver = Arc::new(Driver { runner: Arc::clone(&self.runner), backend });
         known.insert(pool.to_owned(), (token, Arc::clone(&driver)));

@@ -10,7 +10,7 @@ use crate::host::linux::{Runner, ToolCommand};
 /// The time limit of a tool. Copying a large volume takes hours.
 pub const TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
-/// Changes by an operator show in a [`Catalog`] after this time.
+/// Changes by an operator show in a [`PoolCatalog`] after this time.
 const CATALOG_AGE_MAX: Duration = Duration::from_secs(30);
 
 /// udev and other mount namespaces hold a volume for a moment after it was unmounted.
@@ -34,14 +34,14 @@ pub async fn run(runner: &dyn Runner, program: &'static str, args: &[&str]) -> R
 /// The content of a pool, as its tool has listed it and as the commands since have changed it. Listing takes time in
 /// proportion to the pool, and every reconcile asks.
 #[derive(Debug, Default)]
-pub struct Catalog<T> {
+pub struct PoolCatalog<T> {
     /// What the pool has.
     pub content: T,
     /// When it was listed; `None` when a command has failed or was cancelled since, so that its effect is unknown.
     listed: Option<Instant>,
 }
 
-impl<T> Catalog<T> {
+impl<T> PoolCatalog<T> {
     /// Whether the pool has to be listed again.
     pub fn is_stale(&self) -> bool {
         self.listed.is_none_or(|listed| listed.elapsed() > CATALOG_AGE_MAX)

@@ -12,7 +12,7 @@ use crate::host::linux::background::in_background;
 use crate::host::linux::files::gone;
 use crate::host::linux::mounts::must_hold_none;
 use crate::host::linux::storage::{names_in, sync_names};
-use crate::host::linux::volumes::place::{Role, Slot, VolumePaths};
+use crate::host::linux::volumes::place::{SlotRole, VolumePaths, VolumeSlot};
 use crate::host::linux::volumes::step::StepGuard;
 use crate::host::linux::{Doing, Runner, ToolCommand};
 use crate::host::{HostError, StepContext, VolumeAbilities, VolumeKind};
@@ -38,20 +38,20 @@ impl TreePool {
         Ok(found)
     }
 
-    pub async fn exists(&self, slot: &Slot) -> Result<bool, HostError> {
+    pub async fn exists(&self, slot: &VolumeSlot) -> Result<bool, HostError> {
         Ok(slot.path.exists())
     }
 
-    pub async fn open(&self, slot: &Slot) -> Result<bool, HostError> {
+    pub async fn open(&self, slot: &VolumeSlot) -> Result<bool, HostError> {
         self.exists(slot).await
     }
 
-    pub async fn snapshot_roles(&self, place: &VolumePaths) -> Result<Vec<Role>, HostError> {
+    pub async fn snapshot_roles(&self, place: &VolumePaths) -> Result<Vec<SlotRole>, HostError> {
         let names = place.snapshots().map(|at| names_in(&at)).transpose()?.unwrap_or_default();
-        Ok(names.into_iter().map(Role::of_snapshot_entry).collect())
+        Ok(names.into_iter().map(SlotRole::of_snapshot_entry).collect())
     }
 
-    pub async fn create(&self, slot: &Slot, size: Option<u64>) -> Result<(), HostError> {
+    pub async fn create(&self, slot: &VolumeSlot, size: Option<u64>) -> Result<(), HostError> {
         if !self.is_btrfs {
             return std::fs::DirBuilder::new().mode(0o700).create(&slot.path).doing("make directory", &slot.path);
         }
@@ -59,7 +59,7 @@ impl TreePool {
         self.limit_new(slot, size).await
     }
 
-    pub async fn clone_from(&self, from: &Slot, to: &Slot, size: Option<u64>) -> Result<bool, HostError> {
+    pub async fn clone_from(&self, from: &VolumeSlot, to: &VolumeSlot, size: Option<u64>) -> Result<bool, HostError> {
         if self.is_btrfs {
             self.btrfs(&["subvolume", "snapshot", &from.path.to_string_lossy(), &to.path.to_string_lossy()]).await?;
             self.limit_new(to, size).await?;
@@ -67,11 +67,11 @@ impl TreePool {
         Ok(self.is_btrfs)
     }
 
-    pub async fn snapshot(&self, volume: &Slot, at: &Slot) -> Result<(), HostError> {
+    pub async fn snapshot(&self, volume: &VolumeSlot, at: &VolumeSlot) -> Result<(), HostError> {
         self.btrfs(&["subvolume", "snapshot", "-r", &volume.path.to_string_lossy(), &at.path.to_string_lossy()]).await
     }
 
-    pub async fn rename(&self, from: &Slot, to: &Slot) -> Result<(), HostError> {
+    pub async fn rename(&self, from: &VolumeSlot, to: &VolumeSlot) -> Result<(), HostError> {
         std::fs::rename(&from.path, &to.path).doing("name", &to.path)?;
         sync_parent(&to.path).await
     }
@@ -87,7 +87,7 @@ impl TreePool {
         sync_parent(&at).await
     }
 
-    pub async fn remove(&self, slot: &Slot, guard: &StepGuard<'_>) -> Result<(), HostError> {
+    pub async fn remove(&self, slot: &VolumeSlot, guard: &StepGuard<'_>) -> Result<(), HostError> {
         if !slot.path.exists() {
             return Ok(());
         }
@@ -111,7 +111,7 @@ impl TreePool {
         sync_parent(&at).await
     }
 
-    pub async fn resize(&self, volume: &Slot, size: Option<u64>) -> Result<bool, HostError> {
+    pub async fn resize(&self, volume: &VolumeSlot, size: Option<u64>) -> Result<bool, HostError> {
         let at = volume.path.to_string_lossy();
         match size {
             None if !self.is_btrfs => {}
@@ -124,7 +124,7 @@ impl TreePool {
         Ok(true)
     }
 
-    pub async fn usage(&self, volume: &Slot) -> Result<Option<u64>, HostError> {
+    pub async fn usage(&self, volume: &VolumeSlot) -> Result<Option<u64>, HostError> {
         if !self.is_btrfs {
             return Ok(None);
         }
@@ -134,7 +134,7 @@ impl TreePool {
         Ok(shown.is_good().then(|| referenced(&shown.stdout)).flatten())
     }
 
-    async fn limit_new(&self, slot: &Slot, size: Option<u64>) -> Result<(), HostError> {
+    async fn limit_new(&self, slot: &VolumeSlot, size: Option<u64>) -> Result<(), HostError> {
         match size.filter(|_| slot.has_quota()) {
             Some(size) => self.resize(slot, Some(size)).await.map(drop),
             None => Ok(()),

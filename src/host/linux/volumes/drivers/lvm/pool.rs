@@ -6,13 +6,13 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::session::{NAMING, Session, VolumeGroup};
+use super::session::{LvmSession, NAMING, VolumeGroup};
 use crate::host::linux::mounts::is_mount_root;
 use crate::host::linux::storage::{LvmMedium, default_volume_size};
 use crate::host::linux::volumes::drivers::mount::{FileSystem, mount, unmount, used_bytes};
 use crate::host::linux::volumes::drivers::names::{KINDS, must_fit};
 use crate::host::linux::volumes::drivers::tools;
-use crate::host::linux::volumes::place::{Role, Slot, VolumePaths};
+use crate::host::linux::volumes::place::{SlotRole, VolumePaths, VolumeSlot};
 use crate::host::linux::volumes::step::StepGuard;
 use crate::host::linux::{Runner, ToolCommand};
 use crate::host::{HostError, VolumeAbilities, VolumeKind};
@@ -31,7 +31,7 @@ pub struct LvmPool {
 }
 
 /// The name of a slot's logical volume: `containers_c1`.
-fn name_of(slot: &Slot) -> String {
+fn name_of(slot: &VolumeSlot) -> String {
     let mut slot = slot.clone();
     slot.id.name = format!("{}_{}", slot.id.kind.folder(), slot.id.name);
     NAMING.of(&slot)
@@ -58,11 +58,11 @@ impl LvmPool {
         Ok(KINDS.into_iter().flat_map(of_kind).collect())
     }
 
-    pub async fn exists(&self, slot: &Slot) -> Result<bool, HostError> {
+    pub async fn exists(&self, slot: &VolumeSlot) -> Result<bool, HostError> {
         Ok(self.session().await?.sizes().contains_key(&name_of(slot)))
     }
 
-    pub async fn open(&self, slot: &Slot) -> Result<bool, HostError> {
+    pub async fn open(&self, slot: &VolumeSlot) -> Result<bool, HostError> {
         let mut session = self.session().await?;
         if !session.sizes().contains_key(&name_of(slot)) {
             return Ok(false);
@@ -70,13 +70,13 @@ impl LvmPool {
         self.mount(&mut session, slot).await.inspect_err(|_| session.expire()).map(|()| true)
     }
 
-    pub async fn snapshot_roles(&self, place: &VolumePaths) -> Result<Vec<Role>, HostError> {
+    pub async fn snapshot_roles(&self, place: &VolumePaths) -> Result<Vec<SlotRole>, HostError> {
         let (session, volume) = (self.session().await?, name_of(&place.main()));
         let near = session.sizes().range(volume.clone()..).take_while(|(name, _)| name.starts_with(&volume));
         Ok(near.filter_map(|(name, _)| NAMING.snapshot_role(NAMING.suffix(name, &volume)?)).collect())
     }
 
-    pub async fn create(&self, slot: &Slot, size: Option<u64>) -> Result<(), HostError> {
+    pub async fn create(&self, slot: &VolumeSlot, size: Option<u64>) -> Result<(), HostError> {
         self.must_fit(slot)?;
         let default = self.default_size()?;
         // An image or a snapshot may have more in it than the volume that it is made for, and thin room costs nothing.
@@ -91,7 +91,7 @@ impl LvmPool {
         self.open(slot).await.map(drop)
     }
 
-    pub async fn clone_from(&self, from: &Slot, to: &Slot, size: Option<u64>) -> Result<bool, HostError> {
+    pub async fn clone_from(&self, from: &VolumeSlot, to: &VolumeSlot, size: Option<u64>) -> Result<bool, HostError> {
         if !self.is_thin() {
             return Ok(false);
         }
@@ -120,16 +120,16 @@ impl LvmPool {
         Ok(true)
     }
 
-    pub async fn snapshot(&self, volume: &Slot, at: &Slot) -> Result<(), HostError> {
+    pub async fn snapshot(&self, volume: &VolumeSlot, at: &VolumeSlot) -> Result<(), HostError> {
         self.session().await?.snapshot(&name_of(volume), &name_of(at), false).await
     }
 
-    pub async fn rename(&self, from: &Slot, to: &Slot) -> Result<(), HostError> {
+    pub async fn rename(&self, from: &VolumeSlot, to: &VolumeSlot) -> Result<(), HostError> {
         self.must_fit(to)?;
         let mut session = self.session().await?;
         unmount(&from.path).await?;
         session.rename(&name_of(from), &name_of(to)).await?;
-        if to.role == Role::Volume { self.mount(&mut session, to).await } else { Ok(()) }
+        if to.role == SlotRole::Volume { self.mount(&mut session, to).await } else { Ok(()) }
     }
 
     pub async fn rename_snapshots(&self, from: &VolumePaths, to: &VolumePaths) -> Result<(), HostError> {
@@ -148,14 +148,14 @@ impl LvmPool {
         self.mount(&mut session, &volume).await
     }
 
-    pub async fn remove(&self, slot: &Slot, _: &StepGuard<'_>) -> Result<(), HostError> {
+    pub async fn remove(&self, slot: &VolumeSlot, _: &StepGuard<'_>) -> Result<(), HostError> {
         let mut session = self.session().await?;
         unmount(&slot.path).await?;
         session.remove(&name_of(slot)).await
     }
 
     /// Grows a mounted volume. It is never shrunk in place: a crash in the middle of that destroys an ext4.
-    pub async fn resize(&self, volume: &Slot, size: Option<u64>) -> Result<bool, HostError> {
+    pub async fn resize(&self, volume: &VolumeSlot, size: Option<u64>) -> Result<bool, HostError> {
         let (mut session, name) = (self.session().await?, name_of(volume));
         let now = *session.sizes().get(&name).ok_or_else(|| volume.missing())?;
         let wanted = session.rounded(size.map_or_else(|| self.default_size().map(|default| default.max(now)), Ok)?);
@@ -171,7 +171,7 @@ impl LvmPool {
         self.run("resize2fs", &[&device]).await.map(|()| true)
     }
 
-    pub async fn usage(&self, volume: &Slot) -> Result<Option<u64>, HostError> {
+    pub async fn usage(&self, volume: &VolumeSlot) -> Result<Option<u64>, HostError> {
         used_bytes(&volume.path).map(Some)
     }
 
@@ -187,7 +187,7 @@ impl LvmPool {
         Ok(self.runner.run(shrink).await?.is_good())
     }
 
-    async fn mount(&self, session: &mut Session<'_>, slot: &Slot) -> Result<(), HostError> {
+    async fn mount(&self, session: &mut LvmSession<'_>, slot: &VolumeSlot) -> Result<(), HostError> {
         if is_mount_root(&slot.path) {
             return Ok(());
         }
@@ -196,7 +196,7 @@ impl LvmPool {
         mount(FileSystem { source: session.activate(&name_of(slot)).await?, kind: "ext4", options }, slot).await
     }
 
-    fn must_fit(&self, slot: &Slot) -> Result<(), HostError> {
+    fn must_fit(&self, slot: &VolumeSlot) -> Result<(), HostError> {
         let name = [self.group.name.clone(), name_of(&slot.volume())].map(|part| part.replace('-', "--")).join("-");
         must_fit(slot, "LVM", name.len(), if slot.id.kind == VolumeKind::Image { IMAGE_NAME_MAX } else { NAME_MAX })
     }
@@ -209,8 +209,8 @@ impl LvmPool {
         self.group.thin_pool.is_some()
     }
 
-    async fn session(&self) -> Result<Session<'_>, HostError> {
-        Session::begin(self.runner.as_ref(), &self.group).await
+    async fn session(&self) -> Result<LvmSession<'_>, HostError> {
+        LvmSession::begin(self.runner.as_ref(), &self.group).await
     }
 
     async fn run(&self, tool: &'static str, args: &[&str]) -> Result<(), HostError> {

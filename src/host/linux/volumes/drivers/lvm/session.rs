@@ -9,7 +9,7 @@ use crate::host::HostError;
 use crate::host::linux::Runner;
 use crate::host::linux::storage::not_mounted;
 use crate::host::linux::volumes::drivers::names::{Naming, REPLACED};
-use crate::host::linux::volumes::drivers::tools::{self, Catalog};
+use crate::host::linux::volumes::drivers::tools::{self, PoolCatalog};
 
 /// The naming rules of logical volumes: see lvm(8), "Valid names".
 pub const NAMING: Naming = Naming {
@@ -40,17 +40,17 @@ pub struct VolumeGroup {
     /// The tag of the group, and of each logical volume of the pool. A group may be shared with others.
     pub tag: String,
     /// What is in it.
-    pub catalog: Mutex<Catalog<LogicalVolumes>>,
+    pub catalog: Mutex<PoolCatalog<LogicalVolumes>>,
 }
 
 /// The exclusive right to change the logical volumes of a pool.
-pub struct Session<'a> {
+pub struct LvmSession<'a> {
     runner: &'a dyn Runner,
     group: &'a VolumeGroup,
-    catalog: MutexGuard<'a, Catalog<LogicalVolumes>>,
+    catalog: MutexGuard<'a, PoolCatalog<LogicalVolumes>>,
 }
 
-impl<'a> Session<'a> {
+impl<'a> LvmSession<'a> {
     /// Waits for the turn. What an interrupted command has left is rolled back or finished first.
     pub async fn begin(runner: &'a dyn Runner, group: &'a VolumeGroup) -> Result<Self, HostError> {
         let mut session = Self { runner, group, catalog: group.catalog.lock().await };

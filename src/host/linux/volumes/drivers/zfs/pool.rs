@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use super::datasets::{Datasets, FOR_CLONE, NAMING};
-use super::session::{Root, Session, history_name, unique};
+use super::session::{RootDataset, ZfsSession, history_name, unique};
 use crate::host::linux::Runner;
 use crate::host::linux::volumes::drivers::mount::{FileSystem, mount, unmount, used_bytes};
 use crate::host::linux::volumes::drivers::names::{KINDS, SNAPSHOT, must_fit};
 use crate::host::linux::volumes::drivers::tools;
-use crate::host::linux::volumes::place::{Role, Slot, VolumePaths};
+use crate::host::linux::volumes::place::{SlotRole, VolumePaths, VolumeSlot};
 use crate::host::linux::volumes::step::StepGuard;
 use crate::host::{HostError, VolumeAbilities, VolumeKind};
 
@@ -24,11 +24,11 @@ pub const IN_TRANSFER: &str = "transfer";
 /// A `zfs` pool.
 pub struct ZfsPool {
     pub(super) runner: Arc<dyn Runner>,
-    pub(super) root: Root,
+    pub(super) root: RootDataset,
 }
 
 /// The name of a slot that is a data set.
-pub fn dataset(slot: &Slot) -> String {
+pub fn dataset(slot: &VolumeSlot) -> String {
     format!("{}/{}", slot.id.kind.folder(), NAMING.of(slot))
 }
 
@@ -38,8 +38,8 @@ pub fn snapshot_in(dataset: &str, name: &str) -> String {
 }
 
 /// The data set or snapshot of a slot; `None` when it does not exist.
-pub fn find(datasets: &Datasets, slot: &Slot) -> Option<String> {
-    let Role::Snapshot(wanted) = &slot.role else { return Some(dataset(slot)).filter(|name| datasets.has(name)) };
+pub fn find(datasets: &Datasets, slot: &VolumeSlot) -> Option<String> {
+    let SlotRole::Snapshot(wanted) = &slot.role else { return Some(dataset(slot)).filter(|name| datasets.has(name)) };
     let mut all = datasets.user_snapshots(&dataset(&slot.volume())).into_iter();
     all.find(|(_, name)| name == wanted).map(|(dataset, name)| snapshot_in(&dataset, &name))
 }
@@ -47,7 +47,10 @@ pub fn find(datasets: &Datasets, slot: &Slot) -> Option<String> {
 impl ZfsPool {
     /// The pool below the data set `dataset`, whose owner property must be `token`.
     pub fn new(runner: Arc<dyn Runner>, pool: &str, dataset: String, token: String) -> Self {
-        Self { runner, root: Root { pool: pool.to_owned(), dataset, token, catalog: tokio::sync::Mutex::default() } }
+        Self {
+            runner,
+            root: RootDataset { pool: pool.to_owned(), dataset, token, catalog: tokio::sync::Mutex::default() },
+        }
     }
 
     pub fn abilities(&self) -> VolumeAbilities {
@@ -65,31 +68,31 @@ impl ZfsPool {
         Ok(KINDS.into_iter().flat_map(of_kind).collect())
     }
 
-    pub async fn exists(&self, slot: &Slot) -> Result<bool, HostError> {
+    pub async fn exists(&self, slot: &VolumeSlot) -> Result<bool, HostError> {
         Ok(find(self.session().await?.datasets(), slot).is_some())
     }
 
-    pub async fn open(&self, slot: &Slot) -> Result<bool, HostError> {
+    pub async fn open(&self, slot: &VolumeSlot) -> Result<bool, HostError> {
         let mut session = self.session().await?;
         let Some(name) = find(session.datasets(), slot) else { return Ok(false) };
         self.mount(&name, slot).await.inspect_err(|_| session.expire()).map(|()| true)
     }
 
-    pub async fn snapshot_roles(&self, place: &VolumePaths) -> Result<Vec<Role>, HostError> {
+    pub async fn snapshot_roles(&self, place: &VolumePaths) -> Result<Vec<SlotRole>, HostError> {
         let (session, volume) = (self.session().await?, dataset(&place.main()));
-        let made = session.datasets().user_snapshots(&volume).into_iter().map(|(_, name)| Role::Snapshot(name));
+        let made = session.datasets().user_snapshots(&volume).into_iter().map(|(_, name)| SlotRole::Snapshot(name));
         let begun = session.datasets().siblings(&volume).filter_map(|(_, suffix)| NAMING.snapshot_role(suffix));
         Ok(made.chain(begun).collect())
     }
 
-    pub async fn create(&self, slot: &Slot, size: Option<u64>) -> Result<(), HostError> {
+    pub async fn create(&self, slot: &VolumeSlot, size: Option<u64>) -> Result<(), HostError> {
         self.must_fit(slot)?;
         let mut session = self.session().await?;
         session.create(&dataset(slot), None, size.filter(|_| slot.has_quota())).await?;
         self.mount(&dataset(slot), slot).await
     }
 
-    pub async fn clone_from(&self, from: &Slot, to: &Slot, size: Option<u64>) -> Result<bool, HostError> {
+    pub async fn clone_from(&self, from: &VolumeSlot, to: &VolumeSlot, size: Option<u64>) -> Result<bool, HostError> {
         self.must_fit(to)?;
         let size = size.filter(|_| to.has_quota());
         // ZFS would only say that it is out of space.
@@ -101,7 +104,7 @@ impl ZfsPool {
         let mut session = self.session().await?;
         let source = find(session.datasets(), from).ok_or_else(|| from.missing())?;
         let origin = match (&from.role, from.id.kind) {
-            (Role::Snapshot(_), _) => source,
+            (SlotRole::Snapshot(_), _) => source,
             (_, VolumeKind::Image) => format!("{source}@{OF_IMAGE}"),
             _ => format!("{source}@{FOR_CLONE}{}", unique()),
         };
@@ -112,20 +115,22 @@ impl ZfsPool {
         self.mount(&dataset(to), to).await.map(|()| true)
     }
 
-    pub async fn snapshot(&self, volume: &Slot, at: &Slot) -> Result<(), HostError> {
+    pub async fn snapshot(&self, volume: &VolumeSlot, at: &VolumeSlot) -> Result<(), HostError> {
         let name = at.role.snapshot_name().unwrap_or_default();
         self.session().await?.snapshot(&snapshot_in(&dataset(volume), name)).await
     }
 
-    pub async fn rename(&self, from: &Slot, to: &Slot) -> Result<(), HostError> {
+    pub async fn rename(&self, from: &VolumeSlot, to: &VolumeSlot) -> Result<(), HostError> {
         self.must_fit(to)?;
         let mut session = self.session().await?;
         let source = find(session.datasets(), from).ok_or_else(|| from.missing())?;
         unmount(&from.path).await?;
         match (&to.role, source.split_once('@')) {
-            (Role::Snapshot(name), Some((dataset, _))) => session.rename(&source, &snapshot_in(dataset, name)).await,
+            (SlotRole::Snapshot(name), Some((dataset, _))) => {
+                session.rename(&source, &snapshot_in(dataset, name)).await
+            }
             // A data set that was filled to be a snapshot.
-            (Role::Snapshot(name), None) => {
+            (SlotRole::Snapshot(name), None) => {
                 session.snapshot(&snapshot_in(&source, name)).await?;
                 session.rename(&source, &history_name(&dataset(&to.volume()))).await
             }
@@ -153,14 +158,14 @@ impl ZfsPool {
         self.mount(&dataset(&volume), &volume).await
     }
 
-    pub async fn remove(&self, slot: &Slot, _: &StepGuard<'_>) -> Result<(), HostError> {
+    pub async fn remove(&self, slot: &VolumeSlot, _: &StepGuard<'_>) -> Result<(), HostError> {
         let (mut session, volume) = (self.session().await?, dataset(&slot.volume()));
         unmount(&slot.path).await?;
         let mut all = Vec::from_iter(find(session.datasets(), slot));
         match slot.role {
-            Role::Volume => all.extend(session.datasets().history(&volume)),
-            Role::Staging => all.push(format!("{volume}@{IN_TRANSFER}")),
-            Role::Snapshot(_) | Role::SnapshotStaging(_) => {}
+            SlotRole::Volume => all.extend(session.datasets().history(&volume)),
+            SlotRole::Staging => all.push(format!("{volume}@{IN_TRANSFER}")),
+            SlotRole::Snapshot(_) | SlotRole::SnapshotStaging(_) => {}
         }
         for name in all {
             session.discard(&name).await?;
@@ -168,7 +173,7 @@ impl ZfsPool {
         Ok(())
     }
 
-    pub async fn resize(&self, volume: &Slot, size: Option<u64>) -> Result<bool, HostError> {
+    pub async fn resize(&self, volume: &VolumeSlot, size: Option<u64>) -> Result<bool, HostError> {
         let quota = format!("refquota={}", size.map_or_else(|| "none".to_owned(), |size| size.to_string()));
         let set = tools::run(self.runner.as_ref(), "zfs", &["set", &quota, &self.root.full(&dataset(volume))]).await;
         match (set, size) {
@@ -177,7 +182,7 @@ impl ZfsPool {
         }
     }
 
-    pub async fn usage(&self, volume: &Slot) -> Result<Option<u64>, HostError> {
+    pub async fn usage(&self, volume: &VolumeSlot) -> Result<Option<u64>, HostError> {
         used_bytes(&volume.path).map(Some)
     }
 
@@ -187,15 +192,15 @@ impl ZfsPool {
         tools::run(self.runner.as_ref(), "zpool", &["sync", zpool]).await.map(drop)
     }
 
-    pub(super) async fn session(&self) -> Result<Session<'_>, HostError> {
-        Session::begin(self.runner.as_ref(), &self.root).await
+    pub(super) async fn session(&self) -> Result<ZfsSession<'_>, HostError> {
+        ZfsSession::begin(self.runner.as_ref(), &self.root).await
     }
 
-    pub(super) fn must_fit(&self, slot: &Slot) -> Result<(), HostError> {
+    pub(super) fn must_fit(&self, slot: &VolumeSlot) -> Result<(), HostError> {
         must_fit(slot, "ZFS", self.root.full(&dataset(&slot.volume())).len(), NAME_MAX)
     }
 
-    async fn mount(&self, name: &str, slot: &Slot) -> Result<(), HostError> {
+    async fn mount(&self, name: &str, slot: &VolumeSlot) -> Result<(), HostError> {
         mount(FileSystem { source: self.root.full(name), kind: "zfs", options: c"" }, slot).await
     }
 }

@@ -7,14 +7,14 @@ use crate::host::HostError;
 use crate::host::linux::Runner;
 use crate::host::linux::storage::{ZFS_OWNER, not_mounted};
 use crate::host::linux::volumes::drivers::names::REPLACED;
-use crate::host::linux::volumes::drivers::tools::{self, Catalog};
+use crate::host::linux::volumes::drivers::tools::{self, PoolCatalog};
 
 /// The properties of every volume. Clones and received data sets would inherit those of the user's parent data set.
 pub const PROPERTIES: [&str; 6] =
     ["-omountpoint=legacy", "-ocanmount=noauto", "-oxattr=sa", "-oacltype=posixacl", "-oexec=on", "-osetuid=on"];
 
 /// The root data set of a pool.
-pub struct Root {
+pub struct RootDataset {
     /// The name of the storage pool.
     pub pool: String,
     /// The name of the data set.
@@ -22,26 +22,26 @@ pub struct Root {
     /// The token in its owner property.
     pub token: String,
     /// What is below it.
-    pub catalog: Mutex<Catalog<Datasets>>,
+    pub catalog: Mutex<PoolCatalog<Datasets>>,
 }
 
 /// The exclusive right to change the data sets of a pool.
-pub struct Session<'a> {
+pub struct ZfsSession<'a> {
     runner: &'a dyn Runner,
-    root: &'a Root,
-    catalog: MutexGuard<'a, Catalog<Datasets>>,
+    root: &'a RootDataset,
+    catalog: MutexGuard<'a, PoolCatalog<Datasets>>,
 }
 
-impl Root {
+impl RootDataset {
     /// The full name of a data set or snapshot.
     pub fn full(&self, name: &str) -> String {
         format!("{}/{name}", self.dataset)
     }
 }
 
-impl<'a> Session<'a> {
+impl<'a> ZfsSession<'a> {
     /// Waits for the turn. What an interrupted command has left is rolled back or finished first.
-    pub async fn begin(runner: &'a dyn Runner, root: &'a Root) -> Result<Self, HostError> {
+    pub async fn begin(runner: &'a dyn Runner, root: &'a RootDataset) -> Result<Self, HostError> {
         let mut session = Self { runner, root, catalog: root.catalog.lock().await };
         if session.catalog.is_stale() {
             session.list().await?;
@@ -157,7 +157,7 @@ impl<'a> Session<'a> {
     }
 
     async fn list(&mut self) -> Result<(), HostError> {
-        let Root { pool, dataset, token, .. } = self.root;
+        let RootDataset { pool, dataset, token, .. } = self.root;
         let columns = format!("name,origin,{ZFS_OWNER}");
         let args = ["list", "-H", "-r", "-t", "filesystem,snapshot", "-s", "createtxg", "-o", &columns, dataset];
         let listed = match tools::run(self.runner, "zfs", &args).await {

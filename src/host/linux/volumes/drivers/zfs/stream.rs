@@ -14,7 +14,7 @@ use super::session::{PROPERTIES, history_name};
 use crate::host::linux::failure::tool_failure;
 use crate::host::linux::run::{program, start_failure};
 use crate::host::linux::volumes::pipe::{CHUNK_BYTES, PipeWriter, in_time};
-use crate::host::linux::volumes::place::{Role, Slot, VolumePaths};
+use crate::host::linux::volumes::place::{SlotRole, VolumePaths, VolumeSlot};
 use crate::host::{ByteStream, HostError, StepContext};
 
 /// What a stream is.
@@ -35,7 +35,7 @@ impl ZfsPool {
     /// The stream gets its end only if `last_check` passes.
     pub async fn send(
         &self,
-        volume: &Slot,
+        volume: &VolumeSlot,
         snapshots: &[String],
         into: &PipeWriter,
         last_check: impl FnOnce() -> Result<(), HostError>,
@@ -84,7 +84,7 @@ impl ZfsPool {
         self.must_fit(&place.main())?;
         let (staging, mut done) = (dataset(&place.staging()), 0);
         // History gets its name when it is whole: without a snapshot it would be garbage.
-        let scratch = place.slot(Role::SnapshotStaging(IN_TRANSFER.to_owned()));
+        let scratch = place.slot(SlotRole::SnapshotStaging(IN_TRANSFER.to_owned()));
         let mut target = None;
         loop {
             let byte = in_time(from.read_u8()).await.map_err(|cause| broken(&cause))?;
