@@ -150,12 +150,14 @@ class Guest:
         # Self-tests, mitigations and watchdogs cost minutes under emulation. With random addresses, QEMU would
         # translate a program anew at each start.
         options = "cryptomgr.notests init_on_alloc=0 norandmaps mitigations=off nowatchdog tsc=reliable no_timer_check"
+        # A second processor starts offline: on a busy machine, each would spin while it waits for the other.
+        options += " maxcpus=1"
         kernel = f"root=/dev/vda ro console=ttyS0 quiet systemd.show_status=1 net.ifnames=0 {options}"
         kernel += f" systemd.hostname={self.name} LAN_ADDRESS={self.address}/24 LAN_ROUTER={ROUTER}"
         drives = [f"file={self.directory / disk},format=raw" for disk in ["vda", *EMPTY_DISKS]]
         host(
             *self.lan.enter,
-            *("qemu-system-x86_64", "-accel", "tcg,tb-size=768", "-smp", str(self.processors), "-m", "3072"),
+            *("qemu-system-x86_64", "-accel", "tcg,thread=single,tb-size=768", "-smp", str(self.processors), "-m", "3072"),
             *("-nodefaults", "-display", "none", "-daemonize", "-pidfile", self.directory / "pid"),
             *("-kernel", CACHE / "vmlinuz", "-initrd", CACHE / "initrd", "-append", kernel),
             *("-chardev", f"file,id=console,path={self.console},append=on", "-serial", "chardev:console"),

@@ -65,6 +65,8 @@ class Containers(GuestTest):
         self.assertIn("Reached target", self.guest.run("tail /var/lib/seedbed/containers/debian/console.log"))
 
     def test_limits_show_inside_through_lxcfs(self) -> None:
+        self.guest.run("echo 1 >/sys/devices/system/cpu/cpu1/online")
+        self.addCleanup(self.guest.run, "echo 0 >/sys/devices/system/cpu/cpu1/online")
         self.launch("busybox", "limited", "--config limits.memory=128MiB --config limits.cpu=1")
 
         def inside(command: str) -> str:

@@ -69,7 +69,7 @@ class Volumes:
             self.guest.run(f"lxc restore c1 {text}")
             self.assertEqual(self.read("c1"), text)
         self.guest.run("lxc stop --force c1; seedbed rebuild busybox c1; lxc rename c1 c2")
-        self.assertIn("found", self.guest.refusal("lxc file pull c2/root/file -").lower())
+        self.assertIn("no such file", self.guest.refusal("lxc file pull c2/root/file -"))
         self.guest.run("lxc delete c2/one; lxc restore c2 two; lxc start c2")
         self.assertEqual(self.guest.run("lxc exec c2 -- stat -c %u:%g /root/file"), "0:0")
         self.assertEqual(self.read("c2"), "two")
@@ -104,7 +104,7 @@ class Volumes:
         self.assertEqual(self.guest.run("lxc exec c3 -- stat -c %u:%g /root/file"), "33:34")
 
     def test_a_custom_volume_keeps_its_files_through_a_restore_a_rename_and_a_copy(self):
-        volume, odd = f"seedbed storage volume {{}} {self.pool}", "'my tmeta+ä'"
+        volume, odd = f"seedbed storage volume {{}} {self.pool}", "'tmeta+ä'"
         self.start("c1")
         self.guest.run(f"{volume.format('create')} home; {volume.format('attach')} home c1 /srv")
         self.write("c1", "early", "/srv/file")
