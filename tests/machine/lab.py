@@ -157,7 +157,8 @@ class Guest:
         drives = [f"file={self.directory / disk},format=raw" for disk in ["vda", *EMPTY_DISKS]]
         host(
             *self.lan.enter,
-            *("qemu-system-x86_64", "-accel", "tcg,thread=single,tb-size=768", "-smp", str(self.processors), "-m", "3072"),
+            *("qemu-system-x86_64", "-accel", "tcg,thread=single,tb-size=768"),
+            *("-smp", str(self.processors), "-m", "3072"),
             *("-nodefaults", "-display", "none", "-daemonize", "-pidfile", self.directory / "pid"),
             *("-kernel", CACHE / "vmlinuz", "-initrd", CACHE / "initrd", "-append", kernel),
             *("-chardev", f"file,id=console,path={self.console},append=on", "-serial", "chardev:console"),
