@@ -56,7 +56,9 @@ class Disks(GuestTest):
         hint = "zpool import -f users"
         until("the refusal", lambda: hint in " ".join(self.guest.attempt("seedbed status").stdout.split()))
         self.assertFalse(self.guest.succeeds("zpool list users"))
-        self.guest.run(f"{hint}; seedbed storage delete shared")
+        # The disk is busy while the daemon tries again.
+        until("the forced import", lambda: self.guest.succeeds(hint))
+        self.guest.run("seedbed storage delete shared")
         self.assertEqual(self.guest.run("zfs list -Ho name -r users"), "users")
 
     def test_another_zpool_of_the_same_name_is_not_written_to(self):

@@ -104,7 +104,7 @@ class Volumes:
         self.assertEqual(self.guest.run("lxc exec c3 -- stat -c %u:%g /root/file"), "33:34")
 
     def test_a_custom_volume_keeps_its_files_through_a_restore_a_rename_and_a_copy(self):
-        volume, odd = f"seedbed storage volume {{}} {self.pool}", "'tmeta+ä'"
+        volume, odd = f"seedbed storage volume {{}} {self.pool}", "'tmeta-ä'"
         self.start("c1")
         self.guest.run(f"{volume.format('create')} home; {volume.format('attach')} home c1 /srv")
         self.write("c1", "early", "/srv/file")

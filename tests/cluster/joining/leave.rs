@@ -69,6 +69,8 @@ fn a_replacement_gets_the_name_the_settings_the_keys_and_the_objects_of_a_dead_m
             "storage_pools: [{name: fast, driver: btrfs, members: {node3: {source: /dev/vdc, source.wipe: true}}}]";
         run(&lab.nodes[0], &format!("apply {}", lab.write("fast.yaml", pool)));
         for line in [
+            "storage create big btrfs --target node1",
+            "storage create big btrfs --target node2",
             "storage create big btrfs size=9GiB --target node3",
             "storage create big btrfs",
             "launch busybox c1 --target node3",
