@@ -13,7 +13,7 @@ use super::origin::RootOrigin;
 use super::power::LAST_POWER;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
 use super::{host_paths, templates, volumes, without_effect};
-use crate::host::transfer::receive_volume;
+use crate::host::transfer::{Transfer, receive_volume};
 use crate::host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
     ObservedContainer, Power, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image,
@@ -60,8 +60,10 @@ impl Actuator for InstanceActuator {
             }
             (None, Err(error)) => return Err(error),
         };
-        // A renamed instance has the data of its earlier name.
-        let is_new = !local.known && !matches!(local.spec.origin, Some(RootOrigin::Renamed { .. }));
+        // A renamed instance has the data of its earlier name. A root that a move has left unreported must be removed, or
+        // a later move to this member would take these old files for its own.
+        let is_moved = local.inputs.is_moving() || local.spec.transfer == Some(Transfer::Move);
+        let is_new = !local.known && !is_moved && !matches!(local.spec.origin, Some(RootOrigin::Renamed { .. }));
         let root = match observe_volume(host, &volume, is_new).await {
             // The root is removed before the configuration, so a pool that cannot be read holds nothing of the instance.
             Err(_) if container.is_none() => None,
