@@ -22,6 +22,7 @@ mod waves;
 mod workloads;
 mod world;
 
+use std::collections::BTreeSet;
 use std::num::NonZero;
 use std::ops::Range;
 use std::thread;
@@ -62,14 +63,17 @@ fn every_planted_bug_is_caught_by_its_invariant() {
 
 /// Why a planted bug was not caught as it must be.
 fn miss(bug: &'static Bug) -> Option<String> {
-    let (seed, violation) = match { SEEDS_FOR_A_BUG }.find_map(|seed| Some((seed, World::run(seed, bug).err()?))) {
-        Some(found) => found,
-        None => return Some(format!("not caught in {} seeds: {}", SEEDS_FOR_A_BUG.end, bug.name)),
-    };
-    let by = violation.invariant;
-    println!("{by:14} caught at seed {seed:2}: {}", bug.name);
-    let is_right = bug.caught_by.contains(&by);
-    (!is_right).then(|| format!("caught by {by}, not by {:?}: {}: {}", bug.caught_by, bug.name, violation.detail))
+    // A run ends at its first violation, which may be another consequence of the same bug.
+    let mut others = BTreeSet::new();
+    for (seed, violation) in SEEDS_FOR_A_BUG.filter_map(|seed| Some((seed, World::run(seed, bug).err()?))) {
+        let by = violation.invariant;
+        if bug.caught_by.contains(&by) {
+            println!("{by:14} caught at seed {seed:2}: {}", bug.name);
+            return None;
+        }
+        others.insert(by);
+    }
+    Some(format!("in {} seeds caught by {others:?}, not by {:?}: {}", SEEDS_FOR_A_BUG.end, bug.caught_by, bug.name))
 }
 
 fn told(seed: u64, violation: &Violation) -> String {
