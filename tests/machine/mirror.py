@@ -60,7 +60,7 @@ def serving(lan: Lan) -> Iterator[None]:
     directory = lan.directory / "mirror"
     publish(directory / "releases", lan.kit / "plain.squashfs")
     host(
-        *("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc"),
+        *("openssl", "req", "-batch", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc"),
         *("-subj", f"/CN={NAME}", "-addext", f"subjectAltName=DNS:{NAME}", "-addext", "basicConstraints=CA:FALSE"),
         *("-keyout", lan.directory / "mirror.key", "-out", lan.kit / "mirror.crt"),
     )

@@ -52,6 +52,9 @@ class ThreeMachines(unittest.TestCase):
         """Runs a command as an operator would, and returns all that it prints."""
         done = guest.attempt(f"exec 2>&1; {command}", stdin)
         print(f"{guest.name}# {command}\n{done.stdout}", end="", flush=True)
+        if (done.returncode != 0) != fails:
+            for each in self.guests:
+                print(each.attempt("journalctl --unit seedbed --lines 30 --output short-precise").stdout, flush=True)
         self.assertEqual(done.returncode != 0, fails, f"exit code {done.returncode} of `{command}`")
         return done.stdout
 
@@ -65,7 +68,8 @@ class FoundingDocument(ThreeMachines):
         self.enterContext(mirror.serving(self.lan))
         for guest in self.guests:
             mirror.trust(guest)
-            guest.run("rm -rf /var/lib/lxd; ln -s seedbed /var/lib/lxd")
+            # With a directory for its settings, `lxc` prints no greeting.
+            guest.run("rm -rf /var/lib/lxd; ln -s seedbed /var/lib/lxd; mkdir -p .config/lxc")
         self.form()
         self.containers()
         self.pools()
