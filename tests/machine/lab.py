@@ -198,9 +198,6 @@ class Guest:
         host("truncate", "--size=4G", *(self.directory / disk for disk in EMPTY_DISKS))
         self.lan.ip(f"tuntap add {self.name} mode tap")
         self.lan.ip(f"link set {self.name} master lan up")
-        # The link is about as much slower than a server's as the processor is. At full speed, the transfer of an image
-        # starves the heartbeats of Raft.
-        host(*self.lan.enter, "tc", *f"qdisc add dev {self.name} root tbf rate 8mbit burst 96k latency 20ms".split())
 
     def _boot_id(self) -> str:
         return self.attempt("cat /proc/sys/kernel/random/boot_id").stdout

@@ -46,6 +46,11 @@ class ThreeMachines(unittest.TestCase):
         guest.power_on()
         guest.wait()
         guest.run("for disk in /dev/vdb /dev/vdc; do echo , | sfdisk -q $disk; done; udevadm settle")
+        # A member encrypts the images that it sends on the thread of Raft. An emulated processor never fills a large
+        # socket buffer, so that thread would not pause for heartbeats.
+        guest.run("echo 'net.ipv4.tcp_wmem = 4096 16384 16384' >/etc/sysctl.d/emulation.conf; sysctl -q --system")
+        # With one worker thread, a member that hashes an image answers its liveness probes too late.
+        guest.run("echo TOKIO_WORKER_THREADS=4 >/etc/default/seedbed")
         guest.install()
 
     def type(self, guest, command, stdin="", fails=False):
