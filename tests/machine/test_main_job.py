@@ -73,8 +73,7 @@ class FoundingDocument(ThreeMachines):
         self.enterContext(mirror.serving(self.lan))
         for guest in self.guests:
             mirror.trust(guest)
-            # With a directory for its settings, `lxc` prints no greeting.
-            guest.run("rm -rf /var/lib/lxd; ln -s seedbed /var/lib/lxd; mkdir -p .config/lxc")
+            guest.run("rm -rf /var/lib/lxd; ln -s seedbed /var/lib/lxd")
         self.form()
         self.containers()
         self.pools()
