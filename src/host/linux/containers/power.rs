@@ -16,6 +16,8 @@ use crate::host::linux::{Runner, ToolCommand};
 /// not give to root. Without it the kernel takes them from root directly.
 const WITHOUT_NEWUIDMAP: &str = "/usr/sbin:/sbin";
 
+/// The time limit of `lxc-start`, which compiles an AppArmor profile. That takes over a minute on a slow, busy machine.
+const START_MAX: Duration = Duration::from_secs(300);
 /// So long the engine may take to clean up after the last process of a container.
 const END_MAX: Duration = Duration::from_secs(10);
 const STEP: Duration = Duration::from_millis(5);
@@ -24,6 +26,7 @@ const STEP: Duration = Duration::from_millis(5);
 pub async fn start(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<Running, HostError> {
     let home = folder.home.to_string_lossy();
     let command = ToolCommand::new("lxc-start", ["-P", &*home, "-n", &folder.name, "-d"])
+        .within(START_MAX)
         .finding_others_in(WITHOUT_NEWUIDMAP)
         .with_default_signals();
     let output = runner.run(command).await?;
