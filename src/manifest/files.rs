@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use ignore::WalkBuilder;
@@ -139,9 +139,23 @@ fn ignore_file_fault(dir: &Path, root: &Path) -> Option<Finding> {
     Some(Finding::error("SB013", format!("the ignore file `{}` cannot be used: {why}", file.display())))
 }
 
+/// Resolves each `..` that follows a real directory: it is the user's own way out of a checkout, and no link.
+fn without_parent_steps(path: &Path) -> PathBuf {
+    let mut resolved = PathBuf::new();
+    for step in path.components() {
+        let is_plain = || resolved.file_name().is_some() && !resolved.is_symlink();
+        if step == Component::ParentDir && is_plain() {
+            resolved.pop();
+        } else {
+            resolved.push(step);
+        }
+    }
+    resolved
+}
+
 // Committers control the links within a checkout; a link elsewhere belongs to the user.
 fn leaves_checkout(path: &Path) -> Option<Finding> {
-    let absolute = std::path::absolute(path).ok()?;
+    let absolute = without_parent_steps(&std::path::absolute(path).ok()?);
     let checkout = absolute.ancestors().skip(1).find(|dir| dir.join(".git").exists())?;
     let (root, real) = (fs::canonicalize(checkout).ok()?, fs::canonicalize(&absolute).ok()?);
     let why =
@@ -274,6 +288,18 @@ mod tests {
         let texts: Vec<&str> = read.sources.iter().map(|source| source.text.as_str()).collect();
         assert_eq!(texts, ["a.yaml", "b/z.yaml", "c.yml"]);
         assert!(read.findings.is_empty());
+    }
+
+    #[test]
+    fn a_path_may_leave_a_checkout_by_its_parent_but_not_by_a_link() {
+        let top = tempfile::tempdir().expect("a directory");
+        let checkout = top.path().join("checkout");
+        fs::create_dir_all(checkout.join(".git")).expect("a checkout");
+        fs::create_dir(top.path().join("other")).expect("a directory");
+        fs::write(top.path().join("site.yaml"), "config: {}").expect("a file");
+        std::os::unix::fs::symlink("../other", checkout.join("link")).expect("a link");
+        assert_eq!(leaves_checkout(&checkout.join("../site.yaml")), None);
+        assert!(leaves_checkout(&checkout.join("link/../site.yaml")).is_some());
     }
 
     #[test]
