@@ -124,6 +124,13 @@ ui: packages toolchain
 # The tests of the web page drive a browser.
 test ui: PACKAGES += chromium curl openssl python3
 
+# Upgrades from the real programs of the releases, which are built once from the git history. Needs root.
+.PHONY: test-upgrade
+test-upgrade: packages toolchain
+	tests/fixtures/build-release bc97785
+	tests/fixtures/build-release a5b9871b
+	SEEDBED_REQUIRE_ROOT=1 cargo test --test cluster releases::programs -- --ignored --test-threads 1
+
 # Sends backups and an image to a real LXD, takes its backups in, and validates against it. Less than a minute.
 .PHONY: interop
 interop: PACKAGES += lxd xz-utils

@@ -5,6 +5,7 @@ mod durable;
 mod error;
 mod events;
 mod form;
+mod format_0;
 mod halt;
 mod images;
 mod listen;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::durable::{self, read};
 use super::error::DaemonError;
+use super::format_0::{self, OldDatabase};
 use crate::model::{Config, MemberId, MemberName, Secret};
 use crate::service::Pair;
 use crate::store::DirLock;
@@ -49,7 +50,7 @@ pub(super) fn lock(state_dir: &Path) -> Result<DirLock, DaemonError> {
 }
 
 impl StateDir {
-    /// Creates what is missing, and locks the directory.
+    /// Creates what is missing, locks the directory, and converts it from an earlier format.
     ///
     /// # Errors
     /// When it cannot be used, or another daemon uses it.
@@ -69,7 +70,11 @@ impl StateDir {
             fs::DirBuilder::new().recursive(true).mode(0o711).create(&below).map_err(failed("create", &below))?;
         }
         let dir = Self { path: path.to_owned(), lock: Mutex::new(Some(lock)), pairs: Mutex::default() };
+        format_0::take_joined_certificate(path, &dir.joining())?;
         dir.finish()?;
+        for name in ["database", "database.joining"] {
+            OldDatabase { state_dir: path, name }.convert()?;
+        }
         dir.finish_recovery()?;
         ["server", "cluster"].iter().try_for_each(|name| dir.finish_pair(name))?;
         Ok(dir)

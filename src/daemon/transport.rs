@@ -11,7 +11,7 @@ use bytes::Bytes;
 
 use crate::api::internal;
 use crate::client::{Body, BufferedResponse, ClientError, body, reader_body};
-use crate::http::{SNAPSHOT, TO};
+use crate::http::{SNAPSHOT, TO, TO_CONVERTED};
 use crate::service::{Channel, Peers};
 use crate::store::{BoxFuture, Peer, Rpc, Transport, TransportError};
 
@@ -28,6 +28,11 @@ impl HttpsTransport {
     /// A transport that uses these connections.
     pub fn new(peers: Arc<Peers>) -> Self {
         Self { peers }
+    }
+
+    fn post(&self, path: &str, to: &Peer) -> axum::http::request::Builder {
+        let header = if self.peers.has_shared_certificate(to) { TO_CONVERTED } else { TO };
+        Request::builder().method(Method::POST).uri(path).header(header, to.id.to_string())
     }
 
     async fn send(
@@ -66,7 +71,7 @@ impl Transport for HttpsTransport {
             Rpc::Submit | Rpc::ReadIndex => Channel::Store,
             Rpc::Vote | Rpc::PreVote | Rpc::TransferLeader => Channel::Raft,
         };
-        let request = post(&format!("{}/{}", internal::RAFT, rpc.as_path()), to).body(body(bytes));
+        let request = self.post(&format!("{}/{}", internal::RAFT, rpc.as_path()), to).body(body(bytes));
         Box::pin(self.send(to.clone(), line, request, limit))
     }
 
@@ -80,14 +85,10 @@ impl Transport for HttpsTransport {
         let to = to.clone();
         Box::pin(async move {
             let content = open(&file).await?;
-            let request = post(internal::RAFT_SNAPSHOT, &to).header(SNAPSHOT, STANDARD.encode(&header));
+            let request = self.post(internal::RAFT_SNAPSHOT, &to).header(SNAPSHOT, STANDARD.encode(&header));
             self.send(to, Channel::Snapshot, request.body(content), limit).await
         })
     }
-}
-
-fn post(path: &str, to: &Peer) -> axum::http::request::Builder {
-    Request::builder().method(Method::POST).uri(path).header(TO, to.id.to_string())
 }
 
 async fn open(path: &Path) -> Result<Body, TransportError> {

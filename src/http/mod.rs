@@ -13,6 +13,7 @@ mod server;
 mod ui;
 
 pub(crate) use guest::serve_guests;
+pub(crate) use internal::raft::TO_CONVERTED;
 pub use internal::raft::{SNAPSHOT, TO};
 pub use server::router::{metrics_router, router};
 pub use server::serve::{serve_tls, serve_unix};

@@ -5,6 +5,7 @@ pub mod cluster_group;
 pub mod custom_volume;
 mod declared_object;
 pub mod device;
+pub(crate) mod format_0;
 pub mod hold;
 pub mod image;
 pub mod image_spec;

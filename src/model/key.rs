@@ -13,7 +13,7 @@ use super::name::{KindName, MemberName, ProjectName};
 ///
 /// As text: `storage-pool/data`, `network/staging:lxdbr0` outside the default project, and
 /// `storage-volume/staging:data/custom/home@node1` for an object that belongs to one member. A name may contain
-/// slashes, but neither `:` nor `@`.
+/// slashes, but neither `:` nor `@`. `network/staging/lxdbr0` is read, too.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct Key {
     /// The resource kind.
@@ -106,13 +106,28 @@ impl FromStr for Key {
     }
 }
 
+/// Kinds whose names have no slash, so that `KIND/PROJECT/NAME` is unambiguous.
+const SINGLE_WORD_NAMES: [&str; 10] = [
+    "certificate",
+    "config",
+    "instance",
+    "member",
+    "network",
+    "profile",
+    "project",
+    "source",
+    "storage-pool",
+    "webhook",
+];
+
 fn read(text: &str) -> Option<Key> {
     let (kind, rest) = text.split_once('/')?;
     let (rest, location) = match rest.split_once('@') {
         Some((rest, member)) => (rest, Some(member)),
         None => (rest, None),
     };
-    let (project, name) = rest.split_once(':').unwrap_or((ProjectName::DEFAULT, rest));
+    let with_slash = || rest.split_once('/').filter(|_| SINGLE_WORD_NAMES.contains(&kind));
+    let (project, name) = rest.split_once(':').or_else(with_slash).unwrap_or((ProjectName::DEFAULT, rest));
     let is_word = |part: &str| !part.is_empty() && !part.contains(['/', ':', '@']);
     let is_sound =
         [Some(kind), Some(project), location].into_iter().flatten().all(is_word) && name.split('/').all(is_word);
@@ -138,6 +153,13 @@ mod tests {
             assert_eq!(key.to_string(), text);
             assert_eq!(text.parse(), Ok(key));
         }
+    }
+
+    #[test]
+    fn a_project_may_end_with_a_slash_where_names_have_none() {
+        assert_eq!("profile/shop/inner".parse(), Ok(Key::in_project("profile", &"shop".into(), "inner")));
+        assert_eq!("storage-pool/default/data".parse(), Ok(Key::new("storage-pool", "data")));
+        assert_eq!("storage-volume/data/custom/home".parse(), Ok(Key::new("storage-volume", "data/custom/home")));
     }
 
     #[test]

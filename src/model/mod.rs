@@ -7,6 +7,7 @@ mod condition;
 mod config;
 mod desired;
 mod finding;
+pub(crate) mod format_0;
 mod freshness;
 mod health;
 mod key;

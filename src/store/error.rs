@@ -37,7 +37,7 @@ pub enum StoreError {
         path: PathBuf,
     },
     /// The file was written by a newer version.
-    #[error("`{}` has format {found}, but this seedbed knows only {known}: install the version that wrote it, or a newer one", .path.display())]
+    #[error("`{}` has version {found} of its tables, but seedbed {} knows only version {known}: install the seedbed that wrote it, or a newer one", .path.display(), env!("CARGO_PKG_VERSION"))]
     Newer {
         /// The file.
         path: PathBuf,

@@ -12,6 +12,7 @@ mod blocking;
 mod disk;
 mod error;
 mod failure;
+pub(crate) mod format_0;
 mod freshness;
 mod handle;
 mod inner;

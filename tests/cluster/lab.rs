@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use crate::skip::skip;
 use crate::wire;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_seedbed");
+pub const PROGRAM: &str = env!("CARGO_BIN_EXE_seedbed");
 
 static COUNTER: AtomicU32 = AtomicU32::new(0);
 
@@ -30,6 +30,8 @@ pub struct Node {
     pub address: String,
     pub state_dir: PathBuf,
     pub space: String,
+    /// The program of its daemon and of its commands.
+    pub program: PathBuf,
     log: PathBuf,
     daemon: Option<Child>,
 }
@@ -87,6 +89,7 @@ impl Lab {
             name,
             state_dir,
             space,
+            program: PROGRAM.into(),
             daemon: None,
         });
     }
@@ -224,7 +227,7 @@ impl Node {
         let log = fs::File::options().create(true).append(true).open(&self.log).expect("open the log");
         let mut command = Command::new("ip");
         command.args(["netns", "exec", &self.space]).args(around);
-        command.args([PROGRAM, "daemon", "--log", "info", "--state-dir"]);
+        command.arg(&self.program).args(["daemon", "--log", "info", "--state-dir"]);
         command.arg(&self.state_dir).args(arguments);
         command.stdin(Stdio::null()).stdout(log.try_clone().expect("a second handle")).stderr(log);
         self.daemon = Some(command.spawn().expect("start a daemon"));
@@ -337,7 +340,11 @@ impl Node {
 
     pub fn spawn(&self, arguments: &[&str]) -> Child {
         let mut command = Command::new("ip");
-        command.args(["netns", "exec", &self.space, PROGRAM]).args(arguments).env("SEEDBED_DIR", &self.state_dir);
+        command
+            .args(["netns", "exec", &self.space])
+            .arg(&self.program)
+            .args(arguments)
+            .env("SEEDBED_DIR", &self.state_dir);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command.spawn().expect("start a command")
     }

@@ -10,7 +10,6 @@ mod containers;
 mod demo;
 mod exports;
 mod firewall;
-mod fixtures;
 mod forming;
 mod founding;
 mod freshness;
@@ -33,6 +32,7 @@ mod outages;
 mod ownership;
 mod plans;
 mod recovery;
+mod releases;
 mod seed_files;
 #[path = "../../src/host/skip.rs"]
 mod skip;

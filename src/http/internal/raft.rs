@@ -16,6 +16,7 @@ use crate::api::ApiError;
 use crate::http::server::streaming::StreamedBody;
 use crate::model::MemberId;
 use crate::service::access::caller::Caller;
+use crate::service::access::format_0::Format0Caller;
 use crate::service::error::store_failed;
 use crate::service::replica::LocalMember;
 use crate::service::server::Server;
@@ -23,6 +24,9 @@ use crate::store::Rpc;
 
 /// The header with the id of the receiving member. It detects that an address belongs to another member now.
 pub const TO: &str = "x-seedbed-to";
+/// Replaces [`TO`] in calls to the founder of a converted cluster. TLS cannot tell whether that member still runs
+/// bc97785, which must store no entry of today. It does not know this header, and refuses the call.
+pub(crate) const TO_CONVERTED: &str = "x-seedbed-to-converted";
 /// The header with the metadata of a snapshot in base64.
 pub const SNAPSHOT: &str = "x-seedbed-snapshot";
 
@@ -30,11 +34,12 @@ pub const SNAPSHOT: &str = "x-seedbed-snapshot";
 pub async fn call(
     State(server): State<Arc<Server>>,
     Extension(caller): Extension<Caller>,
+    old: Option<Extension<Format0Caller>>,
     Path(name): Path<String>,
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, ApiError> {
-    caller.member()?;
+    check_caller(&server, &caller, old.is_some())?;
     let rpc = Rpc::from_path(&name).ok_or_else(|| ApiError::not_found(format!("there is no Raft call `{name}`")))?;
     let node = addressed(&server, &headers)?;
     let answer = node.store.answer(rpc, body).await.map_err(store_failed)?;
@@ -45,10 +50,11 @@ pub async fn call(
 pub async fn snapshot(
     State(server): State<Arc<Server>>,
     Extension(caller): Extension<Caller>,
+    old: Option<Extension<Format0Caller>>,
     headers: HeaderMap,
     StreamedBody(body): StreamedBody,
 ) -> Result<Response, ApiError> {
-    caller.member()?;
+    check_caller(&server, &caller, old.is_some())?;
     let node = addressed(&server, &headers)?;
     let header = headers.get(SNAPSHOT).and_then(|value| STANDARD.decode(value).ok());
     let header = header.ok_or_else(|| ApiError::bad_request("a snapshot without its header"))?;
@@ -56,6 +62,14 @@ pub async fn snapshot(
     receive(body, file.path()).await?;
     let answer = node.store.receive_snapshot(Bytes::from(header), file).await.map_err(store_failed)?;
     Ok(answer.into_response())
+}
+
+fn check_caller(server: &Server, caller: &Caller, has_format_0: bool) -> Result<(), ApiError> {
+    let member = caller.member()?;
+    match has_format_0 {
+        true => Err(server.strangers.format_0.refuse(member, &server.replica.node().name)),
+        false => Ok(()),
+    }
 }
 
 async fn receive(body: Body, path: &std::path::Path) -> Result<(), ApiError> {
@@ -72,7 +86,12 @@ async fn receive(body: Body, path: &std::path::Path) -> Result<(), ApiError> {
 
 /// The member that the call is for: this one, or the one that it becomes with the join under way.
 fn addressed(server: &Server, headers: &HeaderMap) -> Result<Arc<LocalMember>, ApiError> {
-    let id = headers.get(TO).and_then(|value| value.to_str().ok()).and_then(|text| text.parse().ok()).map(MemberId);
+    let id = headers
+        .get(TO)
+        .or(headers.get(TO_CONVERTED))
+        .and_then(|value| value.to_str().ok())
+        .and_then(|text| text.parse().ok())
+        .map(MemberId);
     let id = id.ok_or_else(|| ApiError::bad_request("a Raft call that names no member"))?;
     let joining = server.joining.borrow().clone();
     let found = [Some(server.replica.node()), joining].into_iter().flatten().find(|node| node.id == id);

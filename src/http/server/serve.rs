@@ -26,6 +26,7 @@ use crate::api::{MEMBER_NAME, internal};
 use crate::model::Origin;
 use crate::service::access::caller::{Caller, PeerCertificate};
 use crate::service::access::connection_limits::Slot;
+use crate::service::access::format_0::Format0Caller;
 use crate::service::access::summary::EventSummary;
 use crate::service::peers::connections::ON_BEHALF;
 use crate::service::peers::request_origin;
@@ -41,7 +42,7 @@ const ACCEPT_AGAIN: Duration = Duration::from_secs(1);
 #[derive(Clone)]
 enum ConnectionInfo {
     Unix { uid: u32 },
-    Tls { certificate: Option<Arc<PeerCertificate>>, address: String },
+    Tls { certificate: Option<Arc<PeerCertificate>>, address: String, is_for_member: bool },
 }
 
 /// Serves the unix socket until `stop` turns true.
@@ -143,7 +144,8 @@ fn serve_one(
     // A member may connect from another address than the one that it listens on.
     let is_member = caller.is_some_and(|caller| caller.member().is_ok());
     let (runtime, elsewhere) = if is_member { (server.peer_runtime.clone(), Some(clients)) } else { (clients, None) };
-    let connection_info = ConnectionInfo::Tls { certificate, address: address.to_string() };
+    let is_for_member = stream.get_ref().1.server_name() == Some(MEMBER_NAME);
+    let connection_info = ConnectionInfo::Tls { certificate, address: address.to_string(), is_for_member };
     runtime.spawn(async move {
         serve(server, (router, elsewhere), stream, connection_info, stop).await;
         drop(slot);
@@ -176,6 +178,10 @@ async fn serve<S>(
         let caller = caller_of(&server, &connection_info, &request);
         let from = origin_of(&connection_info, &caller, &request);
         let is_between_stores = caller.member().is_ok() && request.uri().path().starts_with(internal::RAFT);
+        // Every release but bc97785 calls a member by `MEMBER_NAME`.
+        if is_between_stores && matches!(connection_info, ConnectionInfo::Tls { is_for_member: false, .. }) {
+            request.extensions_mut().insert(Format0Caller);
+        }
         request.extensions_mut().insert(caller);
         let answer = request_origin::within(from, router.clone().oneshot(request));
         let elsewhere = elsewhere.clone().filter(|_| !is_between_stores);

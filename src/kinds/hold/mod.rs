@@ -38,6 +38,12 @@ pub fn name_of(key: &Key) -> String {
     key.to_string().replace('@', "+++").replace(':', "++").replace('/', "+")
 }
 
+/// The name of a hold that may be written as in format 0, where `:` separated the parts of the key.
+pub(crate) fn current_name(name: &str) -> String {
+    let held = name.contains(':').then(|| name.replace(':', "/").parse().ok()).flatten();
+    held.map_or_else(|| name.to_owned(), |held| name_of(&held))
+}
+
 /// The object that this object holds, if it is a hold.
 pub fn target(key: &Key, spec: &Spec) -> Option<Key> {
     if key.kind.as_str() == Hold::WORDS.kind { spec.text("key").parse().ok() } else { None }

@@ -132,6 +132,14 @@ impl Passwords {
     }
 }
 
+/// Converts a password of format 0, which stored the derived key itself. `None` for any other text.
+pub(crate) fn from_format_0(stored: &str) -> Option<String> {
+    let (challenge, derived) = stored.rsplit_once('$')?;
+    let (parameters, salt) = parameters_of(challenge)?;
+    let keys = Keys::of(&STANDARD_NO_PAD.decode(derived).ok().filter(|derived| derived.len() == KEY_BYTES)?);
+    Some(Stored { parameters, salt, verifier: keys.verifier(), cluster: keys.cluster }.text())
+}
+
 /// The challenge for joiners: the stored text without its keys.
 pub fn challenge(stored: &str) -> Result<String, ApiError> {
     Stored::parse(stored).ok_or_else(unreadable)?;

@@ -9,6 +9,7 @@ use hyper::Method;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use super::format_0::Format0Members;
 use super::rate_limit::{Rate, RateLimit};
 use super::summary::EventSummary;
 use crate::api::{ApiError, internal, paths};
@@ -33,6 +34,8 @@ const GUESSES_OF_ALL: Rate = Rate { burst: 60.0, per_second: 1.0 };
 pub struct Strangers {
     /// Those that took this server for a member of their cluster.
     pub misdirected: MisdirectedCalls,
+    /// Members that still run bc97785.
+    pub(crate) format_0: Format0Members,
     requests: RateLimit,
     guesses: RateLimit,
     wrong: EventSummary,
@@ -43,6 +46,7 @@ impl Default for Strangers {
     fn default() -> Self {
         Self {
             misdirected: MisdirectedCalls::default(),
+            format_0: Format0Members::default(),
             requests: RateLimit::new(REQUESTS_OF_ADDRESS, REQUESTS_OF_ALL),
             guesses: RateLimit::new(GUESSES_OF_ADDRESS, GUESSES_OF_ALL),
             wrong: EventSummary::new("strangers gave a wrong trust password or token"),

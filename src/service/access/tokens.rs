@@ -37,12 +37,15 @@ pub fn changes_for(replica: &Replica, spec: &TokenSpec) -> Result<Changes, ApiEr
     // There is one token for each member: of two concurrent requests one is refused and decided again.
     let key = Key::new(KIND, if spec.client.is_some() { spec.operation.as_str() } else { spec.member.as_str() });
     let all = replica.store().list(KIND).map_err(store_failed)?;
+    // A token of format 0 is not named after its member.
+    let is_replaced = |old: &TokenSpec| spec.client.is_none() && old.client.is_none() && old.member == spec.member;
+    let is_obsolete = |old: &TokenSpec| old.expires_at < spec.created_at || is_replaced(old);
     let mut good = 0;
     let (mut expect, mut changes) = (vec![records::absent(&key)], Vec::new());
     for token in &all {
         if token.key == key {
             expect[0] = records::unchanged(token);
-        } else if records::typed::<TokenSpec>(token)?.expires_at < spec.created_at {
+        } else if is_obsolete(&records::typed(token)?) {
             expect.push(records::unchanged(token));
             changes.push(Change::Forget { key: token.key.clone() });
         } else {

@@ -19,7 +19,7 @@ use crate::kinds::certificate::Certificate;
 use crate::kinds::member::id_of;
 use crate::kinds::source::SourceKind;
 use crate::model::{Key, MemberId, MemberName, Object, Phase, Revision, Timestamp, is_sha256_hex};
-use crate::service::replica::Replica;
+use crate::service::replica::{CLUSTER_ID, Replica};
 use crate::store::{Peer, Store, StoreError, TopicSubscription};
 
 /// The field of the member list's record that holds the cluster's certificate, as PEM.
@@ -245,9 +245,11 @@ fn read(store: &Store) -> Result<Certificates, StoreError> {
         trusted.add_member(&member);
     }
     // All members have the key of the shared certificate, and removed members may have kept it. So it authenticates
-    // servers, never clients.
+    // servers, never clients. The exception is the founder of a cluster of format 0, which has no other certificate.
     if let Some(membership) = store.get(&Key::membership())?
         && let Ok(shared) = fingerprint(membership.spec.text(CLUSTER_CERTIFICATE))
+        && (membership.spec.text(CLUSTER_ID) != shared
+            || !matches!(trusted.holders.get(&shared), Some(Holder::Member(_))))
     {
         trusted.holders.remove(&shared);
     }

@@ -79,6 +79,13 @@ impl Peers {
         self.trust.moved_to(peer).unwrap_or_else(|| peer.address.clone())
     }
 
+    /// Whether the certificate of a member is that of the cluster, as with the founder of a cluster of format 0.
+    pub(crate) fn has_shared_certificate(&self, peer: &Peer) -> bool {
+        self.trust
+            .certificate_at(&self.address_of(peer))
+            .is_some_and(|it| it == self.credentials.presented().certificate)
+    }
+
     /// The client for the member at an address. The member must present its own certificate, because removed members
     /// may still have the key of the shared one.
     ///

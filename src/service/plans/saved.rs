@@ -60,7 +60,7 @@ pub async fn usable(server: &Server, name: &str, body: &Bytes) -> Result<(Object
     if let Some(given) = &given {
         check_file(server, &record, &saved, given)?;
     }
-    let plan = check_usable(&server.replica, name, &saved)?;
+    let plan = check_usable(&server.replica, &record, &saved)?;
     confirm::check_free(&server.replica)?;
     Ok((record, saved, plan))
 }
@@ -116,7 +116,8 @@ async fn submit_once(
 }
 
 /// The plan with its changes, if it can be applied now.
-fn check_usable(replica: &Replica, name: &str, saved: &SavedPlan) -> Result<Plan, ApiError> {
+fn check_usable(replica: &Replica, record: &Object, saved: &SavedPlan) -> Result<Plan, ApiError> {
+    let name = &record.key.name;
     if let Some(Used { at, by }) = &saved.used {
         let text =
             format!("the saved plan {name} was used already, at {} by {by}: a plan is carried out once", rfc3339(*at));
@@ -129,7 +130,8 @@ fn check_usable(replica: &Replica, name: &str, saved: &SavedPlan) -> Result<Plan
     let unreadable =
         || ApiError::failed(format!("the saved plan {name} cannot be read: a newer version may have made it"));
     let shown: Plan = serde_json::from_value(saved.plan.clone()).map_err(|_| unreadable())?;
-    let SavedWork { expect, changes } = saved.work.clone().ok_or_else(unreadable)?;
+    let SavedWork { mut expect, changes } = saved.work.clone().ok_or_else(unreadable)?;
+    add_missing_uids(replica, record, &mut expect)?;
     let plan = shown.with_write_parts(expect, changes);
     let known: BTreeSet<&MemberName> = plan.offline.iter().map(|silent| &silent.member).collect();
     let liveness = replica.liveness();
@@ -141,6 +143,16 @@ fn check_usable(replica: &Replica, name: &str, saved: &SavedPlan) -> Result<Plan
         .filter(|member| **member != me && !known.contains(member) && !liveness.is_reachable(member));
     let lost: Vec<Finding> = lost.map(offline_since_plan).collect();
     if lost.is_empty() { Ok(plan) } else { Err(stale(lost)) }
+}
+
+/// A plan of format 0 expects generations without uids. It means the objects that are older than its record.
+fn add_missing_uids(replica: &Replica, record: &Object, expect: &mut [Expect]) -> Result<(), ApiError> {
+    for Expect { key, version, .. } in expect {
+        let Some(version) = version.as_mut().filter(|version| version.uid.is_zero()) else { continue };
+        let object = replica.store().get(key).map_err(store_failed)?;
+        version.uid = object.map_or(record.uid, |object| object.uid.min(record.uid));
+    }
+    Ok(())
 }
 
 fn offline_since_plan(member: &MemberName) -> Finding {
@@ -177,15 +189,22 @@ pub fn own_address(plan: &Plan, me: &MemberName) -> Option<Config> {
 
 /// The file of a saved plan: the plan, the identity of its record, and the cluster's signature of both.
 pub fn file(server: &Server, (name, uid): (&str, Revision), saved: &SavedPlan) -> Result<Value, ApiError> {
+    signed_file(server, name, Some(uid), saved)
+}
+
+/// A file of format 0 has no uid.
+fn signed_file(server: &Server, name: &str, uid: Option<Revision>, saved: &SavedPlan) -> Result<Value, ApiError> {
     let mut file = saved.plan.clone();
     file["saved"] = json!({
         "name": name,
-        "uid": uid,
         "title": saved.title,
         "created_at": rfc3339(saved.created_at),
         "expires_at": rfc3339(saved.expires_at),
         "cluster": server.credentials.fingerprint()?,
     });
+    if let Some(uid) = uid {
+        file["saved"]["uid"] = json!(uid);
+    }
     file["signature"] = json!(signature::sign(&server.credentials, &file.to_string()));
     Ok(file)
 }
@@ -194,7 +213,7 @@ pub fn file(server: &Server, (name, uid): (&str, Revision), saved: &SavedPlan) -
 /// made it once.
 fn check_file(server: &Server, record: &Object, saved: &SavedPlan, given: &Value) -> Result<(), ApiError> {
     let name = record.key.name.as_str();
-    let own = file(server, (name, record.uid), saved)?;
+    let own = signed_file(server, name, given["saved"].get("uid").map(|_| record.uid), saved)?;
     if is_same(own.to_string().as_bytes(), given.to_string().as_bytes()) {
         return Ok(());
     }

@@ -37,8 +37,7 @@ const FORMAT: DatabaseFormat = DatabaseFormat {
     application: 0x5EED_4C47,
     // Small pages: an entry is a few hundred bytes, and its page goes into the WAL whole.
     permanent: "PRAGMA page_size = 1024;",
-    migrations: &["CREATE TABLE log (idx INTEGER PRIMARY KEY, entry BLOB NOT NULL) STRICT;
-         CREATE TABLE meta (name TEXT PRIMARY KEY, value BLOB NOT NULL) STRICT, WITHOUT ROWID;"],
+    migrations: &[include_str!("tables.sql")],
     // FULL: a commit is on disk when it returns. A small WAL is written over in place, which costs the least.
     writer: "PRAGMA synchronous = FULL; PRAGMA wal_autocheckpoint = 4000; PRAGMA busy_timeout = 1000;
          PRAGMA trusted_schema = OFF; PRAGMA cell_size_check = ON; PRAGMA temp_store = MEMORY; PRAGMA cache_size = -1024;",

@@ -12,13 +12,13 @@ use rusqlite::{Connection, TransactionBehavior};
 use tokio::sync::oneshot;
 
 use super::apply::{Transition, needs_action, transition};
-use super::audit;
+use super::audit::{self, Changed};
 use super::chain::{self, ChainEntry, Hash};
 use super::changes;
 use super::receipts::{self, Receipts, RequestDigest};
 use super::state_view::{StateView, request};
 use super::{AppliedPosition, Watches, rows, snapshot};
-use crate::model::{Command, Key, KindName, Level, MemberName, Object, Reply, Revision, with_causes};
+use crate::model::{AuditEntry, Command, Key, KindName, Level, MemberName, Object, Reply, Revision, with_causes};
 use crate::store::blocking::Worker;
 use crate::store::disk;
 use crate::store::error::StoreError;
@@ -237,18 +237,26 @@ impl Batch<'_> {
                 rows::put_membership(self.tables.connection, &stored).map_err(|error| error.to_string())?;
                 Ok(Reply::Nothing)
             }
-            EntryPayload::Normal(proposal) => self.command(entry.log_id, command(proposal, self.speaks)?.as_ref()),
+            EntryPayload::Normal(proposal) => match codec::read_converted(&proposal.bytes)? {
+                Some(converted) => self.command(entry.log_id, &converted.command, |_, _, _| converted.audit),
+                None => self.command(entry.log_id, command(proposal, self.speaks)?.as_ref(), audit::entry),
+            },
         }
     }
 
-    fn command(&mut self, id: LogId, command: &Command) -> Result<Reply, String> {
+    fn command(
+        &mut self,
+        id: LogId,
+        command: &Command,
+        audit_entry: impl FnOnce(&dyn StateView, &Command, &Changed) -> Option<AuditEntry>,
+    ) -> Result<Reply, String> {
         self.revision = Revision(id.index);
         let request = request(command).map(receipts::digest);
         if let Some(reply) = request.and_then(|request| self.known(&request)) {
             return Ok(reply);
         }
         let Transition { objects, reply } = transition(&self.tables, self.revision, command);
-        let audited = audit::entry(&self.tables, command, &objects);
+        let audited = audit_entry(&self.tables, command, &objects);
         self.tables.check()?;
         let changed = changes::written(&objects).map_err(|error| error.to_string())?;
         self.tables.absorb(objects);

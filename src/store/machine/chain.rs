@@ -6,7 +6,7 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use super::rows;
-use crate::model::{AuditCheck, AuditEntry, BrokenEntry, ChainedEntry, Revision};
+use crate::model::{AuditCheck, AuditEntry, BrokenEntry, ChainedEntry, Key, Revision, format_0};
 
 /// SHA-256 of the previous hash, the index of the entry, and its text.
 pub(super) type Hash = [u8; 32];
@@ -61,18 +61,21 @@ pub(super) fn drop_before(connection: &Connection, index: u64) -> rusqlite::Resu
 /// The entries that match the query, the newest first.
 pub(super) fn list(connection: &Connection, query: &AuditQuery) -> rusqlite::Result<Vec<ChainedEntry>> {
     let mut found = Vec::new();
+    let spellings = query.key.as_deref().map(spellings);
     // Only entries whose text has the key are parsed; each entry has a quote.
-    let part = query.key.as_deref().map_or_else(|| "\"".to_owned(), |key| Value::from(key).to_string());
-    let sql = "SELECT idx, audit, hash FROM entries WHERE instr(audit, ?1) > 0 ORDER BY idx DESC";
+    let quoted = |keys: &[String; 3]| keys.each_ref().map(|key| Value::from(key.as_str()).to_string());
+    let parts = spellings.as_ref().map_or_else(|| ["\""; 3].map(str::to_owned), quoted);
+    let sql = "SELECT idx, audit, hash FROM entries
+        WHERE instr(audit, ?1) > 0 OR instr(audit, ?2) > 0 OR instr(audit, ?3) > 0 ORDER BY idx DESC";
     let mut statement = connection.prepare_cached(sql)?;
-    let mut rows = statement.query([part])?;
+    let mut rows = statement.query(parts)?;
     while let Some(row) = rows.next()? {
         let (revision, text, hash) = stored(row)?;
         // An entry that cannot be parsed was tampered with; the check reports it.
         let Ok(entry) = serde_json::from_str::<AuditEntry>(&text) else { continue };
-        let is_of = |key: &String| entry.what.iter().any(|change| change.key == *key);
+        let is_of = |keys: &[String; 3]| entry.what.iter().any(|change| keys.contains(&change.key));
         let is_new = |since: i64| entry.at.0 >= since;
-        if query.key.as_ref().is_none_or(is_of) && query.since_ms.is_none_or(is_new) {
+        if spellings.as_ref().is_none_or(is_of) && query.since_ms.is_none_or(is_new) {
             found.push(ChainedEntry { revision, entry, hash: HEXLOWER.encode(&hash) });
         }
         if found.len() == query.limit && query.limit > 0 {
@@ -80,6 +83,13 @@ pub(super) fn list(connection: &Connection, query: &AuditQuery) -> rusqlite::Res
         }
     }
     Ok(found)
+}
+
+/// A key as it was given, as it is written today, and as entries of format 0 have it.
+fn spellings(text: &str) -> [String; 3] {
+    let given = || text.to_owned();
+    text.parse::<Key>()
+        .map_or_else(|_| [given(), given(), given()], |key| [given(), key.to_string(), format_0::key_text(&key)])
 }
 
 /// The next entries after `after`, the oldest first.

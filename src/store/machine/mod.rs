@@ -5,6 +5,7 @@ pub mod apply;
 pub mod audit;
 mod chain;
 mod changes;
+pub mod format_0;
 pub mod memory_state;
 pub mod offline;
 mod placements;

@@ -3,7 +3,7 @@
 //!
 //! The first byte of a command is its level. The format of a command, and what applying it does, change only with a new
 //! [`Level::NEWEST`]: entries of older levels are read and applied as before, and `golden/history-N.jsonl` replays
-//! them.
+//! them. No member proposes a command of level 0: that is a [`ConvertedCommand`].
 
 use std::io;
 use std::sync::Arc;
@@ -11,9 +11,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use openraft::entry::EntryPayload;
 use openraft::impls::leader_id_adv::LeaderId;
+use serde::{Deserialize, Serialize};
 
 use super::types::{LogId, Proposal, RaftEntry};
-use crate::model::{Command, Level};
+use crate::model::{AuditEntry, Command, Level};
 use crate::store::error::StoreError;
 
 /// The first byte of every entry.
@@ -43,6 +44,31 @@ pub fn read_command(bytes: &[u8], newest: Level) -> Result<Command, String> {
         return Err(format!("a command has level {level}, but this seedbed speaks only {newest}: upgrade it"));
     }
     serde_json::from_slice(json).map_err(|error| format!("a command: {error}"))
+}
+
+/// A command of format 0 that was in the log and not applied when the database was converted.
+#[derive(Serialize, Deserialize)]
+pub struct ConvertedCommand {
+    /// The command with the same effect at level 1.
+    pub command: Command,
+    /// What format 0 wrote to the audit log for it.
+    pub audit: Option<AuditEntry>,
+}
+
+/// The first byte of a [`ConvertedCommand`].
+const CONVERTED: u8 = 0;
+
+/// Encodes a converted command for the log.
+pub fn propose_converted(converted: &ConvertedCommand) -> Result<Proposal, serde_json::Error> {
+    let mut bytes = vec![CONVERTED];
+    serde_json::to_writer(&mut bytes, converted)?;
+    Ok(bytes.into())
+}
+
+/// Reads a converted command; `None` for a command of any level.
+pub fn read_converted(bytes: &[u8]) -> Result<Option<ConvertedCommand>, String> {
+    let converted = bytes.strip_prefix(&[CONVERTED]).map(serde_json::from_slice).transpose();
+    converted.map_err(|error| format!("a converted command: {error}"))
 }
 
 /// Checks that a command from another member can be read: the log must not get commands that members cannot read.

@@ -74,7 +74,13 @@ impl fmt::Display for Proposal {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Node {
     pub addr: String,
+    /// Format 0 had none.
+    #[serde(default = "oldest_level")]
     pub level: Level,
+}
+
+fn oldest_level() -> Level {
+    Level::OLDEST
 }
 
 /// A member as a node of openraft.

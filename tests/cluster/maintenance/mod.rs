@@ -6,6 +6,7 @@ mod upgrades;
 mod windows;
 
 use std::process::Child;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
 use seedbed::host::fake::Faults;
@@ -27,7 +28,7 @@ fn form(lab: &Lab, instances: &str) {
 }
 
 /// Waits until each member knows that all three answer and vote.
-fn wait_whole(lab: &Lab) {
+pub fn wait_whole(lab: &Lab) {
     let count =
         |list: &Value, holds: fn(&Value) -> bool| list.as_array().into_iter().flatten().filter(|it| holds(it)).count();
     for node in &lab.nodes {
@@ -39,12 +40,12 @@ fn wait_whole(lab: &Lab) {
     }
 }
 
-fn upgrade(node: &Node) -> Value {
+pub fn upgrade(node: &Node) -> Value {
     node.get("/1.0/seedbed/upgrade").unwrap_or_default()
 }
 
 /// Waits until the instances are so: `c1 Running node1, c2 Stopped node2`.
-fn wait_instances(node: &Node, wanted: &str) {
+pub fn wait_instances(node: &Node, wanted: &str) {
     let mut last = String::new();
     wait_for(wanted, TIMEOUT, || {
         let all = node.get("/1.0/instances?recursion=1").unwrap_or_default();
@@ -56,6 +57,17 @@ fn wait_instances(node: &Node, wanted: &str) {
         }
         last == wanted
     });
+}
+
+/// Creates profiles through one member after the other until `stop` ends. Returns those that were acknowledged.
+pub fn write_until(lab: &Lab, stop: &Receiver<()>) -> Vec<String> {
+    let turns = lab.nodes.iter().cycle().enumerate();
+    let turns = turns.take_while(|_| stop.recv_timeout(Duration::from_millis(40)) == Err(RecvTimeoutError::Timeout));
+    let create = |(number, node): (usize, &Node)| {
+        let (status, _) = node.request("POST", "/1.0/profiles", Some(&json!({"name": format!("p{number}")})));
+        (status == 201).then(|| format!("/1.0/profiles/p{number}"))
+    };
+    turns.filter_map(create).collect()
 }
 
 fn wait_member(node: &Node, name: &str, status: &str, message: &str) {

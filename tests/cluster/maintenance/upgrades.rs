@@ -1,13 +1,14 @@
 //! Members of different releases in one cluster.
 
-use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
-use std::time::Duration;
+use std::sync::mpsc::channel;
 
 use seedbed::model::Level;
 use serde_json::json;
 
 use super::programs::{NEXT, Program};
-use super::{TIMEOUT, assert_cancelled, form, refused, stall, upgrade, wait_instances, wait_member, wait_whole};
+use super::{
+    TIMEOUT, assert_cancelled, form, refused, stall, upgrade, wait_instances, wait_member, wait_whole, write_until,
+};
 use crate::book::Page;
 use crate::lab::{Lab, Node, wait_for, with_three};
 
@@ -38,17 +39,6 @@ fn wait_levels(lab: &Lab, common: u64, spoken: [u64; 3]) {
         });
     }
     wait_whole(lab);
-}
-
-/// Creates profiles through one member after the other until `stop` ends. Returns those that were acknowledged.
-fn write_until(lab: &Lab, stop: &Receiver<()>) -> Vec<String> {
-    let turns = lab.nodes.iter().cycle().enumerate();
-    let turns = turns.take_while(|_| stop.recv_timeout(Duration::from_millis(40)) == Err(RecvTimeoutError::Timeout));
-    let create = |(number, node): (usize, &Node)| {
-        let (status, _) = node.request("POST", "/1.0/profiles", Some(&json!({"name": format!("p{number}")})));
-        (status == 201).then(|| format!("/1.0/profiles/p{number}"))
-    };
-    turns.filter_map(create).collect()
 }
 
 #[test]

@@ -3,11 +3,15 @@
 use std::fs;
 use std::time::Duration;
 
+use seedbed::kinds::hold;
+use seedbed::model::Key;
 use serde_json::{Value, json};
 
 use crate::lab::{Lab, Node, wait_for, with};
 
-const RELEASES: [&str; 1] = ["a5b9871b"];
+const RELEASES: [&str; 2] = [FORMAT_0, "a5b9871b"];
+/// The release without instances, volumes and backups.
+const FORMAT_0: &str = "bc97785";
 const TIMEOUT: Duration = Duration::from_secs(90);
 
 fn fixture(release: &str, name: &str) -> String {
@@ -50,6 +54,11 @@ fn lasting(object: &Value) -> Value {
     let remove = |value: &mut Value, names: &[&str]| {
         value.as_object_mut().into_iter().for_each(|fields| fields.retain(|name, _| !names.contains(&name.as_str())));
     };
+    // Format 0 wrote the key of a held object differently.
+    if object["key"]["kind"] == "hold" && object["rollout"].is_string() {
+        let held: Key = object["spec"]["key"].as_str().expect("a text").parse().expect("a key");
+        (object["key"]["name"], object["spec"]["key"]) = (json!(hold::name_of(&held)), json!(held.to_string()));
+    }
     match object["key"]["kind"].as_str() {
         Some("source-status" | "webhook-status") => return json!({"key": object["key"], "uid": object["uid"]}),
         Some("member") => remove(&mut object["spec"], &["api_extensions", "extensions_digest", "version", "schema"]),
@@ -73,10 +82,11 @@ fn stored(node: &Node) -> Vec<Value> {
 
 fn assert_has_all(node: &Node, recorded: &Value, is_expected: impl Fn(&Value) -> bool) {
     let (now, then) = (stored(node), recorded["objects"].as_array().expect("a list"));
+    let then: Vec<Value> = then.iter().map(lasting).collect();
     assert!(then.len() > 25, "only {} objects were recorded", then.len());
     for then in then.iter().filter(|object| is_expected(object)) {
         let found = now.iter().find(|object| object["key"] == then["key"]).unwrap_or(&Value::Null);
-        assert!(keeps(found, &lasting(then)), "{} has\n{found}\nin the place of\n{then}", node.name);
+        assert!(keeps(found, then), "{} has\n{found}\nin the place of\n{then}", node.name);
     }
     let is_new = |object: &&Value| then.iter().all(|then| then["key"] != object["key"]);
     let new: Vec<&Value> = now.iter().filter(is_new).map(|object| &object["key"]).collect();
@@ -84,36 +94,56 @@ fn assert_has_all(node: &Node, recorded: &Value, is_expected: impl Fn(&Value) ->
     assert!(new.iter().all(|key| key["kind"] == "webhook-status" || !is_expected(&json!({"key": key}))), "{new:?}");
 }
 
+/// The audit log and the history end with what the release has shown, hashes included.
+fn assert_has_past(node: &Node, recorded: &Value) {
+    for list in ["audit", "history"] {
+        let now = node.get(&format!("/1.0/seedbed/{list}")).expect("a list");
+        for then in recorded[list].as_array().into_iter().flatten() {
+            let found = now.as_array().expect("a list").iter().find(|entry| entry["revision"] == then["revision"]);
+            assert!(found.is_some_and(|found| keeps(found, then)), "{list} of {}: {found:?} for {then}", node.name);
+        }
+    }
+}
+
 /// Opens the state directories of every release, compares the objects, and uses them.
 fn opens(kind: &str, end: &str, more: impl Fn(&Lab, &str)) {
-    let addresses = ["10.93.0.1", "10.93.0.2", "10.93.0.3"];
-    for release in RELEASES {
-        with(&addresses[..if kind == "single" { 1 } else { 3 }], |lab| {
-            let recorded = unpack(lab, &fixture(release, &format!("{kind}-{end}.tar.xz")));
-            lab.nodes.iter_mut().for_each(|node| start(node, &recorded));
-            lab.nodes.iter().for_each(Node::wait_ready);
-            let one = &lab.nodes[0];
-            wait_for("a quorum", TIMEOUT, || one.run(&["audit", "verify"]).status.success());
-            lab.nodes.iter().for_each(|node| assert_has_all(node, &recorded, |_| true));
-            for node in &lab.nodes {
-                wait_for("the bridge", TIMEOUT, || node.shell("ip -o addr show dev br7").contains("10.77.0.1/24"));
-            }
+    RELEASES.into_iter().for_each(|release| opens_release(release, (kind, end), |_| (), |lab, _| more(lab, release)));
+}
+
+fn opens_release(release: &str, (kind, end): (&str, &str), before: fn(&Lab), more: impl Fn(&mut Lab, &Value)) {
+    let count = if kind == "single" { 1 } else { 3 };
+    with(&["10.93.0.1", "10.93.0.2", "10.93.0.3", "10.93.0.4"][..=count], |lab| {
+        let recorded = unpack(lab, &fixture(release, &format!("{kind}-{end}.tar.xz")));
+        before(lab);
+        lab.nodes[..count].iter_mut().for_each(|node| start(node, &recorded));
+        let (members, one) = (&lab.nodes[..count], &lab.nodes[0]);
+        members.iter().for_each(Node::wait_ready);
+        wait_for("a quorum", TIMEOUT, || one.run(&["audit", "verify"]).status.success());
+        for node in members {
+            assert_has_all(node, &recorded, |_| true);
+            assert_has_past(node, &recorded);
+            wait_for("the bridge", TIMEOUT, || node.shell("ip -o addr show dev br7").contains("10.77.0.1/24"));
+        }
+        if release != FORMAT_0 {
             assert_eq!(one.run_ok(&["file", "pull", "c1/notes", "-"]), "after the snapshot");
             one.run_ok(&["restore", "c1", "first"]);
             assert_eq!(one.run_ok(&["file", "pull", "c1/notes", "-"]), "before the snapshot");
             one.run_ok(&["storage", "volume", "restore", "data", "home", "first"]);
-            one.run_ok(&["apply", &fixture(release, &format!("{kind}.plan"))]);
-            one.run_ok(&["apply", "--plan", "later"]);
-            assert!(one.get("/1.0/profiles/planned").is_some() && one.get("/1.0/profiles/saved").is_some());
-            more(lab, release);
-        });
-    }
+        }
+        one.run_ok(&["apply", &fixture(release, &format!("{kind}.plan"))]);
+        one.run_ok(&["apply", "--plan", "later"]);
+        assert!(one.get("/1.0/profiles/planned").is_some() && one.get("/1.0/profiles/saved").is_some());
+        more(lab, &recorded);
+    });
 }
 
 #[test]
 fn a_single_server_opens_after_a_clean_stop_and_imports_a_backup_of_an_instance() {
     opens("single", "clean", |lab, release| {
         let node = &lab.nodes[0];
+        if release == FORMAT_0 {
+            return uses_records_of_format_0(node);
+        }
         node.run_ok(&["backup", "import", &fixture(release, "instance.tar.gz"), "again"]);
         assert_eq!(node.get("/1.0/instances/again").expect("imported")["config"]["user.note"], "two\nlines");
         assert_eq!(node.run_ok(&["file", "pull", "again/notes", "-"]), "after the snapshot");
@@ -122,16 +152,83 @@ fn a_single_server_opens_after_a_clean_stop_and_imports_a_backup_of_an_instance(
     });
 }
 
+fn uses_records_of_format_0(node: &Node) {
+    // Both spellings of a key find the entries of both formats.
+    for key in ["profile/shop/web", "profile/shop:web"] {
+        let entries = node.get(&format!("/1.0/seedbed/audit?object={key}")).expect("entries").to_string();
+        assert!(entries.contains("\"profile/shop/web\"") && entries.contains("\"profile/shop:web\""), "{entries}");
+    }
+    assert!(node.run_exit(&["network", "delete", "br7"], 5).contains("in use"));
+    node.run_ok(&["hold", "release", "profile/shop:spare"]);
+    node.run_ok(&["source", "sync", "site"]);
+    let history = node.get("/1.0/seedbed/history").expect("the history");
+    let first = history.as_array().and_then(|applies| applies.last()).expect("an apply")["revision"].to_string();
+    node.run_ok(&["apply", "--revision", &first, "--yes"]);
+    assert_eq!(node.run_ok(&["profile", "get", "web", "limits.cpu", "--project", "shop"]), "2\n");
+}
+
 #[test]
 fn a_single_server_opens_after_a_power_cut() {
     opens("single", "power-cut", |lab, _| assert!(lab.nodes[0].get("/1.0/profiles/late4").is_some()));
 }
 
+/// Joins the fourth machine with a password or a token.
+fn join(lab: &mut Lab, recorded: &Value, secret: &str) {
+    start(&mut lab.nodes[3], recorded);
+    lab.nodes[3].wait_ready();
+    let certificate = json!(fs::read_to_string(lab.nodes[0].state_dir.join("cluster.crt")).expect("a certificate"));
+    let cluster = format!(
+        "cluster: {{enabled: true, server_name: node4, server_address: '10.93.0.4:8443', \
+         cluster_address: '10.93.0.2:8443', cluster_certificate: {certificate}, cluster_password: '{secret}'}}"
+    );
+    lab.nodes[3].run_ok(&["init", "--preseed", &lab.write("join.yaml", &cluster)]);
+    lab.nodes[0].wait_members(4, "Online");
+    lab.nodes[0].run_ok(&["audit", "verify"]);
+}
+
+#[test]
+fn a_member_of_format_0_that_has_only_its_log_gets_the_audit_chain_of_the_others_and_the_password_admits() {
+    let empty_state = |lab: &Lab| {
+        let line = "for file in node3/database/state.db*; do : >$file; done; : >node3/database/state.open";
+        assert!(lab.nodes[0].type_in(lab.dir.path(), line).status.success());
+    };
+    opens_release(FORMAT_0, ("cluster", "clean"), empty_state, |lab, recorded| join(lab, recorded, "sekret"));
+}
+
+#[test]
+fn a_directory_of_a_newer_format_is_refused_with_both_versions() {
+    with(&["10.93.0.1"], |lab| {
+        unpack(lab, &fixture("a5b9871b", "single-clean.tar.xz"));
+        let node = &mut lab.nodes[0];
+        let state = rusqlite::Connection::open(node.state_dir.join("database/state.db")).expect("a database");
+        state.pragma_update(None, "user_version", 99).expect("a newer version");
+        drop(state);
+        node.start();
+        node.wait_dead();
+        let wanted =
+            concat!("has version 99 of its tables, but seedbed ", env!("CARGO_PKG_VERSION"), " knows only version 2");
+        assert!(node.log().contains(wanted), "{}", node.log());
+    });
+}
+
 #[test]
 fn three_members_open_after_a_clean_stop() {
-    opens("cluster", "clean", |lab, _| {
-        assert_eq!(lab.nodes[2].run_ok(&["file", "pull", "c2/etc/motd", "-"]), "of the image\n");
-    });
+    opens_release(
+        FORMAT_0,
+        ("cluster", "clean"),
+        |_| (),
+        |lab, recorded| {
+            join(lab, recorded, recorded["token"].as_str().expect("a token"));
+        },
+    );
+    opens_release(
+        "a5b9871b",
+        ("cluster", "clean"),
+        |_| (),
+        |lab, _| {
+            assert_eq!(lab.nodes[2].run_ok(&["file", "pull", "c2/etc/motd", "-"]), "of the image\n");
+        },
+    );
 }
 
 #[test]
@@ -141,7 +238,7 @@ fn three_members_open_after_a_power_cut() {
 
 #[test]
 fn a_backup_of_the_database_is_verified_and_restored() {
-    for release in RELEASES {
+    for release in RELEASES.into_iter().filter(|release| *release != FORMAT_0) {
         with(&["10.93.0.1"], |lab| {
             let recorded = unpack(lab, &fixture(release, "cluster-clean.tar.xz"));
             let (dir, node) = (lab.dir.path().to_owned(), &mut lab.nodes[0]);

@@ -1,0 +1,168 @@
+//! Upgrades from the programs of earlier releases, which `make test-upgrade` builds from the git history.
+
+use std::fs;
+use std::path::Path;
+use std::sync::mpsc::channel;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use crate::instances::{FURNITURE, furnish};
+use crate::lab::{Lab, Node, PROGRAM, wait_for, with};
+use crate::maintenance::{upgrade, wait_instances, wait_whole, write_until};
+
+const TIMEOUT: Duration = Duration::from_secs(90);
+const THREE: [&str; 3] = ["10.93.0.1", "10.93.0.2", "10.93.0.3"];
+
+fn release(commit: &str) -> String {
+    let program = format!("{}/target/releases/{commit}/seedbed", env!("CARGO_MANIFEST_DIR"));
+    assert!(Path::new(&program).exists(), "{program} is missing: run `make test-upgrade`");
+    program
+}
+
+/// Replaces the program of a machine, as a package manager does.
+fn install(node: &Node, program: &str) {
+    let _none_yet = fs::remove_file(&node.program);
+    std::os::unix::fs::symlink(program, &node.program).expect("installed");
+}
+
+fn start_all_as(lab: &mut Lab, program: &str) {
+    // The DHCP server is not root, and a scratch directory is closed to others.
+    lab.nodes[0].shell(&format!("chmod 711 {}", lab.dir.path().display()));
+    for node in &mut lab.nodes {
+        node.program = node.state_dir.with_extension("seedbed");
+        install(node, program);
+    }
+    lab.start_all();
+}
+
+fn restart_as(node: &mut Node, program: &str) {
+    node.stop();
+    install(node, program);
+    node.start();
+    node.wait_ready();
+}
+
+fn roll_to(lab: &Lab, program: &str, version: &str) {
+    lab.nodes.iter().for_each(|node| install(node, program));
+    for name in ["node1", "node2", "node3"] {
+        lab.nodes[0].run_ok(&["cluster", "upgrade", name, "--no-evacuate"]);
+        wait_whole(lab);
+        // Each mixture of releases creates and deletes a container.
+        lab.nodes[1].run_ok(&["launch", "busybox", "passing", "--target", name]);
+        lab.nodes[2].run_ok(&["delete", "--force", "passing"]);
+    }
+    wait_for(&format!("{version} on all members"), TIMEOUT, || {
+        let status = upgrade(&lab.nodes[0]);
+        status["level"] == 1 && (0..3_usize).all(|at| status["members"][at]["version"] == version)
+    });
+}
+
+#[test]
+#[ignore = "make test-upgrade"]
+fn three_members_with_running_containers_roll_from_a5b9871b_and_back_under_load() {
+    let old = release("a5b9871b");
+    with(&THREE, |lab| {
+        start_all_as(lab, &old);
+        let image = furnish(lab);
+        let lab: &Lab = lab;
+        let (one, names) = (&lab.nodes[0], ["c1", "c2", "c3"]);
+        one.run_ok(&["image", "import", &image, "--alias", "busybox"]);
+        for (name, node) in names.iter().zip(&lab.nodes) {
+            one.run_ok(&["launch", "busybox", name, "--target", &node.name]);
+            one.run_ok(&["exec", name, "--", "sh", "-c", &format!("echo {name} >/root/mine")]);
+        }
+        let pids =
+            || names.map(|name| one.get(&format!("/1.0/instances/{name}/state")).expect("a state")["pid"].clone());
+        let before = pids();
+        let written = std::thread::scope(|scope| {
+            let (running, stop) = channel::<()>();
+            let writer = scope.spawn(move || write_until(lab, &stop));
+            for (program, version) in [(PROGRAM, env!("CARGO_PKG_VERSION")), (old.as_str(), "0.1.0")] {
+                roll_to(lab, program, version);
+                wait_instances(one, "c1 Running node1, c2 Running node2, c3 Running node3");
+                assert_eq!(pids(), before, "a container was restarted on the way to {version}");
+                for name in names {
+                    assert_eq!(one.run_ok(&["exec", name, "--", "cat", "/root/mine"]).trim(), name);
+                }
+            }
+            drop(running);
+            writer.join().expect("its profiles")
+        });
+        println!("{} writes were acknowledged", written.len());
+        assert!(written.len() > 20, "only {written:?}");
+        for node in &lab.nodes {
+            let all = node.get("/1.0/profiles").expect("the profiles");
+            let lost: Vec<_> = written
+                .iter()
+                .filter(|path| !all.as_array().expect("a list").contains(&Value::from(path.as_str())))
+                .collect();
+            assert!(lost.is_empty(), "{} lacks {lost:?}", node.name);
+        }
+        one.run_ok(&["audit", "verify"]);
+    });
+}
+
+/// Forms a cluster of the first three machines with bc97785, and returns the manifest that lists all machines.
+fn form_old(lab: &mut Lab) -> String {
+    start_all_as(lab, &release("bc97785"));
+    let names: Vec<&str> = lab.nodes.iter().map(|node| node.name.as_str()).collect();
+    let members = fs::read_to_string(lab.list(&names)).expect("a manifest");
+    let file = lab.write("form.yaml", &format!("config: {{core.trust_password: sekret}}\n{members}"));
+    lab.nodes[..3].iter().for_each(|node| drop(node.run_ok(&["init", "--preseed", &file])));
+    lab.nodes[0].run_ok(&["apply", &lab.write("site.yaml", FURNITURE), "--merge"]);
+    file
+}
+
+fn wait_logged(node: &Node, text: &str) {
+    wait_for(&format!("`{text}` in the log of {}", node.name), TIMEOUT, || node.log().contains(text));
+}
+
+#[test]
+#[ignore = "make test-upgrade"]
+fn members_of_bc97785_are_refused_until_they_are_upgraded_and_nothing_is_lost() {
+    with(&["10.93.0.1", "10.93.0.2", "10.93.0.3", "10.93.0.4"], |lab| {
+        let file = form_old(lab);
+        // A new machine cannot join the old cluster.
+        restart_as(&mut lab.nodes[3], PROGRAM);
+        assert!(lab.nodes[3].run_exit(&["init", "--preseed", &file], 4).contains("the cluster runs seedbed bc97785"));
+
+        // The old majority goes on without the upgraded member, which then lags behind.
+        restart_as(&mut lab.nodes[2], PROGRAM);
+        wait_logged(&lab.nodes[2], "runs seedbed bc97785 (format 0) and cannot work with node3");
+        wait_for("a write of the old majority", TIMEOUT, || {
+            lab.nodes[0].run(&["apply", &lab.write("late.yaml", "profiles: [{name: late}]")]).status.success()
+        });
+
+        // The new majority leaves the founder alone, although TLS accepts its certificate.
+        restart_as(&mut lab.nodes[1], PROGRAM);
+        wait_for("a write of the new majority", TIMEOUT, || {
+            lab.nodes[2].run(&["apply", &lab.write("new.yaml", "profiles: [{name: new}]")]).status.success()
+        });
+        wait_logged(&lab.nodes[1], "node1 runs seedbed bc97785");
+        assert!(!lab.nodes[0].has_died() && lab.nodes[0].get("/1.0/profiles/new").is_none());
+        println!("the log of the old founder:\n{}", lab.nodes[0].log());
+
+        restart_as(&mut lab.nodes[0], PROGRAM);
+        lab.nodes[0].wait_members(3, "Online");
+        for node in &lab.nodes[..3] {
+            wait_for("a converged member", TIMEOUT, || {
+                ["status", "drift"].iter().all(|it| node.run(&[it]).status.success())
+            });
+            assert!(node.get("/1.0/profiles/late").is_some() && node.get("/1.0/profiles/new").is_some());
+            assert_eq!(node.shell("ss -Hlun sport = :67").lines().count(), 1, "DHCP servers on {}", node.name);
+        }
+        lab.nodes[0].run_ok(&["audit", "verify"]);
+
+        // An old machine cannot join the new cluster, and the old password still admits a new one.
+        lab.nodes[3].stop();
+        fs::remove_dir_all(&lab.nodes[3].state_dir).expect("a blank machine");
+        install(&lab.nodes[3], &release("bc97785"));
+        lab.nodes[3].start();
+        lab.nodes[3].wait_ready();
+        assert!(lab.nodes[3].run_exit(&["init", "--preseed", &file], 4).contains("this machine runs seedbed bc97785"));
+        restart_as(&mut lab.nodes[3], PROGRAM);
+        lab.nodes[3].run_ok(&["init", "--preseed", &file]);
+        lab.nodes[0].wait_members(4, "Online");
+    });
+}
