@@ -169,6 +169,6 @@ fn bug_report(panic: &str) -> String {
     format!(
         "seedbed {} has met a bug: {panic}\nYour cluster's state is safe: it is only changed by committed log entries.\n\
          Please report this text and what you ran.",
-        env!("CARGO_PKG_VERSION")
+        *crate::service::maintenance::release::FULL_VERSION
     )
 }

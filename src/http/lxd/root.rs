@@ -20,6 +20,7 @@ use crate::service::cluster::configure;
 use crate::service::cluster::listen::listen_keys;
 use crate::service::error::store_failed;
 use crate::service::extensions::EXTENSIONS;
+use crate::service::maintenance::release::COMMIT;
 use crate::service::server::Server;
 use crate::service::wire::{check_match, parse};
 
@@ -49,6 +50,9 @@ pub async fn show(
     let mut answer = info("trusted");
     answer.environment = Some(environment(&server, &query)?);
     answer.config = Some(config.clone());
+    // `Environment` is a public struct, which cannot get a field without breaking its users.
+    let mut answer = serde_json::json!(answer);
+    answer["environment"]["server_commit"] = COMMIT.unwrap_or_default().into();
     Ok(ApiResponse::of(&answer)?.tagged(&config).into_response())
 }
 

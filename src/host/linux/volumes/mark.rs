@@ -23,7 +23,7 @@ pub struct Mark {
     /// How many bytes it may hold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub size: Option<u64>,
-    /// The boot in which an image was unpacked and not yet synced. Only release 0.1.0 writes this.
+    /// The boot in which an image was unpacked and not yet synced. Only release a5b9871b writes this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unsaved: Option<String>,
     /// The latest request for a snapshot, or to restore one, that was fulfilled.
