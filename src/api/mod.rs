@@ -15,6 +15,7 @@ mod logs;
 pub mod maintenance;
 pub mod multipart;
 mod objects;
+mod old_fields;
 mod operation;
 pub mod paths;
 mod peer;

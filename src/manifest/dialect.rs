@@ -20,6 +20,11 @@ pub enum Dialect {
 impl Dialect {
     /// Whether a rule says nothing to those for whom the set is written.
     pub fn leaves_out(self, code: &str) -> bool {
-        matches!(self, Self::Of(_)) && OURS.contains(&code)
+        matches!(self, Self::Of(_)) && Self::is_about_seedbed(code)
+    }
+
+    /// Whether a rule is about what Seedbed cannot host.
+    pub(crate) fn is_about_seedbed(code: &str) -> bool {
+        OURS.contains(&code)
     }
 }

@@ -16,6 +16,7 @@ use crate::kinds::tables::key_table;
 use crate::kinds::{Resource as _, Strength, effective_key};
 use crate::model::{
     ApplyMode, ClusterState, Declared, Desired, Finding, Key, PartialState, Policy, ReadSet, Selection, SyncPolicy,
+    format_0,
 };
 
 /// The selected part of a desired state.
@@ -179,7 +180,8 @@ impl<'a> DeclaredSet<'a> {
 
     /// Whether a pattern matches an object under the key as written or under its effective key.
     fn matches(&self, pattern: &str, key: &Key) -> bool {
-        glob(pattern, &key.to_string()) || glob(pattern, &self.effective(key).to_string())
+        let spellings = |key: &Key| [key.to_string(), format_0::key_text(key)];
+        [key, &self.effective(key)].into_iter().flat_map(spellings).any(|text| glob(pattern, &text))
     }
 
     fn targets(&self, selection: &Selection) -> BTreeSet<Key> {

@@ -41,19 +41,21 @@ impl WebhookMessage {
     /// Why the receiver has not accepted it, without secrets.
     pub async fn send(&self, server: &Server, to: &ExternalServer, key: &[u8], dropped: u64) -> Result<(), String> {
         let cluster = server.replica.cluster_id().map_err(|error| error.message)?;
+        let fingerprint = server.credentials.fingerprint().map_err(|error| error.message)?;
         let id = format!("{}-{}", cluster.get(..PREFIX).unwrap_or_default(), self.id);
-        let text = self.text(&id, &cluster, dropped);
+        let text = self.text(&id, (&cluster, &fingerprint), dropped);
         let headers = signed(&id, server.host.clock.now().0 / 1000, key, &text);
         to.post(&headers, &text, LIMIT).await.map_err(|error| error.to_string())
     }
 
-    fn text(&self, id: &str, cluster: &str, dropped: u64) -> String {
+    fn text(&self, id: &str, (cluster, fingerprint): (&str, &str), dropped: u64) -> String {
         let mut text = json!({
             "version": VERSION,
             "id": id,
             "type": self.kind.word(),
             "timestamp": rfc3339(self.at),
             "cluster": cluster,
+            "cluster_fingerprint": fingerprint,
             "data": self.data,
         });
         if dropped > 0 {
@@ -105,9 +107,9 @@ mod tests {
             data: json!({"by": "unix:0"}),
         };
         assert_eq!(
-            message.text("c-7-apply", "cafe", 0),
-            r#"{"cluster":"cafe","data":{"by":"unix:0"},"id":"c-7-apply","timestamp":"1970-01-01T00:00:00Z","type":"apply","version":1}"#
+            message.text("c-7-apply", ("cafe", "f00d"), 0),
+            r#"{"cluster":"cafe","cluster_fingerprint":"f00d","data":{"by":"unix:0"},"id":"c-7-apply","timestamp":"1970-01-01T00:00:00Z","type":"apply","version":1}"#
         );
-        assert!(message.text("c-7-apply", "cafe", 3).contains(r#""dropped":3"#));
+        assert!(message.text("c-7-apply", ("cafe", "f00d"), 3).contains(r#""dropped":3"#));
     }
 }

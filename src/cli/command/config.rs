@@ -132,7 +132,7 @@ pub async fn run(args: &ConfigArgs, session: &Session) -> Result<Exit, Failure> 
                 read.save(session).await?;
             }
             (None, keys) => {
-                must_be_known(keys)?;
+                keys.iter().filter_map(|key| unknown_key(key)).for_each(|warning| session.screen.say(&warning));
                 change(session, target, |config| config.retain(|key, _| !keys.contains(key))).await?;
             }
         },
@@ -159,16 +159,12 @@ async fn named_instance<'a>(
     }
 }
 
-/// Refuses keys that a server configuration cannot have: they are misspelt. A known key need not be set.
-fn must_be_known(keys: &[String]) -> Result<(), Failure> {
+/// The warning about a key that no server has. Scripts rely on the exit code 0 when they unset one.
+fn unknown_key(key: &str) -> Option<String> {
     const ENTITY: &str = "server";
-    let is_known = |key: &str| key_table::lookup(ENTITY, key).is_some();
-    let Some(key) = keys.iter().find(|key| !is_known(key)) else { return Ok(()) };
-    let failure = Failure::new(Exit::Failed, format!("unknown key `{key}` for a server configuration"))
-        .untouched("Nothing was changed.");
-    Err(match key_table::suggest(&[ENTITY], key) {
-        Some(meant) => failure.hint(format!("did you mean `{meant}`?")),
-        None => failure,
+    key_table::lookup(ENTITY, key).is_none().then(|| {
+        let meant = key_table::suggest(&[ENTITY], key).map(|meant| format!("; did you mean `{meant}`?"));
+        format!("warning: unknown key `{key}` for a server configuration{}", meant.unwrap_or_default())
     })
 }
 

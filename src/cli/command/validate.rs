@@ -58,7 +58,7 @@ pub struct ValidateArgs {
 /// The dialects by their names on the command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum DialectName {
-    /// Any product that accepts the whole file; a warning when it mixes two products.
+    /// Any product that accepts the whole file; a warning when it mixes two products, or Seedbed cannot host it.
     Auto,
     /// Seedbed alone.
     Seedbed,
@@ -164,7 +164,8 @@ pub async fn run(args: &ValidateArgs, session: &Session) -> Result<Exit, Failure
             take(done(input))?;
         }
     } else {
-        let gather = |set: &&[String]| Input::gather(set, &args.layers, &options).map(done);
+        let adapt = |input: Input| if args.dialect == DialectName::Auto { input.for_any_product() } else { input };
+        let gather = |set: &&[String]| Input::gather(set, &args.layers, &options).map(adapt).map(done);
         parallel::in_order(&sets, gather, |input| take(input?))?;
     }
     if !total.is_something {

@@ -122,7 +122,7 @@ fn completed(server: &Server, reply: ObjectsReply) -> Result<ObjectsReply, ApiEr
     let hidden = hidden.filter(|(_, keys)| !keys.is_empty()).collect();
     Ok(ObjectsReply {
         last_log_index: server.replica.store().last_log_index(),
-        objects: reply.objects.into_iter().map(without_secrets).collect(),
+        objects: reply.objects.into_iter().map(without_secrets).map(kinds::format_0::with_old_fields).collect(),
         liveness,
         offline: server.replica.offline_members().into_iter().filter(is_member).collect(),
         outdated: server.replica.outdated(),

@@ -44,6 +44,7 @@ async fn list(State(server): State<Arc<Server>>, Extension(caller): Extension<Ca
             "created_at": rfc3339(plan.created_at),
             "expires_at": rfc3339(plan.expires_at),
             "state": plan.state(now),
+            "standing": plan.state(now),
             "summary": plan.plan["summary"],
         }))
     };

@@ -34,9 +34,7 @@ async fn status(
     caller.trusted()?;
     let object = find(&server.replica.store(), &name)?;
     let status = source_status_now(&server.replica, &object)?;
-    let mut shown = json!(status);
-    shown["conditions"] = json!(status.conditions());
-    ApiResponse::of(&shown)
+    ApiResponse::of(&status.shown())
 }
 
 /// `POST /1.0/sources/NAME/sync`: requests a sync now. The response has its number; the status says when it has ended.

@@ -23,7 +23,7 @@ pub struct ObjectPath {
 impl ObjectPath {
     /// The object of this name in the project that a request names.
     pub fn new(kind: &'static dyn Kind, project: ProjectName, name: &str) -> Self {
-        Self { kind, project, name: name.to_owned(), location: None }
+        Self { kind, project, name: kinds::format_0::current_name(kind.words().kind, name), location: None }
     }
 
     /// The object with this key; `None` for a kind that this version does not know.

@@ -63,15 +63,15 @@ pub async fn set(kind: &dyn Kind, args: &SetArgs, session: &Session) -> Result<(
     .await
 }
 
-/// Removes keys. A key that is not set is most likely misspelt, so nothing is changed then, as in LXD's client.
+/// Removes keys. A key that is not set may be misspelt, which is worth a warning; scripts rely on the exit code 0.
 pub async fn unset(kind: &dyn Kind, args: &KeysArgs, session: &Session) -> Result<(), Failure> {
     change_config(&args.place.object(kind, &args.name), session, |config| {
-        let missing = args.keys.iter().find(|key| !config.contains_key(*key));
-        if let Some(key) = missing {
+        for key in args.keys.iter().filter(|key| !config.contains_key(*key)) {
             let (spoken, noun, name) = (kind.words().spoken, kind.words().noun, &args.name);
-            return Err(Failure::new(Exit::Failed, format!("`{key}` is not set on the {spoken} `{name}`"))
-                .untouched("Nothing was changed.")
-                .hint(format!("see its keys: seedbed {noun} show {name}")));
+            let text = format!(
+                "warning: `{key}` is not set on the {spoken} `{name}`; see its keys: seedbed {noun} show {name}"
+            );
+            session.screen.say(&text);
         }
         config.retain(|key, _| !args.keys.contains(key));
         Ok(())

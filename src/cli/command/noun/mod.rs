@@ -167,7 +167,11 @@ pub fn find(noun: &str) -> Option<&'static dyn Kind> {
 pub async fn run(kind: &dyn Kind, matches: &ArgMatches, session: &Session) -> Result<Exit, Failure> {
     let verb = NounVerb::from_arg_matches(matches).map_err(|cause| Failure::usage(cause.to_string()))?;
     if verb.place().target.is_some() && !has_members(kind) {
-        return Err(without_members(kind));
+        if matches!(verb, NounVerb::Create(_)) {
+            return Err(without_members(kind));
+        }
+        let spoken = kind.words().spoken;
+        session.screen.say(&format!("warning: --target has no effect: a {spoken} is the same for all members"));
     }
     match &verb {
         NounVerb::List(place) => list(kind, place, session).await?,

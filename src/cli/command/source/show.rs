@@ -1,6 +1,6 @@
 //! Shows sources on a screen.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{SOURCES, path, status};
 use crate::cli::failure::Failure;
@@ -125,7 +125,6 @@ fn in_force(status: &SourceStatus) -> String {
 
 fn both(object: &Value, status: &SourceStatus) -> Value {
     let mut value = object.clone();
-    value["status"] = json!(status);
-    value["status"]["conditions"] = json!(status.conditions());
+    value["status"] = status.shown();
     value
 }
