@@ -1,0 +1,30 @@
+//! Names every public item of the releases. This module is a test of the compiler's: it fails by not compiling.
+
+#![allow(unused_imports, deprecated, dead_code)]
+
+macro_rules! item {
+    ($($step:ident)::+) => {
+        const _: () = { use $($step)::+ as _; };
+    };
+}
+
+macro_rules! variant {
+    ($($step:ident)::+: $($name:ident)+) => {
+        const _: () = { use $($step)::+::{$($name as _),+}; };
+    };
+}
+
+macro_rules! field {
+    ($type:path: $($name:ident)+) => {
+        const _: fn(&$type) = |value| { $(let _ = &value.$name;)+ };
+    };
+}
+
+macro_rules! associated {
+    ($type:path: $($name:ident)+) => {
+        const _: fn() = || { $(let _ = <$type>::$name;)+ };
+    };
+}
+
+include!("../fixtures/a5b9871b/library.txt");
+include!("../fixtures/bc97785/library.txt");
