@@ -10,7 +10,7 @@ use super::records::confirmation::AppliedObjects;
 use super::records::history::PriorObjects;
 use super::records::saved_plan::{SavedPlan, SavedWork};
 use super::server::TRUST_PASSWORD;
-use super::source::status::SourceStatus;
+use super::source::SourceStatus;
 use super::token::Token;
 use super::{Resource as _, references};
 use crate::model::{Change, Command, Expect, Key, Management, Object, Revision, Spec, format_0};

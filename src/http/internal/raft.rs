@@ -65,10 +65,11 @@ pub async fn snapshot(
 }
 
 fn check_caller(server: &Server, caller: &Caller, has_format_0: bool) -> Result<(), ApiError> {
-    let member = caller.member()?;
-    match has_format_0 {
-        true => Err(server.strangers.format_0.refuse(member, &server.replica.node().name)),
-        false => Ok(()),
+    match caller {
+        Caller::Member(member) if has_format_0 => {
+            Err(server.strangers.format_0.refuse(member, &server.replica.node().name))
+        }
+        _ => caller.member(),
     }
 }
 
