@@ -22,6 +22,11 @@ pub struct InProject {
 }
 
 impl InProject {
+    /// The same option for the end of a hint.
+    pub fn option(&self) -> String {
+        self.project.as_deref().map(|project| crate::model::ProjectName::from(project).option()).unwrap_or_default()
+    }
+
     /// The path of all instances, with further parts of the query.
     pub fn all(&self, query: &[String]) -> String {
         self.with_query(paths::INSTANCES.to_owned(), query)

@@ -77,6 +77,11 @@ impl ProjectName {
     pub fn is_default(&self) -> bool {
         self.0 == Self::DEFAULT
     }
+
+    /// What a command in a hint needs at its end to mean this project: ` --project shop`, or nothing.
+    pub(crate) fn option(&self) -> String {
+        if self.is_default() { String::new() } else { format!(" --project {self}") }
+    }
 }
 
 /// The empty name, for a member without a name yet.

@@ -241,8 +241,9 @@ impl Object {
         let (member, _) =
             self.placements.iter().find(|(_, placement)| placement.assignment == Assignment::Withdrawn)?;
         let (key, name) = (&self.key, &self.key.name);
+        let project = key.project.option();
         (self.is_lost() && self.is_moving()).then(|| {
-            format!("{key} was moving to a member that has left; {member} may still have it: seedbed move {name} --target {member}")
+            format!("{key} was moving to a member that has left; {member} may still have it: seedbed move {name} --target {member}{project}")
         })
     }
 

@@ -67,7 +67,7 @@ pub async fn run(args: &CopyArgs, session: &Session) -> Result<Exit, Failure> {
     }
     let query = Vec::from_iter(target.iter().map(|target| format!("target={}", paths::escape(target))));
     operate(session, (Method::POST, &place.all(&query)), &body, &format!("Copying {from}")).await?;
-    session.screen.say(&format!("{to} is a copy of {from}; to start it: seedbed start {to}"));
+    session.screen.say(&format!("{to} is a copy of {from}; to start it: seedbed start {to}{}", place.option()));
     Ok(Exit::Done)
 }
 
@@ -93,7 +93,7 @@ pub async fn relocate(args: &MoveArgs, session: &Session) -> Result<Exit, Failur
     operate(session, (Method::POST, &path), &json!({ "migration": true }), &format!("Moving {name}")).await?;
     let (shown, _) = session.fetch(&place.one(name, "", &[])).await?;
     let member = shown["location"].as_str().unwrap_or(target);
-    session.screen.say(&format!("{name} is on {member}; to start it: seedbed start {name}"));
+    session.screen.say(&format!("{name} is on {member}; to start it: seedbed start {name}{}", place.option()));
     Ok(Exit::Done)
 }
 

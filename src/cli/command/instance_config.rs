@@ -91,6 +91,8 @@ pub struct InstanceConfig {
     /// The instance. [`InstanceConfig::save`] stores its editable part.
     pub instance: Instance,
     path: String,
+    /// The option for its project, for hints.
+    project: String,
     etag: Option<String>,
 }
 
@@ -103,7 +105,7 @@ impl InstanceConfig {
         let path = place.one(name, "", &[]);
         let (shown, etag) = session.fetch(&path).await?;
         let instance = serde_json::from_value(shown).map_err(|cause| Failure::because("read the instance", &cause))?;
-        Ok(Self { instance, path, etag })
+        Ok(Self { instance, path, project: place.option(), etag })
     }
 
     /// Its keys and devices together with those of its profiles.
@@ -122,8 +124,8 @@ impl InstanceConfig {
 
     fn own_device(&mut self, DeviceName { name, device }: &DeviceName) -> Result<&mut Config, Failure> {
         let hint = match self.instance.expanded_devices.contains_key(device) {
-            true => format!("a profile has it: seedbed config device override {name} {device}"),
-            false => format!("see its devices: seedbed config device list {name}"),
+            true => format!("a profile has it: seedbed config device override {name} {device}{}", self.project),
+            false => format!("see its devices: seedbed config device list {name}{}", self.project),
         };
         let missing = || refusal(format!("{name} has no device `{device}` of its own")).hint(hint);
         self.instance.put.devices.get_mut(device).ok_or_else(missing)
@@ -143,7 +145,7 @@ impl InstanceConfig {
         match self.instance.put.devices.insert(device.clone(), keys) {
             None => Ok(()),
             Some(_) => Err(refusal(format!("{name} has a device `{device}` already"))
-                .hint(format!("to change it: seedbed config device set {name} {device} KEY=VALUE"))),
+                .hint(format!("to change it: seedbed config device set {name} {device} KEY=VALUE{}", self.project))),
         }
     }
 }

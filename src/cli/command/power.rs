@@ -64,7 +64,9 @@ pub async fn start(args: &InstancesArgs, session: &Session) -> Result<Exit, Fail
 pub async fn pause(args: &InstancesArgs, session: &Session) -> Result<Exit, Failure> {
     each(args, session, async |name: &str| {
         switch(args, session, name, &json!({"action": "freeze"}), "Pausing").await?;
-        session.screen.say(&format!("{name} stands still; to let it go on: seedbed start {name}"));
+        session
+            .screen
+            .say(&format!("{name} stands still; to let it go on: seedbed start {name}{}", args.place.option()));
         Ok(())
     })
     .await
@@ -109,7 +111,7 @@ pub async fn delete(args: &DeleteArgs, session: &Session) -> Result<Exit, Failur
         if is_up && !args.force {
             return Err(Failure::new(Exit::Refused, format!("{name} runs"))
                 .untouched("Nothing was deleted.")
-                .hint(format!("end it and delete it: seedbed delete {name} --force")));
+                .hint(format!("end it and delete it: seedbed delete {name} --force{}", instances.place.option())));
         }
         if is_up {
             switch(instances, session, name, &json!({"action": "stop", "force": true}), "Stopping").await?;

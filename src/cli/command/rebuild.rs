@@ -31,7 +31,7 @@ pub async fn run(RebuildArgs { image, name, place }: &RebuildArgs, session: &Ses
     if session.screen.format.is_for_programs() {
         session.screen.write_value(&session.fetch(&place.one(name, "", &[])).await?.0)?;
     } else {
-        session.screen.say(&format!("{name} has a new root; to start it: seedbed start {name}"));
+        session.screen.say(&format!("{name} has a new root; to start it: seedbed start {name}{}", place.option()));
     }
     Ok(Exit::Done)
 }

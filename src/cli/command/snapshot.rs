@@ -56,7 +56,7 @@ pub async fn run(args: &SnapshotArgs, session: &Session) -> Result<Exit, Failure
     let path = place.one(name, "/snapshots", &[]);
     operate(session, (Method::POST, &path), &json!({ "name": called }), &format!("Making a snapshot of {name}"))
         .await?;
-    session.screen.say(&format!("The snapshot is made; to see all: seedbed info {name}"));
+    session.screen.say(&format!("The snapshot is made; to see all: seedbed info {name}{}", place.option()));
     Ok(Exit::Done)
 }
 

@@ -241,11 +241,11 @@ async fn delete(volume: &NamedVolume, session: &Session) -> Result<(), Failure> 
 }
 
 fn unset(volume: &NamedVolume, keys: &[String], config: &mut Map<String, Value>) -> Result<(), Failure> {
-    let NamedVolume { pool, name, .. } = volume;
+    let NamedVolume { pool, name, place } = volume;
     if let Some(key) = keys.iter().find(|key| !config.contains_key(*key)) {
         return Err(Failure::new(Exit::Failed, format!("`{key}` is not set on the volume `{name}`"))
             .untouched("Nothing was changed.")
-            .hint(format!("see its keys: seedbed storage volume show {pool} {name}")));
+            .hint(format!("see its keys: seedbed storage volume show {pool} {name}{}", place.project.option())));
     }
     config.retain(|key, _| !keys.contains(key));
     Ok(())

@@ -206,8 +206,10 @@ fn volume_id(local: &Local<InstanceSpec>, volume: VolumeName<'_>, required: bool
     if required && input.is_none_or(|input| input.content.is_none()) {
         let (VolumeName { pool, name }, member) = (volume, &local.member);
         let cause = format!("{member} has no volume `{name}` in the storage pool `{pool}`");
-        return Err(HostError::lasting(doing(local), "VolumeMissing", cause)
-            .hinting(format!("make it: seedbed storage volume create {pool} {name} --target {member}")));
+        return Err(HostError::lasting(doing(local), "VolumeMissing", cause).hinting(format!(
+            "make it: seedbed storage volume create {pool} {name} --target {member}{}",
+            local.key.project.option()
+        )));
     }
     Ok(volume.id(input.map_or(&local.key.project, |input| &input.key.project)))
 }

@@ -55,10 +55,10 @@ pub fn check(key: &Key, used: &[UsedVolume], state: &ClusterState) -> Vec<Proble
         Some(member) => !volume.members.contains(member),
         None => volume.members.is_empty(),
     };
-    used.iter().filter(is_missing).map(|volume| missing(volume, here)).collect()
+    used.iter().filter(is_missing).map(|volume| missing(key, volume, here)).collect()
 }
 
-fn missing(volume: &UsedVolume, here: Option<&MemberName>) -> Problem {
+fn missing(instance: &Key, volume: &UsedVolume, here: Option<&MemberName>) -> Problem {
     let UsedVolume { device, pool, name, members } = volume;
     let others: Vec<&str> = members.iter().map(MemberName::as_str).collect();
     let text = match here {
@@ -71,8 +71,10 @@ fn missing(volume: &UsedVolume, here: Option<&MemberName>) -> Problem {
         Some(_) | None => format!("there is no volume `{name}` in the storage pool `{pool}`"),
     };
     let target = here.map(|here| format!(" --target {here}")).unwrap_or_default();
-    Problem::at_value("SB062", &["devices", device, "source"], format!("device `{device}`: {text}"))
-        .helping(format!("make one there: seedbed storage volume create {pool} {name}{target}"))
+    Problem::at_value("SB062", &["devices", device, "source"], format!("device `{device}`: {text}")).helping(format!(
+        "make one there: seedbed storage volume create {pool} {name}{target}{}",
+        instance.project.option()
+    ))
 }
 
 /// The volumes that an instance and its profiles name, as inputs. `found` has the profiles. Devices are read as they are

@@ -159,8 +159,10 @@ fn without_parent(local: &Local<NetworkSpec>) -> HostError {
     let doing = format!("use the network `{}`", local.key.name);
     match parent(local) {
         None => HostError::lasting(doing, "ParentMissing", "the member has no `parent` for it").hinting(format!(
-            "name the member's interface: seedbed network set {} parent=… --target {}",
-            local.key.name, local.member
+            "name the member's interface: seedbed network set {} parent=… --target {}{}",
+            local.key.name,
+            local.member,
+            local.key.project.option()
         )),
         Some(name) => HostError::lasting(doing, "ParentMissing", format!("there is no interface `{name}`"))
             .hinting("plug it in, or change `parent` of this member"),

@@ -249,9 +249,9 @@ pub trait Resource: Send + Sync + 'static {
         None
     }
 
-    /// How commands name the object, after the noun of its kind.
+    /// How commands name the object, after the noun of its kind: with its project, so that no namesake is meant.
     fn arguments(&self, key: &Key) -> String {
-        key.name.clone()
+        format!("{}{}", key.name, key.project.option())
     }
 
     /// Fields that LXD's API shows of each object and that its spec does not have.

@@ -149,8 +149,8 @@ impl Resource for StorageVolume {
 
     fn arguments(&self, key: &Key) -> String {
         let target = key.location.as_ref().map(|member| format!(" --target {member}")).unwrap_or_default();
-        VolumeName::of(key)
-            .map_or_else(|| key.name.clone(), |volume| format!("{} {}{target}", volume.pool, volume.name))
+        let name = VolumeName::of(key).map_or_else(|| key.name.clone(), |it| format!("{} {}", it.pool, it.name));
+        format!("{name}{target}{}", key.project.option())
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {

@@ -147,7 +147,8 @@ impl Switch<'_> {
         let key = change::begin_power(self.server, self.caller, self.path, state, stop).await?;
         follow(self.server, &key, self.handle).await.map_err(|error| {
             let back = if state == PowerState::Stopped { "let it run: seedbed start" } else { "give up: seedbed stop" };
-            let message = format!("{}; its member tries again; to {back} {}", error.message, key.name);
+            let message =
+                format!("{}; its member tries again; to {back} {}{}", error.message, key.name, key.project.option());
             ApiError { message, ..error }
         })
     }

@@ -64,10 +64,7 @@ pub async fn follow_new(server: &Server, caller: &Caller, key: &Key, handle: &Op
             Ok(()) => "no instance was created".to_owned(),
             Err(_) => format!("{key} is being deleted"),
         },
-        Err(_) => {
-            let project = if key.project.is_default() { String::new() } else { format!(" --project {}", key.project) };
-            format!("its member tries again; to give up: seedbed delete {}{project}", key.name)
-        }
+        Err(_) => format!("its member tries again; to give up: seedbed delete {}{}", key.name, key.project.option()),
     };
     Err(ApiError { message: format!("{}; {left}", without_retry(&error.message)), ..error })
 }

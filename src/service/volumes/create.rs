@@ -36,7 +36,7 @@ pub async fn create(
     let key = change::begin_create(server, caller, &path, &spec, &CreateMode::Create).await?;
     change::wait_until_done(server, &key, None).await.map_err(|error| {
         let VolumeRequest { pool, name, .. } = request;
-        let give_up = format!("seedbed storage volume delete {pool} {name} --target {member}");
+        let give_up = format!("seedbed storage volume delete {pool} {name} --target {member}{}", key.project.option());
         let message = format!("{}; its member tries again; to give up: {give_up}", error.message);
         ApiError { message, ..error }
     })

@@ -69,7 +69,8 @@ pub async fn unset(kind: &dyn Kind, args: &KeysArgs, session: &Session) -> Resul
         for key in args.keys.iter().filter(|key| !config.contains_key(*key)) {
             let (spoken, noun, name) = (kind.words().spoken, kind.words().noun, &args.name);
             let text = format!(
-                "warning: `{key}` is not set on the {spoken} `{name}`; see its keys: seedbed {noun} show {name}"
+                "warning: `{key}` is not set on the {spoken} `{name}`; see its keys: seedbed {noun} show {name}{}",
+                args.place.option()
             );
             session.screen.say(&text);
         }
@@ -103,7 +104,7 @@ pub async fn delete(kind: &dyn Kind, named: &Named, session: &Session) -> Result
         if error_status == Some(403) {
             return failed;
         }
-        failed.hint(format!("see what uses it: seedbed {} show {}", words.noun, named.name))
+        failed.hint(format!("see what uses it: seedbed {} show {}{}", words.noun, named.name, named.place.option()))
     })?;
     session.finish(&answer).await?;
     session.screen.say(&format!("{} {} deleted", capital(words.spoken), named.name));

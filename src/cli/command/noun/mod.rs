@@ -78,6 +78,11 @@ impl NounVerb {
 }
 
 impl ScopeArgs {
+    /// The option for the project, for the end of a hint.
+    pub fn option(&self) -> String {
+        crate::cli::instance::InProject { project: self.project.clone() }.option()
+    }
+
     fn query(&self) -> Vec<String> {
         let part = |key: &str, value: &Option<String>| Some(format!("{key}={}", paths::escape(value.as_ref()?)));
         [part("target", &self.target), part("project", &self.project)].into_iter().flatten().collect()

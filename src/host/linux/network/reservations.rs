@@ -114,7 +114,10 @@ fn must_be_free<'a>(
         let other = entry.doing("list", &hosts)?.file_name().to_string_lossy().into_owned();
         let text = held(files, &other).filter(|_| other != container).unwrap_or_default();
         if let Some(taken) = text.split([',', '\n']).find(|word| addresses.iter().any(|address| address == word)) {
-            let cause = format!("{taken} is the address of the container `{other}`");
+            let cause = match project(&other) == project(container) {
+                true => format!("{taken} is the address of the container `{other}`"),
+                false => format!("{taken} is the address of a container of another project"),
+            };
             return Err(HostError::lasting(format!("reserve an address for `{container}`"), "AddressInUse", cause)
                 .hinting("give one of them another address"));
         }
@@ -129,7 +132,6 @@ fn must_spare_other_projects(files: &Files, container: &str, wanted: &Reservatio
     let hwaddrs: Vec<String> = holders.map(|lease| lease.hwaddr).chain([wanted.hwaddr.to_string()]).collect();
     let has_one =
         |text: String| text.split([',', '\n']).any(|word| !word.is_empty() && hwaddrs.iter().any(|it| it == word));
-    let project = |name: &str| name.rsplit_once('_').map(|(project, _)| project.to_owned());
     let hosts = files.path(file::HOSTS);
     for entry in fs::read_dir(&hosts).doing("list", &hosts)? {
         let other = entry.doing("list", &hosts)?.file_name().to_string_lossy().into_owned();
@@ -140,6 +142,10 @@ fn must_spare_other_projects(files: &Files, container: &str, wanted: &Reservatio
         }
     }
     Ok(())
+}
+
+fn project(container: &str) -> Option<&str> {
+    container.rsplit_once('_').map(|(project, _)| project)
 }
 
 #[cfg(test)]
