@@ -47,6 +47,11 @@ pub enum StatusNotice {
 }
 
 impl StatusNotice {
+    /// Whether it is about a source that cannot apply its manifests.
+    pub(crate) fn is_stalled_source(&self) -> bool {
+        matches!(self, Self::Source { status, .. } if status.state == SourceState::Stalled)
+    }
+
     /// The notices for these objects. Some may be over: only a reader has a clock.
     pub fn of(objects: &[Object], heard: &BTreeMap<MemberName, LastSeen>) -> Vec<Self> {
         let of_kind = |kind: &'static str| objects.iter().filter(move |object| object.key.kind.as_str() == kind);
@@ -90,7 +95,7 @@ impl StatusNotice {
                     display_time.since(status.since),
                     status.message
                 ),
-                format!("  For details: seedbed source show {name}"),
+                format!("  Drift of its objects is not repaired meanwhile. For details: seedbed source show {name}"),
             ],
             Self::Hold { key, hold } => vec![
                 format!("{key} is held until {}: {}", display_time.when(hold.until), hold.description),

@@ -13,7 +13,7 @@ use crate::host::linux::tool_group::TiedGroup;
 /// The `PATH` of programs.
 const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// Output beyond this is dropped.
-const OUTPUT_BYTES_MAX: u64 = 8 << 20;
+pub const OUTPUT_BYTES_MAX: u64 = 16 << 20;
 
 /// A program to run.
 pub struct Program {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io;
+use std::io::{self, Read as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -15,6 +15,11 @@ use crate::manifest::stray;
 const FILES_MAX: usize = 100_000;
 /// Limit for nested directories. It ends the walk where a directory is mounted into itself.
 const DEPTH_MAX: usize = 64;
+
+/// The file that marks a directory of a checkout as incomplete. It holds the reason.
+pub const UNREAD_MARK: &str = ".seedbed-unread";
+/// The longest reason that is shown.
+const REASON_BYTES_MAX: u64 = 200;
 
 /// Why no tree could be read.
 #[derive(Debug)]
@@ -152,6 +157,9 @@ impl Root {
             let entry = entry.map_err(|cause| ScanError::new(dir, cause))?;
             let (name, path) = (entry.file_name(), entry.path());
             let shown = name.to_string_lossy();
+            if shown == UNREAD_MARK && entry.file_type().is_ok_and(|kind| kind.is_file()) {
+                return Err(ScanError::new(dir, io::Error::other(reason_in(&path))));
+            }
             if is_temporary(&shown) {
                 continue;
             }
@@ -162,7 +170,10 @@ impl Root {
             let is_manifest = shown.ends_with(".yaml") || shown.ends_with(".yml");
             if kind.is_dir() {
                 if depth >= DEPTH_MAX {
-                    return Err(ScanError::new(&path, io::Error::other("directories are nested too deep")));
+                    return Err(ScanError::new(
+                        &path,
+                        io::Error::other(format!("directories are nested more than {DEPTH_MAX} deep")),
+                    ));
                 }
                 self.list(&path, &below.join(&name), depth + 1, &ignored)?;
             } else if is_manifest && kind.is_symlink() {
@@ -193,6 +204,11 @@ impl Root {
         self.files.insert(below, mark);
         Ok(())
     }
+}
+
+fn reason_in(mark: &Path) -> String {
+    let read = crate::manifest::open_regular(mark).and_then(|file| io::read_to_string(file.take(REASON_BYTES_MAX)));
+    read.unwrap_or_else(|cause| cause.to_string())
 }
 
 /// Whether a name is one of the temporary files of editors, checkouts and volume managers.

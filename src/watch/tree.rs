@@ -96,6 +96,16 @@ impl fmt::Debug for Digest {
 }
 
 impl Tree {
+    /// The reason why this set must not prune objects: an empty file is probably being written, and everything that it
+    /// declared would be deleted meanwhile.
+    pub(crate) fn half_written(&self) -> Option<String> {
+        let empty = self.roots.iter().flatten().find(|source| source.bytes.is_empty())?;
+        Some(format!(
+            "`{}` is empty and looks half written: this source deletes objects that are no longer declared; remove the file, or leave a comment in it",
+            empty.path
+        ))
+    }
+
     /// Makes the paths relative to `dir`: users know the repository, but not the directory of its checkout.
     #[must_use]
     pub fn shown_below(mut self, dir: &Path) -> Self {

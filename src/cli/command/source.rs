@@ -15,7 +15,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::layers::variable;
 use crate::cli::session::{Session, failure};
-use crate::kinds::source::{Reason, SourceState, SourceStatus};
+use crate::kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
 
 const SOURCES: &str = "/1.0/sources";
 
@@ -227,6 +227,13 @@ async fn status(name: &str, session: &Session) -> Result<SourceStatus, Failure> 
     serde_json::from_value(value).map_err(|cause| Failure::because("read the status of the source", &cause))
 }
 
+async fn is_suspended(name: &str, session: &Session) -> Result<bool, Failure> {
+    let objects = session.client.objects(&[SourceKind::key(name)]).await.map_err(failure)?.objects;
+    let now = session.skew().await.display_time().after(Duration::ZERO);
+    let mut specs = objects.iter().filter_map(|source| source.spec.read::<SourceSpec>().ok());
+    Ok(specs.any(|spec| spec.suspended_until.is_some_and(|until| until > now)))
+}
+
 async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
     let mut spec = Map::new();
     let mut set = |field: &str, value: Value| drop(spec.insert(field.to_owned(), value));
@@ -302,7 +309,8 @@ async fn sync(name: &str, limit: Duration, session: &Session) -> Result<Exit, Fa
             });
         }
         lost(name, &status)?;
-        if status.reason == Reason::Suspended {
+        // The status still says so for a moment after a resume.
+        if status.reason == Reason::Suspended && is_suspended(name, session).await? {
             return Err(Failure::new(Exit::Refused, format!("source {name} is suspended"))
                 .hint(format!("end it first: seedbed source resume {name}")));
         }

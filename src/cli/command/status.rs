@@ -47,8 +47,8 @@ pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> 
     }
 }
 
-/// Shows the status once. There is an exit code for objects that have not converged, and for members with trouble in
-/// their log.
+/// Shows the status once. There is an exit code for objects that have not converged, for stalled sources, and for members
+/// with trouble in their log.
 ///
 /// # Errors
 /// An error of the daemon, or an object that does not exist.
@@ -65,7 +65,9 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     if !session.screen.format.is_for_programs() {
         session.screen.say(&view.summary());
     }
-    let is_well = view.is_converged() && view.log_faults.is_empty();
+    let is_well = view.is_converged()
+        && view.log_faults.is_empty()
+        && !view.notices.iter().any(|notice| notice.is_stalled_source());
     Ok(if is_well { Exit::Done } else { Exit::NotConverged })
 }
 

@@ -115,6 +115,10 @@ impl Watch<'_> {
 
     async fn load(&mut self, tree: &Tree) -> Result<RoundOutcome, Failure> {
         let screen = self.session.screen;
+        if let Some(why) = tree.half_written().filter(|_| self.args.how.prune) {
+            screen.fail(&Failure::new(Exit::Failed, why).untouched("The last applied set stays in force."));
+            return Ok(RoundOutcome::Round(Verdict::Bad, Exit::Failed));
+        }
         let recipe = Recipe { overlays: self.args.layers.overlays.len(), variables: self.args.layers.variables()? };
         let mut loaded = load(tree.clone(), &recipe);
         if loaded.is_usable() {

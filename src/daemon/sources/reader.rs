@@ -118,7 +118,7 @@ impl Reader {
             };
             let status = self.status.clone();
             match event {
-                FollowerEvent::Load(tree) => match emptied(&tree).filter(|_| self.spec.prune) {
+                FollowerEvent::Load(tree) => match tree.half_written().filter(|_| self.spec.prune) {
                     Some(why) => {
                         self.set_state(status, SourceState::Stalled, Reason::Unsettled, &why).await;
                         follower.took(Verdict::Bad);
@@ -309,14 +309,4 @@ impl Reader {
             sleep(RETRY).await;
         }
     }
-}
-
-/// The reason why a set must not prune objects: an empty file is probably being written, and everything that it
-/// declared would be deleted meanwhile.
-fn emptied(tree: &Tree) -> Option<String> {
-    let empty = tree.roots.iter().flatten().find(|source| source.bytes.is_empty())?;
-    Some(format!(
-        "`{}` is empty and looks half written: this source deletes objects that are no longer declared; remove the file, or leave a comment in it",
-        empty.path
-    ))
 }

@@ -8,7 +8,9 @@
 //! the
 //! directory of the checked out commits is open to the daemon only.
 
+mod listing;
 mod repository;
+mod unread;
 
 use std::fs;
 use std::io;
@@ -109,7 +111,7 @@ impl GitError {
 pub async fn fetch(remote: &GitRemote, home: &Path) -> Result<Checkout, GitError> {
     let user = remote.user;
     disk(home, move |home| prepare(home, user)).await?;
-    let repository = Repository::open(home, user).await?;
+    let repository = Repository::of(home, user);
     let fetched = fetch_newest(&repository, remote, home).await;
     match &fetched {
         Ok((_, None)) => {}
@@ -146,11 +148,13 @@ async fn lay_out(
     home: &Path,
     user: Option<RunAs>,
 ) -> Result<u64, GitError> {
-    let bytes = repository.check_size(commit).await?;
+    let entries = repository.list(commit).await?;
+    let bytes = entries.iter().map(|entry| entry.bytes).sum();
     let fresh = home.join("commits.new");
     disk(&fresh, move |fresh| remove(fresh).and_then(|()| make_for(user, fresh))).await?;
     repository.lay_out(commit, &fresh).await?;
     let to = dir.to_owned();
+    disk(&fresh, move |fresh| unread::mark(fresh, &entries).map_err(GitError::disk("write to", fresh))).await?;
     disk(&fresh, move |fresh| put(fresh, &to)).await?;
     Ok(bytes)
 }

@@ -4,7 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::super::program::{Program, ProgramError, RunAs};
+use super::super::program::{OUTPUT_BYTES_MAX, Program, ProgramError, RunAs};
+use super::listing::{Entry, ObjectFormat, entries, resolve};
 use super::{GitError, GitRemote};
 
 /// A commit that takes longer to fetch is too large, or its server does not answer.
@@ -29,24 +30,36 @@ pub struct Repository {
 }
 
 impl Repository {
-    /// Opens the repository, or creates it. Its directory belongs to the user that git runs as.
-    pub async fn open(home: &Path, user: Option<RunAs>) -> Result<Self, GitError> {
-        let repository = Self { home: home.to_owned(), git_dir: home.join("repository"), user };
-        if !repository.git_dir.join("HEAD").is_file() {
-            let path = repository.git_dir.to_string_lossy().into_owned();
-            // The templates of this machine could install hooks.
-            let args = ["init", "--quiet", "--bare", "--template=", &path];
-            let made = repository.program(&args, LOCAL_LIMIT).run().await;
-            made.map_err(|cause| GitError::Fetch { what: "anything".to_owned(), cause })?;
+    /// The repository of a source. Its directory belongs to the user that git runs as.
+    pub fn of(home: &Path, user: Option<RunAs>) -> Self {
+        Self { home: home.to_owned(), git_dir: home.join("repository"), user }
+    }
+
+    /// Creates the repository, unless it exists with this hash function.
+    async fn create(&self, format: ObjectFormat) -> Result<(), GitError> {
+        if let Ok(config) = tokio::fs::read_to_string(self.git_dir.join("config")).await {
+            if self.git_dir.join("HEAD").is_file() && config.contains("sha256") == (format == ObjectFormat::Sha256) {
+                return Ok(());
+            }
+            let user = self.user;
+            super::disk(&self.git_dir, move |dir| super::remove(dir).and_then(|()| super::make_for(user, dir))).await?;
         }
-        Ok(repository)
+        let path = self.git_dir.to_string_lossy().into_owned();
+        // The templates of this machine could install hooks.
+        let args = ["init", "--quiet", "--bare", "--template=", format.option(), &path];
+        let made = self.program(&args, LOCAL_LIMIT).run().await;
+        made.map(drop).map_err(|cause| GitError::Fetch { what: "anything".to_owned(), cause })
     }
 
     /// Fetches the newest commit, without its history, and returns its hash.
     pub async fn fetch(&self, remote: &GitRemote) -> Result<String, GitError> {
         let reference = if remote.reference.is_empty() { "HEAD" } else { &remote.reference };
         let what = format!("{reference} of {}", remote.url);
-        let target = format!("+{reference}:{HEAD}");
+        let failed = |cause| GitError::Fetch { what: what.clone(), cause };
+        let listed = self.git(&["ls-remote", "--", &remote.url, reference], FETCH_LIMIT).run().await.map_err(failed)?;
+        let (name, format) = resolve(reference, &String::from_utf8_lossy(&listed));
+        self.create(format).await?;
+        let target = format!("+{name}:{HEAD}");
         let args = [
             "fetch",
             "--quiet",
@@ -58,7 +71,6 @@ impl Repository {
             &remote.url,
             &target,
         ];
-        let failed = |cause| GitError::Fetch { what: what.clone(), cause };
         let fetch = self.git(&args, FETCH_LIMIT).run();
         tokio::select! {
             fetched = fetch => drop(fetched.map_err(failed)?),
@@ -119,18 +131,21 @@ impl Repository {
         super::disk(&dir, super::remove).await
     }
 
-    /// Refuses a commit that would fill the disk, and returns the size of all its files in bytes.
-    pub async fn check_size(&self, commit: &str) -> Result<u64, GitError> {
+    /// The files of a commit. Refuses one that would fill the disk.
+    pub async fn list(&self, commit: &str) -> Result<Vec<Entry>, GitError> {
         let unusable = |why: String| GitError::Unusable { commit: commit.to_owned(), why };
-        let list = self.git(&["ls-tree", "-r", "-l", commit], LOCAL_LIMIT).run().await;
+        let list = self.git(&["ls-tree", "-r", "-l", "-z", commit], LOCAL_LIMIT).run().await;
         let list = list.map_err(|cause| unusable(cause.to_string()))?;
-        let list = String::from_utf8_lossy(&list);
-        let bytes: u64 = list.lines().filter_map(|line| line.split_whitespace().nth(3)?.parse::<u64>().ok()).sum();
-        if bytes > COMMIT_BYTES_MAX || list.lines().count() > COMMIT_FILES_MAX {
-            let (mib, files) = (COMMIT_BYTES_MAX >> 20, COMMIT_FILES_MAX);
-            return Err(unusable(format!("it holds more than {mib} MiB or {files} files")));
+        let is_whole = u64::try_from(list.len()).is_ok_and(|bytes| bytes < OUTPUT_BYTES_MAX);
+        let list = entries(&list);
+        let bytes: u64 = list.iter().map(|entry| entry.bytes).sum();
+        if bytes > COMMIT_BYTES_MAX || list.len() > COMMIT_FILES_MAX || !is_whole {
+            let (mib, files, names) = (COMMIT_BYTES_MAX >> 20, COMMIT_FILES_MAX, OUTPUT_BYTES_MAX >> 20);
+            return Err(unusable(format!(
+                "it holds more than {mib} MiB or {files} files, or their list exceeds {names} MiB"
+            )));
         }
-        Ok(bytes)
+        Ok(list)
     }
 
     /// Writes the files of a commit into an empty directory.

@@ -300,3 +300,62 @@ async fn a_checkout_that_a_power_cut_has_emptied_is_made_again() {
     fs::write(fixture.home().join("boot-id"), "an earlier one").expect("written");
     assert_eq!(text(&fixture.fetch(&fixture.remote()).await.expect("fetched")), "one");
 }
+
+#[tokio::test]
+async fn a_branch_wins_over_a_tag_of_its_name_and_a_tag_alone_is_found() {
+    let fixture = Fixture::new();
+    fixture.commit("tagged", &[]);
+    fixture.git(&["tag", "main"]);
+    fixture.git(&["tag", "v1"]);
+    fixture.commit("reviewed", &[]);
+    for (reference, wanted) in [("main", "reviewed"), ("", "reviewed"), ("v1", "tagged"), ("refs/tags/main", "tagged")]
+    {
+        let remote = GitRemote { reference: reference.to_owned(), ..fixture.remote() };
+        assert_eq!(text(&fixture.fetch(&remote).await.expect("fetched")), wanted, "{reference}");
+    }
+}
+
+#[tokio::test]
+async fn a_remote_may_have_either_hash_function_and_may_change_it() {
+    let fixture = Fixture::new();
+    for (format, digits) in [("sha256", 64), ("sha1", 40)] {
+        fs::remove_dir_all(fixture.repo().join(".git")).expect("removed");
+        fixture.git(&["init", "--quiet", "--initial-branch=main", &format!("--object-format={format}")]);
+        let commit = fixture.commit(format, &[]);
+        let checkout = fixture.fetch(&fixture.remote()).await.expect("fetched");
+        assert_eq!((checkout.commit.len(), &checkout.commit, text(&checkout).as_str()), (digits, &commit, format));
+    }
+}
+
+#[tokio::test]
+async fn a_submodule_or_a_linked_directory_is_never_read_as_empty() {
+    for (is_submodule, why) in [(true, "is a git submodule"), (false, "is a link to a directory")] {
+        let fixture = Fixture::new();
+        for dir in ["site", "moved"] {
+            fs::create_dir(fixture.repo().join(dir)).expect("a directory");
+            fs::write(fixture.repo().join(dir).join("b.yaml"), "profiles: []").expect("a file");
+        }
+        let first = fixture.commit("one", &[]);
+        if is_submodule {
+            fs::create_dir(fixture.repo().join("site/common")).expect("a directory");
+            fixture.git(&["update-index", "--add", "--cacheinfo", &format!("160000,{first},site/common")]);
+        } else {
+            symlink("../moved", fixture.repo().join("site/common")).expect("a link");
+        }
+        let refusal = async |root: &str| {
+            let dir = fixture.fetch(&fixture.remote()).await.expect("fetched").dir;
+            let roots = crate::watch::Roots { paths: vec![dir.join(root)], top: Some(dir) };
+            match roots.scan().await.expect("scanned").outcome {
+                crate::watch::ReadOutcome::Whole(_) => String::new(),
+                crate::watch::ReadOutcome::Nothing(why) | crate::watch::ReadOutcome::Moving(why) => why,
+            }
+        };
+        fixture.commit("two", &[]);
+        let text = refusal("site").await;
+        assert!(text.contains("site/common") && text.contains(why), "{text}");
+        assert_eq!(refusal("moved").await, "", "it is outside of what the source reads");
+        fs::write(fixture.repo().join("site/.seedbedignore"), "common\n").expect("a file");
+        fixture.commit("three", &[]);
+        assert_eq!(refusal("site").await, "");
+    }
+}
