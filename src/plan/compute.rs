@@ -59,7 +59,7 @@ fn compute(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: 
                 changes.extend(deletions);
                 findings.extend(notes);
             }
-            Err(finding) => findings.push(*finding),
+            Err(errors) => findings.extend(errors),
         }
     }
     if !findings.iter().any(Finding::is_error) {
@@ -172,6 +172,7 @@ fn assemble(
         left_out: Vec::new(),
         barred: Vec::new(),
         waves: None,
+        consequences: Vec::new(),
         summary: Summary::of(planned.iter()),
         unchanged,
         offline: input.offline.clone(),

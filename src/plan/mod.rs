@@ -53,6 +53,7 @@ mod rules;
 mod saved;
 mod scheduler;
 mod select;
+mod text_diff;
 
 pub use change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
 pub use compute::{plan, preview};
@@ -62,6 +63,7 @@ pub use diff::declared::{ComparedField, adopted, compared_fields};
 pub use digest::seed_of;
 pub use drift::{drift, last_desired_of};
 pub use export::{ExportedManifest, export};
+pub use impact::consequence::{Consequence, ConsequenceKind};
 pub use impact::lockout::CUT_OFF;
 pub use render::{RenderOptions, Style};
 pub use report::{OfflineMember, Plan, Summary};

@@ -3,16 +3,18 @@
 use std::fmt::Write;
 
 use super::change::{Action, FieldChange, MemberRow, PlannedChange};
+use super::impact::consequence::ConsequenceKind;
 use super::impact::effect::{restart_needed, used_by};
 use super::impact::lockout::{CUT_OFF, SAFE_APPLY_HINT};
 use super::report::{OfflineMember, Plan};
 use super::rollout::planned_waves::PlannedWaves;
 use super::rules::ownership::HELD;
 use super::rules::prune::NOT_PRUNED;
+use super::text_diff;
 use crate::kinds::instance::IMAGE_KEYS;
 use crate::kinds::project::Project;
 use crate::kinds::{self, Resource as _};
-use crate::model::Key;
+use crate::model::{Key, PlacementPolicy};
 
 /// Options of the rendering.
 pub struct RenderOptions<'a> {
@@ -63,6 +65,10 @@ impl Plan {
         for change in &self.changes {
             text.push_str(&line(change, &columns, options));
             text.push_str(&errors(change, options));
+            text.push_str(&text_diff::of(change, options));
+            for consequence in self.consequences.iter().filter(|it| it.key == change.key) {
+                let _ = writeln!(text, "      {} {}", options.paint(Style::Removed, "!"), consequence.message);
+            }
             text.push_str(&needed_by(change, options));
             text.push_str(&usage(change, options));
             text.push_str(&waits(change, &self.offline, options));
@@ -107,12 +113,16 @@ impl Plan {
         if self.is_empty() && self.barred.is_empty() {
             return self.nothing();
         }
+        let deletions = match self.consequences.iter().filter(|it| it.kind == ConsequenceKind::DataDeleted).count() {
+            0 => "to delete".to_owned(),
+            with_data => format!("to delete ({with_data} with data)"),
+        };
         let all = [
             (self.summary.create, "to create"),
             (self.summary.resume, "to resume"),
             (self.summary.update, "to change"),
             (self.summary.adopt, "to adopt"),
-            (self.summary.delete, "to delete"),
+            (self.summary.delete, deletions.as_str()),
             (self.summary.barred, "refused"),
         ];
         let some = all.iter().filter(|(count, _)| *count > 0);
@@ -145,6 +155,11 @@ impl FieldChange {
     /// The change in one line: `config.limits.cpu: 1 -> 2`. Secret values are not shown.
     pub fn shown(&self) -> String {
         transition(self)
+    }
+
+    /// Whether the field is part of a request to a member, such as how to stop. No manifest declares it.
+    pub(crate) fn is_request(&self) -> bool {
+        matches!(self.path.split('.').next(), Some("stop" | "transfer"))
     }
 }
 
@@ -216,9 +231,13 @@ fn details(change: &PlannedChange) -> Vec<Detail> {
         "description" => goes_with_its_project(&change.key),
         _ => false,
     };
-    let declared = change.fields.iter().filter(|field| !(field.computed || is_new && is_omitted(field)));
+    let declared =
+        change.fields.iter().filter(|field| !(field.computed || field.is_request() || is_new && is_omitted(field)));
     let mut details: Vec<Detail> = declared.map(|field| detail(field, is_new)).collect();
     details.extend(chosen(&change.fields));
+    let is_on_one = kinds::of(&change.key).is_some_and(|kind| kind.placement_policy() == PlacementPolicy::One);
+    let placed = change.members.iter().filter(|row| is_new && is_on_one && row.fields.is_empty());
+    details.extend(placed.map(|row| Detail { symbol: " ", style: Style::Dim, text: format!("on {}", row.member) }));
     // A member that only gets the object, like all others, needs no line of its own.
     let rows = change.members.iter().filter(|row| !row.fields.is_empty());
     details.extend(rows.map(|row| member(row, is_new)));
@@ -226,6 +245,7 @@ fn details(change: &PlannedChange) -> Vec<Detail> {
         Action::Resume if details.is_empty() => "defined already: create it",
         Action::Retry => "failed before: try again",
         Action::Adopt => "as declared: the manifest owns it from now on",
+        Action::Update if details.is_empty() && change.fields.iter().any(FieldChange::is_request) => "",
         Action::Update if details.is_empty() && !change.members.is_empty() => "placed on one more member",
         Action::Update if details.is_empty() => "the same, stored in another form",
         Action::Delete if change.is_undone => "did not exist before",
@@ -289,7 +309,7 @@ fn transition(field: &FieldChange) -> String {
 fn value(text: Option<&str>) -> String {
     const CHARACTERS_MAX: usize = 60;
     let Some(text) = text else { return "(none)".to_owned() };
-    let text = &visible(text);
+    let text = &text_diff::visible(text);
     let lines = text.trim_end().lines().count();
     if lines > 1 {
         return format!("({lines} lines)");
@@ -299,19 +319,6 @@ fn value(text: Option<&str>) -> String {
     }
     let start: String = text.chars().take(CHARACTERS_MAX - 1).collect();
     format!("{start}…")
-}
-
-/// Escapes control characters and invisible characters; line ends stay.
-fn visible(text: &str) -> String {
-    let is_hidden = |letter: char| {
-        letter.is_control() && letter != '\n' && letter != '\t'
-            || matches!(letter, '\u{ad}' | '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}')
-            || matches!(letter, '\u{2060}'..='\u{206f}' | '\u{feff}')
-    };
-    let written = |letter: char| {
-        if is_hidden(letter) { letter.escape_unicode().to_string() } else { letter.to_string() }
-    };
-    text.chars().map(written).collect()
 }
 
 /// The interruption and the users of the changed object.

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::change::{Action, PlannedChange};
+use super::impact::consequence::Consequence;
 use super::rollout::planned_waves::PlannedWaves;
 use crate::model::{Change, Command, Expect, Finding, Key, MemberName, Revision, Timestamp, Write};
 
@@ -44,6 +45,9 @@ pub struct Plan {
     /// The waves in which members take up the changes; `null` for all members at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waves: Option<PlannedWaves>,
+    /// What the changes do beyond their fields, such as deleting data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub consequences: Vec<Consequence>,
     /// The number of changes by action.
     pub summary: Summary,
     /// The write that applies the plan. It contains values, secrets included, and therefore never leaves the process.

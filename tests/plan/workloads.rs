@@ -129,3 +129,40 @@ fn waves_go_over_instances_and_what_a_person_asks_of_one_waits_for_none() {
     world.commit(&stop.expect("it is stopped"));
     assert!(!waits(&world));
 }
+
+fn with_source() -> (World, SyncPolicy) {
+    let mut world = World::with_members(1);
+    world.put(&Key::new("source", "site"), PlacementPolicy::Record, json!({"path": "/srv", "config": {}}));
+    (world, SyncPolicy { source: Some("site".to_owned()), prune: Some(10), ..SyncPolicy::default() })
+}
+
+const SITE: &str = "storage_pools: [{name: data, driver: dir}, {name: fast, driver: dir}]
+projects: [{name: red}]
+storage_volumes: [{name: orders, pool: data, project: red, delete: allow}]
+instances: [{name: db, project: red, delete: allow, profiles: [], devices: {root: {type: disk, path: /, pool: data}}}]";
+
+#[test]
+fn a_removal_that_looks_like_a_rename_or_a_move_is_refused_with_a_hint_that_names_the_project() {
+    let (mut world, sync_policy) = with_source();
+    applied(&mut world, &sync_policy, SITE);
+    for (from, to, hint) in [
+        ("orders, pool: data", "orders, pool: fast", "storage volume delete data orders --target node1 --project red"),
+        ("name: orders", "name: sales", "storage volume delete data orders --target node1 --project red"),
+        ("name: db", "name: database", "instance delete db --project red"),
+    ] {
+        let refused = world.plan_as(&sync_policy, &manifest(&SITE.replace(from, to)), Mode::Declarative);
+        let errors: Vec<_> = refused.expect_err(to).into_iter().filter(|finding| finding.is_error()).collect();
+        assert!(errors.len() == 1 && errors[0].code == "SB078" && format!("{errors:?}").contains(hint), "{errors:?}");
+    }
+}
+
+#[test]
+fn every_deletion_of_data_is_named_and_counted() {
+    let (mut world, sync_policy) = with_source();
+    applied(&mut world, &sync_policy, SITE);
+    let rest = manifest(SITE.split("storage_volumes").next().expect("a start"));
+    let plan = world.plan_as(&sync_policy, &rest, Mode::Declarative).expect("a plan");
+    let text = with_users(&world, plan).render(&plan::RenderOptions::plain("site"));
+    assert!(text.contains("2 to delete (2 with data)"), "{text}");
+    assert_eq!(text.matches("! deletes its files and snapshots on node1").count(), 2, "{text}");
+}

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::consequence;
 use crate::kinds;
 use crate::model::{ClusterState, Key, PartialState, ReadSet};
 use crate::plan::change::{Action, PlannedChange};
@@ -44,6 +45,7 @@ impl Plan {
     }
 
     /// Sets the blast radius of each change: the users of the object, theirs, and those among them that need a restart.
+    /// Sets the consequences, too.
     #[must_use]
     pub fn with_users(mut self, state: &ClusterState) -> Self {
         let mut direct = users(&self.changing(), state);
@@ -59,6 +61,7 @@ impl Plan {
             change.restart_needed = direct.iter().chain([&change.key]).filter(needs_restart).cloned().collect();
             change.used_by = all.into_iter().cloned().collect();
         }
+        self.consequences = self.changes.iter().flat_map(|change| consequence::of(change, state)).collect();
         self
     }
 }
@@ -71,12 +74,16 @@ fn intermediaries(users: &BTreeMap<Key, Vec<Key>>) -> Vec<Key> {
 
 /// `restart needed: web1, web2`; empty without any.
 pub fn restart_needed(keys: &[Key]) -> String {
+    if keys.is_empty() { String::new() } else { format!("restart needed: {}", names(keys)) }
+}
+
+/// `web1, web2 and 7 more`.
+pub fn names(keys: &[Key]) -> String {
     const NAMED_MAX: usize = 5;
     let names: Vec<&str> = keys.iter().take(NAMED_MAX).map(|key| key.name.as_str()).collect();
     match keys.len() {
-        0 => String::new(),
-        1..=NAMED_MAX => format!("restart needed: {}", names.join(", ")),
-        all => format!("restart needed: {} and {} more", names.join(", "), all - NAMED_MAX),
+        0..=NAMED_MAX => names.join(", "),
+        all => format!("{} and {} more", names.join(", "), all - NAMED_MAX),
     }
 }
 

@@ -7,7 +7,7 @@ use crate::kinds::instance::{OtherInstance, RootOrigin, machine_name};
 use crate::kinds::records::maintenance::Evacuation;
 use crate::kinds::{self, Rename};
 use crate::model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
-use crate::plan::rules::references;
+use crate::plan::rules::{lookalike, references};
 
 /// Renames an object.
 ///
@@ -86,7 +86,7 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))
 }
 
-/// Refuses another name for what is protected, not whole, or declared by a manifest.
+/// Refuses another name for what is protected, not whole, owned by a source, or declared and without data.
 pub fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), Refusal> {
     if stored.management.protect {
         return Err(messages.protected());
@@ -96,6 +96,15 @@ pub fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), R
     }
     if stored.phase == Phase::Pending {
         return Err(messages.update_too_early());
+    }
+    // A new declaration would not get the data, so this is the way to rename it.
+    if lookalike::has_data(stored) {
+        let Some(source) = &stored.management.source else { return Ok(()) };
+        let hint = format!(
+            "seedbed source suspend {source}, seedbed adopt {} --release, rename it, change the manifest, and resume",
+            stored.key
+        );
+        return Err(Refusal::new(409, format!("The source {source} declares it under this name")).hinting(hint));
     }
     if stored.applied.is_some() || stored.management.source.is_some() {
         return Err(Refusal::new(409, "A manifest declares it under this name")

@@ -2,6 +2,7 @@
 
 pub mod constraints;
 pub mod grant;
+pub mod lookalike;
 pub mod lost;
 pub mod order;
 pub mod overlap;

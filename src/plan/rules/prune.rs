@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::lookalike;
 use super::order::order;
 use super::ownership;
 use super::references;
@@ -35,12 +36,12 @@ pub struct Pruned {
 /// Finds the objects to prune. `changes` are the other changes of the plan.
 ///
 /// # Errors
-/// When more objects would be deleted than the sync policy allows at once. Nothing of the manifest is applied then.
+/// When more objects would be deleted than the sync policy allows at once, or a removal looks like a rename. Nothing of the manifest is applied then.
 pub fn prune(
     desired: &Desired,
     input: &PlanInput<'_>,
     changes: &[(PlannedChange, Change)],
-) -> Result<Pruned, Box<Finding>> {
+) -> Result<Pruned, Vec<Finding>> {
     let Some(SyncPolicy { source: Some(source), prune: Some(deletes_max), .. }) = input.context.sync_policy else {
         return Ok(Pruned::default());
     };
@@ -49,6 +50,10 @@ pub fn prune(
     if desired.objects.is_empty() && !undeclared.is_empty() {
         let text = format!("the set declares nothing: {} of {source} stay", named(undeclared.keys()));
         return Ok(Pruned { changes: Vec::new(), notes: vec![note(text)] });
+    }
+    let lookalikes = lookalike::check(undeclared.values().copied().filter(|it| it.phase != Phase::Deleting), changes);
+    if !lookalikes.is_empty() {
+        return Err(lookalikes);
     }
     let mut notes = Vec::new();
     let mut pruned: BTreeMap<Key, &Object> = BTreeMap::new();
@@ -60,7 +65,7 @@ pub fn prune(
     }
     notes.extend(keep_used(&mut pruned, &after(input, changes)));
     if pruned.len() > deletes_max {
-        return Err(Box::new(too_many(source, &pruned, deletes_max)));
+        return Err(vec![too_many(source, &pruned, deletes_max)]);
     }
     let keys = reversed(&pruned);
     let with_companion = |key: &Key| {

@@ -142,7 +142,13 @@ pub fn add_edits(
             let at = format!("members.{}", row.member);
             row.fields.into_iter().map(move |field| FieldChange { path: format!("{at}.{}", field.path), ..field })
         });
-        report.drift.extend(fields.into_iter().chain(own).map(|field| changed(&key, field, history)));
+        report.drift.extend(
+            fields
+                .into_iter()
+                .filter(|field| !field.is_request())
+                .chain(own)
+                .map(|field| changed(&key, field, history)),
+        );
     }
 }
 

@@ -11,7 +11,7 @@ use crate::service::rng::SystemRng;
 use crate::service::server::Server;
 
 /// Findings on what another source owns, and on plans that would delete too much.
-const REFUSALS: [&str; 2] = ["SB069", "SB070"];
+const REFUSALS: [&str; 3] = ["SB069", "SB070", "SB078"];
 
 /// How a desired state is compared with the stored one.
 #[derive(Clone, Copy, Debug)]

@@ -295,6 +295,11 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "The member has the data of the object. An instance moves once it has stopped: apply `state: stopped` first, and then name the other member, with any state. Other objects with data stay where they are.",
     ),
     rule(
+        "SB078",
+        "a removal that looks like a rename or a move",
+        "An instance or volume is no longer declared, and a new one has the same declaration, or is a volume of the same name in another pool. The new one would be empty, so nothing is applied, even with delete: allow. To keep the data, release the old object from its source and rename or copy it by hand. To replace it, delete it first: by hand, or in an apply of its own.",
+    ).mandatory(),
+    rule(
         "SB079",
         "an object on hold",
         "While an object is on hold, no source changes or deletes it, and members do not repair its drift. The hold expires automatically, or ends at once with seedbed hold release KEY. The declarations of the source are applied after that.",
