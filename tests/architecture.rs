@@ -122,6 +122,7 @@ const KIND_COMPARISONS: &[(&str, usize, &str)] = &[
     ("src/daemon/webhooks/outbox.rs", 1, "the record of an apply"),
     ("src/http/openapi/cluster.rs", 4, "LXD's types for four kinds; the others have a default"),
     ("src/manifest/schema/editor/keys.rs", 1, "the volatile keys of instances"),
+    ("src/plan/rules/effective.rs", 1, "only instances inherit"),
     ("src/plan/projects/mod.rs", 2, "the rules of projects"),
     ("src/service/cluster/removal.rs", 1, "declared images, which are pulled again"),
     ("src/service/instances/ephemeral.rs", 1, "a service of instances"),

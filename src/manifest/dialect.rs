@@ -3,7 +3,7 @@
 use crate::kinds::tables::dialect::Product;
 
 /// Rules that speak of Seedbed alone: sections, drivers and types that this version does not apply.
-const OURS: [&str; 3] = ["SB047", "SB050", "SB112"];
+const OURS: [&str; 4] = ["SB032", "SB047", "SB050", "SB112"];
 
 /// For whom a set of manifests is written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

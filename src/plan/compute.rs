@@ -11,6 +11,7 @@ use super::impact::liveness::offline;
 use super::projects;
 use super::report::{FORMAT_VERSION, Plan, PlannedWrite, Summary};
 use super::rollout::arrange::{arrange, resumed};
+use super::rules::effective;
 use super::rules::lost;
 use super::rules::order::order;
 use super::rules::overlap;
@@ -65,6 +66,10 @@ fn compute(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: 
     if !findings.iter().any(Finding::is_error) {
         let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
         findings.extend(projects::violations(&all, state).into_iter().map(|text| Finding::error("SB073", text)));
+        findings.extend(effective::violations(&all, state).iter().map(|violation| {
+            let declared = violation.instances.iter().find_map(|key| wanted.get(key));
+            Finding { place: declared.map(|declared| declared.at.clone()), ..violation.finding() }
+        }));
     }
     findings.extend(overlap::check(&input, changes.iter().map(|(_, change)| change)));
     let waves = arrange(&input, &mut changes).unwrap_or_else(|finding| {

@@ -74,6 +74,7 @@ pub use rollback::history::Occasion;
 pub use rollback::revert::{PriorState, applies_since, of_revert, revert};
 pub use rollout::planned_waves::PlannedWaves;
 pub use rollout::progress::{RolloutProgress, may_act};
+pub(crate) use rules::effective;
 pub use rules::ownership::{HELD, with_management};
 pub use rules::prune::NOT_PRUNED;
 pub use rules::references::{meant, users};

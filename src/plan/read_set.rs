@@ -10,6 +10,7 @@ use super::diff::merge::{merge, merge_stored};
 use super::drift::last_desired;
 use super::projects;
 use super::rules::constraints::changed_features;
+use super::rules::effective;
 use super::rules::ownership;
 use super::rules::prune;
 use super::rules::references;
@@ -42,6 +43,7 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
         reads.kinds.extend(desired.objects.keys().any(projects::is_shared).then(|| Project::KIND.into()));
         return reads;
     }
+    let mut reaches_instances = false;
     for (key, declared) in expand(desired, &known.state, mode) {
         add_object(&mut reads, &key);
         let stored = known.state.get(&key);
@@ -49,6 +51,7 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
         for spec in merged.iter().filter(|merged| **merged != declared.spec).chain([&declared.spec]) {
             add_references(&mut reads, &key, spec);
         }
+        reaches_instances |= effective::read(&mut reads, &key, merged.as_ref().unwrap_or(&declared.spec), known);
         reads.kinds.extend(compared_kinds(&key));
         // The number of failed members is counted over all objects of a rollout, whatever their kinds are.
         reads.placed |= sync_policy.resume || stored.is_some_and(|stored| stored.management.waves.is_some());
@@ -62,6 +65,9 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
             scheduler::read(&mut reads, &key.kind, kind.placement_policy(), stored);
         }
         suggest(&mut reads, &key, &declared, (desired, mode), known);
+    }
+    if reaches_instances {
+        effective::read_inherited(&mut reads, known);
     }
     reads
 }
@@ -227,7 +233,7 @@ fn add_object(reads: &mut ReadSet, key: &Key) {
     }
 }
 
-fn add_references(reads: &mut ReadSet, key: &Key, spec: &Spec) {
+pub(super) fn add_references(reads: &mut ReadSet, key: &Key, spec: &Spec) {
     for need in references::needs(key, spec) {
         add_object(reads, &need.key);
         // It may mean the object of any member.

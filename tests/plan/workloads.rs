@@ -166,3 +166,50 @@ fn every_deletion_of_data_is_named_and_counted() {
     assert!(text.contains("2 to delete (2 with data)"), "{text}");
     assert_eq!(text.matches("! deletes its files and snapshots on node1").count(), 2, "{text}");
 }
+
+#[test]
+fn a_change_that_instances_cannot_bear_is_refused_with_all_obstacles_at_once() {
+    let site = |profile: &str, pool: &str, subnet: &str| {
+        format!(
+            "storage_pools: [{{name: data, driver: dir}}, {{name: fast, driver: dir}}]
+networks: [{{name: br0, type: bridge, config: {{ipv4.address: {subnet}.1/24, ipv6.address: none}}}}]
+profiles:
+- name: default
+  config: {{{profile}}}
+  devices:
+    root: {{type: disk, path: /, pool: {pool}}}
+    eth0: {{type: nic, network: br0, ipv4.address: 10.1.0.9}}\n"
+        )
+    };
+    let mut world = World::with_members(1);
+    // The instances are of another manifest, so that only the read set brings them into the plan.
+    applied(&mut world, &SyncPolicy::default(), &site("", "data", "10.1.0"));
+    applied(&mut world, &SyncPolicy::default(), "instances: [{name: a}, {name: b}]");
+    for (text, obstacles) in [
+        (site("security.privileged: true, raw.lxc: x", "data", "10.1.0"), vec!["`raw.lxc`", "privileged"]),
+        (site(r#"environment.TLS_KEY: "hunter2\nmore""#, "data", "10.1.0"), vec!["line break"]),
+        (site("", "fast", "10.1.0"), vec!["cannot move to `fast`"]),
+        ("networks: [{name: br0, type: bridge, config: {ipv4.address: 10.2.0.1/24}}]".to_owned(), vec!["not within"]),
+    ] {
+        let findings = world.plan(&manifest(&text), Mode::Declarative).expect_err(&text);
+        let errors: Vec<&str> = findings.iter().filter(|it| it.code == "SB080").map(|it| it.message.as_str()).collect();
+        assert_eq!(errors.len(), obstacles.len(), "{findings:#?}");
+        for (error, obstacle) in errors.iter().zip(obstacles) {
+            assert!(error.starts_with("instance/a, instance/b could not start") && error.contains(obstacle), "{error}");
+        }
+        assert!(!format!("{findings:?}").contains("hunter2"));
+    }
+}
+
+#[test]
+fn an_instance_that_is_broken_already_can_be_stopped_and_repaired_and_a_new_one_is_refused() {
+    let mut world = shop();
+    let mut profile = world.object("profile/default").spec.0.clone();
+    profile["config"] = json!({"raw.lxc": "x", "raw.idmap": "both 1000 1000"});
+    world.put(&Key::new("profile", "default"), PlacementPolicy::Record, profile.into());
+    let new = world.plan(&manifest("instances: [{name: c}]"), Mode::Declarative).expect_err("it inherits them");
+    assert_eq!(new.iter().filter(|finding| finding.code == "SB080").count(), 2, "{new:#?}");
+    for text in ["instances: [{name: web1, state: stopped}]", "profiles: [{name: default, config: {raw.lxc: ''}}]"] {
+        assert_eq!(world.apply(&manifest(text), Mode::Merge).changes.len(), 1, "{text}");
+    }
+}

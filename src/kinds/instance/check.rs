@@ -1,4 +1,4 @@
-//! Validation of instances: what is wrong by itself, what only their profiles show, and what this version does not have.
+//! Validation of instances: what is wrong by itself, and what only their profiles show.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -6,41 +6,13 @@ use std::net::IpAddr;
 use super::InstanceSpec;
 use super::complete::{effective, image_of, is_fingerprint, is_to_be_pulled};
 use super::expand::{Expanded, expand_with};
+use super::unsupported::unsupported;
 use super::{traffic, volumes, without_effect};
 use crate::host::{Cidr, RemoteImage};
 use crate::kinds::device;
 use crate::kinds::registry::Problem;
 use crate::kinds::tables::value;
 use crate::model::{ClusterState, Config, Key};
-
-/// Keys without which a container would not be what its owner relies on.
-const RELIED_UPON: [&str; 11] = [
-    "raw.apparmor",
-    "raw.idmap",
-    "raw.lxc",
-    "raw.seccomp",
-    "security.protection.start",
-    "security.syscalls.allow",
-    "security.syscalls.blacklist",
-    "security.syscalls.blacklist_compat",
-    "security.syscalls.deny",
-    "security.syscalls.deny_compat",
-    "security.syscalls.whitelist",
-];
-
-/// The same for disks.
-const OF_DISKS: [&str; 3] = ["raw.mount.options", "recursive", "source.snapshot"];
-
-/// The same for interfaces.
-const OF_INTERFACES: [&str; 7] = [
-    "security.acls",
-    "security.ipv4_filtering",
-    "security.ipv6_filtering",
-    "security.mac_filtering",
-    "security.port_isolation",
-    "vlan",
-    "vlan.tagged",
-];
 
 /// All problems of an instance that are visible without the cluster.
 pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
@@ -55,10 +27,23 @@ pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
     }
     problems.extend(device::check(&spec.devices));
     problems.extend(unsupported(&spec.config, &spec.devices));
-    let mut warnings = without_effect::warnings(&spec.config, &spec.devices);
+    add_without_effect(&mut problems, &spec.config, &spec.devices);
+    problems
+}
+
+/// Adds warnings about what a profile cannot give to containers. It is an error only once an instance inherits it.
+pub fn add_profile_warnings(problems: &mut Vec<Problem>, config: &Config, devices: &BTreeMap<String, Config>) {
+    let mut found = unsupported(config, devices);
+    found.retain(|warning| problems.iter().all(|refused| refused.path != warning.path));
+    let warning = |problem: Problem| problem.as_warning().helping("an instance that inherits this is refused");
+    problems.extend(found.into_iter().map(warning));
+    add_without_effect(problems, config, devices);
+}
+
+fn add_without_effect(problems: &mut Vec<Problem>, config: &Config, devices: &BTreeMap<String, Config>) {
+    let mut warnings = without_effect::warnings(config, devices);
     warnings.retain(|warning| problems.iter().all(|refused| refused.path != warning.path));
     problems.extend(warnings);
-    problems
 }
 
 /// The keys and devices of an instance together with those that its profiles have now.
@@ -72,14 +57,7 @@ pub fn expanded(key: &Key, spec: &InstanceSpec, state: &ClusterState) -> Expande
 
 /// The problems that only the objects show from which an instance inherits, and those that it uses.
 pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -> Vec<Problem> {
-    let all = expanded(key, spec, state);
-    let mut problems = volumes::check(key, &volumes::used(key, &all, state), state);
-    match all.roots().count() {
-        0 => problems.push(without_root("No root device could be found")),
-        1 => {}
-        _ => problems.push(without_root("It would have several root devices: give them one name")),
-    }
-    problems.extend(traffic::check(&all));
+    let mut problems = of_devices(key, &expanded(key, spec, state), state);
     problems.extend(impossible_addresses(key, &spec.devices, state));
     if !spec.image.is_empty()
         && !is_fingerprint(&spec.image)
@@ -92,8 +70,26 @@ pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -
     problems
 }
 
-/// Addresses that the DHCP server of their network cannot give out. Only its own devices are looked at: others are checked with
-/// their profile.
+/// All that keeps an instance with these keys and devices, its own and inherited ones, from starting on any host.
+pub fn obstacles(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<Problem> {
+    let mut problems = unsupported(&all.config, &all.devices);
+    problems.extend(of_devices(key, all, state));
+    problems.extend(impossible_addresses(key, &all.devices, state));
+    problems
+}
+
+fn of_devices(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<Problem> {
+    let mut problems = volumes::check(key, &volumes::used(key, all, state), state);
+    match all.roots().count() {
+        0 => problems.push(without_root("No root device could be found")),
+        1 => {}
+        _ => problems.push(without_root("It would have several root devices: give them one name")),
+    }
+    problems.extend(traffic::check(all));
+    problems
+}
+
+/// Addresses that the DHCP server of their network cannot give out.
 fn impossible_addresses(key: &Key, devices: &BTreeMap<String, Config>, state: &ClusterState) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (device, config) in devices.iter().filter(|(_, config)| config.value("type") == Some("nic")) {
@@ -140,55 +136,6 @@ pub fn edit(old: &InstanceSpec, new: &InstanceSpec) -> Vec<Problem> {
             .helping("make another instance, or delete this one and create it again")
     };
     fixed.into_iter().map(problem).collect()
-}
-
-/// Keys and devices, inherited ones included, that this version does not have and that cannot be left out silently.
-pub fn unsupported(config: &Config, devices: &BTreeMap<String, Config>) -> Vec<Problem> {
-    let at = |name: &str, text: String| Problem::at_value("SB032", &["config", name], text);
-    let mut problems = Vec::new();
-    if is_on(config, "security.privileged") {
-        let text = "privileged containers are not supported: their root would be that of the machine";
-        problems.push(at("security.privileged", text.to_owned()));
-    }
-    let relied_upon = RELIED_UPON.into_iter().filter(|name| config.value(name).is_some() && !is_off(config, name));
-    problems.extend(relied_upon.map(|name| at(name, format!("`{name}` is not supported"))));
-    problems.extend(devices.iter().filter_map(|(name, device)| unsupported_device(name, device)));
-    problems
-}
-
-fn unsupported_device(name: &str, device: &Config) -> Option<Problem> {
-    let at = |key: &str, text: String| {
-        Some(Problem::at_value("SB032", &["devices", name, key], format!("device `{name}`: {text}")))
-    };
-    let has =
-        |key: &&str| device.value(key).is_some_and(|value| value != "none" && value::read_bool(value) != Some(false));
-    if let Some(key) = ["attached", "connected"].into_iter().find(|key| is_off(device, key)) {
-        return at(key, format!("`{key}: false` is not supported: remove the device"));
-    }
-    if let Some(key) = OF_DISKS.into_iter().find(has) {
-        return at(key, format!("`{key}` is not supported for disks"));
-    }
-    match device.value("type")? {
-        "none" | "proxy" => None,
-        "nic" => {
-            let kind = device.value("nictype").filter(|kind| *kind != "bridged");
-            if let Some(kind) = kind {
-                return at("nictype", format!("interfaces of the type {kind} are not supported: use bridged"));
-            }
-            let key = OF_INTERFACES.into_iter().find(has)?;
-            at(key, format!("`{key}` is not supported for interfaces"))
-        }
-        "disk" if device.value("path") == Some("/") => None,
-        "disk" if device.value("pool").is_some() => match device.value("source") {
-            Some(_) => None,
-            None => at("pool", "`source` has to name a volume of the storage pool".to_owned()),
-        },
-        "disk" => {
-            let source = device.value("source").filter(|source| !source.starts_with('/'))?;
-            at("source", format!("the source `{source}` is not supported: name a file or directory of the machine"))
-        }
-        kind => at("type", format!("devices of the type {kind} are not supported")),
-    }
 }
 
 /// Whether a boolean key is set and true.

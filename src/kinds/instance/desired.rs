@@ -6,12 +6,13 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use super::InstanceSpec;
-use super::check::{is_on, unsupported};
+use super::check::is_on;
 use super::expand::{Expanded, expand};
 use super::host_paths;
 use super::names::{dns_name, host_name, hwaddr, machine_name};
 use super::origin::OtherInstance;
 use super::traffic::{self, Fault};
+use super::unsupported::{ENVIRONMENT, unsupported};
 use super::volumes::is_required;
 use crate::host::{
     Bandwidth, DesiredContainer, DesiredVolume, Device, Disk, DiskSource, HostError, Limits, Mac, Nic, Reservation,
@@ -20,10 +21,18 @@ use crate::host::{
 use crate::kinds::custom_volume::VolumeName;
 use crate::kinds::registry::Local;
 use crate::kinds::tables::value::{read_bool, read_size};
-use crate::model::Config;
+use crate::model::{Condition, Config, Object};
 
-/// What every variable of a container is called: `environment.LANG`.
-const ENVIRONMENT: &str = "environment.";
+/// The reason of an instance whose root is in another storage pool than its root disk names.
+pub const ROOT_ELSEWHERE: &str = "CannotChange";
+/// The reasons for which no start can succeed until the declaration changes.
+const OF_DECLARATIONS: [&str; 5] = [ROOT_ELSEWHERE, "InvalidConfig", "RootMissing", "Unsupported", "VolumeMissing"];
+
+/// The condition with which its member has reported that an instance cannot start as it is declared.
+pub fn start_obstacle(instance: &Object) -> Option<&Condition> {
+    let mut conditions = instance.assigned().map(|(_, placement)| &placement.condition);
+    conditions.find(|condition| OF_DECLARATIONS.contains(&condition.reason.as_str()))
+}
 
 /// The container of an instance. The machine chooses the numbers of its users.
 ///
@@ -32,10 +41,14 @@ const ENVIRONMENT: &str = "environment.";
 /// checked.
 pub fn desired(local: &Local<InstanceSpec>) -> Result<DesiredContainer, HostError> {
     let all = expand(&local.spec, &local.inputs);
-    if let Some(problem) = unsupported(&all.config, &all.devices).into_iter().next() {
-        let what = problem.path.last().cloned().unwrap_or_default();
-        let error = HostError::lasting(doing(local), "Unsupported", problem.message);
-        return Err(error.hinting(format!("leave `{what}` out, in the instance or in its profile")));
+    let problems = unsupported(&all.config, &all.devices);
+    if !problems.is_empty() {
+        let causes: Vec<&str> = problems.iter().map(|problem| problem.message.as_str()).collect();
+        // A device is invalid without its type or its source, so the whole device has to go.
+        let mut parts: Vec<&str> = problems.iter().filter_map(|problem| Some(problem.path.get(1)?.as_str())).collect();
+        parts.dedup();
+        let hint = format!("leave `{}` out, in the instance or in its profile", parts.join("`, `"));
+        return Err(HostError::lasting(doing(local), "Unsupported", causes.join("; ")).hinting(hint));
     }
     let architecture = match local.spec.architecture.as_str() {
         "" => std::env::consts::ARCH,
@@ -196,7 +209,8 @@ fn disk(local: &Local<InstanceSpec>, device: &Config) -> Result<Disk, HostError>
             }
         }
     };
-    let path = device.value("path").unwrap_or_default().to_owned();
+    // LXD takes a relative path, too.
+    let path = format!("/{}", device.value("path").unwrap_or_default().trim_start_matches('/'));
     Ok(Disk { source, path, read_only: flag("readonly") == Some(true), required })
 }
 

@@ -43,6 +43,7 @@ mod templates;
 #[cfg(test)]
 mod tests;
 mod traffic;
+mod unsupported;
 mod volumes;
 mod without_effect;
 
@@ -66,6 +67,8 @@ use crate::model::{
 };
 
 pub use actuator::written_root;
+pub(crate) use check::{add_profile_warnings, expanded, obstacles};
+pub(crate) use desired::{ROOT_ELSEWHERE, start_obstacle};
 pub use evacuation::EvacuationPolicy;
 pub use expand::{Expanded, expand, expand_with};
 pub(crate) use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_image_keys};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::InstanceSpec;
 use super::autostart::Autostart;
 use super::check::is_on;
-use super::desired::{desired, doing, reservations, root};
+use super::desired::{ROOT_ELSEWHERE, desired, doing, reservations, root};
 use super::expand::expand;
 use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
@@ -126,7 +126,7 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
         |have: &&ObservedInstance| have.container.as_ref().is_some_and(|it| it.medium == ContainerMedium::Ours);
     if let Some(have) = have.filter(is_ours).filter(|have| have.power() != Power::Stopped)
         && local.spec.state == Some(PowerState::Stopped)
-        && desired(local).is_err()
+        && (desired(local).is_err() || root(local).is_ok_and(|wanted| wanted.id != have.volume.id))
     {
         return Ok(desired_power(local).steps(have.power(), have.ended()).into_iter().map(Step::Container).collect());
     }
@@ -141,7 +141,7 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     if let Some(have) = have.filter(has_root).filter(|have| have.volume.id != wanted.id) {
         let (from, to) = (&have.volume.id.pool, &wanted.id.pool);
         let cause = format!("its root is in the storage pool `{from}`, and cannot move to `{to}` yet");
-        return Err(HostError::lasting(doing(local), "CannotChange", cause)
+        return Err(HostError::lasting(doing(local), ROOT_ELSEWHERE, cause)
             .hinting(format!("set the pool of its root disk back to `{from}`, in the instance or in its profile")));
     }
     if container.is_none_or(|container| !container.is_configured) {

@@ -10,7 +10,7 @@ use crate::kinds::tables::key_table::{self, Edit, KeyInfo, KeyScope};
 use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
 /// Rules about features that Seedbed does not support yet. They do not replace the error about an invalid value.
-const OF_THIS_VERSION: [&str; 2] = ["SB047", "SB050"];
+const OF_THIS_VERSION: [&str; 3] = ["SB032", "SB047", "SB050"];
 
 /// The number of reported problems per object. It is bounded because each unknown key is compared with the whole table.
 const PROBLEMS_MAX: usize = 1_000;

@@ -1,6 +1,7 @@
 //! Rules for plans: ownership, references, restrictions and pruning.
 
 pub mod constraints;
+pub mod effective;
 pub mod grant;
 pub mod lookalike;
 pub mod lost;

@@ -35,9 +35,10 @@ pub fn entry(replica: &Replica, by: &str, (expect, changes): Changes) -> Write {
 /// Submits an entry once.
 ///
 /// # Errors
-/// When the cluster takes no writes, and when a project forbids the entry.
+/// When the cluster takes no writes, when a project forbids the entry, and when it would break an instance.
 pub async fn submit(server: &Server, mut write: Write) -> Result<Submitted, ApiError> {
     refer_to_members(&server.replica, &mut write)?;
+    super::instance_check::admit(&server.replica.store(), &mut write)?;
     let _turn = server.admission.admit(&server.replica.store(), &mut write).await?;
     let command = request_origin::with_origin(Command::Write(write));
     match server.replica.store().submit(command).await.map_err(store_failed)? {

@@ -9,6 +9,7 @@
 mod decide;
 mod entry;
 pub mod host_check;
+mod instance_check;
 mod progress;
 pub mod removal_check;
 mod settle;

@@ -7,7 +7,7 @@ use super::place;
 use super::progress::follow;
 use crate::api::{ApiError, InstanceStatePut};
 use crate::host::Power;
-use crate::kinds::instance::{PowerState, StopRequest, machine_name};
+use crate::kinds::instance::{PowerState, StopRequest, machine_name, start_obstacle};
 use crate::model::{Key, Object};
 use crate::service::access::caller::Caller;
 use crate::service::machine::failed;
@@ -111,6 +111,11 @@ pub async fn change(
         PowerAction::Start | PowerAction::Unfreeze => switch.to(PowerState::Running, None).await,
         PowerAction::Freeze => switch.to(PowerState::Frozen, None).await,
         PowerAction::Restart(stop) => {
+            if let Some(condition) = start_obstacle(instance) {
+                let text =
+                    format!("{} would not start again, so it was not stopped: {}", instance.key, condition.message);
+                return Err(ApiError::conflict(text));
+            }
             switch.to(PowerState::Stopped, Some(StopRequest { restart: true, ..stop })).await?;
             switch.to(PowerState::Running, None).await
         }
@@ -145,12 +150,23 @@ struct Switch<'a> {
 impl Switch<'_> {
     async fn to(&self, state: PowerState, stop: Option<StopRequest>) -> Result<(), ApiError> {
         let key = change::begin_power(self.server, self.caller, self.path, state, stop).await?;
-        follow(self.server, &key, self.handle).await.map_err(|error| {
+        let followed = follow(self.server, &key, self.handle).await;
+        // What else is wrong with its declaration stays in its condition.
+        if followed.is_err() && state == PowerState::Stopped && self.has_stopped(&key).await {
+            return Ok(());
+        }
+        followed.map_err(|error| {
             let back = if state == PowerState::Stopped { "let it run: seedbed start" } else { "give up: seedbed stop" };
             let message =
                 format!("{}; its member tries again; to {back} {}{}", error.message, key.name, key.project.option());
             ApiError { message, ..error }
         })
+    }
+
+    async fn has_stopped(&self, key: &Key) -> bool {
+        let stored = self.server.replica.store().get(key).ok().flatten();
+        stored.is_some_and(|it| start_obstacle(&it).is_some())
+            && now(self.server, key).await.ok() == Some(Power::Stopped)
     }
 }
 

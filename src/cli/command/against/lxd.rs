@@ -27,7 +27,7 @@ use crate::service::SystemRng;
 
 /// Findings that only Seedbed has. Its manifests have keys for each member, a preseed of LXD those of the member that
 /// reads it.
-const SEEDBED_RULES: [&str; 3] = ["SB047", "SB050", "SB064"];
+const SEEDBED_RULES: [&str; 4] = ["SB032", "SB047", "SB050", "SB064"];
 
 /// The answers of the server.
 #[derive(Debug, Default)]

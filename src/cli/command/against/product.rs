@@ -14,7 +14,7 @@ use crate::model::{Finding, Place, Severity};
 
 /// Findings that only Seedbed has: what it cannot do, what it ignores without harm, and guesses at the product of the
 /// files.
-const SEEDBED_RULES: [&str; 5] = ["SB047", "SB050", "SB105", "SB112", "SB175"];
+const SEEDBED_RULES: [&str; 6] = ["SB032", "SB047", "SB050", "SB105", "SB112", "SB175"];
 
 /// Findings on what a product does not support.
 const PRODUCT_RULES: [&str; 7] = ["SB105", "SB170", "SB171", "SB172", "SB173", "SB174", "SB176"];

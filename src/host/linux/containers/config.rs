@@ -161,9 +161,8 @@ impl Lines {
     /// Adds a setting. The engine strips the quotes, and what stands around a value that has none.
     fn set(&mut self, key: &str, value: &str) -> Result<(), HostError> {
         match value.chars().any(char::is_control) {
-            true => {
-                Err(refused(key, &format!("`{}` has a line end or another control character", value.escape_debug())))
-            }
+            // The value may be secret.
+            true => Err(refused(key, "its value has a line end or another control character")),
             false => {
                 let _never_fails = writeln!(self.0, "{key} = \"{value}\"");
                 Ok(())

@@ -304,4 +304,9 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "an object on hold",
         "While an object is on hold, no source changes or deletes it, and members do not repair its drift. The hold expires automatically, or ends at once with seedbed hold release KEY. The declarations of the source are applied after that.",
     ),
+    rule(
+        "SB080",
+        "an instance that could not start",
+        "Each instance that a change reaches is checked together with its profiles and networks. A change is refused when it would keep one from starting: an unsupported key or device, no root disk, another pool for the root, a missing volume, or an address outside of its network. Obstacles that an instance has already do not count, so it can be repaired step by step.",
+    ).mandatory(),
 ];
