@@ -213,3 +213,21 @@ fn an_instance_that_is_broken_already_can_be_stopped_and_repaired_and_a_new_one_
         assert_eq!(world.apply(&manifest(text), Mode::Merge).changes.len(), 1, "{text}");
     }
 }
+
+#[test]
+fn an_address_of_two_instances_is_found_without_a_cluster() {
+    let nic = |address: &str| format!("devices: {{eth0: {{type: nic, network: br0, {address}}}}}");
+    let (ipv4, node1, node2) = ("ipv4.address: 10.0.0.5", "members: {node1: {}},", "members: {node2: {}},");
+    for (one, other, (here, there), count) in [
+        (ipv4, ipv4, ("", node2), 1),
+        (ipv4, ipv4, (node1, node1), 1),
+        (ipv4, ipv4, (node1, node2), 0),
+        ("ipv4.address: none", "ipv4.address: none", ("", ""), 0),
+        ("ipv6.address: 'fd00::5'", "ipv6.address: 'FD00:0::5'", ("", ""), 1),
+        ("hwaddr: '00:16:3e:00:00:0a'", "hwaddr: '00:16:3E:00:00:0A'", ("", ""), 1),
+    ] {
+        let text = format!("instances:\n- {{name: a, {here} {}}}\n- {{name: b, {there} {}}}", nic(one), nic(other));
+        let loaded = manifest::load(&[manifest::Source::new("site.yaml", &text)], &manifest::Options::default());
+        assert_eq!(loaded.findings.iter().filter(|finding| finding.code == "SB081").count(), count, "{text}");
+    }
+}

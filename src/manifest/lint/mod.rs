@@ -1,5 +1,6 @@
 //! Rules beyond the schema: valid manifests that will not work, and the comments that suppress findings.
 
+pub mod addresses;
 pub mod codes;
 pub mod dialect;
 pub mod foreign;

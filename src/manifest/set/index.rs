@@ -1,10 +1,11 @@
-//! A compact index of the whole set, for rules across files: names and subnets.
+//! A compact index of the whole set, for rules across files: names, subnets and addresses.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::compact_place::CompactPlace;
 use super::object_set::ObjectSet;
 use crate::kinds::network::Family;
+use crate::manifest::lint::addresses::{self, Claims};
 use crate::manifest::lint::overlap::{self, Subnet};
 use crate::manifest::report::findings::Findings;
 use crate::manifest::source::Source;
@@ -18,6 +19,7 @@ pub struct SetIndex<'s> {
     pub objects: BTreeMap<Key, CompactPlace>,
     /// The declared subnets, by network and family.
     pub subnets: BTreeMap<(Key, Family), Subnet>,
+    claims: Claims,
     /// Objects that are declared in two batches.
     duplicates: BTreeSet<Key>,
 }
@@ -26,12 +28,13 @@ impl<'s> SetIndex<'s> {
     /// An empty index of these sources.
     pub fn new(sources: &'s [Source]) -> Self {
         let files = sources.iter().enumerate().map(|(index, source)| (source.path.as_str(), narrow(index))).collect();
-        Self { sources, files, objects: BTreeMap::new(), subnets: BTreeMap::new(), duplicates: BTreeSet::new() }
+        let (objects, subnets, claims, duplicates) = Default::default();
+        Self { sources, files, objects, subnets, claims, duplicates }
     }
 
     /// The number of entries.
     pub fn size(&self) -> usize {
-        self.objects.len() + self.subnets.len()
+        self.objects.len() + self.subnets.len() + self.claims.len()
     }
 
     /// Adds the objects of a batch.
@@ -46,6 +49,9 @@ impl<'s> SetIndex<'s> {
                     for (family, subnet) in overlap::subnets(found, |place| self.seen(place, part)) {
                         self.subnets.insert((key.clone(), family), subnet);
                     }
+                    let mut claims = std::mem::take(&mut self.claims);
+                    addresses::collect(&mut claims, key, found, |place| self.seen(place, part));
+                    self.claims = claims;
                 }
             }
         }
@@ -105,9 +111,11 @@ impl<'s> SetIndex<'s> {
         self.objects.range(first..).map(|(key, _)| key).take_while(move |key| key.kind.as_str() == kind)
     }
 
-    /// The findings about overlapping subnets.
+    /// The findings about overlapping subnets, and about addresses that are declared twice.
     pub fn overlaps(&self) -> Findings {
-        overlap::check(&self.subnets, |seen| self.place(seen))
+        let mut findings = overlap::check(&self.subnets, |seen| self.place(seen));
+        findings.absorb(addresses::check(&self.claims, |seen| self.place(seen)));
+        findings
     }
 }
 

@@ -309,4 +309,9 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "an instance that could not start",
         "Each instance that a change reaches is checked together with its profiles and networks. A change is refused when it would keep one from starting: an unsupported key or device, no root disk, another pool for the root, a missing volume, or an address outside of its network. Obstacles that an instance has already do not count, so it can be repaired step by step.",
     ).mandatory(),
+    rule(
+        "SB081",
+        "an address of two instances",
+        "Two instances have the same hwaddr, ipv4.address or ipv6.address on one network. On one member, the second would not start, or both would get the same lease. Instances that are declared on different members may share an address, because each member has a bridge of its own.",
+    ),
 ];
