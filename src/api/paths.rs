@@ -7,6 +7,8 @@ use crate::model::MemberName;
 /// The header that marks a response from an outdated replica. Its value is an [`Outdated`](crate::model::Outdated) as
 /// JSON.
 pub const OUTDATED: &str = "x-seedbed-outdated";
+/// The header that marks a read which no leader has confirmed in time. It may lack an acknowledged write.
+pub const UNCONFIRMED: &str = "x-seedbed-unconfirmed";
 
 /// The server.
 pub const SERVER: &str = "/1.0";

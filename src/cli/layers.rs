@@ -4,9 +4,13 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use super::dotenv;
 use super::exit::Exit;
 use super::failure::Failure;
-use crate::manifest::Variables;
+use crate::manifest::{self, Variables};
+
+/// The limit for a file of variables.
+const VARS_BYTES_MAX: usize = 16 << 20;
 
 /// Options that adapt manifests to one place.
 #[derive(Args, Clone, Debug, Default)]
@@ -41,15 +45,19 @@ impl LayerArgs {
     pub fn variables(&self) -> Result<Option<Variables>, Failure> {
         let mut all = Variables::new();
         for file in &self.vars {
-            let text = std::fs::read_to_string(file).map_err(|cause| {
-                Failure::because(format!("read the variables in {}", file.display()), &cause).exiting(Exit::NoInput)
+            let name = file.display().to_string();
+            let read = std::fs::File::open(file).and_then(|file| manifest::read_at_most(file, VARS_BYTES_MAX));
+            let bytes = read.map_err(|cause| {
+                Failure::because(format!("read the variables in {name}"), &cause).exiting(Exit::NoInput)
             })?;
-            for line in text.lines().filter(|line| !line.trim().is_empty() && !line.trim_start().starts_with('#')) {
-                // A line may contain a secret by mistake, so it is not shown.
-                let (name, value) = variable(line)
-                    .map_err(|_| Failure::usage(format!("a line of {} is no NAME=VALUE", file.display())))?;
-                all.insert(name, value);
+            if bytes.len() > VARS_BYTES_MAX {
+                return Err(Failure::usage(format!("{name} is larger than {} MiB", VARS_BYTES_MAX >> 20)));
             }
+            let text =
+                manifest::decode(&name, bytes).map_err(|it| Failure::usage(format!("{name}: {}", it.message)))?;
+            all.extend(
+                dotenv::read(&text).map_err(|(line, why)| Failure::usage(format!("{name}, line {line}: {why}")))?,
+            );
         }
         all.extend(self.variables.iter().cloned());
         Ok(Some(all).filter(|_| !self.variables.is_empty() || !self.vars.is_empty()))

@@ -3,6 +3,7 @@
 mod apply;
 mod arguments;
 mod command;
+mod dotenv;
 mod duration;
 mod editor;
 mod exit;

@@ -2,7 +2,7 @@
 //! as on the web.
 //!
 //! Each message has its own connection, because messages are rare and idle connections may be dead. Redirects are not
-//! followed, and only the status of a response is read.
+//! followed, and only the head of a response is read.
 
 use std::fmt;
 use std::fs;
@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::client::conn::http1::handshake;
-use hyper::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderValue};
+use hyper::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderValue, RETRY_AFTER};
+use hyper::http::response::Parts;
 use hyper::{Request, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
 use rustls::crypto::ring;
@@ -105,16 +106,27 @@ impl ExternalServer {
         text: &str,
         limit: Duration,
     ) -> Result<(), ExternalServerError> {
-        let host = self.to_string();
-        let status = match timeout(limit, self.exchange(headers, text)).await {
-            Ok(Ok(status)) => status,
-            Ok(Err(cause)) => return Err(ExternalServerError::Unreachable { host, cause }),
-            Err(_) => return Err(ExternalServerError::Timeout { host, limit }),
-        };
-        if status.is_success() { Ok(()) } else { Err(ExternalServerError::Refused { host, status }) }
+        self.attempt(headers, text, limit).await.map_err(|(error, _)| error)
     }
 
-    async fn exchange(&self, headers: &[(&'static str, String)], text: &str) -> Result<StatusCode, String> {
+    /// The same. An error comes with the server's `Retry-After`.
+    pub(crate) async fn attempt(
+        &self,
+        headers: &[(&'static str, String)],
+        text: &str,
+        limit: Duration,
+    ) -> Result<(), (ExternalServerError, Option<Duration>)> {
+        let host = self.to_string();
+        let Parts { status, headers, .. } = match timeout(limit, self.exchange(headers, text)).await {
+            Ok(Ok(head)) => head,
+            Ok(Err(cause)) => return Err((ExternalServerError::Unreachable { host, cause }, None)),
+            Err(_) => return Err((ExternalServerError::Timeout { host, limit }, None)),
+        };
+        let wait = headers.get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?, jiff::Timestamp::now()));
+        if status.is_success() { Ok(()) } else { Err((ExternalServerError::Refused { host, status }, wait)) }
+    }
+
+    async fn exchange(&self, headers: &[(&'static str, String)], text: &str) -> Result<Parts, String> {
         let request = self.request(headers, text)?;
         let stream = TcpStream::connect((self.host.as_str(), self.port)).await.map_err(|cause| cause.to_string())?;
         let Some(config) = &self.tls else { return send(stream, request).await };
@@ -139,7 +151,13 @@ impl fmt::Display for ExternalServer {
     }
 }
 
-async fn send<S>(stream: S, request: Request<Body>) -> Result<StatusCode, String>
+/// Reads `Retry-After`: seconds, or a date.
+fn retry_after(text: &str, now: jiff::Timestamp) -> Option<Duration> {
+    let until = || Duration::try_from(jiff::fmt::rfc2822::parse(text).ok()?.timestamp().duration_since(now)).ok();
+    text.trim().parse().ok().map(Duration::from_secs).or_else(until)
+}
+
+async fn send<S>(stream: S, request: Request<Body>) -> Result<Parts, String>
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
@@ -148,9 +166,9 @@ where
     let answer = sender.send_request(request);
     tokio::pin!(connection, answer);
     tokio::select! {
-        answer = &mut answer => answer.map(|answer| answer.status()).map_err(|cause| cause.to_string()),
+        answer = &mut answer => answer.map(|answer| answer.into_parts().0).map_err(|cause| cause.to_string()),
         ended = &mut connection => match (ended, answer.await) {
-            (_, Ok(answer)) => Ok(answer.status()),
+            (_, Ok(answer)) => Ok(answer.into_parts().0),
             (Err(cause), Err(_)) => Err(cause.to_string()),
             (Ok(()), Err(cause)) => Err(cause.to_string()),
         },
@@ -310,5 +328,15 @@ mod tests {
                 .is_err()
         );
         assert!(ExternalServer::new("https://ci.example/", "no certificate").is_err());
+    }
+
+    #[test]
+    fn retry_after_is_seconds_or_a_date() {
+        let now: jiff::Timestamp = "2026-10-21T07:27:00Z".parse().expect("a time");
+        for (text, seconds) in
+            [("120", Some(120)), ("Wed, 21 Oct 2026 07:28:00 GMT", Some(60)), ("soon", None), ("-1", None)]
+        {
+            assert_eq!(retry_after(text, now), seconds.map(Duration::from_secs), "{text}");
+        }
     }
 }

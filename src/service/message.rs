@@ -40,12 +40,28 @@ impl WebhookMessage {
     /// # Errors
     /// Why the receiver has not accepted it, without secrets.
     pub async fn send(&self, server: &Server, to: &ExternalServer, key: &[u8], dropped: u64) -> Result<(), String> {
-        let cluster = server.replica.cluster_id().map_err(|error| error.message)?;
-        let fingerprint = server.credentials.fingerprint().map_err(|error| error.message)?;
+        self.attempt(server, to, key, dropped).await.map_err(|(why, _)| why)
+    }
+
+    /// The same. An error comes with what the receiver has said of further attempts.
+    pub(crate) async fn attempt(
+        &self,
+        server: &Server,
+        to: &ExternalServer,
+        key: &[u8],
+        dropped: u64,
+    ) -> Result<(), (String, NextAttempt)> {
+        let cluster = server.replica.cluster_id().map_err(|error| (error.message, NextAttempt::Usual))?;
+        let fingerprint = server.credentials.fingerprint().map_err(|error| (error.message, NextAttempt::Usual))?;
         let id = format!("{}-{}", cluster.get(..PREFIX).unwrap_or_default(), self.id);
         let text = self.text(&id, (&cluster, &fingerprint), dropped);
         let headers = signed(&id, server.host.clock.now().0 / 1000, key, &text);
-        to.post(&headers, &text, LIMIT).await.map_err(|error| error.to_string())
+        to.attempt(&headers, &text, LIMIT).await.map_err(|(error, wait)| match error {
+            crate::client::ExternalServerError::Refused { status: hyper::StatusCode::GONE, .. } => {
+                (format!("{error}: nothing is sent until the webhook is changed"), NextAttempt::Never)
+            }
+            _ => (error.to_string(), wait.map_or(NextAttempt::Usual, NextAttempt::After)),
+        })
     }
 
     fn text(&self, id: &str, (cluster, fingerprint): (&str, &str), dropped: u64) -> String {
@@ -63,6 +79,17 @@ impl WebhookMessage {
         }
         text.to_string()
     }
+}
+
+/// What a receiver has said of further attempts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NextAttempt {
+    /// Nothing.
+    Usual,
+    /// `Retry-After`.
+    After(Duration),
+    /// 410 Gone.
+    Never,
 }
 
 fn signed(id: &str, seconds: i64, key: &[u8], text: &str) -> [(&'static str, String); 4] {

@@ -40,6 +40,7 @@ pub use machine::memory_state::MemoryState;
 pub use machine::state_view::StateView;
 pub use machine::{AuditQuery, ChangesSince, Incoming, TopicSubscription};
 pub use options::{Peer, StoreOptions, Timing};
+pub(crate) use raft::codec::COMMAND_BYTES_MAX;
 pub use raft::epoch::Epoch;
 pub use raft::leadership::{Leadership, PeerStatus, Role};
 pub use raft::stopping::StoppingMembers;

@@ -173,9 +173,12 @@ impl Table {
     }
 
     /// Comma-separated, without headers, one line a row, as LXD's client does: lines of a cell become a list.
+    /// A cell that a spreadsheet would run as a formula gets an apostrophe in front.
     pub fn csv(&self) -> String {
         let quoted = |cell: &String| {
-            let cell = &cell.replace('\n', ",");
+            let is_number = cell == "-" || cell.parse::<f64>().is_ok();
+            let guard = if cell.trim_start().starts_with(['=', '+', '-', '@']) && !is_number { "'" } else { "" };
+            let cell = &format!("{guard}{}", cell.replace('\n', ","));
             if cell.contains([',', '"']) { format!("\"{}\"", cell.replace('"', "\"\"")) } else { cell.clone() }
         };
         self.rows.iter().map(|row| row.iter().map(quoted).collect::<Vec<_>>().join(",") + "\n").collect()
@@ -263,6 +266,13 @@ mod tests {
     #[test]
     fn csv_quotes_what_needs_it() {
         assert_eq!(members().csv(), "node1,\"database-leader,database\",ONLINE\nnode2,database,ONLINE\n");
+    }
+
+    #[test]
+    fn no_csv_cell_is_a_formula() {
+        let mut table = Table::new(["A", "B", "C", "D", "E", "F"]);
+        table.push(["=1+1", "@SUM(A1,A2)", " +cmd", "-2+3", "-1", "-"]);
+        assert_eq!(table.csv(), "'=1+1,\"'@SUM(A1,A2)\",' +cmd,'-2+3,-1,-\n");
     }
 
     #[test]

@@ -15,6 +15,7 @@ use crate::client::ExternalServer;
 use crate::kinds::records::history::ApplyRecord;
 use crate::kinds::webhook::{WebhookSpec, WebhookStatus};
 use crate::model::{ChainedEntry, Generation, Key, Object, Revision, Version, millis};
+use crate::service::message::NextAttempt;
 use crate::service::{LocalMember, Server, SystemRng, set_webhook_status, store_failed, typed};
 use crate::store::StoreError;
 
@@ -24,6 +25,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const BATCH: usize = 500;
 /// The time limit for storing the progress, which must not delay messages for long.
 const WRITE_LIMIT: Duration = Duration::from_secs(2);
+/// The longest `Retry-After` that is obeyed.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
 
 /// The delivery task of one webhook.
 pub struct Delivery {
@@ -37,8 +40,8 @@ pub struct Delivery {
     kept: Kept,
     way: Option<Way>,
     failures: u32,
-    /// When the next attempt is due.
-    due: Instant,
+    /// When the next attempt is due; `None` while the receiver is gone.
+    due: Option<Instant>,
 }
 
 /// The status as it is stored.
@@ -79,7 +82,7 @@ impl Delivery {
         let status = status.unwrap_or_else(|| WebhookStatus { of: webhook.uid, ..WebhookStatus::default() });
         let kept = Kept { version: stored.as_ref().map(Object::version), status: status.clone(), at: None };
         let (key, uid, outbox) = (webhook.key.clone(), webhook.uid, Outbox::after(&status));
-        let due = Instant::now();
+        let due = Some(Instant::now());
         Ok(Self { server, node, key, uid, stop, outbox, status, kept, way: None, failures: 0, due })
     }
 
@@ -149,21 +152,23 @@ impl Delivery {
     async fn deliver(&mut self, webhook: &Object, spec: &WebhookSpec) -> Sent {
         if self.way.as_ref().is_none_or(|way| way.generation != webhook.generation) {
             // A changed webhook may have another receiver, which is tried at once.
-            (self.failures, self.due) = (0, Instant::now());
+            (self.failures, self.due) = (0, Some(Instant::now()));
             self.way = Some(Way { generation: webhook.generation, to: way(spec) });
         }
-        let Some(message) = self.outbox.first().filter(|_| self.due <= Instant::now()) else { return Sent::Nothing };
+        let Some(message) = self.outbox.first().filter(|_| self.due.is_some_and(|due| due <= Instant::now())) else {
+            return Sent::Nothing;
+        };
         let sent = match self.way.as_ref().map(|way| &way.to) {
             Some(Ok((to, key))) => tokio::select! {
-                sent = message.send(&self.server, to, key, self.status.dropped) => sent,
+                sent = message.attempt(&self.server, to, key, self.status.dropped) => sent,
                 _ = self.stop.changed() => return Sent::Stopped,
             },
-            Some(Err(why)) => Err(why.clone()),
+            Some(Err(why)) => Err((why.clone(), NextAttempt::Usual)),
             None => return Sent::Nothing,
         };
         match sent {
             Ok(()) => self.taken(),
-            Err(why) => self.failed(why),
+            Err((why, next)) => self.failed(why, next),
         }
     }
 
@@ -178,9 +183,14 @@ impl Delivery {
         Sent::Taken
     }
 
-    fn failed(&mut self, why: String) -> Sent {
+    fn failed(&mut self, why: String, next: NextAttempt) -> Sent {
         self.failures = self.failures.saturating_add(1);
-        self.due = Instant::now() + Duration::from_millis(wait_ms(self.failures, &mut SystemRng));
+        let backoff = Duration::from_millis(wait_ms(self.failures, &mut SystemRng));
+        self.due = match next {
+            NextAttempt::Usual => Some(Instant::now() + backoff),
+            NextAttempt::After(wait) => Some(Instant::now() + backoff.max(wait.min(RETRY_AFTER_MAX))),
+            NextAttempt::Never => None,
+        };
         if self.status.failing_since.is_none() {
             self.status.failing_since = Some(self.server.replica.now());
             tracing::warn!(webhook = %self.key.name, %why, "a message was not taken; it is sent again until it is");
@@ -206,7 +216,7 @@ impl Delivery {
     }
 
     fn wait(&self) -> Duration {
-        let attempt = self.outbox.first().map(|_| self.due.saturating_duration_since(Instant::now()));
+        let attempt = self.outbox.first().and(self.due).map(|due| due.saturating_duration_since(Instant::now()));
         [Some(POLL_INTERVAL), attempt, self.pause()].into_iter().flatten().min().unwrap_or(POLL_INTERVAL)
     }
 

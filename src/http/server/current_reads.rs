@@ -1,11 +1,11 @@
 //! Middleware for linearizable reads: this member catches up with the leader before it responds, so that a read sees
-//! all writes that were acknowledged before it. Without a leader the response may be old.
+//! all writes that were acknowledged before it. Without a leader the response may be old, and is marked.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Request, State};
-use axum::http::Method;
+use axum::http::{HeaderValue, Method};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
@@ -39,14 +39,18 @@ pub async fn catch_up(State(server): State<Arc<Server>>, request: Request, next:
     {
         return error.into_response();
     }
-    if reads && server.replica.store().leadership().borrow().leader.is_some() {
-        let store = server.replica.store();
-        let read_index = tokio::time::timeout(wait_max(&store.freshness()), store.read_index()).await;
-        if !matches!(read_index, Ok(Ok(_))) {
-            tracing::debug!(path = request.uri().path(), "read without the leader");
-        }
+    let is_unconfirmed = reads && !is_confirmed(&server).await;
+    let mut response = next.run(request).await;
+    if is_unconfirmed {
+        response.headers_mut().insert(paths::UNCONFIRMED, HeaderValue::from_static("true"));
     }
-    next.run(request).await
+    response
+}
+
+async fn is_confirmed(server: &Server) -> bool {
+    let store = server.replica.store();
+    let has_leader = store.leadership().borrow().leader.is_some();
+    has_leader && matches!(tokio::time::timeout(wait_max(&store.freshness()), store.read_index()).await, Ok(Ok(_)))
 }
 
 /// A member that comes back gets what it has missed before it serves: LXD's clients do not see that an answer is old.

@@ -67,11 +67,20 @@ pub fn planned(
 
 /// The same, but findings that prevent the plan are part of it. Such a plan cannot be committed.
 pub fn whole(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> Result<Plan, ApiError> {
+    previewed(replica, desired, options).map(|(plan, _)| plan)
+}
+
+/// The same with the state that it was made on.
+pub(crate) fn previewed(
+    replica: &Replica,
+    desired: &Desired,
+    options: PlanOptions<'_>,
+) -> Result<(Plan, ClusterState), ApiError> {
     let state = state_for(replica, desired, options)?;
     let (node, liveness) = (replica.node(), replica.liveness());
     let context =
         Context { here: &node.name, liveness: &liveness, mode: options.mode, sync_policy: Some(options.sync_policy) };
-    Ok(plan::preview(desired, &state, &context, &mut rng_of(None)))
+    Ok((plan::preview(desired, &state, &context, &mut rng_of(None)), state))
 }
 
 fn state_for(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> Result<ClusterState, ApiError> {

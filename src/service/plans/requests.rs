@@ -7,13 +7,14 @@ use super::make::{self, PlanOptions};
 use super::{confirm, history};
 use crate::api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
 use crate::manifest::{self, Source};
-use crate::model::{Desired, Key, Selection, SyncPolicy};
-use crate::plan::{Mode, Plan};
+use crate::model::{ClusterState, Desired, Finding, Key, Selection, SyncPolicy};
+use crate::plan::{Mode, Occasion, Plan};
 use crate::service::blocking;
-use crate::service::commit::settle;
+use crate::service::commit::{settle, stamp};
 use crate::service::error::store_failed;
 use crate::service::replica::Replica;
 use crate::service::server::Server;
+use crate::store::COMMAND_BYTES_MAX;
 
 /// What applying would do, with the users of everything that changes.
 ///
@@ -30,13 +31,30 @@ pub async fn planned(server: &Server, request: PlanRequest) -> Result<Plan, ApiE
     make::hide_secrets(server, &mut selected.desired).await?;
     let options = PlanOptions { mode: mode(merge), sync_policy: &sync_policy };
     blocking::plan(|| {
-        let plan = match whole {
-            true => make::whole(replica, &selected.desired, options)?,
-            false => make::planned(replica, &selected.desired, options, None)?.0,
+        let (mut plan, state) = match whole {
+            true => make::previewed(replica, &selected.desired, options)?,
+            false => make::planned(replica, &selected.desired, options, None)?,
         };
+        plan.barred.extend(too_large(replica, &plan, &state));
+        if !whole && !plan.barred.is_empty() {
+            return Err(make::barred(plan.barred));
+        }
         with_users(replica, plan.of_part(&selected))
     })
     .await
+}
+
+/// The error for a plan whose entry, with its record in the history, the log would not take.
+fn too_large(replica: &Replica, plan: &Plan, state: &ClusterState) -> Option<Finding> {
+    let write = plan.write_remembered(stamp(replica, ""), Occasion { why: "", reason: "" }, state, &[]);
+    let bytes = serde_json::to_vec(&write).map_or(0, |json| json.len());
+    let text = format!(
+        "this apply would store {} KiB, and one apply may store {} MiB: each value counts twice, and its previous value twice more",
+        bytes >> 10,
+        COMMAND_BYTES_MAX >> 20
+    );
+    let help = "apply a part of the objects first, or split the manifest";
+    (bytes > COMMAND_BYTES_MAX).then(|| Finding::error("SB082", text).helping(help))
 }
 
 fn with_users(replica: &Replica, plan: Plan) -> Result<Plan, ApiError> {

@@ -314,4 +314,9 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "an address of two instances",
         "Two instances have the same hwaddr, ipv4.address or ipv6.address on one network. On one member, the second would not start, or both would get the same lease. Instances that are declared on different members may share an address, because each member has a bridge of its own.",
     ),
+    rule(
+        "SB082",
+        "an apply that is too large",
+        "An apply is one entry of the log, which may have 8 MiB. The entry has each changed object as it is to be stored and as it is declared, and the previous object for the history. Apply a part of the objects first, or split the manifest.",
+    ).mandatory(),
 ];
