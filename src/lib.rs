@@ -92,6 +92,9 @@
 //! Whoever builds on this crate adds kinds with [`kinds::add`]. What the cluster writes for itself is no kind, and
 //! stands in [`kinds::records`].
 
+#[macro_use]
+mod old_names;
+
 pub mod model;
 
 pub mod host;

@@ -65,3 +65,5 @@ pub use snapshot::{InstanceSnapshotPost, InstanceSnapshotPut, InstanceSnapshotsP
 pub use volume::{StorageVolume, StorageVolumePost, StorageVolumeSnapshot, StorageVolumeSource, StorageVolumesPost};
 pub use warning::{Warning, WarningPut, WarningStatus};
 pub use websocket::{Socket, SocketMessage, client_socket, server_socket, websocket_accept, websocket_key};
+
+old_names!(api);

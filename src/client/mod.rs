@@ -33,6 +33,8 @@ use crate::model::Outdated;
 
 use connection::{ConnectionPool, Target};
 
+old_names!(client);
+
 /// The client of one daemon. It has a pool of connections, which clones share.
 #[derive(Clone)]
 pub struct Client {

@@ -34,6 +34,8 @@ pub use listen::with_port;
 pub use options::{DaemonOptions, HostChoice, SourceReading};
 pub use run::{Daemon, run};
 
+old_names!(daemon);
+
 mod context;
 mod initial_records;
 mod removal_check;

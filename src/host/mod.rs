@@ -71,6 +71,8 @@ pub use volumes::{
     Volumes, no_quota, no_volumes,
 };
 
+old_names!(host);
+
 /// The future of a host call. It is boxed, so that the traits can be used as `dyn`.
 pub type HostFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, HostError>> + Send + 'a>>;
 

@@ -17,3 +17,5 @@ pub(crate) use internal::raft::TO_CONVERTED;
 pub use internal::raft::{SNAPSHOT, TO};
 pub use server::router::{metrics_router, router};
 pub use server::serve::{serve_tls, serve_unix};
+
+old_names!(http);

@@ -46,6 +46,8 @@ pub use registry::{
 
 use crate::model::{Key, ProjectName, Spec};
 
+old_names!(kinds);
+
 /// The built-in kinds in the order of creation; deletion uses the reverse order.
 static BUILT_IN: &[&dyn Kind] = &[
     &member::Members,

@@ -39,6 +39,8 @@ pub use yaml::emit::{EmitOptions, emit};
 pub use yaml::encoding::decode;
 pub use yaml::substitute::Variables;
 
+old_names!(manifest);
+
 /// The published schemas by file name; the schema of manifests comes first.
 pub fn schemas() -> [(&'static str, serde_json::Value); 3] {
     [

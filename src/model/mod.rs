@@ -48,3 +48,5 @@ pub use text::{
     printable, printable_json, read_bool, read_duration, split_address, with_causes, written_out,
 };
 pub use waves::{Canary, KeptContent, Waves};
+
+old_names!(model);

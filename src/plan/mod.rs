@@ -79,3 +79,5 @@ pub use rules::ownership::{HELD, with_management};
 pub use rules::prune::NOT_PRUNED;
 pub use rules::references::{meant, users};
 pub use select::{Selected, of_selection, select};
+
+old_names!(plan);

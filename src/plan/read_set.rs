@@ -26,6 +26,8 @@ use crate::model::{
     SyncPolicy,
 };
 
+old_names!(read_set);
+
 /// The read set of [`plan`](super::plan).
 pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &PartialState) -> ReadSet {
     let mut reads = of_comparison(desired);

@@ -36,3 +36,5 @@ pub use member::{Activity, run_member};
 pub use member_status::MemberSet;
 pub use reporter::UnsentReports;
 pub use work_queue::Trigger;
+
+old_names!(reconcile);

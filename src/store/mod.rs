@@ -47,6 +47,8 @@ pub use raft::stopping::StoppingMembers;
 pub use raft::transport::{BoxFuture, Rpc, Transport, TransportError};
 pub use recovery::DatabaseCopy;
 
+old_names!(store);
+
 mod raft;
 mod read_index;
 #[cfg(test)]

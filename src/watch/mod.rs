@@ -24,5 +24,7 @@ pub use set::{Recipe, load, load_with_progress};
 pub use tracker::{Elapsed, Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
 pub use tree::{Digest, RawSource, ReadOutcome, Tree, TreeRead};
 
+old_names!(watch);
+
 #[cfg(test)]
 mod tests;

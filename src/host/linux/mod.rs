@@ -37,6 +37,8 @@ pub use run::recorded::Recorded;
 pub use run::{Output, RunFuture, Runner, SEARCH_PATH, ToolCommand, Tools, debian_package};
 pub use user::User;
 
+old_names!(linux);
+
 /// This machine, with everything kept below `state_dir`.
 pub fn host(state_dir: &Path) -> Host {
     host_with(state_dir, Arc::new(Tools))

@@ -15,6 +15,8 @@ use super::registry::{
 use super::tables::{restricted, value};
 use crate::model::{Config, Finding, Key, MemberName, PlacementPolicy, ProjectName};
 
+old_names!(profile);
+
 /// Problems beyond this number are not reported.
 const PROBLEMS_MAX: usize = 1_000;
 

@@ -14,6 +14,8 @@ use super::tables::key_table::{self, KeyScope};
 use super::tables::value;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, is_wildcard, split_address};
 
+old_names!(server);
+
 /// The kind.
 pub struct ServerKind;
 

@@ -20,6 +20,8 @@ use window::Window;
 
 pub use status::{Reason, SourceCondition, SourceState, SourceStatus};
 
+old_names!(source);
+
 /// The kind.
 pub struct SourceKind;
 

@@ -19,6 +19,8 @@ use crate::model::Finding;
 pub use checkout::RunDirectories;
 pub use markdown::markdown;
 
+old_names!(report);
+
 /// The formats with their names on the command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReportFormat {

@@ -41,6 +41,8 @@ pub use snapshots::{SnapshotChange, change_snapshots, next_snapshot_name, restor
 pub use update::update;
 pub use volumes::{copy_volume, movable_volume, rename_volume};
 
+old_names!(lxd);
+
 /// A request with the state that it is checked against.
 #[derive(Clone, Debug)]
 pub struct ApiRequest<'a> {

@@ -20,6 +20,8 @@ use std::path::{Path, PathBuf};
 use super::program::{ProgramError, RunAs};
 use repository::{FETCH_BYTES_MAX, Repository};
 
+old_names!(git);
+
 /// A branch or tag of a repository.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GitRemote {

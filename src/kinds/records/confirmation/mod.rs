@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::{Config, Key, Management, MemberName, Object, Phase, Revision, Spec, Timestamp};
 
+old_names!(confirmation);
+
 /// The shortest deadline, in milliseconds.
 pub const CONFIRM_MS_MIN: u64 = 1_000;
 /// The longest deadline, in milliseconds. It is bounded because a waiting apply blocks all others.

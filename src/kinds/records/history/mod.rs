@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 pub use crate::model::PriorObject;
 use crate::model::{Key, Revision, Timestamp, is_printable};
 
+old_names!(history);
+
 /// The number of applies in the history.
 pub const RECORDS_MAX: usize = 50;
 /// The number of objects that a record lists by name. It is small because the lists are read at every apply.
