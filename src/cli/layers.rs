@@ -10,7 +10,7 @@ use super::failure::Failure;
 use crate::manifest::{self, Variables};
 
 /// The limit for a file of variables.
-const VARS_BYTES_MAX: usize = 16 << 20;
+const VARS_BYTES_MAX: u64 = 16 << 20;
 
 /// Options that adapt manifests to one place.
 #[derive(Args, Clone, Debug, Default)]
@@ -50,9 +50,8 @@ impl LayerArgs {
             let bytes = read.map_err(|cause| {
                 Failure::because(format!("read the variables in {name}"), &cause).exiting(Exit::NoInput)
             })?;
-            if bytes.len() > VARS_BYTES_MAX {
-                return Err(Failure::usage(format!("{name} is larger than {} MiB", VARS_BYTES_MAX >> 20)));
-            }
+            let too_large = || Failure::usage(format!("{name} is larger than {} MiB", VARS_BYTES_MAX >> 20));
+            let bytes = bytes.ok_or_else(too_large)?;
             let text =
                 manifest::decode(&name, bytes).map_err(|it| Failure::usage(format!("{name}: {}", it.message)))?;
             all.extend(

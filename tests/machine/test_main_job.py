@@ -27,7 +27,8 @@ instances:
     cloud-init.user-data: |
       #cloud-config
       users: [{name: alice}]
-      ssh_genkeytypes: []
+      ssh_genkeytypes: [ed25519]
+      locale: false
   devices:
     eth0: {type: nic, name: eth0, network: br0}
     home: {type: disk, pool: data, source: home, path: /home}
@@ -167,7 +168,10 @@ class FirstManifest(ThreeMachines):
         one.import_image("cloud")
         one.run("cat >web.yaml", WORKLOAD)
         self.type(one, "seedbed apply web.yaml --timeout 15m")
-        until("cloud-init", lambda: "done" in one.attempt("seedbed exec web -- cloud-init status").stdout, 900)
+        # `cloud-init status` would take the emulated processor from cloud-init itself.
+        result = "seedbed exec web -- cat /run/cloud-init/result.json"
+        until("cloud-init", lambda: one.succeeds(result), 900)
+        self.assertIn('"errors": []', self.type(one, result))
         self.type(one, "seedbed exec web -- su alice -c 'echo precious >~/file && sync ~/file ~'")
         self.assert_all_is_there()
         for event in [Guest.reboot, Guest.reset]:

@@ -15,6 +15,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::layers::variable;
 use crate::cli::session::{Session, failure};
+use crate::kinds::Resource as _;
 use crate::kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
 
 const SOURCES: &str = "/1.0/sources";

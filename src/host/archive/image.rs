@@ -23,7 +23,9 @@ pub fn read_metadata(archive: &mut Entries<impl Read>) -> Result<ImageMetadata, 
             return Err(ArchiveError::refused(format!("its `{FILE}` is no file")));
         };
         if size > SIZE_MAX {
-            return Err(ArchiveError::refused(format!("its `{FILE}` has {size} bytes")));
+            return Err(ArchiveError::refused(format!(
+                "its `{FILE}` has {size} bytes, more than the limit of {SIZE_MAX}"
+            )));
         }
         let mut text = String::new();
         // A sparse file may say that it is small, and hold more.

@@ -135,7 +135,9 @@ fn text_in(path: &Path, inner: &str) -> Result<String, ArchiveError> {
         }
         return match entry.kind {
             EntryKind::File { size: ..=TEXT_BYTES_MAX, .. } => Ok(io::read_to_string(entries.take(TEXT_BYTES_MAX))?),
-            EntryKind::File { size, .. } => Err(ArchiveError::refused(format!("its `{inner}` has {size} bytes"))),
+            EntryKind::File { size, .. } => Err(ArchiveError::refused(format!(
+                "its `{inner}` has {size} bytes, more than the limit of {TEXT_BYTES_MAX}"
+            ))),
             _ => Err(ArchiveError::refused(format!("its `{inner}` is no file"))),
         };
     }

@@ -25,6 +25,7 @@ pub struct Composer<'a> {
     file: &'a str,
     open: Vec<OpenCollection<'a>>,
     anchors: HashMap<usize, Anchored<'a>>,
+    nodes_max: usize,
     nodes_left: usize,
     root: Option<YamlNode<'a>>,
     findings: Findings,
@@ -64,6 +65,7 @@ impl<'a> Composer<'a> {
             file,
             open: Vec::new(),
             anchors: HashMap::new(),
+            nodes_max,
             nodes_left: nodes_max,
             root: None,
             findings: Findings::default(),
@@ -277,7 +279,7 @@ impl<'a> Composer<'a> {
     }
 
     fn too_many(&self, span: Span) -> Box<Finding> {
-        let finding = Finding::error("SB010", "this document grows too large");
+        let finding = Finding::error("SB010", format!("this file grows to more than {} values", self.nodes_max));
         Box::new(finding.at(self.place(span)).helping("aliases repeat too much here, or the file should be several"))
     }
 }

@@ -66,16 +66,7 @@ pub fn planned(
 }
 
 /// The same, but findings that prevent the plan are part of it. Such a plan cannot be committed.
-pub fn whole(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> Result<Plan, ApiError> {
-    previewed(replica, desired, options).map(|(plan, _)| plan)
-}
-
-/// The same with the state that it was made on.
-pub(crate) fn previewed(
-    replica: &Replica,
-    desired: &Desired,
-    options: PlanOptions<'_>,
-) -> Result<(Plan, ClusterState), ApiError> {
+pub fn whole(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> Result<(Plan, ClusterState), ApiError> {
     let state = state_for(replica, desired, options)?;
     let (node, liveness) = (replica.node(), replica.liveness());
     let context =

@@ -32,7 +32,7 @@ pub async fn planned(server: &Server, request: PlanRequest) -> Result<Plan, ApiE
     let options = PlanOptions { mode: mode(merge), sync_policy: &sync_policy };
     blocking::plan(|| {
         let (mut plan, state) = match whole {
-            true => make::previewed(replica, &selected.desired, options)?,
+            true => make::whole(replica, &selected.desired, options)?,
             false => make::planned(replica, &selected.desired, options, None)?,
         };
         plan.barred.extend(too_large(replica, &plan, &state));

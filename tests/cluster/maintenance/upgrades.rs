@@ -3,7 +3,6 @@
 use std::sync::mpsc::channel;
 
 use seedbed::model::Level;
-use serde_json::json;
 
 use super::programs::{NEXT, Program};
 use super::{

@@ -16,7 +16,7 @@ env:
 jobs:
   validate:
     runs-on: ubuntu-latest
-    permissions: {contents: read, security-events: write}
+    permissions: {actions: read, contents: read, security-events: write}
     steps:
     - uses: actions/checkout@v4
     - run: ci/install-seedbed "$RUNNER_TEMP/bin" && echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
@@ -24,7 +24,9 @@ jobs:
         seedbed validate --strict base --overlay sites/production
         --report github --report sarif=seedbed.sarif --summary "$GITHUB_STEP_SUMMARY"
     - run: seedbed validate --strict base --overlay sites/staging --report github
-    - uses: github/codeql-action/upload-sarif@v3
+    # Optional: a private repository needs GitHub Code Security for this step.
+    - uses: github/codeql-action/upload-sarif@v4
+      continue-on-error: true
       if: always() && hashFiles('seedbed.sarif') != ''
       with: {sarif_file: seedbed.sarif}
   plan:

@@ -51,8 +51,8 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     ).mandatory(),
     rule(
         "SB010",
-        "an invalid alias",
-        "An alias needs an anchor before it, and the number of repeated values and their nesting depth are limited.",
+        "an invalid alias, or too many values",
+        "An alias needs an anchor before it. A file may have 500,000 values, those that aliases repeat included, nested 64 deep.",
     ).mandatory(),
     rule(
         "SB011",
