@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import atexit
 import functools
+import fcntl
 import hashlib
 import os
 import shlex
@@ -189,6 +190,9 @@ class Guest:
 
     def reset(self) -> None:
         self.power_off()
+        # A killed process loses its command line before it closes its files. QEMU locks this one.
+        with (self.directory / "pid").open("a") as file:
+            fcntl.lockf(file, fcntl.LOCK_EX)
         self.power_on()
         self.wait()
 
