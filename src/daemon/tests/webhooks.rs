@@ -91,7 +91,8 @@ impl Inbox {
         };
         let status = self.answers.lock().expect("whole").pop_front().unwrap_or(204);
         self.received.lock().expect("whole").push(Received { head, text, status });
-        stream.write_all(format!("HTTP/1.1 {status} X\r\ncontent-length: 0\r\n\r\n").as_bytes()).await
+        let wait = if status == 429 { "retry-after: 600\r\n" } else { "" };
+        stream.write_all(format!("HTTP/1.1 {status} X\r\n{wait}content-length: 0\r\n\r\n").as_bytes()).await
     }
 
     fn all(&self) -> Vec<Received> {
@@ -344,4 +345,25 @@ async fn the_next_leader_continues_and_reports_the_member_that_is_away() {
         }
     }
     daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_receiver_that_asks_for_a_pause_or_is_gone_is_left_alone_until_the_webhook_changes() {
+    let machine = Machine::start().await;
+    let (client, inbox, address) = (&machine.client, Inbox::default(), receiver_address());
+    let listening = inbox.open(&address).await;
+    add(client, &address).await;
+    for status in [429, 410] {
+        let profile = format!("p{status}");
+        inbox.answers.lock().expect("whole").push_back(status);
+        apply(client, &profile).await;
+        inbox.wait("the refusal", |it| it.status == status).await;
+        // Without either answer, the next attempt follows within half a second.
+        tokio::time::sleep(Duration::from_millis(1500)).await;
+        assert_eq!(inbox.all().last().map(|it| it.status), Some(status));
+        let change = json!({ "description": profile }).to_string();
+        client.send(hyper::Method::PATCH, "/1.0/webhooks/ci", change.into()).await.expect("changed");
+        inbox.wait_apply(&profile).await;
+    }
+    listening.abort();
 }
