@@ -104,7 +104,7 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/manifest/set/collect.rs", 1, "a field"),
     ("src/manifest/yaml/diagnosis.rs", 1, "a field"),
     ("src/manifest/yaml/emit/mod.rs", 1, "a field"),
-    ("src/model/key.rs", 2, "the records that the model itself speaks of"),
+    ("src/model/key.rs", 11, "the records that the model itself speaks of, and the closed list of kinds of format 0"),
     ("src/plan/diff/fields.rs", 1, "a field"),
     ("src/plan/digest.rs", 1, "a word of the text that is hashed"),
     ("src/service/access/trust.rs", 3, "a field, and who acts as the audit trail has it"),
@@ -316,7 +316,7 @@ type Rule = fn(&Source) -> Vec<String>;
 
 fn layers_import_only_what_the_table_allows(source: &Source) -> Vec<String> {
     let module = source.module();
-    let Some(layer) = module.first() else { return Vec::new() };
+    let Some(layer) = module.first().filter(|name| *name != "old_names") else { return Vec::new() };
     let Some(place) = LAYERS.iter().position(|(name, _)| name == layer) else {
         return vec![format!("{}: `{layer}` is no layer of the table", source.path)];
     };
@@ -578,7 +578,10 @@ fn the_table_has_every_folder_of_the_sources() {
     for entry in fs::read_dir(root().join("src")).expect("the sources") {
         let name = entry.expect("an entry").file_name().display().to_string();
         let layer = name.trim_end_matches(".rs");
-        assert!(layer == "lib" || LAYERS.iter().any(|(known, _)| *known == layer), "`src/{name}` is no layer");
+        assert!(
+            ["lib", "old_names"].contains(&layer) || LAYERS.iter().any(|(known, _)| *known == layer),
+            "`src/{name}` is no layer"
+        );
     }
 }
 

@@ -15,7 +15,6 @@ mod logs;
 pub mod maintenance;
 pub mod multipart;
 mod objects;
-mod old_fields;
 mod operation;
 pub mod paths;
 mod peer;

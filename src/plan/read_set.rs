@@ -13,7 +13,7 @@ use super::rules::constraints::changed_features;
 use super::rules::effective;
 use super::rules::ownership;
 use super::rules::prune;
-use super::rules::references;
+use super::rules::references::{self, add_object, add_references};
 use super::scheduler;
 use crate::kinds::hold::{self, Hold};
 use crate::kinds::instance::InstanceSpec;
@@ -224,23 +224,6 @@ pub fn of_admission() -> ReadSet {
     let kinds = everywhere.map(|kind| kind.words().kind.into()).collect();
     // Objects of a kind that only a newer version knows have placements, too.
     ReadSet { kinds, placed: true, ..ReadSet::default() }
-}
-
-/// An object under each key that it may be stored under, and the project that decides which.
-fn add_object(reads: &mut ReadSet, key: &Key) {
-    reads.keys.insert(key.clone());
-    if !key.project.is_default() {
-        reads.keys.insert(Key { project: ProjectName::default(), ..key.clone() });
-        reads.keys.insert(Project::key(key.project.as_str()));
-    }
-}
-
-pub(super) fn add_references(reads: &mut ReadSet, key: &Key, spec: &Spec) {
-    for need in references::needs(key, spec) {
-        add_object(reads, &need.key);
-        // It may mean the object of any member.
-        reads.kinds.extend(kinds::is_local(&need.key).then(|| need.key.kind.clone()));
-    }
 }
 
 fn compared_kinds(key: &Key) -> impl Iterator<Item = KindName> {

@@ -65,7 +65,7 @@ impl Plan {
         for change in &self.changes {
             text.push_str(&line(change, &columns, options));
             text.push_str(&errors(change, options));
-            text.push_str(&text_diff::of(change, options));
+            text.push_str(&diffs(change, options));
             for consequence in self.consequences.iter().filter(|it| it.key == change.key) {
                 let _ = writeln!(text, "      {} {}", options.paint(Style::Removed, "!"), consequence.message);
             }
@@ -319,6 +319,18 @@ fn value(text: Option<&str>) -> String {
     }
     let start: String = text.chars().take(CHARACTERS_MAX - 1).collect();
     format!("{start}…")
+}
+
+fn diffs(change: &PlannedChange, options: &RenderOptions<'_>) -> String {
+    text_diff::of(change).into_iter().fold(String::new(), |mut text, (tag, line)| {
+        let style = match tag {
+            similar::ChangeTag::Delete => Style::Removed,
+            similar::ChangeTag::Insert => Style::Added,
+            similar::ChangeTag::Equal => Style::Dim,
+        };
+        let _ = writeln!(text, "        {}", options.paint(style, &line));
+        text
+    })
 }
 
 /// The interruption and the users of the changed object.

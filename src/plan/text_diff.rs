@@ -1,43 +1,38 @@
 //! Shows how a value of several lines changes, such as the user data of cloud-init, with its secrets masked.
 
-use std::fmt::Write as _;
-
 use similar::{ChangeTag, TextDiff};
 
 use super::change::{FieldChange, PlannedChange};
-use super::render::{RenderOptions, Style};
+use crate::kinds::tables::key_table::SECRET_WORDS;
 
 /// More lines of one diff are only counted.
 const LINES_MAX: usize = 40;
 /// Larger values are not compared, because the time for that grows with the square of their lines.
 const COMPARED_LINES_MAX: usize = 5_000;
 const MASK: &str = "(secret)";
-/// A line with one of these is masked from there on, and so is the block below it.
-const SECRET_WORDS: [&str; 7] = ["pass", "secret", "token", "key", "private", "credential", "authorization"];
 /// Public keys decide who may log in, so a reviewer has to see them.
 const PUBLIC_WORDS: [&str; 2] = ["ssh_authorized_keys", "ssh-authorized-keys"];
 
-/// The diffs of an existing object's values of several lines.
-pub fn of(change: &PlannedChange, options: &RenderOptions<'_>) -> String {
+/// The lines that show the diffs of an existing object's values of several lines.
+pub fn of(change: &PlannedChange) -> Vec<(ChangeTag, String)> {
     let is_shown = |field: &&FieldChange| change.precondition.is_some() && !field.path.contains("environment.");
-    let mut text = String::new();
+    let mut shown = Vec::new();
     for field in change.fields.iter().filter(is_shown) {
         let lines = lines(field.before.as_deref().unwrap_or_default(), field.after.as_deref().unwrap_or_default());
-        if !lines.is_empty() {
-            let _ = writeln!(text, "        {}", (options.paint)(Style::Dim, &format!("{}:", visible(&field.path))));
-        }
-        for (style, line) in lines.iter().take(LINES_MAX) {
-            let _ = writeln!(text, "          {}", (options.paint)(*style, visible(line).trim_end()));
-        }
+        shown.extend(lines.first().map(|_| (ChangeTag::Equal, format!("{}:", visible(&field.path)))));
+        shown.extend(lines.iter().take(LINES_MAX).map(|(tag, line)| (*tag, format!("  {}", visible(line).trim_end()))));
         if lines.len() > LINES_MAX {
-            let _ = writeln!(text, "          and {} more lines; --format json has all", lines.len() - LINES_MAX);
+            shown.push((
+                ChangeTag::Equal,
+                format!("  and {} more lines; --format json has all", lines.len() - LINES_MAX),
+            ));
         }
     }
-    text
+    shown
 }
 
 /// The changed lines with one line of context. The real lines are compared, so that a changed secret shows as a change.
-fn lines(before: &str, after: &str) -> Vec<(Style, String)> {
+fn lines(before: &str, after: &str) -> Vec<(ChangeTag, String)> {
     let (old, new): (Vec<&str>, Vec<&str>) = (before.lines().collect(), after.lines().collect());
     if !(2..=COMPARED_LINES_MAX).contains(&old.len().max(new.len())) {
         return Vec::new();
@@ -48,15 +43,12 @@ fn lines(before: &str, after: &str) -> Vec<(Style, String)> {
         let (old, new) = (change.old_index().map(|at| &old_shown[at]), change.new_index().map(|at| &new_shown[at]));
         // An unchanged line may be below a secret key on one side only.
         let shown = [old, new].into_iter().flatten().max_by_key(|line| line.ends_with(MASK))?;
-        Some(match change.tag() {
-            ChangeTag::Delete => (Style::Removed, format!("- {shown}")),
-            ChangeTag::Insert => (Style::Added, format!("+ {shown}")),
-            ChangeTag::Equal => (Style::Dim, format!("  {shown}")),
-        })
+        Some((change.tag(), format!("{} {shown}", change.tag())))
     };
     operations.iter().flat_map(|operation| diff.iter_changes(operation)).filter_map(line).collect()
 }
 
+/// A line with a secret word is masked, and so is the block below it.
 fn masked(lines: &[&str]) -> Vec<String> {
     // The indentation of the secret key whose block is open, and whether a PEM block is open.
     let (mut block, mut is_in_pem) = (None, false);

@@ -1,6 +1,6 @@
 //! Names every public item of the releases. This module is a test of the compiler's: it fails by not compiling.
 
-#![allow(unused_imports, deprecated, dead_code)]
+#![expect(unused_imports, reason = "the items are only named")]
 
 macro_rules! item {
     ($($step:ident)::+) => {

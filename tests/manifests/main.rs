@@ -175,7 +175,7 @@ fn every_code_that_the_source_uses_is_explained() {
 }
 
 /// What no file shows by itself, and the text in the tests that holds it instead.
-const NOT_IN_FILES: [(&str, &str); 41] = [
+const NOT_IN_FILES: [(&str, &str); 44] = [
     // Only the machine that joins shows it.
     ("SB141", "src/daemon/form"),
     // The schema tells it first.
@@ -203,7 +203,10 @@ const NOT_IN_FILES: [(&str, &str); 41] = [
     ("SB071", "src/plan"),
     ("SB072", "src/plan"),
     ("SB073", "src/kinds"),
+    ("SB078", "src/plan"),
     ("SB079", "src/plan"),
+    ("SB080", "src/plan"),
+    ("SB082", "src/service"),
     ("SB140", "src/service"),
     ("SB142", "src/cli/command"),
     ("SB143", "src/cli/command"),

@@ -66,6 +66,9 @@ fn a_later_plan_says_what_changes_and_folds_the_rest() {
           - config.ipv4.nat: true -> (none)
             restarts its DHCP and DNS server
       ~ profile/default           config.user.user-data: (none) -> (2 lines)
+            config.user.user-data:
+              + #cloud-config
+              + users: []
       2 objects unchanged
     "#);
 }

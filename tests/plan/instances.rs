@@ -252,10 +252,18 @@ fn a_restricted_project_has_snapshots_only_where_it_says_so() {
 #[test]
 fn another_name_is_one_entry_that_removes_nothing_and_keeps_the_first_identity() {
     let mut world = made();
-    let refused = |world: &World, name: &str| {
-        ask(world, WEB, &Spec::default(), &|ask| rename_instance(ask, name)).expect_err("a manifest declares it")
-    };
-    assert!(refused(&world, "www").message.contains("manifest"));
+    let renamed = |world: &World| ask(world, WEB, &Spec::default(), &|ask| rename_instance(ask, "www"));
+    assert!(renamed(&world).is_ok(), "a new declaration would not get its data");
+    let mut owned = World::with_members(2);
+    owned.put(
+        &Key::new("source", "site"),
+        seedbed::model::PlacementPolicy::Record,
+        json!({"path": "/srv", "config": {}}),
+    );
+    let sync_policy = seedbed::model::SyncPolicy { source: Some("site".to_owned()), ..Default::default() };
+    owned.apply_as(&sync_policy, &manifest(SITE), Mode::Declarative);
+    owned.settle();
+    assert!(renamed(&owned).expect_err("it would create it again").message.contains("source site"));
     let root = json!({"root": {"type": "disk", "path": "/", "pool": "data"}});
     let body = spec(json!({"profiles": [], "devices": root}));
     let command = ask(&world, "instance/db", &body, &|ask| create(ask, &body, &mut Lcg(7))).expect("it is placed");

@@ -186,7 +186,10 @@ profiles:
     applied(&mut world, &SyncPolicy::default(), &site("", "data", "10.1.0"));
     applied(&mut world, &SyncPolicy::default(), "instances: [{name: a}, {name: b}]");
     for (text, obstacles) in [
-        (site("security.privileged: true, raw.lxc: x", "data", "10.1.0"), vec!["`raw.lxc`", "privileged"]),
+        (
+            site("security.privileged: true, raw.idmap: both 1000 1000", "data", "10.1.0"),
+            vec!["`raw.idmap`", "privileged"],
+        ),
         (site(r#"environment.TLS_KEY: "hunter2\nmore""#, "data", "10.1.0"), vec!["line break"]),
         (site("", "fast", "10.1.0"), vec!["cannot move to `fast`"]),
         ("networks: [{name: br0, type: bridge, config: {ipv4.address: 10.2.0.1/24}}]".to_owned(), vec!["not within"]),
@@ -203,10 +206,20 @@ profiles:
 
 #[test]
 fn an_instance_that_is_broken_already_can_be_stopped_and_repaired_and_a_new_one_is_refused() {
-    let mut world = shop();
-    let mut profile = world.object("profile/default").spec.0.clone();
-    profile["config"] = json!({"raw.lxc": "x", "raw.idmap": "both 1000 1000"});
-    world.put(&Key::new("profile", "default"), PlacementPolicy::Record, profile.into());
+    let mut world = World::with_members(1);
+    let profile = "profiles: [{name: default, devices: {root: {type: disk, path: /, pool: data}}}]";
+    applied(
+        &mut world,
+        &SyncPolicy::default(),
+        &format!("{POOL}{profile}\ninstances: [{{name: web1, state: running}}]"),
+    );
+    let config = json!({"raw.lxc": "lxc.cap.drop =", "raw.idmap": "both 1000 1000"});
+    let root = json!({"type": "disk", "path": "/", "pool": "data"});
+    world.put(
+        &Key::new("profile", "default"),
+        PlacementPolicy::Record,
+        json!({"config": config, "devices": {"root": root}}),
+    );
     let new = world.plan(&manifest("instances: [{name: c}]"), Mode::Declarative).expect_err("it inherits them");
     assert_eq!(new.iter().filter(|finding| finding.code == "SB080").count(), 2, "{new:#?}");
     for text in ["instances: [{name: web1, state: stopped}]", "profiles: [{name: default, config: {raw.lxc: ''}}]"] {

@@ -122,7 +122,7 @@ fn failure_of(error: &DaemonError) -> Failure {
     if matches!(error, DaemonError::Stopped(_)) {
         return failure.hint("fix this; the daemon continues at its next start, by hand or by a service manager");
     }
-    let failure = failure.untouched("Nothing in the state directory was changed.");
+    let failure = failure.untouched("No stored object was changed.");
     match error {
         DaemonError::Busy(_) => failure.exiting(Exit::Refused),
         DaemonError::StateDir { .. }

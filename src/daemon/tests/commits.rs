@@ -192,7 +192,7 @@ async fn a_plan_is_refused_for_its_size_exactly_when_its_apply_is() {
     for (mib, fits) in [(3, true), (5, false)] {
         let yaml = format!("profiles: [{{name: p{mib}, config: {{user.a: {}}}}}]", "x".repeat(mib << 20));
         let desired = crate::manifest::load(&[crate::manifest::Source::new("a", &yaml)], &Default::default()).desired;
-        let planned = machine.client.plan(&crate::api::PlanRequest { desired, ..Default::default() }).await;
+        let planned = machine.client.plan::<Value>(&crate::api::PlanRequest { desired, ..Default::default() }).await;
         let applied = machine.client.post::<Value>("/1.0/seedbed/apply", &json!({ "yaml": yaml })).await;
         assert_eq!((planned.is_ok(), applied.is_ok()), (fits, fits), "{mib} MiB");
         assert!(planned.err().is_none_or(|error| format!("{error:?}").contains("may store 8 MiB")));

@@ -3,6 +3,8 @@
 mod lint;
 mod proxy;
 mod rules;
+pub(crate) mod unsupported;
+pub(crate) mod without_effect;
 
 use std::collections::BTreeMap;
 
@@ -13,6 +15,9 @@ use crate::kinds::tables::key_table;
 use crate::model::{Config, Key, ProjectName};
 
 pub use lint::lint;
+
+/// The keys of an interface that cannot change while it exists.
+pub(crate) const FIXED_OF_INTERFACES: [&str; 7] = ["host_name", "hwaddr", "mtu", "name", "network", "parent", "type"];
 
 const TYPES: [&str; 12] = [
     "none",

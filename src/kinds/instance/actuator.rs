@@ -12,12 +12,13 @@ use super::names::machine_name;
 use super::origin::RootOrigin;
 use super::power::LAST_POWER;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
-use super::{host_paths, templates, volumes, without_effect};
+use super::{host_paths, templates, volumes};
 use crate::host::transfer::{Transfer, receive_volume};
 use crate::host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
     ObservedContainer, Power, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image,
 };
+use crate::kinds::device::without_effect;
 use crate::kinds::never_created::observe_volume;
 use crate::kinds::registry::actuator::typed;
 use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};

@@ -6,10 +6,10 @@ use std::net::IpAddr;
 use super::InstanceSpec;
 use super::complete::{effective, image_of, is_fingerprint, is_to_be_pulled};
 use super::expand::{Expanded, expand_with};
-use super::unsupported::unsupported;
-use super::{traffic, volumes, without_effect};
+use super::{traffic, volumes};
 use crate::host::{Cidr, RemoteImage};
 use crate::kinds::device;
+use crate::kinds::device::unsupported::{add_without_effect, unsupported};
 use crate::kinds::registry::Problem;
 use crate::kinds::tables::value;
 use crate::model::{ClusterState, Config, Key};
@@ -29,21 +29,6 @@ pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
     problems.extend(unsupported(&spec.config, &spec.devices));
     add_without_effect(&mut problems, &spec.config, &spec.devices);
     problems
-}
-
-/// Adds warnings about what a profile cannot give to containers. It is an error only once an instance inherits it.
-pub fn add_profile_warnings(problems: &mut Vec<Problem>, config: &Config, devices: &BTreeMap<String, Config>) {
-    let mut found = unsupported(config, devices);
-    found.retain(|warning| problems.iter().all(|refused| refused.path != warning.path));
-    let warning = |problem: Problem| problem.as_warning().helping("an instance that inherits this is refused");
-    problems.extend(found.into_iter().map(warning));
-    add_without_effect(problems, config, devices);
-}
-
-fn add_without_effect(problems: &mut Vec<Problem>, config: &Config, devices: &BTreeMap<String, Config>) {
-    let mut warnings = without_effect::warnings(config, devices);
-    warnings.retain(|warning| problems.iter().all(|refused| refused.path != warning.path));
-    problems.extend(warnings);
 }
 
 /// The keys and devices of an instance together with those that its profiles have now.

@@ -12,13 +12,13 @@ use super::host_paths;
 use super::names::{dns_name, host_name, hwaddr, machine_name};
 use super::origin::OtherInstance;
 use super::traffic::{self, Fault};
-use super::unsupported::{ENVIRONMENT, unsupported};
 use super::volumes::is_required;
 use crate::host::{
     Bandwidth, DesiredContainer, DesiredVolume, Device, Disk, DiskSource, HostError, Limits, Mac, Nic, Reservation,
     VolumeId, VolumeKind,
 };
 use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::device::unsupported::{ENVIRONMENT, unsupported};
 use crate::kinds::registry::Local;
 use crate::kinds::tables::value::{read_bool, read_size};
 use crate::model::{Condition, Config, Object};

@@ -43,9 +43,7 @@ mod templates;
 #[cfg(test)]
 mod tests;
 mod traffic;
-mod unsupported;
 mod volumes;
-mod without_effect;
 
 use std::collections::BTreeMap;
 
@@ -67,7 +65,7 @@ use crate::model::{
 };
 
 pub use actuator::written_root;
-pub(crate) use check::{add_profile_warnings, expanded, obstacles};
+pub(crate) use check::{expanded, obstacles};
 pub(crate) use desired::{ROOT_ELSEWHERE, start_obstacle};
 pub use evacuation::EvacuationPolicy;
 pub use expand::{Expanded, expand, expand_with};

@@ -76,7 +76,7 @@ impl Resource for Profile {
             Problem::at_key("SB021", &["config", name], text)
         }));
         problems.extend(device::check(&spec.devices));
-        super::instance::add_profile_warnings(&mut problems, &spec.config, &spec.devices);
+        device::unsupported::add_profile_warnings(&mut problems, &spec.config, &spec.devices);
         problems
     }
 

@@ -147,6 +147,9 @@ pub fn nearest<'a>(text: &str, candidates: impl Iterator<Item = &'a str>) -> Opt
     (best.0 >= 0.6).then_some(best.1)
 }
 
+/// Parts of words that announce a secret in free text, such as the user data of cloud-init.
+pub(crate) const SECRET_WORDS: [&str; 7] = ["pass", "secret", "token", "key", "private", "credential", "authorization"];
+
 /// Whether the values of this key are secret.
 pub fn is_secret_key(key: &str) -> bool {
     const ENDINGS: [&str; 13] = [

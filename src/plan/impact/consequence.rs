@@ -5,14 +5,12 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::kinds::device::FIXED_OF_INTERFACES;
 use crate::kinds::instance::power::is_up;
 use crate::kinds::tables::value::read_size;
 use crate::model::{ClusterState, Key, MemberName, Object, PlacementPolicy};
 use crate::plan::change::{Action, FieldChange, PlannedChange};
 use crate::plan::rules::lookalike::has_data;
-
-/// The keys of an interface that cannot change while it exists.
-const OF_INTERFACES: [&str; 7] = ["host_name", "hwaddr", "mtu", "name", "network", "parent", "type"];
 
 /// A consequence of a planned change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -75,14 +73,15 @@ fn replaced_interfaces<'a>(
 ) -> impl Iterator<Item = String> {
     let device_of = |object: &'a Object, name: &str| object.spec.0.get("devices")?.get(name);
     let changed = change.fields.iter().filter_map(|field| field.path.strip_prefix("devices.")?.rsplit_once('.'));
-    let names: BTreeSet<&str> = changed.filter(|(_, key)| OF_INTERFACES.contains(key)).map(|(name, _)| name).collect();
+    let devices: BTreeSet<&str> =
+        changed.filter(|(_, key)| FIXED_OF_INTERFACES.contains(key)).map(|(name, _)| name).collect();
     let interfaces =
-        names.into_iter().filter(move |name| device_of(stored, name).is_some_and(|it| it["type"] == "nic"));
+        devices.into_iter().filter(move |name| device_of(stored, name).is_some_and(|it| it["type"] == "nic"));
     interfaces.filter_map(move |name| {
         let users = change.used_by.iter().filter_map(|key| state.get(key));
         let heirs = users.filter(|user| device_of(user, name).is_none());
         let running: Vec<Key> = heirs.chain([stored]).filter(|it| is_up(it)).map(|it| it.key.clone()).collect();
-        let names = super::effect::names(&running);
+        let names = names(&running);
         (!running.is_empty())
             .then(|| format!("replaces or removes the interface `{name}` in running instances: {names}"))
     })
@@ -94,4 +93,14 @@ fn lowered_quota(field: &FieldChange) -> Option<String> {
     let bytes = read_size(after).filter(|_| is_quota)?;
     let is_lower = field.before.as_deref().and_then(read_size).is_none_or(|before| bytes < before);
     is_lower.then(|| format!("lowers the quota to {after}: if it holds more, the resize or later writes fail"))
+}
+
+/// `web1, web2 and 7 more`.
+pub fn names(keys: &[Key]) -> String {
+    const NAMED_MAX: usize = 5;
+    let names: Vec<&str> = keys.iter().take(NAMED_MAX).map(|key| key.name.as_str()).collect();
+    match keys.len() {
+        0..=NAMED_MAX => names.join(", "),
+        all => format!("{} and {} more", names.join(", "), all - NAMED_MAX),
+    }
 }

@@ -74,17 +74,7 @@ fn intermediaries(users: &BTreeMap<Key, Vec<Key>>) -> Vec<Key> {
 
 /// `restart needed: web1, web2`; empty without any.
 pub fn restart_needed(keys: &[Key]) -> String {
-    if keys.is_empty() { String::new() } else { format!("restart needed: {}", names(keys)) }
-}
-
-/// `web1, web2 and 7 more`.
-pub fn names(keys: &[Key]) -> String {
-    const NAMED_MAX: usize = 5;
-    let names: Vec<&str> = keys.iter().take(NAMED_MAX).map(|key| key.name.as_str()).collect();
-    match keys.len() {
-        0..=NAMED_MAX => names.join(", "),
-        all => format!("{} and {} more", names.join(", "), all - NAMED_MAX),
-    }
+    if keys.is_empty() { String::new() } else { format!("restart needed: {}", consequence::names(keys)) }
 }
 
 /// `used by 3 profiles and 1 project`.

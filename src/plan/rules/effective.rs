@@ -4,11 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::references;
+use super::references::{self, add_references};
 use crate::kinds::instance::{Expanded, Instance, InstanceSpec, ROOT_ELSEWHERE, expanded, obstacles};
 use crate::kinds::{self, Resource as _};
 use crate::model::{Change, ClusterState, Expect, Finding, Key, Object, PartialState, Phase, Put, ReadSet, Spec};
-use crate::plan::read_set::add_references;
 
 /// The fields that make up an effective instance. A start or a snapshot changes none of them.
 const FIELDS: [&str; 3] = ["config", "devices", "profiles"];

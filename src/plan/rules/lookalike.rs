@@ -5,16 +5,17 @@ use crate::kinds::custom_volume::VolumeName;
 use crate::kinds::{self, Kind, Prune};
 use crate::model::{Change, Finding, Key, Object, PlacementPolicy, Put, Spec};
 use crate::plan::change::{Action, PlannedChange};
+use crate::plan::diff::merge::{APPLIED_HERE, APPLIED_MEMBERS};
 
-/// The declared fields that say what an object is.
-const FIELDS: [&str; 4] = ["image", "profiles", "config", "devices"];
+/// Declared fields that say nothing of what an object is.
+const INCIDENTAL: [&str; 4] = ["description", "state", APPLIED_HERE, APPLIED_MEMBERS];
 
 /// An error for each of the `undeclared` objects with data whose place a new one seems to take.
 pub fn check<'a>(undeclared: impl Iterator<Item = &'a Object>, changes: &[(PlannedChange, Change)]) -> Vec<Finding> {
     let finding = |old: &Object| {
         let kind = kinds::of(&old.key).filter(|_| has_data(old))?;
         let is_successor = |(planned, change): &&(PlannedChange, Change)| {
-            planned.action == Action::Create && matches!(change, Change::Put(put) if looks_like(old, put))
+            planned.action == Action::Create && matches!(change, Change::Put(put) if resembles(old, put))
         };
         let (planned, _) = changes.iter().find(is_successor)?;
         let finding = refusal(kind, &old.key, &planned.key);
@@ -30,11 +31,14 @@ pub fn has_data(object: &Object) -> bool {
     is_on_one_member && keeps_data && object.may_hold_data()
 }
 
-fn looks_like(old: &Object, new: &Put) -> bool {
+fn resembles(old: &Object, new: &Put) -> bool {
     if (&old.key.kind, &old.key.project) != (&new.key.kind, &new.key.project) || old.key.name == new.key.name {
         return false;
     }
-    let same = |old: &Spec, new: &Spec| FIELDS.iter().all(|field| old.0.get(*field) == new.0.get(*field));
+    let same = |old: &Spec, new: &Spec| {
+        let mut fields = old.0.keys().chain(new.0.keys());
+        fields.all(|field| INCIDENTAL.contains(&field.as_str()) || old.0.get(field) == new.0.get(field))
+    };
     let is_declared_alike = old.applied.as_ref().zip(new.applied.as_ref()).is_some_and(|(old, new)| same(old, new));
     match VolumeName::of(&old.key).zip(VolumeName::of(&new.key)) {
         Some((from, to)) => from.name == to.name || is_declared_alike && from.pool == to.pool,

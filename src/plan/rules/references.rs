@@ -5,13 +5,31 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::kinds::project::Project;
 use crate::kinds::tables::key_table;
 use crate::kinds::{self, Kind, Need, Resource as _, Scope, Strength, effective_key};
-use crate::model::{ApplyMode, ClusterState, Declared, Finding, Key, Object, Phase, Put, Spec};
+use crate::model::{ApplyMode, ClusterState, Declared, Finding, Key, Object, Phase, ProjectName, Put, ReadSet, Spec};
 use crate::plan::context::Mode;
 use crate::plan::diff::implied::{features, stored_features};
 
 /// The references of a spec, under the keys as written.
 pub fn needs(key: &Key, spec: &Spec) -> Vec<Need> {
     kinds::of(key).map(|kind| kind.needs(key, spec)).unwrap_or_default()
+}
+
+/// Adds an object to a read set under each key that it may be stored under, and the project that decides which.
+pub fn add_object(reads: &mut ReadSet, key: &Key) {
+    reads.keys.insert(key.clone());
+    if !key.project.is_default() {
+        reads.keys.insert(Key { project: ProjectName::default(), ..key.clone() });
+        reads.keys.insert(Project::key(key.project.as_str()));
+    }
+}
+
+/// Adds the objects that a spec refers to.
+pub fn add_references(reads: &mut ReadSet, key: &Key, spec: &Spec) {
+    for need in needs(key, spec) {
+        add_object(reads, &need.key);
+        // It may mean the object of any member.
+        reads.kinds.extend(kinds::is_local(&need.key).then(|| need.key.kind.clone()));
+    }
 }
 
 /// The stored objects that an object refers to, and its project.

@@ -229,7 +229,7 @@ fn with_revert_hint(error: ApiError, before: &Object, spec: &Spec, target: Optio
 /// unsets one.
 fn keep_secrets(kind: &dyn Kind, object: &Object, fields: &mut Map<String, Value>) {
     let mut secrets = object.spec.config().0;
-    secrets.retain(|key, _| kinds::is_secret(kind.words().kind, key));
+    secrets.retain(|key, _| super::view::is_hidden(kind, key));
     if secrets.is_empty() {
         return;
     }

@@ -61,6 +61,11 @@ fn inhabitants(replica: &Replica, project: &ProjectName) -> Result<Vec<Key>, Api
     Ok(keys)
 }
 
+/// Whether clients do not get a key. As in LXD they get the variables of a profile, which its instances show anyway.
+pub(super) fn is_hidden(kind: &dyn Kind, key: &str) -> bool {
+    kinds::is_secret(kind.words().kind, key) && !key.starts_with(kinds::device::unsupported::ENVIRONMENT)
+}
+
 /// One object. With a target it has the member-specific keys and the status of that member.
 pub fn show(kind: &dyn Kind, object: &Object, target: Option<&MemberName>, usage: &Usage) -> Value {
     let mut fields = object.spec.0.clone();
@@ -68,7 +73,7 @@ pub fn show(kind: &dyn Kind, object: &Object, target: Option<&MemberName>, usage
     if let Some(placement) = shown_placement(object, target) {
         config = config.overlaid(&placement.config);
     }
-    config.retain(|key, _| !kinds::is_secret(kind.words().kind, key));
+    config.retain(|key, _| !is_hidden(kind, key));
     if usage.is_restricted && kind.placement_policy() == PlacementPolicy::Everywhere {
         // The keys of pools and networks describe the machines.
         config.clear();

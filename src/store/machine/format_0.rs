@@ -84,14 +84,15 @@ fn copy(
 }
 
 fn old_objects(connection: &Connection) -> rusqlite::Result<BTreeMap<Key, Object>> {
-    let sql = "SELECT kind, project, name, record,
-        (SELECT json_group_object(member, json(record)) FROM old.placements WHERE object = o.id) FROM old.objects o";
-    let mut statement = connection.prepare(sql)?;
+    let mut statement = connection.prepare("SELECT kind, project, name, record, id FROM old.objects")?;
+    let mut placements = connection.prepare("SELECT member, record FROM old.placements WHERE object = ?1")?;
     let objects = statement.query_map([], |row| {
         let text = |column| row.get::<_, String>(column);
         let mut record: serde_json::Map<String, Value> = rows::from_json(row, 3)?;
         record.insert("key".to_owned(), json!({"kind": text(0)?, "project": text(1)?, "name": text(2)?}));
-        record.insert("placements".to_owned(), rows::from_json(row, 4)?);
+        let placed =
+            placements.query_map([row.get::<_, i64>(4)?], |row| Ok((row.get(0)?, rows::from_json(row, 1)?)))?;
+        record.insert("placements".to_owned(), Value::Object(placed.collect::<rusqlite::Result<_>>()?));
         let object = format_0::object(record.into()).map_err(unreadable)?;
         Ok((object.key.clone(), object))
     })?;

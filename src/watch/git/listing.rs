@@ -39,31 +39,31 @@ pub fn resolve(reference: &str, listed: &str) -> (String, ObjectFormat) {
 }
 
 /// One entry of a commit.
-pub struct Entry {
+pub struct TreeEntry {
     pub path: PathBuf,
-    pub kind: EntryKind,
+    pub kind: TreeEntryKind,
     pub bytes: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum EntryKind {
+pub enum TreeEntryKind {
     File,
     Link,
     Submodule,
 }
 
 /// Reads the output of `git ls-tree -r -l -z`: `MODE TYPE HASH SIZE\tPATH\0`.
-pub fn entries(listed: &[u8]) -> Vec<Entry> {
+pub fn entries(listed: &[u8]) -> Vec<TreeEntry> {
     let entry = |record: &[u8]| {
         let tab = record.iter().position(|byte| *byte == b'\t')?;
         let mut fields = std::str::from_utf8(&record[..tab]).ok()?.split_whitespace();
         let kind = match fields.next()? {
-            "120000" => EntryKind::Link,
-            "160000" => EntryKind::Submodule,
-            _ => EntryKind::File,
+            "120000" => TreeEntryKind::Link,
+            "160000" => TreeEntryKind::Submodule,
+            _ => TreeEntryKind::File,
         };
         let bytes = fields.nth(2)?.parse().unwrap_or(0);
-        Some(Entry { path: OsStr::from_bytes(&record[tab + 1..]).into(), kind, bytes })
+        Some(TreeEntry { path: OsStr::from_bytes(&record[tab + 1..]).into(), kind, bytes })
     };
     listed.split(|byte| *byte == 0).filter_map(entry).collect()
 }

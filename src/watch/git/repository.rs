@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::super::program::{OUTPUT_BYTES_MAX, Program, ProgramError, RunAs};
-use super::listing::{Entry, ObjectFormat, entries, resolve};
+use super::listing::{ObjectFormat, TreeEntry, entries, resolve};
 use super::{GitError, GitRemote};
 
 /// A commit that takes longer to fetch is too large, or its server does not answer.
@@ -132,7 +132,7 @@ impl Repository {
     }
 
     /// The files of a commit. Refuses one that would fill the disk.
-    pub async fn list(&self, commit: &str) -> Result<Vec<Entry>, GitError> {
+    pub async fn list(&self, commit: &str) -> Result<Vec<TreeEntry>, GitError> {
         let unusable = |why: String| GitError::Unusable { commit: commit.to_owned(), why };
         let list = self.git(&["ls-tree", "-r", "-l", "-z", commit], LOCAL_LIMIT).run().await;
         let list = list.map_err(|cause| unusable(cause.to_string()))?;

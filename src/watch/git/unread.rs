@@ -10,20 +10,20 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
 use super::super::scan::UNREAD_MARK;
-use super::listing::{Entry, EntryKind};
+use super::listing::{TreeEntry, TreeEntryKind};
 
 /// The longest target of a link on Linux.
 const TARGET_BYTES_MAX: u64 = 4096;
 
 /// Marks them in the checkout `dir` of a commit with these entries.
-pub fn mark(dir: &Path, entries: &[Entry]) -> io::Result<()> {
-    let mut links: Vec<&Entry> = entries.iter().filter(|entry| entry.kind == EntryKind::Link).collect();
-    for submodule in entries.iter().filter(|entry| entry.kind == EntryKind::Submodule) {
+pub fn mark(dir: &Path, entries: &[TreeEntry]) -> io::Result<()> {
+    let mut links: Vec<&TreeEntry> = entries.iter().filter(|entry| entry.kind == TreeEntryKind::Link).collect();
+    for submodule in entries.iter().filter(|entry| entry.kind == TreeEntryKind::Submodule) {
         write_mark(&dir.join(&submodule.path), "it is a git submodule, which sources do not fetch")?;
     }
     // A link may lead to another link.
     loop {
-        let to_dirs: Vec<&Entry> = links.extract_if(.., |link| leads_to_directory(dir, link)).collect();
+        let to_dirs: Vec<&TreeEntry> = links.extract_if(.., |link| leads_to_directory(dir, link)).collect();
         if to_dirs.is_empty() {
             return Ok(());
         }
@@ -35,7 +35,7 @@ pub fn mark(dir: &Path, entries: &[Entry]) -> io::Result<()> {
 }
 
 /// Git has written the target of a link as the content of a plain file.
-fn leads_to_directory(dir: &Path, link: &Entry) -> bool {
+fn leads_to_directory(dir: &Path, link: &TreeEntry) -> bool {
     let path = dir.join(&link.path);
     let target = (link.bytes <= TARGET_BYTES_MAX).then(|| fs::read(&path).ok()).flatten();
     let real = target.and_then(|target| path.with_file_name(OsStr::from_bytes(&target)).canonicalize().ok());

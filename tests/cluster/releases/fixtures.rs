@@ -12,6 +12,7 @@ use crate::lab::{Lab, Node, wait_for, with};
 const RELEASES: [&str; 2] = [FORMAT_0, "a5b9871b"];
 /// The release without instances, volumes and backups.
 const FORMAT_0: &str = "bc97785";
+const SECRET_VARIABLE: &str = "environment.DB_PASSWORD";
 const TIMEOUT: Duration = Duration::from_secs(90);
 
 fn fixture(release: &str, name: &str) -> String {
@@ -58,6 +59,10 @@ fn lasting(object: &Value) -> Value {
     if object["key"]["kind"] == "hold" && object["rollout"].is_string() {
         let held: Key = object["spec"]["key"].as_str().expect("a text").parse().expect("a key");
         (object["key"]["name"], object["spec"]["key"]) = (json!(hold::name_of(&held)), json!(held.to_string()));
+    }
+    // Since a5b9871b this route hides the variable. `opens_release` reads it through the profile's own.
+    for field in ["spec", "applied"] {
+        object.pointer_mut(&format!("/{field}/config")).into_iter().for_each(|it| remove(it, &[SECRET_VARIABLE]));
     }
     match object["key"]["kind"].as_str() {
         Some("source-status" | "webhook-status") => return json!({"key": object["key"], "uid": object["uid"]}),
@@ -124,6 +129,7 @@ fn opens_release(release: &str, (kind, end): (&str, &str), before: fn(&Lab), mor
             assert_has_past(node, &recorded);
             wait_for("the bridge", TIMEOUT, || node.shell("ip -o addr show dev br7").contains("10.77.0.1/24"));
         }
+        assert_eq!(one.run_ok(&["profile", "get", "web", SECRET_VARIABLE, "--project", "shop"]), "hidden\n");
         if release != FORMAT_0 {
             assert_eq!(one.run_ok(&["file", "pull", "c1/notes", "-"]), "after the snapshot");
             one.run_ok(&["restore", "c1", "first"]);

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::without_effect;
 use crate::kinds::registry::Problem;
 use crate::kinds::tables::value::read_bool;
 use crate::model::Config;
@@ -62,6 +63,22 @@ pub fn unsupported(config: &Config, devices: &BTreeMap<String, Config>) -> Vec<P
     }
     problems.extend(devices.iter().flat_map(|(name, device)| of_device(name, device)));
     problems
+}
+
+/// Adds warnings about what a profile cannot give to containers. It is an error only once an instance inherits it.
+pub fn add_profile_warnings(problems: &mut Vec<Problem>, config: &Config, devices: &BTreeMap<String, Config>) {
+    let mut found = unsupported(config, devices);
+    found.retain(|warning| problems.iter().all(|refused| refused.path != warning.path));
+    let warning = |problem: Problem| problem.as_warning().helping("an instance that inherits this is refused");
+    problems.extend(found.into_iter().map(warning));
+    add_without_effect(problems, config, devices);
+}
+
+/// Adds warnings about keys that do nothing, unless they have a problem already.
+pub fn add_without_effect(problems: &mut Vec<Problem>, config: &Config, devices: &BTreeMap<String, Config>) {
+    let mut warnings = without_effect::warnings(config, devices);
+    warnings.retain(|warning| problems.iter().all(|refused| refused.path != warning.path));
+    problems.extend(warnings);
 }
 
 fn of_device(name: &str, device: &Config) -> Vec<Problem> {
