@@ -10,7 +10,7 @@ use super::report::{OfflineMember, Plan};
 use super::rollout::planned_waves::PlannedWaves;
 use super::rules::ownership::HELD;
 use super::rules::prune::NOT_PRUNED;
-use super::text_diff;
+use super::text_diff::{self, value};
 use crate::kinds::instance::IMAGE_KEYS;
 use crate::kinds::project::Project;
 use crate::kinds::{self, Resource as _};
@@ -305,22 +305,6 @@ fn transition(field: &FieldChange) -> String {
     format!("{}: {} -> {}", field.path, value(field.before.as_deref()), value(field.after.as_deref()))
 }
 
-// Long values and values with several lines are shown by their size, because a plan is read line by line.
-fn value(text: Option<&str>) -> String {
-    const CHARACTERS_MAX: usize = 60;
-    let Some(text) = text else { return "(none)".to_owned() };
-    let text = &text_diff::visible(text);
-    let lines = text.trim_end().lines().count();
-    if lines > 1 {
-        return format!("({lines} lines)");
-    }
-    if text.chars().count() <= CHARACTERS_MAX {
-        return text.trim_end().to_owned();
-    }
-    let start: String = text.chars().take(CHARACTERS_MAX - 1).collect();
-    format!("{start}…")
-}
-
 fn diffs(change: &PlannedChange, options: &RenderOptions<'_>) -> String {
     text_diff::of(change).into_iter().fold(String::new(), |mut text, (tag, line)| {
         let style = match tag {
@@ -403,16 +387,4 @@ fn waits(change: &PlannedChange, offline: &[OfflineMember], options: &RenderOpti
 
 fn count_of(count: usize, one: &str, many: &str) -> String {
     format!("{count} {}", if count == 1 { one } else { many })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_a_terminal_would_obey_is_written_out() {
-        assert_eq!(value(Some("a\u{2028}b\u{1b}[2Jc\u{200b}")), "a\\u{2028}b\\u{1b}[2Jc\\u{200b}");
-        assert_eq!(value(Some("Grüße, 東京")), "Grüße, 東京");
-        assert_eq!(value(Some("one\ntwo\n")), "(2 lines)");
-    }
 }

@@ -1,4 +1,4 @@
-//! Shows how a value of several lines changes, such as the user data of cloud-init, with its secrets masked.
+//! Shows values in a plan: in one line, and as a diff of several lines with its secrets masked.
 
 use similar::{ChangeTag, TextDiff};
 
@@ -82,8 +82,24 @@ fn secret_start(line: &str) -> Option<usize> {
     Some(separator.map_or(start, |at| at + 1))
 }
 
+/// A value in one line. Long values and values with several lines are shown by their size, because a plan is read line by line.
+pub fn value(text: Option<&str>) -> String {
+    const CHARACTERS_MAX: usize = 60;
+    let Some(text) = text else { return "(none)".to_owned() };
+    let text = &visible(text);
+    let lines = text.trim_end().lines().count();
+    if lines > 1 {
+        return format!("({lines} lines)");
+    }
+    if text.chars().count() <= CHARACTERS_MAX {
+        return text.trim_end().to_owned();
+    }
+    let start: String = text.chars().take(CHARACTERS_MAX - 1).collect();
+    format!("{start}…")
+}
+
 /// Escapes control characters and invisible characters; line ends stay.
-pub fn visible(text: &str) -> String {
+fn visible(text: &str) -> String {
     let is_hidden = |letter: char| {
         letter.is_control() && letter != '\n' && letter != '\t'
             || matches!(letter, '\u{ad}' | '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}')
@@ -101,6 +117,13 @@ mod tests {
 
     fn shown(before: &str, after: &str) -> Vec<String> {
         lines(before, after).into_iter().map(|(_, line)| line).collect()
+    }
+
+    #[test]
+    fn what_a_terminal_would_obey_is_written_out() {
+        assert_eq!(value(Some("a\u{2028}b\u{1b}[2Jc\u{200b}")), "a\\u{2028}b\\u{1b}[2Jc\\u{200b}");
+        assert_eq!(value(Some("Grüße, 東京")), "Grüße, 東京");
+        assert_eq!(value(Some("one\ntwo\n")), "(2 lines)");
     }
 
     #[test]

@@ -14,8 +14,8 @@ With MACHINE_KEEP, `lab.py run SCRIPT` runs a shell script in that guest, and `l
 from __future__ import annotations
 
 import atexit
-import functools
 import fcntl
+import functools
 import hashlib
 import os
 import shlex

@@ -80,9 +80,7 @@ async fn connect(
     };
     let hello = JoinHello { server_name: name.clone(), proof: proof.clone() };
     let welcome: JoinWelcome = match client.post(internal::JOIN_HELLO, &hello).await {
-        Err(ClientError::Api { status: 403, .. }) if lacks_hello(&client).await => {
-            return Err(format_0::cluster_is_old());
-        }
+        Err(ClientError::Api { status: 404, .. }) => return Err(format_0::cluster_is_old()),
         answer => answer.map_err(refused)?,
     };
     if keys.is_some_and(|keys| !keys.is_server_proof(&cluster, &joiner, &welcome.proof)) {
@@ -91,12 +89,6 @@ async fn connect(
         ));
     }
     Ok(JoinClient { client, proof })
-}
-
-/// Format 0 forbids the route to everybody. Later formats refuse an empty request as malformed before they check the caller.
-async fn lacks_hello(client: &Client) -> bool {
-    let answer = client.post::<JoinWelcome>(internal::JOIN_HELLO, &serde_json::json!({})).await;
-    matches!(answer, Err(ClientError::Api { status: 403, .. }))
 }
 
 /// A client that accepts only the server that is meant, and the fingerprint of its cluster's certificate.

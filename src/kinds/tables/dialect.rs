@@ -238,7 +238,7 @@ mod tests {
         // The documentation of Incus lists other keys than its code.
         assert!(takes("storage-ceph", "ceph.osd.pg_num", Product::Incus));
         assert!(takes("storage-cephobject", "cephobject.bucket.name_prefix", Product::Incus));
-        assert!(key_table::lookup("storage-ceph", "ceph.osd.pg_name").is_none());
+        assert!(!takes("storage-ceph", "ceph.osd.pg_name", Product::Incus));
         assert!(takes("storage-ceph", "source", Product::Lxd50) && !takes("storage-ceph", "source", Product::Lxd));
         assert!(takes("storage-ceph", "ceph.osd.force_reuse", Product::Lxd50));
         assert!(!takes("network-ovn", "ipv4.dhcp.ranges", Product::Lxd50));

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use crate::kinds::device::FIXED_OF_INTERFACES;
 use crate::kinds::instance::power::is_up;
 use crate::kinds::tables::value::read_size;
+use crate::kinds::{self, Prune};
 use crate::model::{ClusterState, Key, MemberName, Object, PlacementPolicy};
 use crate::plan::change::{Action, FieldChange, PlannedChange};
-use crate::plan::rules::lookalike::has_data;
 
 /// A consequence of a planned change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -58,6 +58,13 @@ pub fn of(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
         quotas.filter_map(lowered_quota).for_each(|text| add(ConsequenceKind::QuotaLowered, text));
     }
     found
+}
+
+/// Whether files that may be nowhere else are deleted with the object.
+pub fn has_data(object: &Object) -> bool {
+    let is_on_one_member = matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed);
+    let keeps_data = kinds::of(&object.key).is_some_and(|kind| kind.handling().prune == Prune::UntilMade);
+    is_on_one_member && keeps_data && object.may_hold_data()
 }
 
 fn destination<'a>(change: &'a PlannedChange, stored: &Object) -> Option<&'a MemberName> {

@@ -7,7 +7,8 @@ use crate::kinds::instance::{OtherInstance, RootOrigin, machine_name};
 use crate::kinds::records::maintenance::Evacuation;
 use crate::kinds::{self, Rename};
 use crate::model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
-use crate::plan::rules::{lookalike, references};
+use crate::plan::impact::consequence::has_data;
+use crate::plan::rules::references;
 
 /// Renames an object.
 ///
@@ -98,7 +99,7 @@ pub fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), R
         return Err(messages.update_too_early());
     }
     // A new declaration would not get the data, so this is the way to rename it.
-    if lookalike::has_data(stored) {
+    if has_data(stored) {
         let Some(source) = &stored.management.source else { return Ok(()) };
         let hint = format!(
             "seedbed source suspend {source}, seedbed adopt {} --release, rename it, change the manifest, and resume",

@@ -2,10 +2,11 @@
 //! deleted with the old one, or be written by both.
 
 use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::{self, Kind, Prune};
-use crate::model::{Change, Finding, Key, Object, PlacementPolicy, Put, Spec};
+use crate::kinds::{self, Kind};
+use crate::model::{Change, Finding, Key, Object, Put, Spec};
 use crate::plan::change::{Action, PlannedChange};
 use crate::plan::diff::merge::{APPLIED_HERE, APPLIED_MEMBERS};
+use crate::plan::impact::consequence::has_data;
 
 /// Declared fields that say nothing of what an object is.
 const INCIDENTAL: [&str; 4] = ["description", "state", APPLIED_HERE, APPLIED_MEMBERS];
@@ -22,13 +23,6 @@ pub fn check<'a>(undeclared: impl Iterator<Item = &'a Object>, changes: &[(Plann
         Some(Finding { place: planned.at.clone(), ..finding })
     };
     undeclared.filter_map(finding).collect()
-}
-
-/// Whether files that may be nowhere else are deleted with the object.
-pub fn has_data(object: &Object) -> bool {
-    let is_on_one_member = matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed);
-    let keeps_data = kinds::of(&object.key).is_some_and(|kind| kind.handling().prune == Prune::UntilMade);
-    is_on_one_member && keeps_data && object.may_hold_data()
 }
 
 fn resembles(old: &Object, new: &Put) -> bool {

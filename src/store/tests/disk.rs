@@ -74,7 +74,7 @@ async fn a_newer_database_is_refused_with_what_to_install() {
         let dir = used().await;
         pragma(&dir.path().join(file), "PRAGMA user_version = 99");
         let error = refusal(dir.path(), 1).await;
-        assert!(error.contains("format 99") && error.contains("install the version"), "{file}: {error}");
+        assert!(error.contains("version 99") && error.contains("install the seedbed that wrote it"), "{file}: {error}");
     }
 }
 

@@ -33,7 +33,7 @@ fn start(node: &mut Node, recorded: &Value) {
     let skew = recorded["time"].as_i64().expect("a time") + 60 - jiff::Timestamp::now().as_second();
     let script = format!(
         "mount -t tmpfs none /dev/shm; mount -t tmpfs none /var/lib; mkdir /var/lib/seedbed
-        mount --bind {} /var/lib/seedbed
+        mkdir -p {0}; mount --bind {0} /var/lib/seedbed
         export 'LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1' FAKETIME={skew:+} FAKETIME_DONT_FAKE_MONOTONIC=1
         exec \"$0\" daemon",
         node.state_dir.display()
@@ -169,8 +169,9 @@ fn uses_records_of_format_0(node: &Node) {
     node.run_ok(&["source", "sync", "site"]);
     let history = node.get("/1.0/seedbed/history").expect("the history");
     let first = history.as_array().and_then(|applies| applies.last()).expect("an apply")["revision"].to_string();
+    assert_eq!(node.run_ok(&["config", "get", "user.a"]), "1\n");
     node.run_ok(&["apply", "--revision", &first, "--yes"]);
-    assert_eq!(node.run_ok(&["profile", "get", "web", "limits.cpu", "--project", "shop"]), "2\n");
+    assert_eq!(node.run_ok(&["config", "get", "user.a"]), "\n");
 }
 
 #[test]

@@ -125,7 +125,8 @@ fn members_of_bc97785_are_refused_until_they_are_upgraded_and_nothing_is_lost() 
         let file = form_old(lab);
         // A new machine cannot join the old cluster.
         restart_as(&mut lab.nodes[3], PROGRAM);
-        assert!(lab.nodes[3].run_exit(&["init", "--preseed", &file], 4).contains("the cluster runs seedbed bc97785"));
+        let refusal = lab.nodes[3].run_exit(&["init", "--preseed", &file], 4);
+        assert!(refusal.contains("the cluster runs seedbed bc97785"), "{refusal}");
 
         // The old majority goes on without the upgraded member, which then lags behind.
         restart_as(&mut lab.nodes[2], PROGRAM);
