@@ -67,8 +67,11 @@ fn compute(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: 
         let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
         findings.extend(projects::violations(&all, state).into_iter().map(|text| Finding::error("SB073", text)));
         findings.extend(effective::violations(&all, state).iter().map(|violation| {
-            let declared = violation.instances.iter().find_map(|key| wanted.get(key));
-            Finding { place: declared.map(|declared| declared.at.clone()), ..violation.finding() }
+            let changed = || changes.iter().map(|(planned, _)| planned);
+            let own = changed().find(|it| violation.instances.contains(&it.key));
+            let cause =
+                own.or_else(|| changed().find(|it| it.action == Action::Update && effective::is_inherited(&it.key)));
+            Finding { place: cause.and_then(|it| it.at.clone()), ..violation.finding() }
         }));
     }
     findings.extend(overlap::check(&input, changes.iter().map(|(_, change)| change)));

@@ -294,7 +294,7 @@ fn member(row: &MemberRow, is_new: bool) -> Detail {
 
 fn new_value(field: &FieldChange) -> String {
     let path = field.path.strip_prefix("config.").unwrap_or(&field.path);
-    let value = if field.secret { "(secret)".to_owned() } else { value(field.after.as_deref()) };
+    let value = if field.secret { "(secret)".to_owned() } else { value(&field.path, field.after.as_deref()) };
     format!("{path}={value}")
 }
 
@@ -302,7 +302,12 @@ fn transition(field: &FieldChange) -> String {
     if field.secret {
         return format!("{}: (changed)", field.path);
     }
-    format!("{}: {} -> {}", field.path, value(field.before.as_deref()), value(field.after.as_deref()))
+    format!(
+        "{}: {} -> {}",
+        field.path,
+        value(&field.path, field.before.as_deref()),
+        value(&field.path, field.after.as_deref())
+    )
 }
 
 fn diffs(change: &PlannedChange, options: &RenderOptions<'_>) -> String {

@@ -83,7 +83,7 @@ fn secret_start(line: &str) -> Option<usize> {
 }
 
 /// A value in one line. Long values and values with several lines are shown by their size, because a plan is read line by line.
-pub fn value(text: Option<&str>) -> String {
+pub fn value(path: &str, text: Option<&str>) -> String {
     const CHARACTERS_MAX: usize = 60;
     let Some(text) = text else { return "(none)".to_owned() };
     let text = &visible(text);
@@ -91,6 +91,7 @@ pub fn value(text: Option<&str>) -> String {
     if lines > 1 {
         return format!("({lines} lines)");
     }
+    let text = &if path.ends_with("-data") { masked(&[text]).concat() } else { text.clone() };
     if text.chars().count() <= CHARACTERS_MAX {
         return text.trim_end().to_owned();
     }
@@ -121,9 +122,10 @@ mod tests {
 
     #[test]
     fn what_a_terminal_would_obey_is_written_out() {
-        assert_eq!(value(Some("a\u{2028}b\u{1b}[2Jc\u{200b}")), "a\\u{2028}b\\u{1b}[2Jc\\u{200b}");
-        assert_eq!(value(Some("Grüße, 東京")), "Grüße, 東京");
-        assert_eq!(value(Some("one\ntwo\n")), "(2 lines)");
+        assert_eq!(value("a", Some("a\u{2028}b\u{1b}[2Jc\u{200b}")), "a\\u{2028}b\\u{1b}[2Jc\\u{200b}");
+        assert_eq!(value("a", Some("Grüße, 東京")), "Grüße, 東京");
+        assert_eq!(value("a", Some("one\ntwo\n")), "(2 lines)");
+        assert_eq!(value("config.cloud-init.user-data", Some("password: hunter2")), "password: (secret)");
     }
 
     #[test]

@@ -175,14 +175,13 @@ fn every_code_that_the_source_uses_is_explained() {
 }
 
 /// What no file shows by itself, and the text in the tests that holds it instead.
-const NOT_IN_FILES: [(&str, &str); 44] = [
+const NOT_IN_FILES: [(&str, &str); 43] = [
     // Only the machine that joins shows it.
     ("SB141", "src/daemon/form"),
     // The schema tells it first.
     ("SB001", "src/kinds"),
     // Files may give the keys of the member that reads them: only a request to all members shows it.
     ("SB015", "src/kinds"),
-    ("SB032", "src/kinds/instance"),
     ("SB041", "src/kinds/storage_pool"),
     ("SB049", "src/kinds/network"),
     // Too large for a folder of small cases.

@@ -149,6 +149,8 @@ fn a_removal_that_looks_like_a_rename_or_a_move_is_refused_with_a_hint_that_name
         ("orders, pool: data", "orders, pool: fast", "storage volume delete data orders --target node1 --project red"),
         ("name: orders", "name: sales", "storage volume delete data orders --target node1 --project red"),
         ("name: db", "name: database", "instance delete db --project red"),
+        ("name: db", "name: database, config: {limits.cpu: 2}", "source suspend site --for 1h"),
+        ("db, project: red", "db", "instance delete db --project red"),
     ] {
         let refused = world.plan_as(&sync_policy, &manifest(&SITE.replace(from, to)), Mode::Declarative);
         let errors: Vec<_> = refused.expect_err(to).into_iter().filter(|finding| finding.is_error()).collect();

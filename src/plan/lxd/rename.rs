@@ -102,7 +102,7 @@ pub fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), R
     if has_data(stored) {
         let Some(source) = &stored.management.source else { return Ok(()) };
         let hint = format!(
-            "seedbed source suspend {source}, seedbed adopt {} --release, rename it, change the manifest, and resume",
+            "seedbed source suspend {source} --for 1h; seedbed adopt {} --release; rename it, change the manifest, and resume",
             stored.key
         );
         return Err(Refusal::new(409, format!("The source {source} declares it under this name")).hinting(hint));

@@ -130,7 +130,7 @@ fn new_obstacles(key: &Key, before: &ClusterState, after: &ClusterState) -> BTre
         && stored.may_hold_data()
         && !is_astray
     {
-        found.insert(format!("its root is in the storage pool `{from}`, and cannot move to `{to}` yet"));
+        found.insert(format!("a root disk cannot move to `{to}` from the storage pool `{from}`"));
     }
     found
 }
@@ -180,6 +180,7 @@ fn is_instance(key: &Key) -> bool {
     key.kind.as_str() == Instance::KIND
 }
 
-fn is_inherited(key: &Key) -> bool {
+/// Whether instances inherit from an object, or its keys limit their devices.
+pub fn is_inherited(key: &Key) -> bool {
     INHERITED.contains(&key.kind.as_str())
 }

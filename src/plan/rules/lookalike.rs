@@ -19,33 +19,38 @@ pub fn check<'a>(undeclared: impl Iterator<Item = &'a Object>, changes: &[(Plann
             planned.action == Action::Create && matches!(change, Change::Put(put) if resembles(old, put))
         };
         let (planned, _) = changes.iter().find(is_successor)?;
-        let finding = refusal(kind, &old.key, &planned.key);
+        let finding = refusal(kind, old, &planned.key);
         Some(Finding { place: planned.at.clone(), ..finding })
     };
     undeclared.filter_map(finding).collect()
 }
 
 fn resembles(old: &Object, new: &Put) -> bool {
-    if (&old.key.kind, &old.key.project) != (&new.key.kind, &new.key.project) || old.key.name == new.key.name {
+    let is_same_project = old.key.project == new.key.project;
+    if old.key.kind != new.key.kind || is_same_project && old.key.name == new.key.name {
         return false;
     }
+    let volumes = VolumeName::of(&old.key).zip(VolumeName::of(&new.key));
+    let has_its_name = volumes.map_or(old.key.name == new.key.name, |(from, to)| from.name == to.name);
+    // Where the data would really be deleted, a rename that comes with other keys counts, too.
+    let counts =
+        |field: &&String| !(INCIDENTAL.contains(&field.as_str()) || old.management.may_delete && *field == "config");
     let same = |old: &Spec, new: &Spec| {
-        let mut fields = old.0.keys().chain(new.0.keys());
-        fields.all(|field| INCIDENTAL.contains(&field.as_str()) || old.0.get(field) == new.0.get(field))
+        old.0.keys().chain(new.0.keys()).filter(counts).all(|field| old.0.get(field) == new.0.get(field))
     };
-    let is_declared_alike = old.applied.as_ref().zip(new.applied.as_ref()).is_some_and(|(old, new)| same(old, new));
-    match VolumeName::of(&old.key).zip(VolumeName::of(&new.key)) {
-        Some((from, to)) => from.name == to.name || is_declared_alike && from.pool == to.pool,
-        None => is_declared_alike,
-    }
+    has_its_name
+        || is_same_project && old.applied.as_ref().zip(new.applied.as_ref()).is_some_and(|(old, new)| same(old, new))
 }
 
-fn refusal(kind: &dyn Kind, old: &Key, new: &Key) -> Finding {
-    let (noun, arguments) = (kind.words().noun, kind.arguments(old));
-    let text = format!("{new} looks like {old}, which is no longer declared, and would not get its data");
+fn refusal(kind: &dyn Kind, old: &Object, new: &Key) -> Finding {
+    let (key, source) = (&old.key, old.management.source.as_deref().unwrap_or_default());
+    let text = format!("{new} looks like {key}, which is no longer declared, and would not get its data");
+    let keep = format!(
+        "to keep the data: seedbed source suspend {source} --for 1h; seedbed adopt {key} --release; \
+         rename or move it by hand; seedbed source resume {source}"
+    );
+    let delete = format!("seedbed {} delete {}", kind.words().noun, kind.arguments(key));
     Finding::error("SB078", text)
-        .helping(format!(
-            "to keep the data, or both objects: seedbed adopt {old} --release; then rename or copy it by hand"
-        ))
-        .helping(format!("to begin without the data: seedbed {noun} delete {arguments}"))
+        .helping(keep)
+        .helping(format!("to begin without the data, once it is not running or in use: {delete}"))
 }

@@ -297,7 +297,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         "SB078",
         "a removal that looks like a rename or a move",
-        "An instance or volume is no longer declared, and a new one has the same declaration, or is a volume of the same name in another pool. The new one would be empty, so nothing is applied, even with delete: allow. To keep the data, release the old object from its source and rename or copy it by hand. To replace it, delete it first: by hand, or in an apply of its own.",
+        "An instance or volume is no longer declared, and a new one has its name in another pool or project, or has the same declaration. With delete: allow, a declaration that differs only in config counts as the same. The new one would be empty, so nothing is applied, even with delete: allow. To keep the data, suspend the source, release the old object from it, and rename or move it by hand. To replace it, delete it first: by hand, or in an apply of its own.",
     ).mandatory(),
     rule(
         "SB079",
