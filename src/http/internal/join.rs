@@ -16,7 +16,6 @@ use crate::client::fingerprint;
 use crate::http::server::response::{ApiResponse, ApiResult, relayed};
 use crate::model::{MemberId, Object, Secret};
 use crate::service::access::caller::Caller;
-use crate::service::access::format_0;
 use crate::service::access::password;
 use crate::service::cluster::join::{
     Authorized, add_pending_member, authorize, check_proof, follow_and_commit, joiner_fingerprint, member_fingerprint,
@@ -81,7 +80,6 @@ async fn admit(
     body: Bytes,
 ) -> Result<ControlFlow<Response, Admitted>, ApiError> {
     let request: JoinRequest = parse(&body)?;
-    format_0::check_joiner(&request)?;
     let joiner = joiner_fingerprint(caller, &request)?;
     if let Some(answer) = forward::to_leader(server, Method::POST, path, &joiner, body).await? {
         return Ok(ControlFlow::Break(relayed(answer)));

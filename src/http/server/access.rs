@@ -23,6 +23,7 @@ use tokio::time::Instant;
 use crate::api::{ApiError, internal, paths};
 use crate::service::access::bodies::BodyLimit;
 use crate::service::access::caller::Caller;
+use crate::service::access::format_0;
 use crate::service::access::strangers::{is_open, is_open_to_joiner};
 use crate::service::server::Server;
 
@@ -101,7 +102,7 @@ fn limit(server: &Server, caller: &Caller, request: &Request) -> Result<BodyLimi
                 });
             }
             let is_proven = certificate.as_ref().is_some_and(|it| server.strangers.is_proven(&it.fingerprint));
-            if is_proven { Ok(join) } else { Err(ApiError::forbidden()) }
+            if is_proven { Ok(join) } else { Err(format_0::joiner_is_old()) }
         }
         Caller::Joining(_) | Caller::Stranger { .. } => Err(ApiError::forbidden()),
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::api::{ApiError, JoinRequest};
+use crate::api::ApiError;
 use crate::model::MemberName;
 
 /// The time between two lines in the log about one member.
@@ -35,15 +35,12 @@ impl Format0Members {
     }
 }
 
-/// Refuses a joiner that runs bc97785. Only its list of API extensions tells it from a5b9871b.
-pub fn check_joiner(request: &JoinRequest) -> Result<(), ApiError> {
-    if request.version == "0.1.0" && request.api_extensions == 297 {
-        return Err(ApiError::bad_request(
-            "this machine runs seedbed bc97785 (format 0), and the cluster has format 1: install the cluster's version \
-             here, restart the daemon, and join again",
-        ));
-    }
-    Ok(())
+/// Refuses a join request that no proof has preceded. Only bc97785 begins a join that way.
+pub fn joiner_is_old() -> ApiError {
+    ApiError::forbidden_because(
+        "the join did not begin with a proof; if this machine runs seedbed bc97785 (format 0), install the cluster's \
+         version here, restart the daemon, and join again",
+    )
 }
 
 /// The error of a joiner whose cluster lacks the first route of a join.

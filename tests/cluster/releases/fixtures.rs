@@ -169,9 +169,10 @@ fn uses_records_of_format_0(node: &Node) {
     node.run_ok(&["source", "sync", "site"]);
     let history = node.get("/1.0/seedbed/history").expect("the history");
     let first = history.as_array().and_then(|applies| applies.last()).expect("an apply")["revision"].to_string();
-    assert_eq!(node.run_ok(&["config", "get", "user.a"]), "1\n");
+    let processors = || node.run_ok(&["profile", "get", "web", "limits.cpu", "--project", "shop"]);
+    assert_eq!(processors(), "4\n");
     node.run_ok(&["apply", "--revision", &first, "--yes"]);
-    assert_eq!(node.run_ok(&["config", "get", "user.a"]), "\n");
+    assert_eq!(processors(), "3\n");
 }
 
 #[test]

@@ -142,7 +142,6 @@ fn members_of_bc97785_are_refused_until_they_are_upgraded_and_nothing_is_lost() 
         });
         wait_logged(&lab.nodes[1], "node1 runs seedbed bc97785");
         assert!(!lab.nodes[0].has_died() && lab.nodes[0].get("/1.0/profiles/new").is_none());
-        println!("the log of the old founder:\n{}", lab.nodes[0].log());
 
         restart_as(&mut lab.nodes[0], PROGRAM);
         lab.nodes[0].wait_members(3, "Online");
@@ -161,7 +160,7 @@ fn members_of_bc97785_are_refused_until_they_are_upgraded_and_nothing_is_lost() 
         install(&lab.nodes[3], &release("bc97785"));
         lab.nodes[3].start();
         lab.nodes[3].wait_ready();
-        assert!(lab.nodes[3].run_exit(&["init", "--preseed", &file], 4).contains("this machine runs seedbed bc97785"));
+        assert!(lab.nodes[3].run_exit(&["init", "--preseed", &file], 5).contains("this machine runs seedbed bc97785"));
         restart_as(&mut lab.nodes[3], PROGRAM);
         lab.nodes[3].run_ok(&["init", "--preseed", &file]);
         lab.nodes[0].wait_members(4, "Online");
