@@ -1,5 +1,10 @@
 //! The part of the program that is fuzzed, under its usual name. Of `service`, that is only the reader of streams.
 
+/// The old names lead into layers that are not here.
+macro_rules! old_names {
+    ($module:ident) => {};
+}
+
 #[path = "../../src/host/mod.rs"]
 pub mod host;
 #[path = "../../src/kinds/mod.rs"]
