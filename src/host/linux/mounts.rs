@@ -13,8 +13,8 @@ use crate::host::HostError;
 use crate::host::linux::Doing;
 
 /// A program that is being started has copies of the daemon's open files for a moment.
-const BUSY_PAUSE: Duration = Duration::from_millis(50);
-const BUSY_ATTEMPTS: u32 = 20;
+pub const BUSY_PAUSE: Duration = Duration::from_millis(50);
+pub const BUSY_ATTEMPTS: u32 = 20;
 
 /// Every mount point.
 pub fn mount_points() -> Vec<PathBuf> {

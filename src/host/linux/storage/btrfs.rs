@@ -7,6 +7,7 @@ use super::block;
 use super::context::{self, PoolContext, StorageTools};
 use super::record::{Backing, KnownDevice, Marker, PoolRecord, RecordState};
 use super::{Driver, conflicting, state_of};
+use crate::host::linux::mounts::{BUSY_ATTEMPTS, BUSY_PAUSE};
 use crate::host::linux::{Doing, ToolCommand};
 use crate::host::{BTRFS_MOUNT_OPTIONS, DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
 use crate::model::ByteSize;
@@ -348,5 +349,12 @@ async fn find_device(site: &PoolContext<'_>, record: &PoolRecord) -> Result<Opti
 }
 
 async fn unmount(site: &PoolContext<'_>) -> Result<(), HostError> {
-    site.run("umount", [&*site.mount_point().to_string_lossy()]).await.map(|_| ())
+    let (at, mut attempts) = (site.mount_point(), 1..BUSY_ATTEMPTS);
+    loop {
+        match site.run("umount", [&*at.to_string_lossy()]).await {
+            // `umount` has the same exit code for a busy mount as for other failures.
+            Err(_) if site.is_mount_point() && attempts.next().is_some() => tokio::time::sleep(BUSY_PAUSE).await,
+            unmounted => return unmounted.map(drop),
+        }
+    }
 }

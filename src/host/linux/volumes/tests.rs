@@ -257,6 +257,18 @@ async fn making_and_removing_heal_after_a_crash_at_any_program() {
 }
 
 #[tokio::test]
+async fn a_pool_is_removed_although_a_file_of_it_is_open_for_a_moment() {
+    let Some(lab) = Lab::open(&["mkfs.btrfs"]) else { return };
+    let pool = lab.pool("data", "btrfs").await;
+    let open = std::fs::File::open(lab.state().join("storage-pools/data")).expect("open");
+    let close = async {
+        tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+        drop(open);
+    };
+    tokio::join!(lab.host.storage.act(&pool, &PoolStep::Remove), close).0.expect("removed");
+}
+
+#[tokio::test]
 async fn a_pool_that_is_not_mounted_has_lost_nothing() {
     let Some(lab) = Lab::open(&["mkfs.btrfs"]) else { return };
     lab.pool("data", "btrfs").await;

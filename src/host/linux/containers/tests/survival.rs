@@ -78,7 +78,11 @@ async fn a_daemon_that_is_killed_at_any_moment_leaves_what_the_next_one_finishes
     let start = begun.elapsed();
     lab.act(&desired, ContainerStep::Kill).await;
     let (mut survived, mut cut_short) = (0, 0);
-    for turn in 0..8 {
+    for turn in 0..40 {
+        // On a busy machine, later starts take longer than the one that was measured.
+        if turn >= 8 && survived > 0 {
+            break;
+        }
         let mut daemon = Process::new(std::env::current_exe().expect("a program"))
             .args(["--exact", &format!("{module}::the_daemon_that_is_killed"), "--ignored", "--nocapture"])
             .env(STATE, lab.state())
@@ -93,7 +97,7 @@ async fn a_daemon_that_is_killed_at_any_moment_leaves_what_the_next_one_finishes
             }
         });
         begun.await.expect("it says so");
-        tokio::time::sleep(start * turn / 4).await;
+        tokio::time::sleep(start * turn * (1 + turn / 8) / 4).await;
         daemon.kill().expect("killed");
         daemon.wait().expect("ended");
         let next = lab.restarted();
