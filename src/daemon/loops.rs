@@ -15,6 +15,7 @@ use crate::kinds::member::id_of;
 use crate::model::{Key, MemberName, Object};
 use crate::reconcile::{Activity, run_leader, run_member};
 use crate::service::SystemRng;
+use crate::service::follow_ups;
 use crate::service::health::monitor;
 use crate::service::instances::ephemeral;
 use crate::service::maintenance::evacuator;
@@ -61,6 +62,7 @@ impl Loops {
         tasks.spawn(cleanup::run(Arc::clone(server), stopped.clone()));
         tasks.spawn(evacuator::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(ephemeral::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
+        tasks.spawn(follow_ups::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(schedule::run(Arc::clone(server), stopped.clone()));
         tasks.spawn(expiry::run(Arc::clone(server), Arc::clone(node), stopped.clone()));
         tasks.spawn(images::keep_up(Arc::clone(server), Arc::clone(node), stopped.clone()));

@@ -19,6 +19,7 @@ mod locks;
 mod metadata;
 mod network;
 mod rejected_setting;
+mod shutdown;
 #[cfg(test)]
 mod skip;
 mod step_context;
@@ -60,6 +61,7 @@ pub use network::{
     ObservedBridge, Rules, Serve4, Serve6, Service, ServiceState,
 };
 pub use rejected_setting::RejectedSetting;
+pub(crate) use shutdown::{shut_down, shut_down_users};
 #[cfg(test)]
 pub(crate) use skip::skip;
 pub use step_context::{StepContext, StepProgress, StepsUnderWay};

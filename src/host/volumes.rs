@@ -77,6 +77,11 @@ pub trait Volumes: Send + Sync {
 
     /// How many bytes are in it; `None` where only counting every file would tell.
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>>;
+
+    /// The same, but where the pool does not count, the files are added up if that takes no more than a few seconds.
+    fn measure<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
+        self.usage(volume)
+    }
 }
 
 /// A volume by its place. Only one can have it.

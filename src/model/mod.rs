@@ -44,8 +44,8 @@ pub use spec::Spec;
 pub use state::ClusterState;
 pub use tally::{AttemptMetrics, AttemptResult, BUCKETS_MS, DurationHistogram};
 pub use text::{
-    ByteSize, ByteSizeError, Secret, address_covers, is_printable, is_sha256_hex, is_wildcard, millis, plural,
-    printable, printable_json, read_bool, read_duration, split_address, with_causes, written_out,
+    ByteSize, ByteSizeError, Secret, SecretReference, address_covers, is_printable, is_sha256_hex, is_wildcard, millis,
+    plural, printable, printable_json, read_bool, read_duration, split_address, with_causes, written_out,
 };
 pub use waves::{Canary, KeptContent, Waves};
 

@@ -3,8 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::kinds::variant;
-use crate::model::{Generation, Key, MemberName, Object, Place};
+use crate::kinds::directives::{REBUILD, RENAMED_FROM};
+use crate::kinds::instance::{PowerState, power};
+use crate::kinds::{self, variant};
+use crate::model::{Change, Generation, Key, MemberName, Object, Phase, Place, Put, Stage};
 
 /// The planned change of one object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -91,6 +93,49 @@ impl PlannedChange {
         }
     }
 
+    /// The update of a stored object among the changes of a plan, which is added if there is none. `None` when the object is
+    /// deleted.
+    pub(super) fn update_in<'a>(
+        changes: &'a mut Vec<(Self, Change)>,
+        object: &Object,
+    ) -> Option<(&'a mut Self, &'a mut Put)> {
+        let at = changes.iter().position(|(planned, _)| planned.key == object.key).unwrap_or_else(|| {
+            let rank = |key: &Key| kinds::rank(key.kind.as_str());
+            let goes_before =
+                |(it, _): &(Self, Change)| it.action != Action::Delete && rank(&it.key) <= rank(&object.key);
+            let at = changes.iter().rposition(goes_before).map_or(0, |last| last + 1);
+            changes.insert(at, (Self::of(object, Action::Update), Change::Put(unchanged(object))));
+            at
+        });
+        let (planned, Change::Put(put)) = &mut changes[at] else { return None };
+        planned.action = Action::Update;
+        Some((planned, put))
+    }
+
+    /// Marks a change for which a running instance is shut down, and lets it start the instance again.
+    pub(super) fn interrupt(&mut self, put: &mut Put, what: String) {
+        if put.spec.text("state") != PowerState::Stopped.word() {
+            power::start_again(put);
+            (self.impact, self.restarts) = (Impact::Restart, what);
+        }
+    }
+
+    /// The key of the object whose place this one takes, when it is renamed or a volume is moved.
+    pub(crate) fn earlier_key(&self) -> Option<Key> {
+        self.fields.iter().find(|field| field.path == RENAMED_FROM)?.after.as_ref()?.parse().ok()
+    }
+
+    /// The key under which the object is stored before the change.
+    pub(crate) fn stored_key(&self) -> Key {
+        self.earlier_key().unwrap_or_else(|| self.key.clone())
+    }
+
+    /// Whether the root of an instance is replaced.
+    pub(crate) fn is_rebuild(&self) -> bool {
+        let is_named = |field: &FieldChange| field.path == REBUILD && field.after.is_some();
+        self.action == Action::Update && self.fields.iter().any(is_named)
+    }
+
     /// Whether the object stays a definition until an offline member returns.
     pub fn is_blocked(&self) -> bool {
         let is_new = matches!(self.action, Action::Create | Action::Resume);
@@ -146,7 +191,7 @@ pub enum Impact {
 pub struct FieldChange {
     /// The path within the object: `config.ipv4.address`.
     pub path: String,
-    /// The previous value; `null` when there was none. Omitted for secrets.
+    /// The previous value; `null` when there was none. Omitted for secrets, unless they were asked for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
     /// The new value; `null` when the key is unset. Omitted for secrets.
@@ -160,6 +205,17 @@ pub struct FieldChange {
     pub computed: bool,
 }
 
+impl FieldChange {
+    pub(super) fn new(path: &str, before: Option<String>, after: Option<String>) -> Self {
+        Self { path: path.to_owned(), before, after, secret: false, computed: false }
+    }
+
+    /// Whether the values are left out, because they are secret.
+    pub(crate) fn is_masked(&self) -> bool {
+        self.secret && self.before.is_none() && self.after.is_none()
+    }
+}
+
 /// The changes of one member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MemberRow {
@@ -171,4 +227,19 @@ pub struct MemberRow {
     /// Whether the member is offline.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub offline: bool,
+}
+
+/// The change that stores an object as it is.
+pub fn unchanged(object: &Object) -> Put {
+    let stage = if object.phase == Phase::Pending { Stage::Define } else { Stage::Live };
+    Put {
+        key: object.key.clone(),
+        placement_policy: object.placement_policy,
+        stage,
+        spec: object.spec.clone(),
+        applied: None,
+        management: None,
+        references: object.references.clone(),
+        placements: object.member_configs(),
+    }
 }

@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::change::{Action, Impact, PlannedChange};
 use super::context::{Context, PlanInput};
 use super::diff::implied::{expand, explicit};
-use super::diff::object::{DiffOutcome, change};
+use super::diff::object::change;
+use super::diff::outcome::DiffOutcome;
 use super::diff::projected::Projected;
 use super::impact::liveness::offline;
 use super::projects;
 use super::report::{FORMAT_VERSION, Plan, PlannedWrite, Summary};
 use super::rollout::arrange::{arrange, resumed};
+use super::rollout::turns;
 use super::rules::effective;
 use super::rules::lost;
 use super::rules::order::order;
@@ -19,6 +21,8 @@ use super::rules::ownership;
 use super::rules::preconditions::Preconditions;
 use super::rules::prune::{Pruned, prune};
 use super::rules::references;
+use super::secrets;
+use super::succession::{Completed, Successions};
 use crate::kinds::hold::Hold;
 use crate::kinds::source::SourceKind;
 use crate::kinds::{self, Resource as _, Rng, variant};
@@ -47,12 +51,17 @@ pub fn preview(desired: &Desired, state: &ClusterState, context: &Context<'_>, r
 
 /// The plan and all findings. A plan with errors among its findings is only for display.
 fn compute(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> (Plan, Vec<Finding>) {
-    let wanted = expand(desired, state, context.mode);
-    let input = input(desired, &wanted, state, context);
-    let mut findings = references::check(&wanted, state, context.mode);
+    let (mut wanted, mut findings) = (expand(desired, state, context.mode), Vec::new());
+    let successions = Successions::find(&input(desired, &wanted, state, context), state, &mut findings);
+    successions.take_users_along(&mut wanted);
+    let assumed = successions.assumed(&wanted);
+    let input = input(desired, &wanted, &assumed, context);
+    findings.extend(references::check(&wanted, &assumed, context.mode));
     findings.extend(unknown_source(&input));
     findings.extend(ownership::hold_notes(&input));
     let Compared { mut changes, unchanged, refused } = compare(&input, &mut findings, rng);
+    let compared = changes.len();
+    let mut completed = Completed::default();
     if !findings.iter().any(Finding::is_error) {
         changes.extend(lost::companions(&input, &changes));
         match prune(desired, &input, &changes) {
@@ -62,31 +71,53 @@ fn compute(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: 
             }
             Err(errors) => findings.extend(errors),
         }
+        completed = successions.complete(&assumed, &mut changes).unwrap_or_else(|errors| {
+            findings.extend(errors);
+            Completed::default()
+        });
     }
     if !findings.iter().any(Finding::is_error) {
-        let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
-        findings.extend(projects::violations(&all, state).into_iter().map(|text| Finding::error("SB073", text)));
-        findings.extend(effective::violations(&all, state).iter().map(|violation| {
-            let changed = || changes.iter().map(|(planned, _)| planned);
-            let own = changed().find(|it| violation.instances.contains(&it.key));
-            let cause =
-                own.or_else(|| changed().find(|it| it.action == Action::Update && effective::is_inherited(&it.key)));
-            Finding { place: cause.and_then(|it| it.at.clone()), ..violation.finding() }
-        }));
+        findings.extend(violations(&changes, &completed, (state, &assumed)));
     }
     findings.extend(overlap::check(&input, changes.iter().map(|(_, change)| change)));
-    let waves = arrange(&input, &mut changes).unwrap_or_else(|finding| {
+    let waves = arrange(&input, &mut changes, &completed.at_once).unwrap_or_else(|finding| {
         findings.push(*finding);
         None
     });
-    let mut plan = Plan { waves, ..assemble(&input, changes, unchanged, findings.clone()) };
+    findings.extend(turns::arrange(&input, &mut changes).err().map(|finding| *finding));
+    secrets::scrub(&mut findings, &wanted);
+    // Successions and restarts change objects that are as declared.
+    let is_added = |(planned, _): &&(PlannedChange, Change)| planned.at.is_none() && wanted.contains_key(&planned.key);
+    let unchanged =
+        unchanged.saturating_sub(if changes.len() > compared { changes.iter().filter(is_added).count() } else { 0 });
+    let input = PlanInput { state, ..input };
+    let mut plan = Plan { waves, ..assemble(&input, (changes, completed.changes), unchanged, findings.clone()) };
     plan.planned_write.seed = rng.seed();
     plan.summary.barred = refused.len();
     for (at, planned) in refused.into_iter().rev() {
-        plan.changes.insert(at, planned);
+        plan.changes.insert(at.min(plan.changes.len()), planned);
     }
     plan.digest = plan.digest();
     (plan, findings)
+}
+
+/// The limits of projects that the changes exceed, and the instances that they would keep from starting.
+fn violations(
+    changes: &[(PlannedChange, Change)],
+    completed: &Completed,
+    (state, assumed): (&ClusterState, &ClusterState),
+) -> Vec<Finding> {
+    let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
+    let whole: Vec<&Change> = all.iter().copied().chain(&completed.changes).collect();
+    let of_projects = projects::violations(&whole, state).into_iter().map(|text| Finding::error("SB073", text));
+    let of_instances = effective::violations(&all, assumed).into_iter().map(|violation| {
+        let changed = || changes.iter().map(|(planned, _)| planned);
+        let own = changed().find(|it| violation.instances.contains(&it.key));
+        let cause =
+            own.or_else(|| changed().find(|it| it.action == Action::Update && effective::is_inherited(&it.key)));
+        Finding { place: cause.and_then(|it| it.at.clone()), ..violation.finding() }
+    });
+    of_projects.chain(of_instances).collect()
 }
 
 fn input<'a>(
@@ -164,15 +195,17 @@ fn with_errors(planned: PlannedChange, problems: &[Finding]) -> PlannedChange {
     PlannedChange { barred, impact, ..planned }
 }
 
+/// `further` are changes that the plan shows as part of others.
 fn assemble(
     input: &PlanInput<'_>,
-    mut changes: Vec<(PlannedChange, Change)>,
+    (mut changes, further): (Vec<(PlannedChange, Change)>, Vec<Change>),
     unchanged: usize,
     notes: Vec<Finding>,
 ) -> Plan {
     set_dependencies(&mut changes);
+    let (planned, mut changes): (Vec<_>, Vec<_>) = changes.into_iter().unzip();
+    changes.extend(further);
     let expect = preconditions(input, &changes);
-    let (planned, changes): (Vec<_>, Vec<_>) = changes.into_iter().unzip();
     Plan {
         format_version: FORMAT_VERSION.to_owned(),
         digest: String::new(),
@@ -191,15 +224,15 @@ fn assemble(
 }
 
 /// One precondition for each object that the plan changes or relies on.
-fn preconditions(input: &PlanInput<'_>, changes: &[(PlannedChange, Change)]) -> Vec<Expect> {
+fn preconditions(input: &PlanInput<'_>, changes: &[Change]) -> Vec<Expect> {
     let mut preconditions = Preconditions::on(input.state);
-    for (planned, change) in changes {
+    for change in changes {
         preconditions.change(change);
         let Change::Put(put) = change else { continue };
         if put.placement_policy != PlacementPolicy::Record {
             preconditions.unchanged(&Key::membership());
         }
-        for key in references::relied_upon(&planned.key, &put.spec, input.state) {
+        for key in references::relied_upon(&put.key, &put.spec, input.state) {
             preconditions.refer(&key);
         }
     }

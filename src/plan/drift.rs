@@ -9,6 +9,7 @@ use super::context::Context;
 use super::diff::implied::stored_features;
 use super::diff::merge::is_of_members;
 use super::diff::placement::DeclaredConfigs;
+use crate::kinds::follow_up::FollowUp;
 use crate::kinds::{Rng, effective_key};
 use crate::model::{ClusterState, Declared, Desired, Key, Object, Phase, Policy};
 
@@ -48,7 +49,9 @@ pub fn last_desired_of(object: &Object) -> Desired {
 }
 
 fn last_declared(object: &Object) -> Option<Declared> {
-    let applied = object.applied.as_ref().filter(|_| object.phase != Phase::Deleting)?;
+    let is_leaving =
+        object.phase == Phase::Deleting || matches!(FollowUp::of(&object.spec), Some(FollowUp::ReplacedBy(_)));
+    let applied = object.applied.as_ref().filter(|_| !is_leaving)?;
     let DeclaredConfigs { mut members, here } = DeclaredConfigs::read(Some(applied));
     for (member, own) in here {
         let all = members.remove(&member).unwrap_or_default().overlaid(&own);

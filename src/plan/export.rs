@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use super::diff::merge::is_unset;
 use super::diff::placement::DeclaredConfigs;
+use crate::kinds::follow_up::FollowUp;
 use crate::kinds::instance::without_image_keys;
-use crate::kinds::{self, Export as Exported, Kind};
+use crate::kinds::{self, Export as Exported, Kind, directives, secrets};
 use crate::model::{
     ApplyMode, ClusterState, Config, Declared, Desired, Generation, Key, Management, MemberName, Object, Phase,
     Placement, PlacementPolicy, Policy, Spec,
@@ -30,12 +31,16 @@ pub fn export(state: &ClusterState) -> ExportedManifest {
         .is_some_and(|record| record.spec.0.get("enabled").is_some_and(|flag| flag == true));
     let mut export = ExportedManifest { is_clustered, ..ExportedManifest::default() };
     for object in state.objects.values().filter(|object| object.phase != Phase::Deleting) {
+        if matches!(FollowUp::of(&object.spec), Some(FollowUp::ReplacedBy(_))) {
+            continue;
+        }
         if !kinds::of(&object.key).is_some_and(|kind| is_declared(kind, is_clustered)) {
             continue;
         }
         let mut declared = declare(object);
         declared.spec.0.extend(unresolved(object));
         let secrets = remove_secrets(object, &mut declared);
+        escape_references(&object.key, &mut declared.spec);
         if !is_clustered {
             let own = std::mem::take(&mut declared.members);
             declared.here = own.into_values().fold(Config::default(), |here, own| here.overlaid(&own));
@@ -49,10 +54,12 @@ pub fn export(state: &ClusterState) -> ExportedManifest {
     export
 }
 
-/// The fields whose declaration means something in another cluster, too: an alias rather than a fingerprint.
+/// The fields whose declaration means something in another cluster, too: an alias rather than a fingerprint, and the
+/// directives.
 fn unresolved(object: &Object) -> impl Iterator<Item = (String, serde_json::Value)> {
     let fields = kinds::of(&object.key).map(|kind| kind.handling().resolved_fields).unwrap_or_default();
-    fields.iter().filter_map(|field| Some(((*field).to_owned(), object.applied.as_ref()?.0.get(*field)?.clone())))
+    let fields = fields.iter().chain(directives::of(object.key.kind.as_str()));
+    fields.filter_map(|field| Some(((*field).to_owned(), object.applied.as_ref()?.0.get(*field)?.clone())))
 }
 
 fn is_declared(kind: &dyn Kind, is_clustered: bool) -> bool {
@@ -136,13 +143,21 @@ fn own(key: &Key, placement: &Placement) -> Config {
     config
 }
 
-fn remove_secrets(object: &Object, declared: &mut Declared) -> Vec<String> {
-    let is_secret = |key: &str| kinds::is_secret(object.key.kind.as_str(), key);
-    let mut config = declared.spec.config();
-    let hidden: Vec<String> = config.keys().filter(|key| is_secret(key)).cloned().collect();
-    if !hidden.is_empty() {
-        config.retain(|key, _| !is_secret(key));
-        declared.spec.set_config(&config);
+/// A value that looks like the reference to a secret stays the text that it is.
+fn escape_references(key: &Key, spec: &mut Spec) {
+    for (_, value) in secrets::values(spec).into_iter().filter(|_| directives::has(key, directives::SECRETS)) {
+        *value = secrets::escaped(value);
     }
+}
+
+fn remove_secrets(object: &Object, declared: &mut Declared) -> Vec<String> {
+    let is_secret = |key: &String| kinds::is_secret(object.key.kind.as_str(), key);
+    let mut hidden: Vec<String> = declared.spec.config().0.into_keys().filter(is_secret).collect();
+    if directives::has(&object.key, directives::SECRETS) {
+        // Listed, they keep their values.
+        secrets::mark(&mut declared.spec, hidden);
+        hidden = secrets::marked(&declared.spec).map(str::to_owned).collect();
+    }
+    hidden.retain(|name| secrets::take(&mut declared.spec, name).is_some());
     hidden
 }

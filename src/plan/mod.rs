@@ -16,7 +16,9 @@
 //!   members
 //! - `rules`: ownership, references, restrictions, pruning
 //! - `impact`: interruptions, users of a changed object, members that a change may cut off
-//! - `rollout`: the waves in which members take up the changes, and their progress
+//! - `rollout`: the waves in which members take up the changes, their progress, and the turns of restarts and rebuilds
+//! - `succession`: renames, and moves of volumes
+//! - `secrets`, `masked_text`: what a plan does not show
 //! - `rollback`: the history of applies and the plans that revert them
 //! - [`lxd`]: requests of LXD's API, with LXD's rules and messages
 //! - [`maintenance`]: the steps of evacuations and rolling restarts
@@ -36,10 +38,12 @@ mod diff;
 mod digest;
 mod drift;
 mod export;
+mod headline;
 mod impact;
 pub mod join;
 pub mod lxd;
 pub mod maintenance;
+mod masked_text;
 pub mod membership;
 pub mod projects;
 pub mod read_set;
@@ -52,7 +56,9 @@ mod rollout;
 mod rules;
 mod saved;
 mod scheduler;
+mod secrets;
 mod select;
+mod succession;
 mod text_diff;
 
 pub use change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
@@ -68,12 +74,14 @@ pub use impact::lockout::CUT_OFF;
 pub use render::{RenderOptions, Style};
 pub use report::{OfflineMember, Plan, Summary};
 pub use resume_pending::{PendingCreates, resume_pending};
+pub(crate) use rollback::applied_changes::changes as changes_of_apply;
 pub use rollback::applied_changes::{AppliedChange, applied_changes};
 pub use rollback::commit_confirm::{Confirm, Rollback, expect_no_pending, roll_back};
 pub use rollback::history::Occasion;
 pub use rollback::revert::{PriorState, applies_since, of_revert, revert};
 pub use rollout::planned_waves::PlannedWaves;
 pub use rollout::progress::{RolloutProgress, may_act};
+pub(crate) use rollout::turns;
 pub(crate) use rules::effective;
 pub use rules::ownership::{HELD, with_management};
 pub use rules::prune::NOT_PRUNED;

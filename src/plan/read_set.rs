@@ -15,6 +15,7 @@ use super::rules::ownership;
 use super::rules::prune;
 use super::rules::references::{self, add_object, add_references};
 use super::scheduler;
+use super::succession;
 use crate::kinds::hold::{self, Hold};
 use crate::kinds::instance::InstanceSpec;
 use crate::kinds::project::Project;
@@ -55,6 +56,7 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
         }
         reaches_instances |= effective::read(&mut reads, &key, merged.as_ref().unwrap_or(&declared.spec), known);
         reads.kinds.extend(compared_kinds(&key));
+        succession::read(&mut reads, &key, &declared, known);
         // The number of failed members is counted over all objects of a rollout, whatever their kinds are.
         reads.placed |= sync_policy.resume || stored.is_some_and(|stored| stored.management.waves.is_some());
         reads.projects.extend(stored.and_then(|stored| {
@@ -70,6 +72,7 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
     }
     if reaches_instances {
         effective::read_inherited(&mut reads, known);
+        reads.kinds.insert(Evacuation::KIND.into());
     }
     reads
 }

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::change::{Action, FieldChange, MemberRow, PlannedChange};
-use super::impact::consequence::ConsequenceKind;
+use super::headline::count_of;
 use super::impact::effect::{restart_needed, used_by};
 use super::impact::lockout::{CUT_OFF, SAFE_APPLY_HINT};
 use super::report::{OfflineMember, Plan};
@@ -13,7 +13,7 @@ use super::rules::prune::NOT_PRUNED;
 use super::text_diff::{self, value};
 use crate::kinds::instance::IMAGE_KEYS;
 use crate::kinds::project::Project;
-use crate::kinds::{self, Resource as _};
+use crate::kinds::{self, Resource as _, directives};
 use crate::model::{Key, PlacementPolicy};
 
 /// Options of the rendering.
@@ -107,48 +107,6 @@ impl Plan {
             false => format!("{order};\n            {stop}\n"),
         }
     }
-
-    /// The changes in one sentence: `5 to create, 1 to change, nothing to delete`.
-    pub fn headline(&self) -> String {
-        if self.is_empty() && self.barred.is_empty() {
-            return self.nothing();
-        }
-        let deletions = match self.consequences.iter().filter(|it| it.kind == ConsequenceKind::DataDeleted).count() {
-            0 => "to delete".to_owned(),
-            with_data => format!("to delete ({with_data} with data)"),
-        };
-        let all = [
-            (self.summary.create, "to create"),
-            (self.summary.resume, "to resume"),
-            (self.summary.update, "to change"),
-            (self.summary.adopt, "to adopt"),
-            (self.summary.delete, deletions.as_str()),
-            (self.summary.barred, "refused"),
-        ];
-        let some = all.iter().filter(|(count, _)| *count > 0);
-        let mut parts: Vec<String> = some.map(|(count, what)| format!("{count} {what}")).collect();
-        if self.summary.delete == 0 {
-            parts.push("nothing to delete".to_owned());
-        }
-        // Not all that is wrong is wrong with one object.
-        if self.summary.barred == 0 && !self.barred.is_empty() {
-            parts.push(format!("stopped by {}", count_of(self.barred.len(), "error", "errors")));
-        }
-        if self.summary.waiting > 0 {
-            let silent: Vec<String> = self.offline.iter().map(|silent| silent.member.to_string()).collect();
-            parts.push(format!("{} waiting for {}", self.summary.waiting, silent.join(", ")));
-        }
-        parts.join(", ")
-    }
-
-    /// The message of an empty plan. Held objects are not compared, so the message does not claim that they are as
-    /// declared.
-    fn nothing(&self) -> String {
-        let held = self.notes.iter().filter(|note| note.code == HELD).count();
-        let as_declared = count_of(self.unchanged.saturating_sub(held), "object", "objects");
-        let text = format!("nothing to change, {as_declared} as declared");
-        if held == 0 { text } else { format!("{text}, {held} held") }
-    }
 }
 
 impl FieldChange {
@@ -159,7 +117,13 @@ impl FieldChange {
 
     /// Whether the field is part of a request to a member, such as how to stop. No manifest declares it.
     pub(crate) fn is_request(&self) -> bool {
-        matches!(self.path.split('.').next(), Some("stop" | "transfer"))
+        matches!(self.path.split('.').next(), Some("stop" | "transfer" | "origin"))
+    }
+
+    /// Whether a consequence of the change tells of the field.
+    fn is_told_otherwise(&self) -> bool {
+        self.is_request()
+            || self.after.is_some() && [directives::RENAMED_FROM, directives::REBUILD].contains(&self.path.as_str())
     }
 }
 
@@ -231,8 +195,10 @@ fn details(change: &PlannedChange) -> Vec<Detail> {
         "description" => goes_with_its_project(&change.key),
         _ => false,
     };
-    let declared =
-        change.fields.iter().filter(|field| !(field.computed || field.is_request() || is_new && is_omitted(field)));
+    let declared = change
+        .fields
+        .iter()
+        .filter(|field| !(field.computed || field.is_told_otherwise() || is_new && is_omitted(field)));
     let mut details: Vec<Detail> = declared.map(|field| detail(field, is_new)).collect();
     details.extend(chosen(&change.fields));
     let is_on_one = kinds::of(&change.key).is_some_and(|kind| kind.placement_policy() == PlacementPolicy::One);
@@ -245,7 +211,12 @@ fn details(change: &PlannedChange) -> Vec<Detail> {
         Action::Resume if details.is_empty() => "defined already: create it",
         Action::Retry => "failed before: try again",
         Action::Adopt => "as declared: the manifest owns it from now on",
-        Action::Update if details.is_empty() && change.fields.iter().any(FieldChange::is_request) => "",
+        Action::Update
+            if details.is_empty()
+                && (change.fields.iter().any(FieldChange::is_told_otherwise) || !change.restarts.is_empty()) =>
+        {
+            ""
+        }
         Action::Update if details.is_empty() && !change.members.is_empty() => "placed on one more member",
         Action::Update if details.is_empty() => "the same, stored in another form",
         Action::Delete if change.is_undone => "did not exist before",
@@ -275,7 +246,7 @@ fn chosen(fields: &[FieldChange]) -> Option<Detail> {
 
 fn detail(field: &FieldChange, is_new: bool) -> Detail {
     let (symbol, style) = match (&field.before, &field.after) {
-        _ if is_new || field.secret => ("~", Style::Changed),
+        _ if is_new || field.is_masked() => ("~", Style::Changed),
         (None, _) => ("+", Style::Added),
         (_, None) => ("-", Style::Removed),
         (Some(_), Some(_)) => ("~", Style::Changed),
@@ -294,12 +265,12 @@ fn member(row: &MemberRow, is_new: bool) -> Detail {
 
 fn new_value(field: &FieldChange) -> String {
     let path = field.path.strip_prefix("config.").unwrap_or(&field.path);
-    let value = if field.secret { "(secret)".to_owned() } else { value(&field.path, field.after.as_deref()) };
+    let value = if field.is_masked() { "(secret)".to_owned() } else { value(&field.path, field.after.as_deref()) };
     format!("{path}={value}")
 }
 
 fn transition(field: &FieldChange) -> String {
-    if field.secret {
+    if field.is_masked() {
         return format!("{}: (changed)", field.path);
     }
     format!(
@@ -388,8 +359,4 @@ fn waits(change: &PlannedChange, offline: &[OfflineMember], options: &RenderOpti
         let _ = writeln!(text, "      {mark} {} {since}: {then}", silent.member);
     }
     text
-}
-
-fn count_of(count: usize, one: &str, many: &str) -> String {
-    format!("{count} {}", if count == 1 { one } else { many })
 }

@@ -1,12 +1,22 @@
 //! Takes a plan apart for storage, and restores it.
 
 use super::report::{Plan, PlannedWrite};
-use crate::model::{Change, Expect};
+use crate::model::{Change, ClusterState, Expect};
 
 impl Plan {
     /// The preconditions and changes of the plan's write. They contain values, secrets included.
     pub fn write_parts(&self) -> (Vec<Expect>, Vec<Change>) {
         (self.planned_write.expect.clone(), self.planned_write.changes.clone())
+    }
+
+    /// Puts the secret values of instances and profiles into the changes. `state` is what the plan was computed from.
+    pub(crate) fn reveal(&mut self, state: &ClusterState) {
+        for change in &self.planned_write.changes {
+            let Change::Put(put) = change else { continue };
+            let Some(planned) = self.changes.iter_mut().find(|planned| planned.key == put.key) else { continue };
+            let before = state.get(&planned.stored_key()).map(|stored| &stored.spec);
+            super::diff::fields::reveal(&put.key, &mut planned.fields, before, &put.spec);
+        }
     }
 
     /// Restores the write of a plan that was read from JSON.

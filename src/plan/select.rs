@@ -11,6 +11,8 @@ use super::diff::implied::{expand, features, implied};
 use super::read_set;
 use super::report::Plan;
 use super::rules::references;
+use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::directives::RENAMED_FROM;
 use crate::kinds::project::Project;
 use crate::kinds::tables::key_table;
 use crate::kinds::{Resource as _, Strength, effective_key};
@@ -228,7 +230,15 @@ impl<'a> DeclaredSet<'a> {
         chosen.needed_by.retain(|key, _| !self.implied.contains_key(key));
         let policy = Policy { apply: Some(ApplyMode::Ignore), ..Policy::default() };
         objects.extend(untouched.into_iter().map(|key| (key, Declared { policy, ..Declared::default() })));
-        let left_out = self.desired.objects.keys().filter(|key| !chosen.keys.contains(*key)).cloned().collect();
+        let left_out: Vec<Key> =
+            self.desired.objects.keys().filter(|key| !chosen.keys.contains(*key)).cloned().collect();
+        // A volume does not take the place of a namesake that is only left out.
+        let names: BTreeSet<&str> = left_out.iter().filter_map(|key| Some(VolumeName::of(key)?.name)).collect();
+        for (_, declared) in
+            objects.iter_mut().filter(|(key, _)| VolumeName::of(key).is_some_and(|it| names.contains(it.name)))
+        {
+            declared.spec.0.entry(RENAMED_FROM).or_insert_with(|| "".into());
+        }
         let needed_by = chosen.needed_by.into_iter().map(|(key, by)| (self.effective(&key), by)).collect();
         Selected { desired: Desired { objects }, needed_by, left_out }
     }

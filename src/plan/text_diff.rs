@@ -3,22 +3,22 @@
 use similar::{ChangeTag, TextDiff};
 
 use super::change::{FieldChange, PlannedChange};
-use crate::kinds::tables::key_table::SECRET_WORDS;
+use super::masked_text::{COMPARED_LINES_MAX, MASK, is_user_data, masked};
 
 /// More lines of one diff are only counted.
 const LINES_MAX: usize = 40;
-/// Larger values are not compared, because the time for that grows with the square of their lines.
-const COMPARED_LINES_MAX: usize = 5_000;
-const MASK: &str = "(secret)";
-/// Public keys decide who may log in, so a reviewer has to see them.
-const PUBLIC_WORDS: [&str; 2] = ["ssh_authorized_keys", "ssh-authorized-keys"];
 
 /// The lines that show the diffs of an existing object's values of several lines.
 pub fn of(change: &PlannedChange) -> Vec<(ChangeTag, String)> {
-    let is_shown = |field: &&FieldChange| change.precondition.is_some() && !field.path.contains("environment.");
+    let is_shown =
+        |field: &&FieldChange| change.precondition.is_some() && (field.secret || !field.path.contains("environment."));
     let mut shown = Vec::new();
     for field in change.fields.iter().filter(is_shown) {
-        let lines = lines(field.before.as_deref().unwrap_or_default(), field.after.as_deref().unwrap_or_default());
+        let lines = lines(
+            field.before.as_deref().unwrap_or_default(),
+            field.after.as_deref().unwrap_or_default(),
+            field.secret,
+        );
         shown.extend(lines.first().map(|_| (ChangeTag::Equal, format!("{}:", visible(&field.path)))));
         shown.extend(lines.iter().take(LINES_MAX).map(|(tag, line)| (*tag, format!("  {}", visible(line).trim_end()))));
         if lines.len() > LINES_MAX {
@@ -32,12 +32,15 @@ pub fn of(change: &PlannedChange) -> Vec<(ChangeTag, String)> {
 }
 
 /// The changed lines with one line of context. The real lines are compared, so that a changed secret shows as a change.
-fn lines(before: &str, after: &str) -> Vec<(ChangeTag, String)> {
+/// A daemon of an earlier release sends values unmasked.
+fn lines(before: &str, after: &str, shows_secrets: bool) -> Vec<(ChangeTag, String)> {
     let (old, new): (Vec<&str>, Vec<&str>) = (before.lines().collect(), after.lines().collect());
     if !(2..=COMPARED_LINES_MAX).contains(&old.len().max(new.len())) {
         return Vec::new();
     }
-    let (old_shown, new_shown, diff) = (masked(&old), masked(&new), TextDiff::from_slices(&old, &new));
+    let shown =
+        |lines: &[&str]| if shows_secrets { lines.iter().map(|it| (*it).to_owned()).collect() } else { masked(lines) };
+    let (old_shown, new_shown, diff) = (shown(&old), shown(&new), TextDiff::from_slices(&old, &new));
     let operations: Vec<_> = diff.grouped_ops(1).into_iter().flatten().collect();
     let line = |change: similar::Change<&str>| {
         let (old, new) = (change.old_index().map(|at| &old_shown[at]), change.new_index().map(|at| &new_shown[at]));
@@ -46,40 +49,6 @@ fn lines(before: &str, after: &str) -> Vec<(ChangeTag, String)> {
         Some((change.tag(), format!("{} {shown}", change.tag())))
     };
     operations.iter().flat_map(|operation| diff.iter_changes(operation)).filter_map(line).collect()
-}
-
-/// A line with a secret word is masked, and so is the block below it.
-fn masked(lines: &[&str]) -> Vec<String> {
-    // The indentation of the secret key whose block is open, and whether a PEM block is open.
-    let (mut block, mut is_in_pem) = (None, false);
-    let mask = |line: &&str| {
-        let content = line.trim_start();
-        let indent = line.len() - content.len();
-        let is_below = |key: &usize| content.is_empty() || indent > *key || indent == *key && content.starts_with("- ");
-        block = block.filter(is_below);
-        let is_hidden = is_in_pem || block.is_some();
-        is_in_pem = (is_in_pem || content.contains("-----BEGIN")) && !content.contains("-----END");
-        if is_hidden && !content.is_empty() {
-            return format!("{}{MASK}", &line[..indent]);
-        }
-        let Some(start) = secret_start(line) else { return (*line).to_owned() };
-        block = Some(line.len() - line.trim_start_matches([' ', '-']).len());
-        format!("{} {MASK}", line[..start].trim_end())
-    };
-    lines.iter().map(mask).collect()
-}
-
-/// Where the secret part of a line begins. A command, which may have it anywhere, is masked whole.
-fn secret_start(line: &str) -> Option<usize> {
-    let lower = PUBLIC_WORDS.iter().fold(line.to_ascii_lowercase(), |text, word| text.replace(word, ""));
-    let has_user = lower.split_once("://").is_some_and(|(_, rest)| rest.contains('@'));
-    if !has_user && !SECRET_WORDS.iter().any(|word| lower.contains(word)) {
-        return None;
-    }
-    let start = line.len() - line.trim_start_matches([' ', '-']).len();
-    let name = line[start..].find(|letter: char| !letter.is_ascii_alphanumeric() && !"_-.".contains(letter));
-    let separator = name.map(|end| start + end).filter(|end| line[*end..].starts_with([':', '=']));
-    Some(separator.map_or(start, |at| at + 1))
 }
 
 /// A value in one line. Long values and values with several lines are shown by their size, because a plan is read line by line.
@@ -91,7 +60,11 @@ pub fn value(path: &str, text: Option<&str>) -> String {
     if lines > 1 {
         return format!("({lines} lines)");
     }
-    let text = &if path.ends_with("-data") { masked(&[text]).concat() } else { text.clone() };
+    let text = &if is_user_data(path) && !text.contains(MASK) { masked(&[text]).concat() } else { text.clone() };
+    // As in the lists of images.
+    if path == "image" && crate::kinds::instance::is_fingerprint(text) {
+        return text[..12].to_owned();
+    }
     if text.chars().count() <= CHARACTERS_MAX {
         return text.trim_end().to_owned();
     }
@@ -117,7 +90,7 @@ mod tests {
     use super::*;
 
     fn shown(before: &str, after: &str) -> Vec<String> {
-        lines(before, after).into_iter().map(|(_, line)| line).collect()
+        lines(before, after, false).into_iter().map(|(_, line)| line).collect()
     }
 
     #[test]

@@ -14,6 +14,7 @@ pub(crate) mod event_backlog;
 pub(crate) mod events;
 pub(crate) mod extensions;
 pub(crate) mod failpoints;
+pub(crate) mod follow_ups;
 pub(crate) mod health;
 pub(crate) mod images;
 pub(crate) mod instances;

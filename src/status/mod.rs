@@ -8,6 +8,7 @@ mod wire;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::api::{ObjectsReply, RunningStep};
+use crate::kinds::follow_up::{FollowUp, Turn};
 use crate::kinds::{self, Export};
 use crate::model::{
     Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase, PlacementPolicy,
@@ -106,7 +107,8 @@ impl StatusView {
         let waves = RolloutProgress::of_all(&reply.objects);
         let outdated = reply.outdated.clone();
         let here = outdated.as_ref().map(|outdated| &outdated.member);
-        let row = |object| Row::of(object, &silent, &waves).known_on(here);
+        let stopped = stopped_turns(&reply.objects, &silent);
+        let row = |object| Row::of(object, &silent, &waves).with_follow_up(object, &stopped).known_on(here);
         let rows = reply.objects.iter().filter(is_wanted).map(row).collect::<Vec<_>>();
         let mut members: Vec<MemberName> = reply.liveness.keys().cloned().collect();
         members.extend(rows.iter().flat_map(|row| row.cells.keys().cloned()));
@@ -205,6 +207,27 @@ impl Row {
         }
     }
 
+    /// The same row with what the apply has left to do. `stopped` has the first wave that has failed in each rollout.
+    fn with_follow_up(mut self, object: &Object, stopped: &BTreeMap<Revision, usize>) -> Self {
+        if !FollowUp::is_open(&object.spec) {
+            return self;
+        }
+        let (state, message) = match Turn::of(&object.spec) {
+            Some(turn) if stopped.get(&turn.rollout).is_some_and(|wave| *wave < turn.wave) => {
+                (State::Stopped, "it is not restarted or rebuilt, because an instance of an earlier wave is not ready")
+            }
+            Some(_) => (State::Waiting, "it is restarted or rebuilt in its wave"),
+            None => (State::Waiting, "the volume that it replaces is still to be deleted"),
+        };
+        for cell in self.cells.values_mut().filter(|cell| cell.is_settled) {
+            cell.is_settled = false;
+            if cell.state != State::Offline {
+                (cell.state, cell.reason, cell.message) = (state, "FollowUp".to_owned(), message.to_owned());
+            }
+        }
+        Self { is_converged: false, ..self }
+    }
+
     /// The same row with outdated data, in which only the status on `here` is known.
     fn known_on(mut self, here: Option<&MemberName>) -> Self {
         let Some(here) = here else { return self };
@@ -242,6 +265,22 @@ impl WaveProgress {
             is_stopped: progress.is_stopped(),
         })
     }
+}
+
+/// For each rollout of restarts and rebuilds, the first wave with an instance that waits for a person or a member.
+fn stopped_turns(objects: &[Object], silent: &BTreeMap<MemberName, Timestamp>) -> BTreeMap<Revision, usize> {
+    let mut stopped = BTreeMap::new();
+    for (object, turn) in objects.iter().filter_map(|object| Some((object, Turn::of(&object.spec)?))) {
+        let mut cells =
+            object.assigned().filter_map(|(member, _)| Cell::of(object, member, silent.get(member).copied(), false));
+        if cells.any(|cell| cell.state == State::Offline || turn.is_due && cell.state.is_blocked()) {
+            stopped
+                .entry(turn.rollout)
+                .and_modify(|wave: &mut usize| *wave = turn.wave.min(*wave))
+                .or_insert(turn.wave);
+        }
+    }
+    stopped
 }
 
 fn silent(liveness: &BTreeMap<MemberName, LastSeen>) -> BTreeMap<MemberName, Timestamp> {

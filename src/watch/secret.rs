@@ -1,8 +1,9 @@
 //! Replaces secret references by their secrets, right before a set is applied.
 //!
-//! Only the trust password may be a reference, because the cluster stores nothing of it but a hash. It stores every
-//! other secret key as plain text, so a reference would protect nothing.
+//! The trust password may be a reference, and so may every value of an instance or a profile, which is then marked as secret.
+//! The secret keys of other kinds may not: nothing would mask them as these are.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -12,9 +13,9 @@ use tokio::time::timeout;
 use super::program::Program;
 use super::resolve::resolve as follow;
 use crate::kinds::tables::key_table;
-use crate::kinds::{self, server};
+use crate::kinds::{self, directives, secrets, server};
 use crate::manifest::{SecretReference, open_regular, open_regular_below, read_at_most};
-use crate::model::{Config, Desired, Finding, Key};
+use crate::model::{Config, Declared, Desired, Finding, Key};
 
 /// Size limit of a secret. A longer file is a mistake.
 const SECRET_BYTES_MAX: u64 = 64 << 10;
@@ -63,8 +64,12 @@ pub enum Exec {
 
 /// Resolves every reference of a desired state. Findings never contain a secret.
 pub async fn resolve(desired: &mut Desired, resolver: &Resolver<'_>) -> Vec<Finding> {
-    let mut findings = Vec::new();
+    let (mut findings, mut known) = (Vec::new(), BTreeMap::new());
     for (key, declared) in &mut desired.objects {
+        if directives::has(key, directives::SECRETS) {
+            findings.extend(resolve_values(key, declared, resolver, &mut known).await);
+            continue;
+        }
         let at = declared.at.clone();
         let kind = key.kind.as_str();
         let mut config = declared.spec.config();
@@ -91,10 +96,43 @@ pub async fn resolve(desired: &mut Desired, resolver: &Resolver<'_>) -> Vec<Find
     findings
 }
 
+/// Resolves the values of an instance or a profile. `known` has the references of earlier objects, so that each is read once.
+async fn resolve_values(
+    key: &Key,
+    declared: &mut Declared,
+    resolver: &Resolver<'_>,
+    known: &mut BTreeMap<String, Result<String, String>>,
+) -> Vec<Finding> {
+    let (mut findings, mut resolved) = (Vec::new(), Vec::new());
+    for (name, value) in secrets::values(&mut declared.spec) {
+        let Some(reference) = SecretReference::parse(value).filter(|_| secrets::is_reference(value)) else {
+            *value = secrets::unescaped(value).to_owned();
+            continue;
+        };
+        if !known.contains_key(value.as_str()) {
+            known.insert(value.clone(), fetch(reference, resolver).await);
+        }
+        match &known[value.as_str()] {
+            Ok(secret) => secret.clone_into(value),
+            Err(why) => findings.push(
+                Finding::error("SB193", format!("cannot resolve the secret of `{name}` of {key}: {why}"))
+                    .at(declared.at.clone())
+                    .helping(format!("if the value is no reference, write: text:{value}")),
+            ),
+        }
+        resolved.push(name);
+    }
+    secrets::mark(&mut declared.spec, resolved);
+    findings
+}
+
 fn refused_reference(key: &Key, name: &str, is_secret: bool) -> Finding {
     if is_secret || key_table::is_secret_key(name) {
         let text = format!("`{name}` of {key} cannot be a reference: the cluster would store the secret as plain text");
-        return Finding::error("SB192", text).helping(format!("only `{}` is stored as a hash", server::TRUST_PASSWORD));
+        return Finding::error("SB192", text).helping(format!(
+            "references are for `{}` and for the values of instances and profiles",
+            server::TRUST_PASSWORD
+        ));
     }
     Finding::warning("SB192", format!("`{name}` of {key} is not a secret: the reference is used as plain text"))
 }

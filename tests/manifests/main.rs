@@ -175,7 +175,10 @@ fn every_code_that_the_source_uses_is_explained() {
 }
 
 /// What no file shows by itself, and the text in the tests that holds it instead.
-const NOT_IN_FILES: [(&str, &str); 43] = [
+const NOT_IN_FILES: [(&str, &str); 45] = [
+    // Only the stored objects show these.
+    ("SB083", "src/plan"),
+    ("SB084", "src/service"),
     // Only the machine that joins shows it.
     ("SB141", "src/daemon/form"),
     // The schema tells it first.

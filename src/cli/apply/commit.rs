@@ -53,7 +53,7 @@ pub async fn commit(plan: Plan, invocation: &Invocation, limit: Duration, sessio
     let confirm_until = sent.and_then(|reply| reply.confirm_until);
     // Without a new entry, the wait is for earlier applies of the same objects.
     let keys: Vec<Key> = match revision {
-        Some(_) => plan.changes.iter().map(|change| change.key.clone()).collect(),
+        Some(_) => plan.reached(),
         None => invocation.desired.objects.keys().filter(|key| !plan.left_out.contains(key)).cloned().collect(),
     };
     let goal = Goal { keys: &keys, revision: revision.unwrap_or_default(), limit };
@@ -105,6 +105,26 @@ pub fn report(done: &Done, session: &Session) -> Result<Exit, Failure> {
             screen.say(&format!("Converged in {} at revision {}.", duration::show(*elapsed), view.revision));
         }
         _ => screen.say(&unfinished(view, *ended, exit)),
+    }
+    Ok(exit)
+}
+
+/// Waits for objects that somebody else has applied, and reports those that have not converged.
+///
+/// # Errors
+/// An error of the daemon.
+pub async fn wait_for(goal: &Goal<'_>, session: &Session) -> Result<Exit, Failure> {
+    session
+        .client
+        .objects_after(goal.keys, Revision(goal.revision.0.saturating_sub(1)), goal.limit)
+        .await
+        .map_err(crate::cli::session::failure)?;
+    // Without a revision, what has converged already is not listed.
+    let Followed { ended, view, .. } = follow(&Goal { revision: Revision::default(), ..*goal }, session).await?;
+    let exit = exit_of(ended);
+    if exit != Exit::Done {
+        session.screen.write(&view.open().render(session.screen.data, &DisplayTime::here()))?;
+        session.screen.say(&unfinished(&view, ended, exit));
     }
     Ok(exit)
 }

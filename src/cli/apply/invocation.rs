@@ -27,7 +27,7 @@ pub struct How {
     /// Refuse to apply anything if more than this many objects would be deleted
     #[arg(long, requires = "prune", value_name = "N", default_value_t = DELETES_MAX)]
     pub max_deletes: usize,
-    /// Roll changes out in waves of members: one by one, or as in node1,25% (a member, then a quarter of all each time)
+    /// Roll changes out in waves of members, and restarts in waves of instances: one by one, or as in node1,25% (a member, then a quarter of all each time)
     #[arg(long, value_name = "WAVES", num_args = 0..=1, require_equals = true, default_missing_value = "1")]
     pub canary: Option<String>,
     /// With --canary: stop the rollout when more than this many members have failed
@@ -36,6 +36,9 @@ pub struct How {
     /// Resume rollouts that have stopped after failures
     #[arg(long)]
     pub resume: bool,
+    /// Show the secret values and the environment of instances and profiles in the plan
+    #[arg(long)]
+    pub show_secrets: bool,
 }
 
 impl How {
@@ -84,6 +87,8 @@ pub struct Invocation {
     pub confirm: Option<Duration>,
     /// The reason for the history; may be empty.
     pub reason: String,
+    /// See [`How::show_secrets`].
+    pub shows_secrets: bool,
 }
 
 impl Invocation {
@@ -100,6 +105,7 @@ impl Invocation {
             back_to: None,
             confirm: None,
             reason: String::new(),
+            shows_secrets: how.show_secrets,
         }
     }
 

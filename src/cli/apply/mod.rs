@@ -9,7 +9,7 @@ mod refusal;
 pub mod saved;
 mod secrets;
 
-pub use commit::{Done, commit, execute, report};
+pub use commit::{Done, commit, execute, report, wait_for};
 pub use invocation::{ApplySelection, How, Invocation};
 pub use plan::{barred, plan, text, whole};
 pub use secrets::{resolve, resolved};

@@ -98,7 +98,12 @@ impl ApplyArgs {
                 Invocation::new(desired, input.sources, &self.paths, &self.how).of(&self.part)
             }
         };
-        Ok(Invocation { confirm: self.confirm, reason: self.reason().to_owned(), ..invocation })
+        Ok(Invocation {
+            confirm: self.confirm,
+            reason: self.reason().to_owned(),
+            shows_secrets: self.how.show_secrets,
+            ..invocation
+        })
     }
 
     fn reason(&self) -> &str {

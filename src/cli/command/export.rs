@@ -13,6 +13,7 @@ use crate::cli::input::plural;
 use crate::cli::session::{Session, failure};
 use crate::kinds::tables::key_table;
 use crate::kinds::{self, Kind};
+use crate::kinds::{directives, secrets};
 use crate::manifest::{self, EmitOptions, Options, Source, emit};
 use crate::model::{ClusterState, Key, Object, Phase, PlacementPolicy, printable};
 use crate::plan::{ExportedManifest, export};
@@ -118,6 +119,9 @@ fn exported(reply: ObjectsReply) -> ExportedManifest {
     let mut export = export(&ClusterState { revision, objects });
     let hidden = hidden.into_iter().filter_map(|(key, keys)| Some((key.parse().ok()?, keys)));
     export.secrets.extend(hidden);
+    for (key, names) in export.secrets.iter().filter(|(key, _)| directives::has(key, directives::SECRETS)) {
+        export.desired.objects.get_mut(key).into_iter().for_each(|it| secrets::mark(&mut it.spec, names.clone()));
+    }
     export
 }
 

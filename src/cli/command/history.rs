@@ -29,6 +29,9 @@ enum HistoryVerb {
     Show {
         /// Its revision, as the list has it
         revision: u64,
+        /// Show the secret values and the environment of instances and profiles
+        #[arg(long)]
+        show_secrets: bool,
     },
 }
 
@@ -39,7 +42,7 @@ enum HistoryVerb {
 pub async fn run(args: &HistoryArgs, session: &Session) -> Result<Exit, Failure> {
     match args.verb {
         None | Some(HistoryVerb::List) => list(session).await?,
-        Some(HistoryVerb::Show { revision }) => show(revision, session).await?,
+        Some(HistoryVerb::Show { revision, show_secrets }) => show(revision, show_secrets, session).await?,
     }
     Ok(Exit::Done)
 }
@@ -66,8 +69,9 @@ async fn list(session: &Session) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn show(revision: u64, session: &Session) -> Result<(), Failure> {
-    let (value, _) = session.fetch(&format!("{}/{revision}", paths::HISTORY)).await?;
+async fn show(revision: u64, shows_secrets: bool, session: &Session) -> Result<(), Failure> {
+    let query = if shows_secrets { "?secrets=1" } else { "" };
+    let (value, _) = session.fetch(&format!("{}/{revision}{query}", paths::HISTORY)).await?;
     let screen = session.screen;
     if screen.format.is_for_programs() {
         return screen.write_value(&value);
@@ -93,7 +97,7 @@ async fn show(revision: u64, session: &Session) -> Result<(), Failure> {
 fn lines(change: &AppliedChange, screen: Screen) -> String {
     let symbol = match change.action.as_str() {
         "create" | "resume" => screen.data.good("+"),
-        "delete" => screen.data.error("-"),
+        "delete" | "rename" => screen.data.error("-"),
         "adopt" => screen.data.dim("="),
         _ => screen.data.warning("~"),
     };

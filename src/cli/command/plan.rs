@@ -35,10 +35,10 @@ pub struct PlanArgs {
 #[derive(Args, Debug)]
 struct Keep {
     /// Write the plan to a file: seedbed apply FILE applies exactly this plan, once
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", conflicts_with = "show_secrets")]
     out: Option<PathBuf>,
     /// Save the plan in the cluster under a name: seedbed apply --plan NAME applies exactly this plan, once
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", conflicts_with = "show_secrets")]
     save: Option<String>,
     /// How long a saved plan is valid
     #[arg(long, value_name = "TIME", value_parser = duration::parse, default_value = "1h")]
@@ -89,7 +89,7 @@ fn rows(plan: &Plan) -> Table {
         let mut has_fields = false;
         for (member, field) in shared.chain(own) {
             let shown = |value: &Option<String>| {
-                if field.secret { "***".to_owned() } else { value.clone().unwrap_or_default() }
+                if field.is_masked() { "***".to_owned() } else { value.clone().unwrap_or_default() }
             };
             let (before, after) = (shown(&field.before), shown(&field.after));
             table.push([action.clone(), key.clone(), member, field.path.clone(), before, after]);

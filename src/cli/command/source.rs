@@ -10,13 +10,18 @@ use hyper::Method;
 use serde_json::{Map, Value, json};
 
 use crate::api::paths;
+use crate::cli::apply;
 use crate::cli::duration;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
+use crate::cli::follow::Goal;
 use crate::cli::layers::variable;
 use crate::cli::session::{Session, failure};
 use crate::kinds::Resource as _;
+use crate::kinds::profile::Profile;
 use crate::kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
+use crate::model::{ClusterState, Key, Object};
+use crate::plan::users;
 
 const SOURCES: &str = "/1.0/sources";
 
@@ -55,7 +60,7 @@ enum SourceVerb {
         #[command(flatten)]
         grants: Grants,
     },
-    /// Read and apply one now, even if nothing changed, and wait for the result
+    /// Read and apply one now, even if nothing changed, and wait until its objects have converged
     Sync {
         /// Its name
         name: String,
@@ -292,6 +297,21 @@ fn lost(name: &str, status: &SourceStatus) -> Result<(), Failure> {
         .hint(format!("its objects stay; to remove the source: seedbed source remove {name}")))
 }
 
+/// Waits until the members have made the objects of a source, and the instances that have its profiles.
+async fn converge(name: &str, status: &SourceStatus, limit: Duration, session: &Session) -> Result<Exit, Failure> {
+    let all = session.client.objects(&[]).await.map_err(failure)?.objects;
+    let state =
+        ClusterState { objects: all.into_iter().map(|it| (it.key.clone(), it)).collect(), ..ClusterState::default() };
+    let is_owned = |object: &&Object| object.management.source.as_deref() == Some(name);
+    let mut keys: Vec<Key> = state.objects.values().filter(is_owned).map(|object| object.key.clone()).collect();
+    let profiles: Vec<Key> = keys.iter().filter(|key| key.kind.as_str() == Profile::KIND).cloned().collect();
+    keys.extend(users(&profiles, &state).into_values().flatten());
+    if keys.is_empty() {
+        return Ok(Exit::Done);
+    }
+    apply::wait_for(&Goal { keys: &keys, revision: status.applied, limit }, session).await
+}
+
 async fn sync(name: &str, limit: Duration, session: &Session) -> Result<Exit, Failure> {
     let start = Instant::now();
     lost(name, &status(name, session).await?)?;
@@ -303,7 +323,7 @@ async fn sync(name: &str, limit: Duration, session: &Session) -> Result<Exit, Fa
             session.screen.say(&format!("Source {name}: {:?}: {}", status.state, status.message));
             status.findings.iter().flat_map(show::finding_lines).for_each(|line| session.screen.say(&line));
             return Ok(match status.state {
-                SourceState::Ready => Exit::Done,
+                SourceState::Ready => converge(name, &status, limit.saturating_sub(start.elapsed()), session).await?,
                 SourceState::Stalled => Exit::Failed,
                 SourceState::Reconciling => Exit::NotConverged,
                 SourceState::Suspended => Exit::Refused,

@@ -56,7 +56,8 @@ impl Healing {
     fn evaluate(&mut self, since: SinceSource) -> DriftCheck {
         let SinceSource { changes, owned, is_one_gone } = since;
         self.owned = owned;
-        let severe = changes.iter().filter(|change| change.impact == Impact::Restart);
+        // An instance is only restarted where its declaration allows that.
+        let severe = changes.iter().filter(|change| change.impact == Impact::Restart && !change.stops().is_empty());
         let severe: Vec<String> = severe.map(|change| format!("{} ({})", change.key, change.restarts)).collect();
         match (severe.is_empty(), is_one_gone || !changes.is_empty()) {
             (false, _) => DriftCheck::Severe(severe.join(", ")),

@@ -196,6 +196,12 @@ impl DesiredContainer {
         Self { ids, ..self.clone() }
     }
 
+    /// Whether a volume is its root or one of its disks.
+    pub(crate) fn has_volume(&self, volume: &VolumeId) -> bool {
+        let is_it = |disk: &Disk| matches!(&disk.source, DiskSource::Volume(id) if id == volume);
+        self.root == *volume || self.devices.values().any(|device| matches!(device, Device::Disk(disk) if is_it(disk)))
+    }
+
     /// Its interfaces.
     pub fn nics(&self) -> impl Iterator<Item = &Nic> {
         self.devices.values().filter_map(|device| match device {

@@ -11,9 +11,11 @@ mod proxy;
 mod proxy_address;
 mod settings;
 
+use std::time::Duration;
+
 use tokio::sync::mpsc;
 
-use super::{Disturbance, HostFuture};
+use super::{Disturbance, HostFuture, VolumeId};
 
 pub use desired::{Bandwidth, ContainerStep, DesiredContainer, Device, Disk, DiskSource, Nic};
 pub use device_changes::DeviceChanges;
@@ -83,6 +85,16 @@ pub trait Containers: Send + Sync {
     /// Gives a configured container these settings, for now and for its next start.
     fn set_settings<'a>(&'a self, _name: &'a str, _settings: &'a LiveSettings) -> HostFuture<'a, ()> {
         Box::pin(async { Ok(()) })
+    }
+
+    /// How long a container gets to shut down before it is killed: `boot.host_shutdown_timeout`.
+    fn shutdown_timeout(&self, _name: &str) -> Duration {
+        Duration::from_secs(HaltPolicy::default().timeout_s.into())
+    }
+
+    /// The names of the running containers that have a volume.
+    fn users_of(&self, _volume: &VolumeId) -> Vec<String> {
+        Vec::new()
     }
 
     /// The guest API sockets of all containers that run now or start later. Only the first call gets them.

@@ -277,6 +277,11 @@ impl Containers for FakeContainers {
         })
     }
 
+    fn users_of(&self, volume: &crate::host::VolumeId) -> Vec<String> {
+        let uses = |it: &FakeContainer| it.power != Power::Stopped && it.started.iter().any(|it| it.has_volume(volume));
+        self.containers.get().iter().filter(|(_, container)| uses(container)).map(|(name, _)| name.clone()).collect()
+    }
+
     fn state<'a>(&'a self, name: &'a str) -> HostFuture<'a, ContainerState> {
         Box::pin(async {
             self.faults.check("containers.state", name)?;

@@ -2,19 +2,22 @@
 
 use std::sync::Arc;
 
+use axum::body::Bytes;
 use axum::extract::State;
-use axum::routing::get;
+use axum::routing::{get, post};
 use axum::{Extension, Router};
 
 use crate::api::internal;
 use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::service::instances::runtime::{self, Detail};
+use crate::service::plans::sizes::measure_here;
 use crate::service::server::Server;
+use crate::service::wire::parse;
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {
-    Router::new().route(internal::INSTANCES, get(containers))
+    Router::new().route(internal::INSTANCES, get(containers)).route(internal::SIZES, post(sizes))
 }
 
 /// `GET /internal/instances`: every container of this member; with `recursion=1` also addresses and usage.
@@ -22,4 +25,11 @@ async fn containers((State(server), Extension(caller), query): CollectionRequest
     caller.member()?;
     let detail = if query.wants_objects() { Detail::State } else { Detail::Power };
     ApiResponse::of(&runtime::here(&server, detail).await?)
+}
+
+/// `POST /internal/sizes`: the bytes of the instances and volumes with these keys.
+async fn sizes((State(server), Extension(caller), _): CollectionRequest, body: Bytes) -> ApiResult {
+    caller.member()?;
+    let keys: Vec<crate::model::Key> = parse(&body)?;
+    ApiResponse::of(&measure_here(&server, &keys).await)
 }

@@ -13,9 +13,10 @@ use crate::http::server::query::RequestQuery;
 use crate::http::server::requests::CollectionRequest;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds;
-use crate::model::{Key, MemberName, Object, ReadSet, Revision};
+use crate::model::{Generation, Key, MemberName, Object, ReadSet, Revision};
 use crate::service::access::caller::Caller;
 use crate::service::blocking;
+use crate::service::commit::lacks_inherited;
 use crate::service::error::store_failed;
 use crate::service::plans::requests;
 use crate::service::server::Server;
@@ -55,10 +56,15 @@ async fn objects_reply(server: &Server, query: &RequestQuery, keys: &BTreeSet<Ke
     blocking::block_in_place(|| {
         let store = server.replica.store();
         let changed = after.map(|after| store.changes_since(after)).transpose().map_err(store_failed)?.flatten();
-        let reply = match changed {
+        let mut reply = match changed {
             Some(changed) => changed_objects(changed, after, keys),
             None => all_objects(&store, keys)?,
         };
+        // Whoever names an instance waits for it, also for what it inherits.
+        for instance in reply.objects.iter_mut().filter(|object| !keys.is_empty() && lacks_inherited(&store, object)) {
+            let behind = Generation(instance.generation.0 - 1);
+            instance.placements.values_mut().for_each(|placement| placement.observed = behind);
+        }
         ApiResponse::of(&completed(server, reply)?)
     })
 }
@@ -140,10 +146,10 @@ pub async fn clock(State(server): State<Arc<Server>>, Extension(caller): Extensi
 }
 
 /// `POST /1.0/seedbed/plan`.
-pub async fn plan(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+pub async fn plan((State(server), Extension(caller), query): CollectionRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let request = blocking::plan(|| parse(&body)).await?;
-    ApiResponse::of(&requests::planned(&server, request).await?)
+    ApiResponse::of(&requests::planned(&server, request, query.is_set("secrets")).await?)
 }
 
 /// `POST /1.0/seedbed/apply`.
@@ -163,7 +169,9 @@ pub async fn init(State(server): State<Arc<Server>>, Extension(caller): Extensio
 
 fn secrets(object: &Object) -> Vec<String> {
     let keys = object.spec.config_entries().map(|(key, _)| key);
-    keys.filter(|key| kinds::is_secret(object.key.kind.as_str(), key)).map(str::to_owned).collect()
+    let named = keys.filter(|key| kinds::is_secret(object.key.kind.as_str(), key));
+    let all: BTreeSet<&str> = named.chain(object.applied.iter().flat_map(kinds::secrets::marked)).collect();
+    all.into_iter().map(str::to_owned).collect()
 }
 
 /// The object without secrets, and without hashes of passwords and tokens.
@@ -176,7 +184,9 @@ fn without_secrets(mut object: Object) -> Object {
     let kept = object.management.waves.as_mut().map(|waves| waves.kept.values_mut()).into_iter().flatten();
     kept.for_each(|kept| *kept = Default::default());
     let secret = |key: &str| kinds::is_secret(kind.as_str(), key);
+    let marked: Vec<String> = object.applied.iter().flat_map(kinds::secrets::marked).map(str::to_owned).collect();
     for spec in [Some(&mut object.spec), object.applied.as_mut()].into_iter().flatten() {
+        marked.iter().for_each(|name| drop(kinds::secrets::take(spec, name)));
         if spec.config_entries().any(|(key, _)| secret(key)) {
             let mut config = spec.config();
             config.retain(|key, _| !secret(key));

@@ -7,10 +7,11 @@ use axum::extract::{Path, State};
 use serde_json::{Value, json};
 
 use crate::api::ApiError;
+use crate::http::server::query::RequestQuery;
 use crate::http::server::response::{ApiResponse, ApiResult};
 use crate::kinds::records::history::ApplyRecord;
 use crate::model::{ReadSet, Revision};
-use crate::plan::applied_changes;
+use crate::plan::changes_of_apply;
 use crate::service::access::caller::Caller;
 use crate::service::error::store_failed;
 use crate::service::objects::records;
@@ -32,6 +33,7 @@ pub async fn show(
     State(server): State<Arc<Server>>,
     Extension(caller): Extension<Caller>,
     Path(revision): Path<u64>,
+    query: RequestQuery,
 ) -> ApiResult {
     caller.trusted()?;
     let revision = Revision(revision);
@@ -46,6 +48,6 @@ pub async fn show(
     let state = server.replica.store().part(&|_| extent.clone()).map_err(store_failed)?;
     let later = past(&server.replica, &records, revision)?;
     let mut value = to_api(record, &applied);
-    value["changes"] = json!(applied_changes(&before, &later, &state));
+    value["changes"] = json!(changes_of_apply(&before, &later, &state, query.is_set("secrets")));
     ApiResponse::of(&value)
 }

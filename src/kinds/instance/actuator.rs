@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::InstanceSpec;
 use super::autostart::Autostart;
-use super::desired::{bare, bare_other, desired, reservations, root};
+use super::desired::{bare, bare_other, desired, doing, reservations, root};
 use super::expand::expand;
 use super::image_keys::check_requirements;
 use super::live_settings::live_settings;
@@ -12,11 +12,11 @@ use super::names::machine_name;
 use super::origin::RootOrigin;
 use super::power::LAST_POWER;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
-use super::{host_paths, templates, volumes};
+use super::{host_paths, readiness, templates, volumes};
 use crate::host::transfer::{Transfer, receive_volume};
 use crate::host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
-    ObservedContainer, Power, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image,
+    ObservedContainer, Power, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image, shut_down,
 };
 use crate::kinds::device::without_effect;
 use crate::kinds::never_created::observe_volume;
@@ -78,7 +78,20 @@ impl Actuator for InstanceActuator {
         let is_copy_on_write = abilities.is_copy_on_write;
         let runs = container.as_ref().is_some_and(|container| container.power != Power::Stopped);
         let has_stale_settings = runs && has_stale_settings(host, local);
-        Ok(Some(ObservedInstance { container, volume, root, is_copy_on_write, other, reserved, has_stale_settings }))
+        let is_unready = match local.spec.due_turn().filter(|_| runs) {
+            Some(turn) => readiness::unready(host, &machine_name(&local.key), turn.needs_address).await?.is_some(),
+            None => false,
+        };
+        Ok(Some(ObservedInstance {
+            container,
+            volume,
+            root,
+            is_copy_on_write,
+            other,
+            reserved,
+            has_stale_settings,
+            is_unready,
+        }))
     }
 
     fn steps(
@@ -102,7 +115,8 @@ impl Actuator for InstanceActuator {
     ) -> Result<(), HostError> {
         match step {
             Step::Resolve => {
-                host.image_catalog.resolve(&local.key, &local.spec.image, context).await?;
+                let next = local.spec.due_turn().and_then(|turn| turn.rebuild);
+                host.image_catalog.resolve(&local.key, next.as_ref().unwrap_or(&local.spec.image), context).await?;
                 // The instance has changed, which cancels this attempt. To end it before would count as a failure.
                 tokio::time::sleep(CANCELLED_WITHIN).await;
                 Ok(())
@@ -141,6 +155,15 @@ impl Actuator for InstanceActuator {
                 let _a_change_ends_it_early = tokio::time::timeout(*delay, context.cancelled()).await;
                 Ok(())
             }
+            Step::ShutDown => shut_down(host, &findable(local)).await,
+            Step::ShutDownEarlier => match &local.spec.origin {
+                Some(origin) => shut_down(host, &bare_other(local, origin.other())).await,
+                None => Ok(()),
+            },
+            Step::AwaitReady => {
+                let needs_address = local.spec.due_turn().is_some_and(|turn| turn.needs_address);
+                readiness::wait(host, &machine_name(&local.key), needs_address, &doing(local)).await
+            }
             Step::RemoveEarlier => match &local.spec.origin {
                 Some(origin) => {
                     let earlier = bare_other(local, origin.other());
@@ -158,6 +181,7 @@ impl Actuator for InstanceActuator {
         matches!(
             step,
             Step::Resolve
+                | Step::AwaitReady
                 | Step::Fetch(_)
                 | Step::Receive(..)
                 | Step::Root(_, VolumeStep::Make(_) | VolumeStep::Rebuild { .. })

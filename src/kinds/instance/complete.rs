@@ -3,6 +3,7 @@
 use super::image_keys::{IMAGE_KEYS, keys_of_image};
 use super::{InstanceSpec, PowerState};
 use crate::host::{Fingerprint, RemoteImage};
+use crate::kinds::follow_up::Turn;
 use crate::kinds::image_spec::{self, DeclaredImageSpec, ImageSpec, NoImage};
 use crate::kinds::registry::Completion;
 use crate::kinds::registry::effective_project::effective_key;
@@ -14,13 +15,20 @@ pub fn complete(spec: &mut InstanceSpec, with: &mut Completion<'_>) {
         // How it was stopped says nothing of the next time.
         spec.stop = None;
     }
-    let is_as_before = match with.applied {
-        Some(applied) => applied.text("image") == spec.image,
-        // Nobody knows what the name stood for then, and the root stays what it is.
-        None => !is_fingerprint(&spec.image),
-    };
     let held = with.held.map(|held| held.text("image")).filter(|image| is_fingerprint(image));
-    if let Some(image) = held.filter(|_| is_as_before) {
+    // While a rebuild waits for its turn, the last declaration says nothing of the root.
+    let awaits_rebuild = with.held.and_then(Turn::of).is_some_and(|turn| turn.rebuild.is_some());
+    let before = with.applied.map(|applied| applied.text("image")).filter(|name| !name.is_empty() && !awaits_rebuild);
+    let is_as_before = match before {
+        Some(name) => name == spec.image,
+        // Nobody knows what the name stood for then, and the root stays what it is.
+        None => !awaits_rebuild && !is_fingerprint(&spec.image),
+    };
+    let is_same = |held: &&str| {
+        is_as_before
+            || *held != spec.image && has_same_source(with.key, &spec.image, (held, before), with.around.state())
+    };
+    if let Some(image) = held.filter(is_same) {
         // An alias moves on to newer images, and the root of the instance does not.
         image.clone_into(&mut spec.image);
     }
@@ -41,6 +49,23 @@ pub fn complete(spec: &mut InstanceSpec, with: &mut Completion<'_>) {
     }
 }
 
+/// Whether a name stands for the same image of the same server as the `held` image, or as the name `before`.
+fn has_same_source(instance: &Key, name: &str, (held, before): (&str, Option<&str>), state: &ClusterState) -> bool {
+    let source_of = |name: &str| match declared(instance, name, state) {
+        Some(declared) => Some(declared.spec.read::<DeclaredImageSpec>().ok()?.declaration().ok()?.remote),
+        None => name.parse().ok().filter(|_| RemoteImage::is_meant_by(name)),
+    };
+    let Some(source) = source_of(name) else { return false };
+    let image = image_of(instance, held, state).ok().and_then(|image| image.spec.read::<ImageSpec>().ok());
+    let of_image = image.into_iter().flat_map(|it| it.declared.into_values().map(|it| it.remote).chain(it.source));
+    of_image.chain(before.and_then(source_of)).any(|it| (&it.server, &it.alias) == (&source.server, &source.alias))
+}
+
+/// The entry of `images` with this name.
+fn declared<'a>(instance: &Key, name: &str, state: &'a ClusterState) -> Option<&'a Object> {
+    state.get(&effective(&Key::in_project("remote-image", &instance.project, name), state))
+}
+
 /// Whether the name of an image is the one that is stored.
 pub fn is_fingerprint(image: &str) -> bool {
     image.parse::<Fingerprint>().is_ok()
@@ -48,7 +73,7 @@ pub fn is_fingerprint(image: &str) -> bool {
 
 /// Whether only a server can tell what a name stands for. The member of the instance then stores the fingerprint.
 pub fn is_to_be_pulled(instance: &Key, name: &str, state: &ClusterState) -> bool {
-    let Some(declared) = state.get(&effective(&Key::in_project("remote-image", &instance.project, name), state)) else {
+    let Some(declared) = declared(instance, name, state) else {
         return RemoteImage::is_meant_by(name);
     };
     let wanted = declared.spec.read::<DeclaredImageSpec>().ok().and_then(|spec| spec.declaration().ok());

@@ -37,6 +37,7 @@ mod moving;
 mod names;
 mod origin;
 pub mod power;
+mod readiness;
 pub mod snapshots;
 mod steps;
 mod templates;
@@ -53,6 +54,7 @@ use serde_json::json;
 
 use super::declared_object::DeclaredObject;
 use super::device;
+use super::follow_up::{FOLLOW_UP, FollowUp, Turn};
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
     Resource, Routes, Scope, Texts, UnknownFields, lenient,
@@ -66,6 +68,7 @@ use crate::model::{
 
 pub use actuator::written_root;
 pub(crate) use check::{expanded, obstacles};
+pub(crate) use complete::is_fingerprint;
 pub(crate) use desired::{ROOT_ELSEWHERE, start_obstacle};
 pub use evacuation::EvacuationPolicy;
 pub use expand::{Expanded, expand, expand_with};
@@ -73,6 +76,7 @@ pub(crate) use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_i
 pub use names::machine_name;
 pub use origin::{OtherInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
+pub(crate) use readiness::has_address;
 pub use snapshots::Snapshot;
 
 /// The kind.
@@ -138,6 +142,18 @@ pub struct InstanceSpec {
     pub unknown: UnknownFields,
 }
 
+impl InstanceSpec {
+    /// Its turn in a rollout, once that has come.
+    fn due_turn(&self) -> Option<Turn> {
+        FollowUp::read(self.unknown.get(FOLLOW_UP))?.turn().filter(|turn| turn.is_due)
+    }
+}
+
+/// Whether a running instance takes up another value of this key only when it is restarted.
+pub(crate) fn is_read_at_start(key: &str) -> bool {
+    key == "security.nesting" || key.starts_with(device::unsupported::ENVIRONMENT)
+}
+
 fn usual_profiles() -> Vec<String> {
     vec![ProjectName::DEFAULT.to_owned()]
 }
@@ -185,7 +201,7 @@ impl Resource for Instance {
         declared_fields: &["description", "image", "profiles", "config", "devices", "ephemeral", "state"],
         resolved_fields: &["image"],
         moves: false,
-        of_data: &["snapshots", "restore", "origin", "transfer"],
+        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP],
         routes: Routes::Own,
         ..Handling::USUAL
     };
@@ -258,7 +274,7 @@ impl Resource for Instance {
         // Its own keys win over those of its profiles.
         let counts = |key: &&str| *changed == instance.key || !own.contains_key(*key);
         let mut keys = paths.iter().filter_map(|path| path.strip_prefix("config.")).filter(counts);
-        power::is_up(instance) && keys.any(|key| key == "security.nesting" || key.starts_with("environment."))
+        power::is_up(instance) && keys.any(is_read_at_start)
     }
 
     fn snapshot(&self, spec: &InstanceSpec) -> Option<Spec> {

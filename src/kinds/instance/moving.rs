@@ -3,14 +3,15 @@
 //! A move is one entry of the log, which assigns the instance to the new member and withdraws it from the old one. The loops do
 //! the rest, each step when the one before is stored:
 //!
-//! 1. The new member gets the root with its snapshots, writes them to its disk, and reports that.
-//! 2. The old member removes its own, and reports that.
-//! 3. The new member, which is now the only one, starts the instance if it is to run.
+//! 1. The new member asks for the root. The old member shuts the instance down first, if it runs.
+//! 2. The new member gets the root with its snapshots, writes them to its disk, and reports that.
+//! 3. The old member removes its own, and reports that.
+//! 4. The new member, which is now the only one, starts the instance if it is to run.
 //!
 //! Until the last step nobody starts it. So all whole copies are the same, and a move can be sent back or elsewhere at any time.
 
 use super::InstanceSpec;
-use super::power::{PowerState, is_switched_off};
+use super::power::{PowerState, is_up};
 use crate::host::transfer::Transfer;
 use crate::model::Object;
 
@@ -21,13 +22,12 @@ use crate::model::Object;
 pub fn relocate(stored: &Object, spec: &mut InstanceSpec) -> Result<(), &'static str> {
     if !stored.is_moving() {
         if !stored.is_converged() {
-            return Err("it is not yet as it was asked to be there: it can move once it is, and has stopped");
+            return Err("it is not yet as it was asked to be there: it can move once it is");
         }
-        if !stored.assigned().all(|(_, placement)| is_switched_off(&placement.config)) {
-            return Err("it is running: stop it first");
-        }
-        // The next member does not know that this request was followed, and that the instance has ended since.
-        if spec.state.is_some_and(|state| state.word() == stored.spec.text("state")) {
+        if is_up(stored) {
+            spec.state = spec.state.or(Some(PowerState::Running));
+        } else if spec.state.is_some_and(|state| state.word() == stored.spec.text("state")) {
+            // The next member does not know that this request was followed, and that the instance has ended since.
             spec.state = Some(PowerState::Stopped);
         }
     }

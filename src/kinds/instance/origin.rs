@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::InstanceSpec;
+use super::names::machine_name;
 use crate::host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
-use crate::model::Revision;
+use crate::model::{Object, Revision};
 
 /// Where the root of an instance comes from, when it is neither an image nor empty. It matters until the root is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +41,13 @@ pub struct OtherInstance {
 }
 
 impl RootOrigin {
+    /// The origin of an instance that takes over from this stored one under another name.
+    pub(crate) fn renamed(stored: &Object, spec: &InstanceSpec) -> Self {
+        let from = OtherInstance { name: machine_name(&stored.key), uid: stored.uid };
+        let first_name = spec.first_name(&from.name).to_owned();
+        Self::Renamed { from, first: spec.first_uid(stored.uid), first_name }
+    }
+
     /// The instance that it begins with.
     pub fn other(&self) -> &OtherInstance {
         match self {

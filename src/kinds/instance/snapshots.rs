@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::InstanceSpec;
 use crate::host::{HostError, ObservedVolume, VolumeStep};
+use crate::kinds::follow_up::FOLLOW_UP;
 use crate::kinds::snapshots::{self, RestoreRequest, is_lost};
 use crate::model::{Config, Revision, Timestamp};
 
@@ -34,6 +35,7 @@ impl InstanceSpec {
             restore: None,
             origin: None,
             transfer: None,
+            unknown: self.unknown.without(FOLLOW_UP),
             ..self.clone()
         }
     }

@@ -38,6 +38,8 @@ pub struct ObservedInstance {
     pub reserved: ServiceState,
     /// Whether it runs with other live settings than it should have.
     pub has_stale_settings: bool,
+    /// Whether it is its turn in a rollout, and it is not ready.
+    pub is_unready: bool,
 }
 
 /// One step.
@@ -63,6 +65,12 @@ pub enum Step {
     Delay(Duration),
     /// Removes the container that it had under its earlier name.
     RemoveEarlier,
+    /// Asks the container to end, and kills it after its timeout.
+    ShutDown,
+    /// The same for the container that it had under its earlier name.
+    ShutDownEarlier,
+    /// Waits until it is ready.
+    AwaitReady,
 }
 
 impl fmt::Display for Step {
@@ -79,6 +87,9 @@ impl fmt::Display for Step {
             Self::Container(step) => step.fmt(f),
             Self::Delay(delay) => write!(f, "let the next one wait {} s", delay.as_secs()),
             Self::RemoveEarlier => f.write_str("remove what is left under its earlier name"),
+            Self::ShutDown => f.write_str("shut it down"),
+            Self::ShutDownEarlier => f.write_str("shut it down under its earlier name"),
+            Self::AwaitReady => f.write_str("wait until it is ready"),
         }
     }
 }
@@ -86,6 +97,7 @@ impl fmt::Display for Step {
 impl Step {
     fn starts_or_ends(&self) -> bool {
         matches!(self, Self::Container(ContainerStep::Start | ContainerStep::Stop { .. } | ContainerStep::Kill))
+            || *self == Self::ShutDown
     }
 }
 
@@ -121,15 +133,30 @@ pub fn desired_power(local: &Local<InstanceSpec>) -> DesiredPower<'_> {
 
 /// The steps for an instance that is to exist.
 pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> Result<Vec<Step>, HostError> {
+    let turn = local.spec.due_turn();
+    let awaits_image = turn.as_ref().is_some_and(|turn| turn.rebuild.is_some());
     // It stops whatever is wrong with its settings. Otherwise that is told before anything is done.
     let is_ours =
         |have: &&ObservedInstance| have.container.as_ref().is_some_and(|it| it.medium == ContainerMedium::Ours);
     if let Some(have) = have.filter(is_ours).filter(|have| have.power() != Power::Stopped)
         && local.spec.state == Some(PowerState::Stopped)
-        && (desired(local).is_err() || root(local).is_ok_and(|wanted| wanted.id != have.volume.id))
+        && (awaits_image || desired(local).is_err() || root(local).is_ok_and(|wanted| wanted.id != have.volume.id))
     {
         return Ok(desired_power(local).steps(have.power(), have.ended()).into_iter().map(Step::Container).collect());
     }
+    if awaits_image {
+        return Ok(vec![Step::Resolve]);
+    }
+    let mut steps = to_declared(local, have)?;
+    let starts = steps.contains(&Step::Container(ContainerStep::Start));
+    let runs_unready = have.is_some_and(|have| have.is_unready && have.power() == Power::Running);
+    if turn.is_some() && desired_power(local).state == Some(PowerState::Running) && (starts || runs_unready) {
+        steps.push(Step::AwaitReady);
+    }
+    Ok(steps)
+}
+
+fn to_declared(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> Result<Vec<Step>, HostError> {
     desired(local)?;
     let wanted = root(local)?;
     let container = have.and_then(|have| have.container.as_ref());
@@ -148,11 +175,13 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
         steps.push(Step::Container(ContainerStep::Configure));
     }
     steps.extend(have.filter(|have| have.has_stale_settings).map(|_| Step::UpdateSettings));
+    let earlier = have.and_then(|have| have.earlier(&local.spec));
+    steps.extend(earlier.filter(|earlier| earlier.power != Power::Stopped).map(|_| Step::ShutDownEarlier));
     steps.extend(root_steps(local, wanted.clone(), have)?);
     if steps.contains(&Step::Resolve) {
         return Ok(vec![Step::Resolve]);
     }
-    steps.extend(have.and_then(|have| have.earlier(&local.spec)).map(|_| Step::RemoveEarlier));
+    steps.extend(earlier.map(|_| Step::RemoveEarlier));
     let (power, ended) = match have {
         Some(have) => snapshot_steps(local, &wanted, have, &mut steps)?,
         None => Default::default(),
@@ -187,7 +216,7 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     Ok(steps)
 }
 
-/// Adds the steps for snapshots. Returns whether the container runs after them, and how it ended if not.
+/// Adds the steps for snapshots, and those of its turn in a rollout. Returns whether the container runs after them, and how it ended if not.
 fn snapshot_steps(
     local: &Local<InstanceSpec>,
     wanted: &DesiredVolume,
@@ -197,6 +226,7 @@ fn snapshot_steps(
     let (mut power, mut ended) = (have.power(), have.ended());
     let Some(root) = have.root.as_ref().filter(|root| root.is_made) else { return Ok((power, ended)) };
     let is_to_run = local.spec.state == Some(PowerState::Running);
+    let is_due = local.spec.due_turn().is_some() && !local.inputs.is_moving();
     // A daemon that died while it made a snapshot has left it so.
     if power == Power::Frozen && is_to_run {
         steps.push(Step::Container(ContainerStep::Unfreeze));
@@ -205,7 +235,13 @@ fn snapshot_steps(
     for step in snapshots::steps(&local.spec, root, &doing(local))? {
         let is_back = matches!(step, VolumeStep::Restore { .. } | VolumeStep::Rebuild { .. });
         if is_back && power != Power::Stopped {
-            steps.push(Step::Container(ContainerStep::Kill));
+            // It runs until the image is here. Its volumes stay, so its programs get the time to close their files.
+            match &step {
+                VolumeStep::Rebuild { image, .. } if is_due => {
+                    steps.extend(image.clone().map(Step::Fetch).into_iter().chain([Step::ShutDown]));
+                }
+                _ => steps.push(Step::Container(ContainerStep::Kill)),
+            }
             (power, ended) = (Power::Stopped, Some(Ending::Halt));
         }
         // Only what is to run goes on by itself after a crash.
@@ -215,6 +251,11 @@ fn snapshot_steps(
             true => Step::StillRoot(wanted.clone(), step),
             false => Step::Root(wanted.clone(), step),
         });
+    }
+    let needs_restart = have.container.as_ref().is_some_and(|container| !container.needs_restart.is_empty());
+    if is_due && is_to_run && needs_restart && power == Power::Running {
+        steps.push(Step::ShutDown);
+        (power, ended) = (Power::Stopped, Some(Ending::Halt));
     }
     Ok((power, ended))
 }
@@ -278,6 +319,7 @@ pub fn absent(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> R
     steps.extend(container.filter(|_| is_reserved).map(|_| Step::Reserve(Vec::new())));
     steps.extend(container.map(|_| Step::Container(ContainerStep::Remove)));
     if let (Some(earlier), Some(origin)) = (earlier, &local.spec.origin) {
+        steps.extend((earlier.power != Power::Stopped).then_some(Step::ShutDownEarlier));
         let volume = earlier.root.clone().map(|id| DesiredVolume { id, uid: origin.other().uid, size: None });
         steps.extend(volume.map(|volume| Step::Root(volume, VolumeStep::Remove)));
         steps.push(Step::RemoveEarlier);

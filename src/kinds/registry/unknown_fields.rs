@@ -20,6 +20,23 @@ pub const UNKNOWN_KEY: &str = "SB014";
 #[serde(transparent)]
 pub struct UnknownFields(Map<String, Value>);
 
+impl UnknownFields {
+    pub(crate) fn get(&self, field: &str) -> Option<&Value> {
+        self.0.get(field)
+    }
+
+    /// The same without one field.
+    pub(crate) fn without(&self, field: &str) -> Self {
+        Self(
+            self.0
+                .iter()
+                .filter(|(name, _)| *name != field)
+                .map(|(name, value)| (name.clone(), value.clone()))
+                .collect(),
+        )
+    }
+}
+
 /// The names of a spec's fields by kind, taken from its schema.
 static FIELDS: Mutex<BTreeMap<&'static str, &'static [String]>> = Mutex::new(BTreeMap::new());
 

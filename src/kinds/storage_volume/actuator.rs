@@ -5,10 +5,11 @@ use std::fmt;
 use super::{StorageVolumeSpec, VolumeOrigin};
 use crate::host::transfer::{Transfer, receive_volume};
 use crate::host::{
-    DesiredVolume, Host, HostError, ObservedVolume, RejectedSetting, StepContext, VolumeMedium, VolumeSource,
-    VolumeStep, no_quota,
+    DesiredVolume, Host, HostError, ObservedVolume, RejectedSetting, StepContext, VolumeId, VolumeMedium, VolumeSource,
+    VolumeStep, no_quota, shut_down_users,
 };
 use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::follow_up::{FOLLOW_UP, FollowUp};
 use crate::kinds::never_created::observe_volume;
 use crate::kinds::registry::{Actuator, Intent, Local, Notice};
 use crate::kinds::snapshots;
@@ -33,6 +34,8 @@ pub enum StepOn {
     Local(DesiredVolume, VolumeStep),
     /// Makes it of files that are in none of them.
     Receive(DesiredVolume, Transfer),
+    /// Shuts down the containers that run with the volume whose place it takes.
+    ShutDownUsers(VolumeId),
 }
 
 impl fmt::Display for StepOn {
@@ -40,6 +43,7 @@ impl fmt::Display for StepOn {
         match self {
             Self::Local(_, step) => step.fmt(f),
             Self::Receive(_, transfer) => transfer.fmt(f),
+            Self::ShutDownUsers(volume) => write!(f, "shut down the users of `{volume}`"),
         }
     }
 }
@@ -75,7 +79,10 @@ impl Actuator for VolumeActuator {
         }
         match intent {
             Intent::Present => {
-                Ok(present(local, have)?.into_iter().map(|step| StepOn::Local(wanted.clone(), step)).collect())
+                let earlier = have.other.as_ref().filter(|_| takes_its_place(&local.spec));
+                let first = earlier.map(|earlier| StepOn::ShutDownUsers(earlier.id.clone()));
+                let steps = present(local, have)?.into_iter().map(|step| StepOn::Local(wanted.clone(), step));
+                Ok(first.into_iter().chain(steps).collect())
             }
             // What an earlier volume of the name has left is not its own; what it has under its own earlier name is.
             Intent::Absent => {
@@ -108,6 +115,7 @@ impl Actuator for VolumeActuator {
         match step {
             StepOn::Local(volume, step) => host.volumes.act(volume, step, context).await,
             StepOn::Receive(volume, transfer) => receive_volume(host, (&local.key, volume), transfer, context).await,
+            StepOn::ShutDownUsers(volume) => shut_down_users(host, volume).await,
         }
     }
 
@@ -116,6 +124,7 @@ impl Actuator for VolumeActuator {
         match step {
             StepOn::Local(_, step) => matches!(step, VolumeStep::Make(source) if *source != VolumeSource::Empty),
             StepOn::Receive(..) => true,
+            StepOn::ShutDownUsers(_) => false,
         }
     }
 
@@ -124,6 +133,12 @@ impl Actuator for VolumeActuator {
         let lost = local.spec.snapshots.iter().filter(|(_, snapshot)| snapshots::is_lost(snapshot.request, own));
         snapshots::lost_notice(&lost.map(|(name, _)| name.as_str()).collect::<Vec<_>>())
     }
+}
+
+/// Whether the volume that its files come from is renamed or moved. What is written to that one afterwards would be lost.
+fn takes_its_place(spec: &StorageVolumeSpec) -> bool {
+    matches!(spec.origin, Some(VolumeOrigin::Renamed { .. }))
+        || matches!(FollowUp::read(spec.unknown.get(FOLLOW_UP)), Some(FollowUp::Replaces { .. }))
 }
 
 /// The volume that the files come from. A later volume may have its name by now, and is never taken for it.

@@ -1,6 +1,6 @@
 //! Custom volumes: what users keep in storage pools and attach to instances.
 //!
-//! A volume lives on one member for good, which its key names: `storage-volume/data/custom/home@node1`. Several members may
+//! A volume lives on the member that its key names: `storage-volume/data/custom/home@node1`. Several members may
 //! have a volume of one name. Instances name a volume without its member, and use the one of the member that they are on.
 
 mod actuator;
@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::custom_volume::VolumeName;
+use super::follow_up::FOLLOW_UP;
 use super::registry::{
     AnyActuator, Completion, Handling, KindNames, Need, Parent, Problem, Prune, Resource, Routes, Scope, Texts,
     UnknownFields, lenient,
@@ -97,7 +98,7 @@ impl Resource for StorageVolume {
         declared_fields: &["description", "config"],
         parent: Some(Parent { field: "pool", separator: "/custom/" }),
         moves: false,
-        of_data: &["snapshots", "restore", "origin", "transfer"],
+        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP],
         routes: Routes::Own,
         ..Handling::USUAL
     };

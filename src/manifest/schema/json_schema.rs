@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use super::grammar::{CertificateGrammar, ClusterGrammar};
 use super::section::{self, KindSection, LEGACY_FIELDS};
 use crate::kinds::storage_pool::StoragePool;
-use crate::kinds::{Prune, Resource as _};
+use crate::kinds::{Prune, Resource as _, directives};
 use crate::model::{ApplyMode, PlacementPolicy, Policy};
 
 /// The schema, built once.
@@ -94,6 +94,9 @@ fn entry(section: &KindSection, generator: &mut SchemaGenerator) -> Value {
         properties["members"] = json!({ "type": "object", "description": described, "additionalProperties": texts() });
     }
     manage(properties);
+    for directive in directives::of(kind.words().kind) {
+        properties[*directive] = directives::schema(kind.words().kind, directive);
+    }
     if kind.handling().prune == Prune::UntilMade {
         properties["delete"] = json!({
             "type": "string", "enum": [Policy::delete_word(false), Policy::delete_word(true)], "default": Policy::delete_word(false),

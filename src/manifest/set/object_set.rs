@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::kinds::tables::{key_table, value};
-use crate::kinds::{self, Examined, Kind, Need, Problem, Spot};
+use crate::kinds::{self, Examined, Kind, Need, Problem, Spot, directives, secrets};
 use crate::manifest::dialect::Dialect;
 use crate::manifest::lint::suppress::Suppressions;
 use crate::manifest::report::findings::Findings;
@@ -87,7 +87,11 @@ impl<'d> ObjectSet<'d> {
             let Examined { problems, needs } = kinds::examine(found.kind, key, spec, &own, here);
             found.needs = needs;
             for problem in problems {
-                if found.is_known(&problem) || found.is_of_every_member(&problem) || dialect.leaves_out(problem.code) {
+                if found.is_known(&problem)
+                    || found.is_of_reference(key, &problem)
+                    || found.is_of_every_member(&problem)
+                    || dialect.leaves_out(problem.code)
+                {
                     continue;
                 }
                 let finding = found.finding(problem);
@@ -112,6 +116,15 @@ impl SetObject<'_> {
             [field] => is_misspelt(field),
             path => self.origins.iter().any(|origin| origin.is_malformed(path, &problem.message)),
         }
+    }
+
+    // The value behind a reference is checked by the plan.
+    fn is_of_reference(&self, key: &Key, problem: &Problem) -> bool {
+        let Some((field, steps)) = problem.path.split_first() else { return false };
+        let value = steps.iter().fold(self.declared.spec.0.get(field), |value, step| value?.get(step));
+        problem.spot == Spot::Value
+            && directives::has(key, directives::SECRETS)
+            && value.and_then(serde_json::Value::as_str).is_some_and(secrets::is_reference)
     }
 
     // A key for every member is reported once.

@@ -8,8 +8,10 @@ use serde_json::{Map, Value};
 use super::fields::{between, between_configs};
 use super::merge::{APPLIED_HERE, APPLIED_MEMBERS, is_of_members};
 use super::placement::DeclaredConfigs;
+use crate::kinds::directives;
 use crate::model::{MemberName, Object, Spec, own_of};
 use crate::plan::change::{FieldChange, PlannedChange};
+use crate::plan::secrets;
 
 /// One field, without its values if they are secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -35,7 +37,12 @@ pub fn compared_fields(object: &Object, member: Option<&MemberName>) -> Vec<Comp
         None => {
             let mut declared = object.applied.clone().unwrap_or_default();
             declared.0.retain(|field, value| !is_of_members(field, value));
-            (between(key, None, &declared, &[]), between(key, None, &object.spec, &[]))
+            let fields = |spec: &Spec| {
+                let mut fields = between(key, None, spec, &[]);
+                secrets::mask(&mut fields, &object.applied);
+                fields
+            };
+            (fields(&directives::without(key, declared)), fields(&object.spec))
         }
     };
     let shown = |field: &FieldChange| if field.secret { Some("(secret)".to_owned()) } else { field.after.clone() };

@@ -4,14 +4,37 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-use crate::kinds;
-use crate::model::{ApplyMode, Config, Key, Management, Policy, Spec};
+use crate::kinds::follow_up::FOLLOW_UP;
+use crate::kinds::{self, directives};
+use crate::model::{ApplyMode, Config, Key, Management, Object, Policy, Spec};
 use crate::plan::change::FieldChange;
+use crate::plan::{masked_text, secrets};
 
 /// The differences between two specs. `computed` lists the paths whose values the system has chosen.
 pub fn between(key: &Key, before: Option<&Spec>, after: &Spec, computed: &[String]) -> Vec<FieldChange> {
     let before = before.map(flat).unwrap_or_default();
     changes(key, &before, &flat(after), computed)
+}
+
+/// The differences from a stored object to another spec of it.
+pub fn of_object(object: &Object, after: &Spec) -> Vec<FieldChange> {
+    let mut fields = between(&object.key, Some(&object.spec), after, &[]);
+    secrets::mask(&mut fields, &object.applied);
+    fields
+}
+
+/// Puts the values back into the fields that have them masked.
+pub fn reveal(key: &Key, fields: &mut [FieldChange], before: Option<&Spec>, after: &Spec) {
+    // The secrets of other kinds are not the user's own values: hashes of passwords, for example.
+    if !directives::has(key, directives::SECRETS) {
+        return;
+    }
+    let (before, after) = (before.map(flat).unwrap_or_default(), flat(after));
+    for field in fields.iter_mut().filter(|it| it.path.starts_with("config.") || it.path.starts_with("devices.")) {
+        let values = (before.get(&field.path).cloned(), after.get(&field.path).cloned());
+        field.secret |= (&values.0, &values.1) != (&field.before, &field.after);
+        (field.before, field.after) = values;
+    }
 }
 
 /// The differences between two member-specific configurations.
@@ -34,14 +57,7 @@ pub fn of_management(before: Option<&Management>, after: &Management) -> Vec<Fie
         ("source", before.source.clone(), after.source.clone()),
     ];
     let differing = pairs.into_iter().filter(|(_, before, after)| before != after);
-    let change = |(path, before, after): (&str, _, _)| FieldChange {
-        path: path.to_owned(),
-        before,
-        after,
-        secret: false,
-        computed: false,
-    };
-    differing.map(change).collect()
+    differing.map(|(path, before, after)| FieldChange::new(path, before, after)).collect()
 }
 
 fn changes(
@@ -55,15 +71,13 @@ fn changes(
     paths.dedup();
     let differing = paths.into_iter().filter(|path| before.get(*path) != after.get(*path));
     let change = |path: &String| {
-        let secret = kinds::is_secret(key.kind.as_str(), path);
-        let shown = |value: Option<&String>| value.cloned().filter(|_| !secret);
-        FieldChange {
-            path: path.clone(),
-            before: shown(before.get(path)),
-            after: shown(after.get(path)),
-            secret,
-            computed: computed.contains(path),
-        }
+        let is_own = directives::has(key, directives::SECRETS);
+        let secret = kinds::is_secret(key.kind.as_str(), path) || is_own && path.starts_with("config.environment.");
+        let (before, after) = match (before.get(path).filter(|_| !secret), after.get(path).filter(|_| !secret)) {
+            (before, after) if is_own => masked_text::pair(path, before, after),
+            (before, after) => (before.cloned(), after.cloned()),
+        };
+        FieldChange { path: path.clone(), before, after, secret, computed: computed.contains(path) }
     };
     differing.map(change).collect()
 }
@@ -87,6 +101,7 @@ fn descend(map: &Map<String, Value>, path: &str) -> Option<Vec<String>> {
 fn flat(spec: &Spec) -> BTreeMap<String, String> {
     let mut paths = BTreeMap::new();
     flatten("", &spec.0, &mut paths);
+    paths.retain(|path, _| path.split('.').next() != Some(FOLLOW_UP));
     paths
 }
 

@@ -5,21 +5,31 @@ use std::collections::BTreeSet;
 use crate::kinds::{self, Kind};
 use crate::model::{ClusterState, Declared, Finding, Key, MemberName, Severity};
 use crate::plan::context::PlanInput;
+use crate::plan::succession::namesakes::namesakes;
 
 /// The keys of the objects that a declaration stands for. `key` is its effective key.
 ///
-/// Without `members` it stands for those that exist. A new one goes to the first member by name, so that all members make
+/// Without `members` it stands for those that exist, or that it takes the place of. A new one goes to the first member by name, so that all members make
 /// the same plan of it.
 pub fn keys(key: Key, declared: &Declared, state: &ClusterState) -> Vec<Key> {
     if !kinds::is_local(&key) {
         return vec![key];
     }
+    let is_named = declared.spec.0.contains_key(kinds::directives::RENAMED_FROM);
     let named = |member: &MemberName| if member.is_every() { state.members() } else { vec![member.clone()] };
     let mut members: BTreeSet<MemberName> = declared.members.keys().flat_map(named).collect();
     if members.is_empty() {
         let is_meant = |stored: &&Key| (&stored.project, &stored.name) == (&key.project, &key.name);
         let stored = state.of_kind(key.kind.as_str()).map(|object| &object.key).filter(is_meant);
         members.extend(stored.filter_map(|stored| stored.location.clone()));
+    }
+    if members.is_empty() {
+        members.extend(
+            namesakes(&key, declared, state)
+                .into_iter()
+                .filter(|old| is_named || old.applied.is_some())
+                .filter_map(|old| old.key.location.clone()),
+        );
     }
     if members.is_empty() {
         members.extend(state.members().into_iter().min());

@@ -2,8 +2,9 @@
 
 use serde_json::{Map, Value};
 
-use crate::kinds::Kind;
+use crate::kinds::directives::{self, SECRETS};
 use crate::kinds::tables::key_table::is_secret_key;
+use crate::kinds::{Kind, secrets};
 use crate::model::{Object, Spec};
 use crate::plan::context::Mode;
 
@@ -23,7 +24,7 @@ pub fn is_of_members(field: &str, value: &Value) -> bool {
 ///
 /// Empty strings, lists and maps count as undeclared. An empty string in a map unsets the key once; a value that the
 /// system chooses for it afterwards stays. [`Mode::Declarative`] replaces a device as a whole, because a merge by key
-/// could combine `nictype` with `network`, which exclude each other. A secret is never unset by leaving it out, only by
+/// could combine `nictype` with `network`, which exclude each other. A secret is not unset here by leaving it out, only by
 /// an empty value: exports contain no secrets, and manifests should not.
 pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode) -> Spec {
     let nothing = Map::new();
@@ -67,7 +68,17 @@ pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode)
 /// chose for an earlier declaration are unset together with that declaration.
 pub fn merge_stored(kind: &dyn Kind, stored: &Object, declared: &Spec, mode: Mode) -> Spec {
     let applied = stored.applied.as_ref().map(|applied| with_filled_in(kind, stored, applied));
-    merge(&stored.spec, applied.as_ref(), declared, mode)
+    let mut merged = merge(&stored.spec, applied.as_ref(), declared, mode);
+    // Where a declaration can list a secret without its value, one that it leaves out is unset like any key.
+    if let Some(applied) = applied.filter(|_| mode == Mode::Declarative && directives::has(&stored.key, SECRETS)) {
+        let stays = |key: &str| {
+            declared.config_entries().any(|(it, _)| it == key) || secrets::marked(declared).any(|it| it == key)
+        };
+        for (key, _) in applied.config_entries().filter(|(key, _)| is_secret_key(key) && !stays(key)) {
+            secrets::take(&mut merged, key);
+        }
+    }
+    directives::without(&stored.key, merged)
 }
 
 fn with_filled_in(kind: &dyn Kind, stored: &Object, applied: &Spec) -> Spec {

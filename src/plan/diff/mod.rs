@@ -1,5 +1,6 @@
 //! The comparison of one declared object with the stored one, by field and by member.
 
+pub mod applied;
 pub mod choices;
 pub mod declared;
 pub mod fields;
@@ -7,5 +8,6 @@ pub mod implied;
 pub mod locations;
 pub mod merge;
 pub mod object;
+pub mod outcome;
 pub mod placement;
 pub mod projected;

@@ -1,12 +1,15 @@
 //! Compares one declared object with the stored one.
 
+use super::applied::applied;
 use super::choices::{ProjectedObjects, with_paths, with_requested_choices};
 use super::fields;
 use super::locations::awaited_member;
-use super::merge::{is_unset, merge, merge_stored};
-use super::placement::{DeclaredConfigs, Placed, place};
+use super::merge::{merge, merge_stored};
+use super::outcome::{DiffOutcome, excluded, lost_note, management_change};
+use super::placement::{Placed, place};
 use super::projected::Projected;
-use crate::kinds::{self, Completion, Kind, Problem, Rng, variant};
+use crate::kinds::instance::power;
+use crate::kinds::{self, Completion, Kind, Problem, Rng, directives, variant};
 use crate::model::{
     Assignment, Change, Config, Declared, Finding, Generation, Key, Management, MemberName, Object, Phase,
     PlacementPolicy, Put, Severity, Spec, Stage,
@@ -14,22 +17,12 @@ use crate::model::{
 use crate::plan::change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
 use crate::plan::context::{Mode, PlanInput};
 use crate::plan::maintenance::held;
+use crate::plan::rollout::turns;
 use crate::plan::rules::constraints::refuse;
 use crate::plan::rules::grant;
 use crate::plan::rules::ownership::{self, Ownership};
 use crate::plan::rules::restricted::restrict;
-
-/// The result of comparing one declared object.
-pub enum DiffOutcome {
-    /// The object is as declared.
-    Unchanged,
-    /// The object changes.
-    Changed(Box<PlannedChange>, Box<Change>),
-    /// The object cannot become as declared: the change that would be needed, and every error that prevents it.
-    Refused(Box<PlannedChange>, Vec<Finding>),
-    /// No action is possible, but the user is informed.
-    Noted(Finding),
-}
+use crate::plan::secrets;
 
 /// Compares one declared object with the stored one.
 ///
@@ -58,10 +51,11 @@ pub fn change(
     if let Some(note) = awaited_member(kind, key, declared, input) {
         return Ok(DiffOutcome::Noted(note));
     }
-    let mode = ownership::mode(declared, input.context.mode);
+    let (mode, declared) = (ownership::mode(declared, input.context.mode), &*secrets::completed(declared, stored));
     let diff = ObjectDiff { kind, key, declared, stored, input, mode, management };
     diff.reject_any(grant::ungranted(key, declared, input))?;
     let (mut spec, computed) = diff.spec(draft, rng).map_err(|problems| diff.findings(problems))?;
+    stored.into_iter().for_each(|stored| turns::defer_rebuild(&mut spec, stored, &declared.spec));
     diff.reject_any(grant::ungranted_effects(key, declared, &spec, input))?;
     diff.reject_any(grant::reserved_for_users(kind, stored, &spec, input))?;
     let placed = place(kind, key, &spec, declared, stored, input, draft)?;
@@ -69,20 +63,25 @@ pub fn change(
     if stored.is_some_and(|stored| stored.is_lost() && !stored.is_moving()) && !placed.placements.is_empty() {
         spec.0.retain(|field, _| !kind.handling().of_data.contains(&field.as_str()));
     }
-    let applied = diff.applied(&placed.declared);
+    if stored.is_some_and(|stored| placed.leaves(stored).is_some()) {
+        draft.move_to(key, &placed.placements, input);
+    }
+    let applied = applied(key, declared, (stored, mode), &placed.declared);
     let Some(action) = diff.action(&spec, &placed, &applied) else {
         return Ok(stored
             .filter(|stored| stored.is_lost())
             .map_or(DiffOutcome::Unchanged, |lost| lost_note(lost, declared, "name a member: members: {NAME: {}}")));
     };
     let mut problems = diff.problems(&spec, &placed, action);
+    problems.iter_mut().for_each(|problem| turns::explain_rebuild(problem, key, &declared.spec));
+    let may_move = must_stay.is_none();
     problems.extend(must_stay);
     if action != Action::Adopt {
         let mut others = ProjectedObjects { draft: &mut *draft, input };
         problems.extend(kind.check_with_others(key, &spec, &mut others));
     }
     if problems.iter().any(|problem| problem.severity == Severity::Error) {
-        let action = if diff.is_creatable(&spec, &placed) { Action::Recreate } else { Action::Refused };
+        let action = if may_move && diff.is_creatable(&spec, &placed) { Action::Recreate } else { Action::Refused };
         let findings = diff.findings(problems);
         let planned = diff.planned(action, &spec, &computed, &placed);
         return Ok(DiffOutcome::Refused(Box::new(planned), findings));
@@ -91,49 +90,6 @@ pub fn change(
     let is_new = |member: &&MemberName| stored.is_none_or(|object| !object.placements.contains_key(*member));
     draft.load.add(&key.kind, placed.placements.keys().filter(is_new));
     Ok(diff.outcome(action, spec, &computed, placed, applied))
-}
-
-/// Reports an object that has left the cluster with its members. Creating it again elsewhere would hide the loss.
-fn lost_note(object: &Object, declared: &Declared, how: &str) -> DiffOutcome {
-    let members: Vec<&str> = object.placements.keys().map(MemberName::as_str).collect();
-    let text = format!("{} is lost: {} has left the cluster with it", object.key, members.join(", "));
-    let mut note = Finding::warning("SB075", text).at(declared.at.clone());
-    note.severity = Severity::Note;
-    DiffOutcome::Noted(note.helping(format!("to create it again without its data, {how}")))
-}
-
-/// The content of the object stays; only its management may change.
-fn management_change(stored: &Object, management: Management, declared: &Declared) -> DiffOutcome {
-    if stored.management == management || stored.phase == Phase::Deleting {
-        return DiffOutcome::Unchanged;
-    }
-    let planned = PlannedChange {
-        fields: fields::of_management(Some(&stored.management), &management),
-        at: Some(declared.at.clone()),
-        ..PlannedChange::of(stored, Action::Adopt)
-    };
-    DiffOutcome::Changed(Box::new(planned), Box::new(Change::Put(ownership::with_management(stored, management))))
-}
-
-// Members are created and removed only by joining and leaving, and an object that is being removed cannot change.
-fn excluded(key: &Key, declared: &Declared, stored: Option<&Object>) -> Result<Option<DiffOutcome>, Vec<Finding>> {
-    let phase = stored.map(|object| object.phase);
-    if phase == Some(Phase::Deleting) {
-        let text = format!("{key} is being removed: apply again after that");
-        let finding = Finding::error("SB066", text).at(declared.at.clone());
-        return Err(vec![finding.helping(format!("to keep it: seedbed undelete {key}"))]);
-    }
-    // Its key names its member, so naming that is no request to create it again.
-    if let Some(lost) = stored.filter(|stored| key.location.is_some() && stored.is_lost()) {
-        return Ok(Some(lost_note(lost, declared, "delete it, and apply again")));
-    }
-    if key.kind.as_str() != Key::MEMBER || phase == Some(Phase::Created) {
-        return Ok(None);
-    }
-    let mut note = Finding::warning("SB067", format!("the member {} has not joined yet", key.name));
-    note.severity = Severity::Note;
-    let note = note.at(declared.at.clone()).helping(format!("run on {}: seedbed init --preseed FILE", key.name));
-    Ok(Some(DiffOutcome::Noted(note)))
 }
 
 struct ObjectDiff<'a> {
@@ -154,7 +110,7 @@ impl ObjectDiff<'_> {
     /// The desired spec, with the paths of the values that the system has chosen.
     fn spec(&self, draft: &mut Projected, rng: &mut dyn Rng) -> Result<(Spec, Vec<String>), Vec<Problem>> {
         let Some(stored) = self.stored else {
-            let merged = merge(&Spec::default(), None, &self.declared.spec, self.mode);
+            let merged = directives::without(self.key, merge(&Spec::default(), None, &self.declared.spec, self.mode));
             let merged = self.kind.normalise(&merged, None).map_err(|problem| vec![problem])?;
             let chosen = self.completed(&merged, draft, rng);
             return Ok(with_paths(&merged, chosen));
@@ -212,19 +168,6 @@ impl ObjectDiff<'_> {
     fn is_defined_only(&self) -> bool {
         let is_pending = self.stored.is_some_and(|object| object.phase == Phase::Pending);
         is_pending && self.kind.placement_policy() != PlacementPolicy::Record
-    }
-
-    /// The declaration to store; `None` keeps the stored one.
-    fn applied(&self, owned: &DeclaredConfigs) -> Option<Spec> {
-        // Members that join later need the rule for every member, also that of a preseed.
-        let has_rule = !self.kind.placement_policy().is_chosen() && owned.members.contains_key(MemberName::EVERY);
-        if self.mode == Mode::Merge && !(has_rule && self.stored.is_none()) {
-            return None;
-        }
-        let fields = self.declared.spec.0.iter().filter(|(_, value)| !is_unset(value));
-        let mut applied = Spec(fields.map(|(field, value)| (field.clone(), value.clone())).collect());
-        owned.write(&mut applied);
-        Some(applied)
     }
 
     fn action(&self, spec: &Spec, placed: &Placed, applied: &Option<Spec>) -> Option<Action> {
@@ -290,9 +233,12 @@ impl ObjectDiff<'_> {
     /// Prepares an object with data for another member, or says why it has to stay.
     fn relocate(&self, spec: &mut Spec, placed: &Placed) -> Option<Problem> {
         let stored = self.stored.filter(|stored| !self.kind.handling().moves && stored.phase != Phase::Pending)?;
-        let (from, _) = stored.assigned().find(|(member, _)| !placed.placements.contains_key(*member))?;
+        let from = placed.leaves(stored)?;
         let reason = self.kind.relocate(stored, spec).map(|moved| *spec = moved).err()?;
         let text = format!("it is on {from}, and {reason}");
+        if stored.assigned().any(|(_, it)| it.observed < stored.generation) || stored.awaits_takeover() {
+            return Some(Problem::at_value("SB066", &["members"], text).helping("apply again after that"));
+        }
         let problem = Problem::at_value("SB077", &["members"], text);
         Some(problem.helping(format!("name {from} under `members`, or leave `members` out")))
     }
@@ -350,7 +296,8 @@ impl ObjectDiff<'_> {
         // A waiting definition needs a stored declaration, because the leader creates only declared objects later.
         let is_known = self.stored.is_some_and(|object| object.applied.is_some());
         let applied = applied.or_else(|| (stage == Stage::Define && !is_known).then(Spec::default));
-        let put = Put {
+        let is_interrupted = self.stored.is_some_and(|it| power::is_up(it) && placed.leaves(it).is_some());
+        let mut put = Put {
             key: self.key.clone(),
             placement_policy: self.kind.placement_policy(),
             stage,
@@ -360,11 +307,18 @@ impl ObjectDiff<'_> {
             management: self.new_management(),
             placements: placed.placements,
         };
+        if is_interrupted {
+            planned.interrupt(&mut put, "the instance, to move it".to_owned());
+        }
         DiffOutcome::Changed(Box::new(planned), Box::new(Change::Put(put)))
     }
 
     fn fields(&self, spec: &Spec, computed: &[String]) -> Vec<FieldChange> {
         let mut all = fields::between(self.key, self.stored.map(|object| &object.spec), spec, computed);
+        secrets::mask(
+            &mut all,
+            self.stored.and_then(|it| it.applied.as_ref()).into_iter().chain([&self.declared.spec]),
+        );
         all.extend(fields::of_management(self.stored.map(|object| &object.management), &self.management));
         all
     }

@@ -26,6 +26,13 @@ pub struct Placed {
     pub declared: DeclaredConfigs,
 }
 
+impl Placed {
+    /// The member that has a stored object, and is not to have it any more.
+    pub fn leaves<'a>(&self, stored: &'a Object) -> Option<&'a MemberName> {
+        stored.assigned().map(|(member, _)| member).find(|member| !self.placements.contains_key(*member))
+    }
+}
+
 /// Member-specific keys as they were declared.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DeclaredConfigs {

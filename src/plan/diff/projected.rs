@@ -1,9 +1,12 @@
 //! The projected state after the plan. Values are chosen against it, so that a chosen value does not collide with a
 //! declared one.
 
+use std::collections::BTreeMap;
+
 use super::merge::merge;
-use crate::model::{ClusterState, Key, Object, Spec};
+use crate::model::{ClusterState, Config, Key, MemberName, Object, Spec};
 use crate::plan::context::{Mode, PlanInput};
+use crate::plan::rules::effective::assume_moved;
 use crate::plan::rules::ownership::is_left_alone;
 use crate::plan::scheduler::Load;
 
@@ -29,6 +32,14 @@ impl Projected {
             }
             state
         })
+    }
+
+    /// Records that an instance moves.
+    pub fn move_to(&mut self, key: &Key, placements: &BTreeMap<MemberName, Config>, input: &PlanInput<'_>) {
+        self.state(input);
+        if let Some(object) = self.state.as_mut().and_then(|state| state.objects.get_mut(key)) {
+            assume_moved(object, placements);
+        }
     }
 
     /// Records the planned spec of an object.

@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::kinds::custom_volume::VolumeName;
 use crate::kinds::device::FIXED_OF_INTERFACES;
 use crate::kinds::instance::power::is_up;
 use crate::kinds::tables::value::read_size;
 use crate::kinds::{self, Prune};
-use crate::model::{ClusterState, Key, MemberName, Object, PlacementPolicy};
+use crate::model::{ByteSize, ClusterState, Key, MemberName, Object, PlacementPolicy};
 use crate::plan::change::{Action, FieldChange, PlannedChange};
 
 /// A consequence of a planned change.
@@ -22,6 +23,12 @@ pub struct Consequence {
     pub kind: ConsequenceKind,
     /// The consequence in words.
     pub message: String,
+    /// The bytes that the volume or the root holds now, where its member has measured them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub used_bytes: Option<u64>,
+    /// The new quota in bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quota_bytes: Option<u64>,
 }
 
 /// The kinds of consequences.
@@ -31,7 +38,11 @@ pub struct Consequence {
 pub enum ConsequenceKind {
     /// The files of an instance or a volume are deleted.
     DataDeleted,
-    /// An instance moves to another member.
+    /// The root of an instance is replaced by that of another image.
+    RootReplaced,
+    /// An object gets another name.
+    Renamed,
+    /// An instance or a volume moves to another member or pool.
     Moved,
     /// Running instances get a new network interface.
     InterfaceReplaced,
@@ -39,23 +50,72 @@ pub enum ConsequenceKind {
     QuotaLowered,
 }
 
+impl Consequence {
+    /// Whether it matters how much the object holds.
+    pub(crate) fn depends_on_size(&self) -> bool {
+        !matches!(self.kind, ConsequenceKind::Renamed | ConsequenceKind::InterfaceReplaced)
+    }
+
+    /// Adds how much the object holds.
+    pub(crate) fn set_used(&mut self, bytes: u64) {
+        let used = rounded(bytes);
+        self.used_bytes = Some(bytes);
+        self.message = match self.quota_bytes {
+            Some(quota) if bytes > quota => {
+                format!(
+                    "lowers the quota to {}, below the {used} in use: the resize or later writes fail",
+                    ByteSize(quota)
+                )
+            }
+            Some(quota) => format!("lowers the quota to {}; {used} are in use", ByteSize(quota)),
+            None => format!("{} ({used})", self.message),
+        };
+    }
+}
+
+/// `1.5 GiB`.
+fn rounded(bytes: u64) -> String {
+    let power = (bytes.max(1).ilog2() / 10).clamp(1, 4);
+    let tenths = (u128::from(bytes) * 10) >> (10 * power);
+    format!("{}.{} {}", tenths / 10, tenths % 10, ["B", "KiB", "MiB", "GiB", "TiB"][power as usize])
+}
+
 /// The consequences of a change whose users are known.
 pub fn of(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
-    let Some(stored) = state.get(&change.key) else { return Vec::new() };
-    let mut found = Vec::new();
-    let mut add = |kind, message| found.push(Consequence { key: change.key.clone(), kind, message });
-    let members = || stored.assigned().map(|(member, _)| member.as_str()).collect::<Vec<_>>().join(", ");
+    let Some(stored) = state.get(&change.stored_key()) else { return Vec::new() };
+    let new =
+        |kind, message| Consequence { key: change.key.clone(), kind, message, used_bytes: None, quota_bytes: None };
+    let members = stored.assigned().map(|(member, _)| member.as_str()).collect::<Vec<_>>().join(", ");
     if change.action == Action::Delete && has_data(stored) {
-        add(ConsequenceKind::DataDeleted, format!("deletes its files and snapshots on {}", members()));
+        return vec![new(ConsequenceKind::DataDeleted, format!("deletes its files and snapshots on {members}"))];
     }
-    if change.action == Action::Update {
-        if let Some(to) = destination(change, stored) {
-            add(ConsequenceKind::Moved, format!("moves from {} to {to}, with its files", members()));
+    if change.action != Action::Update {
+        return Vec::new();
+    }
+    let mut found = Vec::from_iter(change.earlier_key().map(|old| {
+        let pool = |key| VolumeName::of(key).map(|volume| volume.pool);
+        match (pool(&old), &old.location) == (pool(&change.key), &change.key.location) {
+            true if has_data(stored) => new(ConsequenceKind::Renamed, format!("renamed from {old}, with its files")),
+            true => new(ConsequenceKind::Renamed, format!("renamed from {old}")),
+            false => new(ConsequenceKind::Moved, format!("moves from {old}, with its files")),
         }
-        replaced_interfaces(change, stored, state).for_each(|text| add(ConsequenceKind::InterfaceReplaced, text));
-        let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
-        let quotas = fields.filter(|_| stored.placement_policy != PlacementPolicy::Everywhere);
-        quotas.filter_map(lowered_quota).for_each(|text| add(ConsequenceKind::QuotaLowered, text));
+    }));
+    if change.is_rebuild() {
+        found.push(new(
+            ConsequenceKind::RootReplaced,
+            format!("is rebuilt: deletes the files of its root on {members}"),
+        ));
+    }
+    if let Some(to) = destination(change, stored) {
+        found.push(new(ConsequenceKind::Moved, format!("moves from {members} to {to}, with its files")));
+    }
+    found.extend(replaced_interfaces(change, stored, state).map(|text| new(ConsequenceKind::InterfaceReplaced, text)));
+    let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
+    for (size, bytes) in
+        fields.filter(|_| stored.placement_policy != PlacementPolicy::Everywhere).filter_map(lowered_quota)
+    {
+        let text = format!("lowers the quota to {size}: if it holds more, the resize or later writes fail");
+        found.push(Consequence { quota_bytes: Some(bytes), ..new(ConsequenceKind::QuotaLowered, text) });
     }
     found
 }
@@ -94,18 +154,20 @@ fn replaced_interfaces<'a>(
     })
 }
 
-fn lowered_quota(field: &FieldChange) -> Option<String> {
+fn lowered_quota(field: &FieldChange) -> Option<(&str, u64)> {
     let after = field.after.as_deref().filter(|_| field.path.rsplit('.').next() == Some("size"))?;
     let is_quota = ["size", "config.size"].contains(&field.path.as_str()) || field.path.starts_with("devices.");
     let bytes = read_size(after).filter(|_| is_quota)?;
     let is_lower = field.before.as_deref().and_then(read_size).is_none_or(|before| bytes < before);
-    is_lower.then(|| format!("lowers the quota to {after}: if it holds more, the resize or later writes fail"))
+    is_lower.then_some((after, bytes))
 }
 
-/// `web1, web2 and 7 more`.
+/// `web1, web2 and 7 more`, with their projects if these differ.
 pub fn names(keys: &[Key]) -> String {
     const NAMED_MAX: usize = 5;
-    let names: Vec<&str> = keys.iter().take(NAMED_MAX).map(|key| key.name.as_str()).collect();
+    let is_mixed = keys.iter().any(|key| key.project != keys[0].project);
+    let name = |key: &Key| if is_mixed { format!("{}:{}", key.project, key.name) } else { key.name.clone() };
+    let names: Vec<String> = keys.iter().take(NAMED_MAX).map(name).collect();
     match keys.len() {
         0..=NAMED_MAX => names.join(", "),
         all => format!("{} and {} more", names.join(", "), all - NAMED_MAX),

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::consequence;
-use crate::kinds;
+use crate::kinds::profile::Profile;
+use crate::kinds::{self, Resource as _};
 use crate::model::{ClusterState, Key, PartialState, ReadSet};
 use crate::plan::change::{Action, PlannedChange};
 use crate::plan::read_set;
@@ -32,7 +33,18 @@ impl Plan {
     /// The existing objects that change or are deleted. Only these can have users.
     pub fn changing(&self) -> Vec<Key> {
         let exists = |change: &&PlannedChange| change.precondition.is_some() && change.action != Action::Adopt;
-        self.changes.iter().filter(exists).map(|change| change.key.clone()).collect()
+        self.changes.iter().filter(exists).map(PlannedChange::stored_key).collect()
+    }
+
+    /// The changed objects, and the instances that inherit from them. The plan must have its [users](Self::with_users).
+    pub(crate) fn reached(&self) -> Vec<Key> {
+        let inherited =
+            self.changes.iter().filter(|it| it.action == Action::Update && it.key.kind.as_str() == Profile::KIND);
+        let mut heirs: BTreeSet<&Key> = inherited.flat_map(|change| &change.used_by).collect();
+        for change in &self.changes {
+            heirs.remove(&change.key);
+        }
+        self.changes.iter().map(|change| &change.key).chain(heirs).cloned().collect()
     }
 
     /// The read set of [`with_users`](Self::with_users).
@@ -50,15 +62,24 @@ impl Plan {
     pub fn with_users(mut self, state: &ClusterState) -> Self {
         let mut direct = users(&self.changing(), state);
         let indirect = users(&intermediaries(&direct), state);
+        let is_restarted = |change: &&PlannedChange| !change.restarts.is_empty();
+        let restarted: BTreeSet<Key> =
+            self.changes.iter().filter(is_restarted).map(PlannedChange::stored_key).collect();
         for change in &mut self.changes {
-            let direct = direct.remove(&change.key).unwrap_or_default();
+            let direct = direct.remove(&change.stored_key()).unwrap_or_default();
             let all: BTreeSet<&Key> =
                 direct.iter().filter_map(|user| indirect.get(user)).flatten().chain(&direct).collect();
             let paths: Vec<&str> = change.fields.iter().map(|field| field.path.as_str()).collect();
             let needs_restart = |key: &&Key| {
                 kinds::of(key).zip(state.get(key)).is_some_and(|(kind, it)| kind.needs_restart(it, &change.key, &paths))
             };
-            change.restart_needed = direct.iter().chain([&change.key]).filter(needs_restart).cloned().collect();
+            change.restart_needed = direct
+                .iter()
+                .chain([&change.key])
+                .filter(|key| !restarted.contains(*key))
+                .filter(needs_restart)
+                .cloned()
+                .collect();
             change.used_by = all.into_iter().cloned().collect();
         }
         self.consequences = self.changes.iter().flat_map(|change| consequence::of(change, state)).collect();

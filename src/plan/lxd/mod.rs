@@ -39,6 +39,7 @@ pub use power::set_power;
 pub use rename::{rename, rename_instance};
 pub use snapshots::{SnapshotChange, change_snapshots, next_snapshot_name, restore_snapshot};
 pub use update::update;
+pub(crate) use volumes::end_move;
 pub use volumes::{copy_volume, movable_volume, rename_volume};
 
 old_names!(lxd);

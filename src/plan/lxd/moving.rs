@@ -3,6 +3,7 @@
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
 use crate::kinds::Requirements;
+use crate::kinds::instance::power::is_switched_off;
 use crate::model::{Command, Config, MemberName, Phase, Stage};
 use crate::plan::scheduler::{self, Load, SchedulerInput};
 
@@ -21,6 +22,10 @@ pub fn move_instance(request: &ApiRequest<'_>, target: &MemberName) -> Result<Co
         return Err(Refusal::new(400, "Target must be different than instance's current location"));
     }
     let cannot = |reason: &str| Refusal::new(400, format!("{} cannot move: {reason}", request.key));
+    // As in LXD. Only a manifest moves an instance that runs.
+    if stored.is_converged() && !stored.assigned().all(|(_, placement)| is_switched_off(&placement.config)) {
+        return Err(cannot("it is running: stop it first"));
+    }
     let spec = kind.relocate(stored, &stored.spec).map_err(cannot)?;
     let group = target.as_str().strip_prefix('@').map(str::to_owned);
     let placing = scheduler::Request {

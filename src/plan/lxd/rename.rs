@@ -3,7 +3,7 @@
 use super::messages::Messages;
 use super::snapshots::{stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::instance::{OtherInstance, RootOrigin, machine_name};
+use crate::kinds::instance::RootOrigin;
 use crate::kinds::records::maintenance::Evacuation;
 use crate::kinds::{self, Rename};
 use crate::model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
@@ -77,9 +77,7 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
         return Err(Refusal::new(409, text).hinting("rename it once its member has done that"));
     }
     let mut spec = typed(stored)?;
-    let from = OtherInstance { name: machine_name(request.key), uid: stored.uid };
-    let first_name = spec.first_name(&from.name).to_owned();
-    spec.origin = Some(RootOrigin::Renamed { from, first: spec.first_uid(stored.uid), first_name });
+    spec.origin = Some(RootOrigin::renamed(stored, &spec));
     spec.transfer = None;
     let spec = stored_form(&spec)?;
     guard::validate_as(request, kind, &to, &spec, &stored.member_configs())?;
@@ -101,15 +99,12 @@ pub fn check_renamable(stored: &Object, messages: &Messages<'_>) -> Result<(), R
     // A new declaration would not get the data, so this is the way to rename it.
     if has_data(stored) {
         let Some(source) = &stored.management.source else { return Ok(()) };
-        let hint = format!(
-            "seedbed source suspend {source} --for 1h; seedbed adopt {} --release; rename it, change the manifest, and resume",
-            stored.key
-        );
+        let hint = "rename it in the manifest, and give the earlier name as `renamed_from`";
         return Err(Refusal::new(409, format!("The source {source} declares it under this name")).hinting(hint));
     }
     if stored.applied.is_some() || stored.management.source.is_some() {
         return Err(Refusal::new(409, "A manifest declares it under this name")
-            .hinting("rename it there: the next apply creates the new one, and this one can be deleted"));
+            .hinting("rename it there, and give the earlier name as `renamed_from`"));
     }
     Ok(())
 }

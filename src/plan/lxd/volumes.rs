@@ -6,9 +6,11 @@ use super::messages::Messages;
 use super::rename::{check_renamable, replacement};
 use super::snapshots::{read, stored_form};
 use super::{ApiRequest, Refusal, guard};
+use crate::kinds::follow_up::{FOLLOW_UP, FollowUp};
 use crate::kinds::storage_volume::{OtherVolume, StorageVolume, StorageVolumeSpec, VolumeOrigin};
 use crate::kinds::{RemoteVolume, Rng, Transfer};
-use crate::model::{Change, Command, Key, Object, Spec};
+use crate::model::{Change, Command, Key, Object, Revision, Spec};
+use crate::plan::change::unchanged;
 use crate::plan::rules::references;
 
 /// Creates a copy of `source`, which has `spec`.
@@ -73,6 +75,32 @@ pub fn movable_volume<'a>(request: &ApiRequest<'a>) -> Result<&'a Object, Refusa
         Some(users) => Err(messages.in_use(&users)),
         None => Ok(stored),
     }
+}
+
+/// Ends the move of a volume whose `copy` is whole: deletes the volume of the request, if it is still the one with this uid.
+/// Profiles may go on naming it, for its copy on another member.
+///
+/// # Errors
+/// While an instance on its member has it, and when the copy has changed since it was read.
+pub(crate) fn end_move(request: &ApiRequest<'_>, (copy, uid): (&Object, Revision)) -> Result<Command, Refusal> {
+    if request.state.get(&copy.key).is_none_or(|now| now.version() != copy.version()) {
+        return Err(Refusal::new(409, format!("{} has changed meanwhile", copy.key)));
+    }
+    let mut put = unchanged(copy);
+    put.spec.0.remove(FOLLOW_UP);
+    let mut changes = vec![Change::Put(put)];
+    let is_replaced =
+        |old: &&Object| old.uid == uid && matches!(FollowUp::of(&old.spec), Some(FollowUp::ReplacedBy(_)));
+    if let Some(old) = request.state.get(request.key).filter(is_replaced) {
+        let mut users =
+            references::users(std::slice::from_ref(&old.key), request.state).remove(&old.key).unwrap_or_default();
+        users.retain(|user| request.state.get(user).is_some_and(|user| !user.placements.is_empty()));
+        if !users.is_empty() {
+            return Err(Messages::of(&StorageVolume, &old.key).in_use(&users));
+        }
+        changes.push(Change::Delete { key: old.key.clone() });
+    }
+    Ok(request.command(changes, Vec::new()))
 }
 
 fn must_be_settled(volume: &Object) -> Result<(), Refusal> {

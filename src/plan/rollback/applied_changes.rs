@@ -3,11 +3,15 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::history::RENAMED;
 use super::revert::PriorState;
+use crate::kinds::directives::RENAMED_FROM;
 use crate::kinds::records::history::{PriorObject, PriorObjects};
 use crate::model::{ClusterState, Key, Object};
 use crate::plan::change::{FieldChange, MemberRow};
 use crate::plan::diff::fields;
+use crate::plan::secrets;
+use crate::plan::succession::came_from;
 
 /// The change of one object by an apply, without secrets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -27,17 +31,38 @@ pub struct AppliedChange {
 /// The changes that an apply made. `later` holds the objects as they were before the applies after it, and `state` is
 /// the current state. Changes without an apply are attributed to the apply before them.
 pub fn applied_changes(before: &PriorObjects, later: &PriorState, state: &ClusterState) -> Vec<AppliedChange> {
+    changes(before, later, state, false)
+}
+
+/// The same, with the secret values of instances and profiles if `shows_secrets`.
+pub(crate) fn changes(
+    before: &PriorObjects,
+    later: &PriorState,
+    state: &ClusterState,
+    shows_secrets: bool,
+) -> Vec<AppliedChange> {
     let after = |key: &Key| later.object(key).unwrap_or_else(|| state.get(key));
+    let renamed: Vec<&Object> =
+        before.objects.iter().filter(|done| done.action == RENAMED).filter_map(|done| done.object.as_ref()).collect();
     let recalled = |done: &PriorObject| {
-        let (key, was, is) = (&done.key, done.object.as_ref(), after(&done.key));
+        let (key, is) = (&done.key, after(&done.key));
+        let earlier = is.filter(|_| done.object.is_none()).and_then(|is| renamed.iter().find(|old| came_from(is, old)));
+        let was = done.object.as_ref().or(earlier.copied());
         let nothing = Default::default();
-        let spec = is.map_or(&nothing, |object| &object.spec);
-        AppliedChange {
-            key: key.clone(),
-            action: done.action.clone(),
-            fields: fields::between(key, was.map(|object| &object.spec), spec, &[]),
-            members: rows(key, was, is),
+        let (old, spec) = (was.map(|object| &object.spec), is.map_or(&nothing, |object| &object.spec));
+        let mut fields = if done.action == RENAMED { Vec::new() } else { fields::between(key, old, spec, &[]) };
+        // A key that was marked later has been as secret before.
+        secrets::mask(
+            &mut fields,
+            [was, is, state.get(key)].into_iter().flatten().filter_map(|it| it.applied.as_ref()),
+        );
+        fields.retain(|field| !field.path.starts_with("origin."));
+        if shows_secrets {
+            fields::reveal(key, &mut fields, old, spec);
         }
+        fields.splice(0..0, earlier.map(|old| FieldChange::new(RENAMED_FROM, None, Some(old.key.to_string()))));
+        let members = if done.action == RENAMED { Vec::new() } else { rows(key, was, is) };
+        AppliedChange { key: key.clone(), action: done.action.clone(), fields, members }
     };
     before.objects.iter().map(recalled).collect()
 }

@@ -42,7 +42,7 @@ fn deleted(applies: &[PriorObjects], past: &PriorState, state: &ClusterState) ->
     let mut left = BTreeSet::new();
     for was in applies.iter().flat_map(|before| &before.objects) {
         match was.action.as_str() {
-            "delete" => left.remove(&was.key),
+            "delete" | super::history::RENAMED => left.remove(&was.key),
             _ => left.insert(was.key.clone()),
         };
     }

@@ -8,6 +8,9 @@ use crate::plan::change::PlannedChange;
 use crate::plan::lxd::Stamp;
 use crate::plan::report::Plan;
 
+/// The action that the history has for the earlier key of an object that was renamed or moved.
+pub const RENAMED: &str = "rename";
+
 /// What the history says of an apply besides its changes: see [`ApplyRecord::why`] and [`ApplyRecord::reason`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Occasion<'a> {
@@ -47,10 +50,12 @@ impl Plan {
             action: change.action.word(),
             object: state.get(&change.key).cloned(),
         };
-        let before = PriorObjects { objects: self.changes.iter().map(was).collect() };
+        let mut before = PriorObjects { objects: self.changes.iter().map(was).collect() };
         let mut counts = BTreeMap::new();
         before.objects.iter().for_each(|was| *counts.entry(was.action.clone()).or_default() += 1);
         let named = before.objects.iter().take(NAMED_MAX).map(|was| was.key.clone()).collect();
+        let renamed = |key: Key| PriorObject { object: state.get(&key).cloned(), key, action: RENAMED.to_owned() };
+        before.objects.extend(self.changes.iter().filter_map(PlannedChange::earlier_key).map(renamed));
         let bytes = serde_json::to_string(&before).map_or(0, |text| text.len());
         let (why, reason) = (occasion.why.to_owned(), occasion.reason.to_owned());
         let applied = ApplyRecord { at: stamp.at, by: stamp.by.clone(), why, reason, counts, named, bytes };

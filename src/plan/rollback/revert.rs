@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::kinds::directives::RENAMED_FROM;
 use crate::kinds::records::history::{PriorObject, PriorObjects};
 use crate::kinds::{self, Prune, Rng};
 use crate::model::{
@@ -16,6 +17,7 @@ use crate::plan::lxd::{self, ApiRequest, Stamp};
 use crate::plan::report::{Plan, Summary};
 use crate::plan::rules::order::order;
 use crate::plan::rules::{ownership, references};
+use crate::plan::succession::{came_from, earlier_name};
 
 /// The objects as they were before the first of some applies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -72,6 +74,11 @@ impl PriorState {
         let declared = previous.map(|(key, object)| {
             let mut declared: Declared = declare(object);
             declared.members.retain(|member, _| member.is_every() || members.contains(member));
+            // It gets its name and its data back from the object that took its place.
+            let mut new = self.objects.iter().filter(|(_, was)| was.is_none()).filter_map(|(key, _)| state.get(key));
+            if let Some(new) = state.get(&key).is_none().then(|| new.find(|new| came_from(new, object))).flatten() {
+                declared.spec.0.insert(RENAMED_FROM.to_owned(), earlier_name(&new.key).into());
+            }
             (key, declared)
         });
         Desired { objects: declared.collect() }
@@ -122,7 +129,11 @@ pub fn revert(
     let mut after = state.clone();
     plan.imagine(&mut after);
     let mut findings = Vec::new();
-    let created = past.created_since(state);
+    let mut created = past.created_since(state);
+    for earlier in plan.changes.iter().filter_map(PlannedChange::earlier_key) {
+        created.retain(|key| *key != earlier);
+        after.objects.remove(&earlier);
+    }
     let users = references::users(&created, &after);
     for key in created {
         // Most objects concern no other one. To search the whole state for each would take minutes for thousands.

@@ -22,13 +22,14 @@ pub fn resumed(state: &ClusterState, sync_policy: Option<&SyncPolicy>) -> BTreeS
 }
 
 /// Assigns the changes to waves: to the requested ones, or to those of an earlier change that has not reached all
-/// members. A later change without a canary must not overtake the earlier one.
+/// members. A later change without a canary must not overtake the earlier one. The objects `at_once` go in no wave.
 ///
 /// # Errors
 /// See [`waves_of`].
 pub fn arrange(
     input: &PlanInput<'_>,
     changes: &mut [(PlannedChange, Change)],
+    at_once: &BTreeSet<Key>,
 ) -> Result<Option<PlannedWaves>, Box<Finding>> {
     let Some(sync_policy) = input.context.sync_policy else { return Ok(None) };
     let requested = match &sync_policy.canary {
@@ -53,7 +54,7 @@ pub fn arrange(
         }
         let waves = requested.as_ref().or(earlier.as_ref().filter(|_| was_in_waves));
         // A single wave needs no order.
-        let waves = waves.filter(|(order, _)| order.len() > 1);
+        let waves = waves.filter(|(order, _)| order.len() > 1 && !at_once.contains(&planned.key));
         if let Some((order, max_failures)) = waves {
             let first = || PlannedWaves { order: order.clone(), max_failures: *max_failures, objects: Vec::new() };
             planned_waves.get_or_insert_with(first).objects.push(planned.key.clone());

@@ -1,7 +1,8 @@
-//! Parses the text of a canary, such as `node1,25%`, into waves of members.
+//! Parses the text of a canary, such as `node1,25%`, into waves of members or of instances.
 
 use crate::kinds;
 use crate::model::{Canary, Finding, MemberName};
+use crate::plan::context::PlanInput;
 use crate::plan::report::OfflineMember;
 
 /// The waves that a canary describes. Offline members come last unless they are named.
@@ -16,19 +17,44 @@ pub fn waves_of(
     let is_silent = |member: &MemberName| offline.iter().any(|silent| silent.member == *member);
     let mut left: Vec<MemberName> = members.to_vec();
     left.sort_by_key(|member| (is_silent(member), member.clone()));
-    let mut waves: Vec<Vec<MemberName>> = Vec::new();
-    let mut repeated = left.len();
-    for word in canary.waves.split(',').map(str::trim) {
+    divide(&canary.waves, left, |member| member, members)
+}
+
+/// The waves of instances that are on these members, by their places in the list. Without a canary they go one by one.
+///
+/// # Errors
+/// See [`waves_of`].
+pub fn instance_waves(
+    canary: Option<&Canary>,
+    on: &[&MemberName],
+    input: &PlanInput<'_>,
+) -> Result<Vec<Vec<usize>>, Box<Finding>> {
+    let mut places: Vec<usize> = (0..on.len()).collect();
+    places.sort_by_key(|place| input.offline.iter().any(|silent| silent.member == *on[*place]));
+    let words = canary.filter(|_| !on.is_empty()).map_or("1", |canary| &canary.waves);
+    divide(words, places.into_iter().map(|place| (place, on[place])).collect(), |(_, member)| member, &input.members)
+        .map(|waves| waves.into_iter().map(|wave| wave.into_iter().map(|(place, _)| place).collect()).collect())
+}
+
+/// Divides items into waves. The name of a member stands for the items on it.
+fn divide<T>(
+    words: &str,
+    mut left: Vec<T>,
+    member_of: impl Fn(&T) -> &MemberName,
+    members: &[MemberName],
+) -> Result<Vec<Vec<T>>, Box<Finding>> {
+    let (mut waves, all) = (Vec::<Vec<T>>::new(), left.len());
+    let mut repeated = all;
+    for word in words.split(',').map(str::trim) {
         let named: Vec<MemberName> = word.split('+').map(MemberName::from).collect();
         if named.iter().all(|member| members.contains(member)) {
             // A member that is named twice belongs to the first of the two waves.
-            let wave: Vec<MemberName> = named.into_iter().filter(|member| left.contains(member)).collect();
-            left.retain(|member| !wave.contains(member));
-            waves.push(wave);
+            let on = |member: &MemberName| left.extract_if(.., |item| member_of(item) == member).collect::<Vec<_>>();
+            waves.push(named.iter().flat_map(on).collect());
             repeated = left.len();
             continue;
         }
-        let count = size(word, members.len()).ok_or_else(|| Box::new(no_wave(word, members)))?;
+        let count = size(word, all).ok_or_else(|| Box::new(no_wave(word, members)))?;
         repeated = count;
         waves.push(left.drain(..count.min(left.len())).collect());
     }

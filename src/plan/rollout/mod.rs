@@ -4,3 +4,4 @@ pub mod arrange;
 pub mod canary;
 pub mod planned_waves;
 pub mod progress;
+pub mod turns;

@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::references::{self, add_references};
 use crate::kinds::instance::{Expanded, Instance, InstanceSpec, ROOT_ELSEWHERE, expanded, obstacles};
 use crate::kinds::{self, Resource as _};
-use crate::model::{Change, ClusterState, Expect, Finding, Key, Object, PartialState, Phase, Put, ReadSet, Spec};
+use crate::model::{
+    Change, ClusterState, Config, Expect, Finding, Key, MemberName, Object, PartialState, Phase, Put, ReadSet, Spec,
+};
 
 /// The fields that make up an effective instance. A start or a snapshot changes none of them.
 const FIELDS: [&str; 3] = ["config", "devices", "profiles"];
@@ -136,7 +138,7 @@ fn new_obstacles(key: &Key, before: &ClusterState, after: &ClusterState) -> BTre
 }
 
 /// The instances that change, and those that use a changed object, also through a profile.
-fn reached(changes: &[&Change], state: &ClusterState) -> BTreeSet<Key> {
+pub fn reached(changes: &[&Change], state: &ClusterState) -> BTreeSet<Key> {
     let (own, mut inherited): (Vec<Key>, Vec<Key>) =
         changed(changes, state).map(|put| put.key.clone()).partition(is_instance);
     let mut reached = BTreeSet::from_iter(own);
@@ -154,13 +156,23 @@ fn reached(changes: &[&Change], state: &ClusterState) -> BTreeSet<Key> {
     reached
 }
 
-fn after(changes: &[&Change], state: &ClusterState) -> ClusterState {
+/// The state with the specs that the changes store, and with moved objects on their new members.
+pub fn after(changes: &[&Change], state: &ClusterState) -> ClusterState {
     let mut after = state.clone();
     for put in puts(changes) {
         let object = after.objects.entry(put.key.clone()).or_insert_with(|| Object::blank(put.key.clone()));
         object.spec = put.spec.clone();
+        assume_moved(object, &put.placements);
     }
     after
+}
+
+/// Puts an object that is on one member on the member of `placements`.
+pub fn assume_moved(object: &mut Object, placements: &BTreeMap<MemberName, Config>) {
+    let own = object.assigned().next().map(|(_, placement)| placement.clone());
+    if let Some((member, own)) = placements.keys().next().zip(own).filter(|_| is_instance(&object.key)) {
+        object.placements = [(member.clone(), own)].into();
+    }
 }
 
 fn changed<'a>(changes: &[&'a Change], state: &ClusterState) -> impl Iterator<Item = &'a Put> {

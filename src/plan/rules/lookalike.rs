@@ -1,22 +1,34 @@
 //! Refuses a removal and a creation that look like a rename or a move. The new object would be empty, and the data would be
 //! deleted with the old one, or be written by both.
 
+use std::collections::BTreeMap;
+
 use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::directives::{REBUILD, RENAMED_FROM, RESTART, SECRETS};
 use crate::kinds::{self, Kind};
-use crate::model::{Change, Finding, Key, Object, Put, Spec};
+use crate::model::{Change, Declared, Finding, Key, Object, Put, Spec};
 use crate::plan::change::{Action, PlannedChange};
 use crate::plan::diff::merge::{APPLIED_HERE, APPLIED_MEMBERS};
 use crate::plan::impact::consequence::has_data;
+use crate::plan::succession::earlier_name;
 
 /// Declared fields that say nothing of what an object is.
-const INCIDENTAL: [&str; 4] = ["description", "state", APPLIED_HERE, APPLIED_MEMBERS];
+const INCIDENTAL: [&str; 7] = ["description", "state", REBUILD, RESTART, SECRETS, APPLIED_HERE, APPLIED_MEMBERS];
 
 /// An error for each of the `undeclared` objects with data whose place a new one seems to take.
-pub fn check<'a>(undeclared: impl Iterator<Item = &'a Object>, changes: &[(PlannedChange, Change)]) -> Vec<Finding> {
+pub fn check<'a>(
+    undeclared: impl Iterator<Item = &'a Object>,
+    changes: &[(PlannedChange, Change)],
+    wanted: &BTreeMap<Key, Declared>,
+) -> Vec<Finding> {
+    let says_it_is_new =
+        |key: &Key| wanted.get(key).is_some_and(|it| it.spec.0.get(RENAMED_FROM).is_some_and(|name| name == ""));
     let finding = |old: &Object| {
         let kind = kinds::of(&old.key).filter(|_| has_data(old))?;
         let is_successor = |(planned, change): &&(PlannedChange, Change)| {
-            planned.action == Action::Create && matches!(change, Change::Put(put) if resembles(old, put))
+            planned.action == Action::Create
+                && !says_it_is_new(&planned.key)
+                && matches!(change, Change::Put(put) if resembles(old, put))
         };
         let (planned, _) = changes.iter().find(is_successor)?;
         let finding = refusal(kind, old, &planned.key);
@@ -43,14 +55,12 @@ fn resembles(old: &Object, new: &Put) -> bool {
 }
 
 fn refusal(kind: &dyn Kind, old: &Object, new: &Key) -> Finding {
-    let (key, source) = (&old.key, old.management.source.as_deref().unwrap_or_default());
+    let key = &old.key;
     let text = format!("{new} looks like {key}, which is no longer declared, and would not get its data");
-    let keep = format!(
-        "to keep the data: seedbed source suspend {source} --for 1h; seedbed adopt {key} --release; \
-         rename or move it by hand; seedbed source resume {source}"
-    );
-    let delete = format!("seedbed {} delete {}", kind.words().noun, kind.arguments(key));
-    Finding::error("SB078", text)
-        .helping(keep)
-        .helping(format!("to begin without the data, once it is not running or in use: {delete}"))
+    let keep = match key.project == new.project {
+        true => format!("to keep the data, declare {new} with: renamed_from: {}", earlier_name(key)),
+        false => format!("to keep the data, export the {} and import it into the other project", kind.words().spoken),
+    };
+    let begin_empty = format!("to begin without the data, declare {new} with: renamed_from: \"\"");
+    Finding::error("SB078", text).helping(keep).helping(begin_empty)
 }

@@ -4,9 +4,10 @@ use crate::kinds::hold::HoldSpec;
 use crate::kinds::source::SourceKind;
 use crate::kinds::{self, Resource as _};
 use crate::model::{
-    ApplyMode, ClusterState, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, Severity, Stage,
+    ApplyMode, ClusterState, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, Severity,
     SyncPolicy,
 };
+use crate::plan::change::unchanged;
 use crate::plan::context::{Mode, PlanInput};
 
 /// The decision on the ownership of one declared object.
@@ -96,17 +97,7 @@ pub fn source_exists(source: &str, state: &ClusterState) -> bool {
 
 /// The object with unchanged content and another management.
 pub fn with_management(object: &Object, management: Management) -> Put {
-    let stage = if object.phase == Phase::Pending { Stage::Define } else { Stage::Live };
-    Put {
-        key: object.key.clone(),
-        placement_policy: object.placement_policy,
-        stage,
-        spec: object.spec.clone(),
-        applied: None,
-        management: Some(management),
-        references: object.references.clone(),
-        placements: object.member_configs(),
-    }
+    Put { management: Some(management), ..unchanged(object) }
 }
 
 /// The name under which an object owns others.

@@ -51,7 +51,8 @@ pub fn prune(
         let text = format!("the set declares nothing: {} of {source} stay", named(undeclared.keys()));
         return Ok(Pruned { changes: Vec::new(), notes: vec![note(text)] });
     }
-    let lookalikes = lookalike::check(undeclared.values().copied().filter(|it| it.phase != Phase::Deleting), changes);
+    let lookalikes =
+        lookalike::check(undeclared.values().copied().filter(|it| it.phase != Phase::Deleting), changes, input.wanted);
     if !lookalikes.is_empty() {
         return Err(lookalikes);
     }
@@ -133,13 +134,6 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
         return Some(format!(
             "it may contain data; to delete it: seedbed {noun} delete {name}, or declare it with `delete: allow` first"
         ));
-    }
-    // Another member in its declaration makes an empty volume there: the files do not move.
-    let is_namesake = |key: &&Key| key.name == object.key.name && key.unlocated() == object.key.unlocated();
-    if let Some(other) =
-        keeps_data.and(object.key.location.as_ref()).and_then(|_| input.wanted.keys().find(is_namesake))
-    {
-        return Some(format!("{other} is declared, and does not get its data; delete it by hand"));
     }
     if object.placement_policy == PlacementPolicy::Record || object.phase == Phase::Pending {
         return None;

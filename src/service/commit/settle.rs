@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 
-use super::progress::{Progress, progress};
+use super::progress::{Progress, lacks_inherited, progress};
 use crate::api::ApiError;
+use crate::kinds::follow_up::FollowUp;
 use crate::model::{Key, Object, ReadSet, Revision};
 use crate::service::error::store_failed;
 use crate::store::{ChangesSince, Store, StoreError};
@@ -23,6 +24,21 @@ pub async fn settle(store: &Store, keys: &[Key], limit: Duration) -> Result<(), 
         None | Some(Progress::Done) => Some(Ok(())),
         Some(Progress::Failed(text)) => Some(Err(ApiError::failed(text))),
         Some(Progress::Running) => None,
+    })
+    .await
+}
+
+/// The same for the objects of an apply: also for their follow-ups, and for what they inherit.
+///
+/// # Errors
+/// See [`settle`].
+pub async fn settle_applied(store: &Store, keys: &[Key], limit: Duration) -> Result<(), ApiError> {
+    let is_open = |object: &Object| FollowUp::is_open(&object.spec) || lacks_inherited(store, object);
+    wait(store, keys, limit, |object| match object.map(|object| (progress(object), object)) {
+        Some((Progress::Failed(text), _)) => Some(Err(ApiError::failed(text))),
+        Some((Progress::Done, object)) if is_open(object) => None,
+        None | Some((Progress::Done, _)) => Some(Ok(())),
+        Some((Progress::Running, _)) => None,
     })
     .await
 }
@@ -86,6 +102,22 @@ pub fn read_changes(
     let mut state = store.part(&|_| ReadSet { keys: waiting.clone(), ..ReadSet::default() })?;
     let objects = waiting.iter().map(|key| (key.clone(), state.objects.remove(key))).collect();
     Ok(ChangesSince { revision: state.revision, objects })
+}
+
+/// What has changed since `seen`; or all objects of these kinds, which the flag says.
+///
+/// # Errors
+/// When the replica cannot be read.
+pub fn read_kinds(store: &Store, kinds: &[&str], seen: Option<Revision>) -> Result<(ChangesSince, bool), StoreError> {
+    if let Some(after) = seen
+        && let Some(since) = store.changes_since(after)?
+    {
+        return Ok((since, false));
+    }
+    let state =
+        store.part(&|_| ReadSet { kinds: kinds.iter().map(|kind| (*kind).into()).collect(), ..ReadSet::default() })?;
+    let objects = state.objects.into_iter().map(|(key, object)| (key, Some(object))).collect();
+    Ok((ChangesSince { revision: state.revision, objects }, true))
 }
 
 /// One error as it is, several as one.

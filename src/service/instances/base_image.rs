@@ -7,9 +7,11 @@ use serde_json::json;
 use super::{create, place, progress};
 use crate::api::{ApiError, InstanceSource, InstancesPost};
 use crate::host::{RemoteImage, RemoteImageError};
-use crate::kinds::instance::keys_of_image;
+use crate::kinds::follow_up::Turn;
+use crate::kinds::instance::{keys_of_image, rebuilt_config};
 use crate::kinds::remote_image::DeclaredImage;
-use crate::model::{Key, MemberName, Phase, ProjectName};
+use crate::kinds::snapshots::RestoreRequest;
+use crate::model::{Key, MemberName, Object, Phase, ProjectName, ReadSet, Revision, Spec};
 use crate::service::access::caller::Caller;
 use crate::service::commit::{self, commit_changes};
 use crate::service::error::store_failed;
@@ -91,7 +93,8 @@ pub async fn pull(
     Pull::new(server, &caller.audit(), project, &show)?.cached(remote).await
 }
 
-/// Stores in an instance of this member the fingerprint of the image that its manifest calls `name`.
+/// Stores in an instance of this member the fingerprint of the image that its manifest calls `name`. Where that is the
+/// image to rebuild it from, the same entry asks for the rebuild.
 ///
 /// # Errors
 /// Why the image cannot be had.
@@ -112,19 +115,56 @@ pub async fn resolve(
         name.to_owned()
     };
     let decide = || {
-        let stored = store.get(key).map_err(store_failed)?;
-        let Some(instance) = stored.filter(|it| it.phase != Phase::Deleting && it.spec.text("image") == name) else {
+        let state =
+            store.part(&|_| ReadSet { keys: [key.clone()].into(), ..ReadSet::default() }).map_err(store_failed)?;
+        let Some(instance) = state.get(key).filter(|it| it.phase != Phase::Deleting) else {
             return Ok(Default::default());
         };
+        let turn = Turn::of(&instance.spec).filter(|turn| turn.is_due && turn.rebuild.as_deref() == Some(name));
+        if turn.is_none() && instance.spec.text("image") != name {
+            return Ok(Default::default());
+        }
         let image = create::image(server, &key.project, &local).map_err(|error| ApiError {
             message: format!("{}; import it with this alias, or declare it under `images`", error.message),
             ..error
         })?;
-        let mut spec = instance.spec.clone();
-        spec.0.insert("image".to_owned(), json!(image.key.name));
-        spec.set_config(&keys_of_image(&image).overlaid(&spec.config()));
-        spec.0.entry("architecture").or_insert_with(|| json!(image.spec.text("architecture")));
-        Ok((vec![records::unchanged(&instance)], vec![records::revised(&instance, spec, instance.member_configs())]))
+        let spec = match turn {
+            Some(turn) => rebuilt(instance, &image, turn, state.revision)?,
+            None => resolved(instance, &image),
+        };
+        Ok((vec![records::unchanged(instance)], vec![records::revised(instance, spec, instance.member_configs())]))
     };
     commit_changes(server, by, decide).await.map(drop)
+}
+
+/// The spec of an instance whose root is still to be made of this image.
+fn resolved(instance: &Object, image: &Object) -> Spec {
+    let mut spec = instance.spec.clone();
+    spec.0.insert("image".to_owned(), json!(image.key.name));
+    spec.set_config(&keys_of_image(image).overlaid(&spec.config()));
+    spec.0.entry("architecture").or_insert_with(|| json!(image.spec.text("architecture")));
+    spec
+}
+
+/// The spec with the request to replace the root, unless that was made of this very image.
+fn rebuilt(instance: &Object, image: &Object, turn: Turn, request: Revision) -> Result<Spec, ApiError> {
+    must_fit(image, instance.spec.text("architecture"))?;
+    let mut spec = instance.spec.clone();
+    Turn { rebuild: None, ..turn }.write(&mut spec);
+    if spec.text("image") != image.key.name {
+        spec.0.insert("image".to_owned(), json!(image.key.name));
+        spec.0.insert("restore".to_owned(), json!(RestoreRequest { snapshot: RestoreRequest::IMAGE, request }));
+        spec.set_config(&rebuilt_config(instance, Some(image)));
+    }
+    Ok(spec)
+}
+
+/// Refuses an image for another processor than that of an instance.
+pub(super) fn must_fit(image: &Object, architecture: &str) -> Result<(), ApiError> {
+    match image.spec.text("architecture") {
+        other if !architecture.is_empty() && other != architecture => {
+            Err(ApiError::bad_request(format!("the image is made for {other}, and the instance for {architecture}")))
+        }
+        _ => Ok(()),
+    }
 }

@@ -11,12 +11,13 @@ use super::place::{self, member_of};
 use super::power::is_ephemeral;
 use crate::kinds::Resource as _;
 use crate::kinds::instance::{Instance, power};
-use crate::model::{MemberName, Object, Phase, Placement, ReadSet, Revision};
+use crate::model::{MemberName, Object, Phase, Placement, Revision};
 use crate::service::access::caller::Caller;
+use crate::service::commit::read_kinds;
 use crate::service::objects::change;
 use crate::service::replica::LocalMember;
 use crate::service::server::Server;
-use crate::store::{Store, StoreError};
+use crate::store::Store;
 
 /// The pause after a removal that has failed.
 const AGAIN: Duration = Duration::from_secs(10);
@@ -39,15 +40,15 @@ pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::R
 /// Looks at what has changed since `seen`, and removes what has ended. False when something is left to do.
 async fn remove_ended(server: &Server, store: &Store, seen: &mut Option<Revision>) -> bool {
     let me = server.replica.node().name.clone();
-    let (revision, changed) = match read_changes(store, *seen) {
-        Ok(changes) => changes,
+    let (revision, changed) = match read_kinds(store, &[Instance::KIND], *seen) {
+        Ok((changes, _)) => (changes.revision, changes.objects),
         Err(error) => {
             tracing::warn!(%error, "the instances cannot be read");
             return false;
         }
     };
     let mut is_done = true;
-    for instance in changed.iter().filter(|instance| has_ended(instance, &me)) {
+    for instance in changed.values().flatten().filter(|instance| has_ended(instance, &me)) {
         let path = place::path(instance.key.project.clone(), &instance.key.name);
         if let Err(error) = change::delete(server, &Caller::Member(me.clone()), &path).await {
             tracing::warn!(instance = %instance.key, error = %error.message, "it has ended and cannot be removed yet");
@@ -57,16 +58,6 @@ async fn remove_ended(server: &Server, store: &Store, seen: &mut Option<Revision
     // What is left is looked at again.
     *seen = is_done.then_some(revision);
     is_done
-}
-
-fn read_changes(store: &Store, seen: Option<Revision>) -> Result<(Revision, Vec<Object>), StoreError> {
-    if let Some(after) = seen
-        && let Some(since) = store.changes_since(after)?
-    {
-        return Ok((since.revision, since.objects.into_values().flatten().collect()));
-    }
-    let state = store.part(&|_| ReadSet { kinds: [Instance::KIND.into()].into(), ..ReadSet::default() })?;
-    Ok((state.revision, state.objects.into_values().collect()))
 }
 
 fn has_ended(instance: &Object, me: &MemberName) -> bool {

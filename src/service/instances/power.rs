@@ -164,9 +164,7 @@ impl Switch<'_> {
     }
 
     async fn has_stopped(&self, key: &Key) -> bool {
-        let stored = self.server.replica.store().get(key).ok().flatten();
-        stored.is_some_and(|it| start_obstacle(&it).is_some())
-            && now(self.server, key).await.ok() == Some(Power::Stopped)
+        now(self.server, key).await.ok() == Some(Power::Stopped)
     }
 }
 

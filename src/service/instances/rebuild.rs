@@ -111,10 +111,5 @@ async fn image_of(
         _ => return Err(ApiError::bad_request("an instance is rebuilt from an image, or from none for an empty root")),
     };
     let image = create::image(server, project, &name)?;
-    match image.spec.text("architecture") {
-        other if !architecture.is_empty() && other != architecture => {
-            Err(ApiError::bad_request(format!("the image is made for {other}, and the instance for {architecture}")))
-        }
-        _ => Ok(Some(image)),
-    }
+    base_image::must_fit(&image, architecture).map(|()| Some(image))
 }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::confirm;
 use super::make::{self, PlanOptions};
+use super::{adoption, confirm};
 use crate::api::ApiError;
 use crate::kinds::records::history;
 use crate::model::{ClusterState, Desired, Finding, Key, Revision, Timestamp, Write};
@@ -14,6 +14,7 @@ use crate::service::blocking;
 use crate::service::cluster::listen::MovedPorts;
 use crate::service::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
 use crate::service::error::store_failed;
+use crate::service::peers::request_origin;
 use crate::service::server::Server;
 use crate::service::telemetry::traces::TracedApply;
 
@@ -110,6 +111,10 @@ where
         if self.options.expect.is_some_and(|expect| expect != plan.digest) {
             return Err(ApiError::new(412, "the cluster has changed since the plan was made: look at the plan again"));
         }
+        // Only the round of a source has this origin. A person who applies in its name hands the objects over.
+        if request_origin::now().is_some_and(|origin| !origin.source.is_empty()) {
+            adoption::check(&plan)?;
+        }
         if plan.is_empty() {
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
@@ -134,6 +139,13 @@ pub async fn plan_entry(
 ) -> Result<(Write, Option<Timestamp>), ApiError> {
     let occasion = Occasion { why, reason: history::checked_reason(options.reason).map_err(ApiError::bad_request)? };
     confirm::check_free(&server.replica)?;
+    if let Some(change) =
+        plan.changes.iter().find(|it| options.confirm.is_some() && (it.is_rebuild() || it.earlier_key().is_some()))
+    {
+        let text =
+            format!("--confirm cannot roll back the rename, move or rebuild of {}: apply that without it", change.key);
+        return Err(ApiError::bad_request(text));
+    }
     removal_check::check_plan(server, plan, state).await?;
     let stamp = stamp(&server.replica, options.by);
     let records = server.replica.store().list(history::ApplyRecord::KIND).map_err(store_failed)?;

@@ -1,5 +1,6 @@
 //! Plans and applies of whole manifests, with their history.
 
+pub mod adoption;
 pub mod apply;
 pub mod confirm;
 pub mod drift;
@@ -9,3 +10,4 @@ pub mod requests;
 pub mod resolve_drift;
 pub mod saved;
 pub mod saved_requests;
+pub mod sizes;

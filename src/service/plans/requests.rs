@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use super::apply::{self, ApplyOptions, ApplyOutcome};
 use super::make::{self, PlanOptions};
-use super::{confirm, history};
+use super::{confirm, history, sizes};
 use crate::api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
+use crate::kinds::Resource as _;
+use crate::kinds::profile::Profile;
 use crate::manifest::{self, Source};
 use crate::model::{ClusterState, Desired, Finding, Key, Selection, SyncPolicy};
-use crate::plan::{Mode, Occasion, Plan};
+use crate::plan::{Mode, Occasion, Plan, read_set, users};
 use crate::service::blocking;
-use crate::service::commit::{settle, stamp};
+use crate::service::commit::{settle_applied, stamp};
 use crate::service::error::store_failed;
 use crate::service::replica::Replica;
 use crate::service::server::Server;
@@ -20,12 +22,23 @@ use crate::store::COMMAND_BYTES_MAX;
 ///
 /// # Errors
 /// Findings, and failures of the store.
-pub async fn planned(server: &Server, request: PlanRequest) -> Result<Plan, ApiError> {
+pub async fn planned(server: &Server, request: PlanRequest, shows_secrets: bool) -> Result<Plan, ApiError> {
+    let (mut plan, state) = compared(server, request).await?;
+    if shows_secrets {
+        plan.reveal(&state);
+    }
+    let mut plan = blocking::plan(|| with_users(&server.replica, plan)).await?;
+    sizes::add(server, &mut plan).await;
+    Ok(plan)
+}
+
+/// The plan, and the state that it was made on.
+async fn compared(server: &Server, request: PlanRequest) -> Result<(Plan, ClusterState), ApiError> {
     let PlanRequest { desired, merge, selection, sync_policy, back_to, whole } = request;
     let (replica, sync_policy) = (&server.replica, of_selection(sync_policy, &selection));
     catch_up(replica).await?;
     if let Some(revision) = back_to {
-        return blocking::plan(|| with_users(replica, history::planned(replica, revision, None)?.0)).await;
+        return blocking::plan(|| history::planned(replica, revision, None)).await;
     }
     let mut selected = blocking::plan(|| make::selected(replica, desired, &selection, mode(merge))).await?;
     make::hide_secrets(server, &mut selected.desired).await?;
@@ -39,7 +52,7 @@ pub async fn planned(server: &Server, request: PlanRequest) -> Result<Plan, ApiE
         if !whole && !plan.barred.is_empty() {
             return Err(make::barred(plan.barred));
         }
-        with_users(replica, plan.of_part(&selected))
+        Ok((plan.of_part(&selected), state))
     })
     .await
 }
@@ -96,7 +109,12 @@ pub async fn apply(
         apply::apply(server, &desired, plan, options).await?
     };
     if let Some(limit) = wait {
-        settle(&replica.store(), &outcome.keys, limit).await?;
+        let mut keys = outcome.keys.clone();
+        let profiles: Vec<Key> = keys.iter().filter(|key| key.kind.as_str() == Profile::KIND).cloned().collect();
+        let state = replica.store().part(&|known| read_set::of_users(&profiles, known)).map_err(store_failed)?;
+        let heirs = users(&profiles, &state).into_values().flatten();
+        keys.extend(heirs.filter(|key| state.get(key).is_some_and(|heir| !heir.is_lost())));
+        settle_applied(&replica.store(), &keys, limit).await?;
     }
     let ApplyOutcome { revision, notes, confirm_until, .. } = outcome;
     Ok(ApplyReply { revision, notes, confirm_until })

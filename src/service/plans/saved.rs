@@ -93,7 +93,8 @@ async fn submit_once(
     saved: SavedPlan,
     options: ApplyOptions<'_>,
 ) -> Result<ApplyReply, ApiError> {
-    let keys: BTreeSet<Key> = plan.changes.iter().map(|change| change.key.clone()).collect();
+    let keys: BTreeSet<Key> =
+        plan.changes.iter().flat_map(|change| [change.key.clone(), change.stored_key()]).collect();
     let extent = ReadSet { keys, ..ReadSet::default() };
     let state = server.replica.store().part(&|_| extent.clone()).map_err(store_failed)?;
     let why = format!("saved plan {}", record.key.name);

@@ -24,7 +24,7 @@ use crate::service::server::Server;
 pub async fn save(server: &Server, caller: &Caller, request: SavePlanRequest) -> Result<Value, ApiError> {
     let SavePlanRequest { request, name, title, expires_ms } = request;
     // A plan with errors cannot be saved.
-    let plan = requests::planned(server, PlanRequest { whole: false, ..request }).await?;
+    let plan = requests::planned(server, PlanRequest { whole: false, ..request }, false).await?;
     if plan.is_empty() {
         // An empty plan is not saved.
         return Ok(json!(plan));

@@ -11,4 +11,4 @@ pub mod index;
 pub mod moving;
 pub mod peers;
 pub mod publish;
-mod volume;
+pub mod volume;

@@ -12,7 +12,8 @@ use super::volume::volume_of;
 use crate::api::{ApiError, internal};
 use crate::client::{self, BodyReader};
 use crate::host::transfer::{RemoteVolume, StreamFormat, TransferRequest, VolumePeers, send_to_member};
-use crate::host::{ByteStream, HostError, HostFuture, VolumeKind};
+use crate::host::{ByteStream, HostError, HostFuture, VolumeKind, shut_down_users};
+use crate::kinds::follow_up::FollowUp;
 use crate::model::{Assignment, MemberName, Object};
 use crate::service::error::store_failed;
 use crate::service::machine::failed;
@@ -55,7 +56,7 @@ impl VolumePeers for MemberVolumes {
 /// A volume of this member, in a format that the other member accepts.
 ///
 /// # Errors
-/// When this member does not have it, and when a container runs with a volume that moves.
+/// When this member does not have it, and when a container runs with a custom volume that is only copied.
 pub async fn send(server: &Server, request: &TransferRequest) -> Result<ByteStream, ApiError> {
     let TransferRequest { volume, accepts } = request;
     // From here on this member knows of the move, and passes requests for the instance on.
@@ -63,8 +64,23 @@ pub async fn send(server: &Server, request: &TransferRequest) -> Result<ByteStre
     let object = find(server, volume)?.ok_or_else(|| ApiError::not_found(format!("{} is gone", volume.of)))?;
     let own = volume_of(server, &object).await?;
     // What is written after the moment of a move would be lost. A custom volume moves as a copy that is then deleted.
+    if is_leaving(server, &object)? {
+        let (host, volume) = (server.host.clone(), own.id.clone());
+        // In a task of its own, because a shutdown may take longer than the other member waits.
+        let stopped = tokio::spawn(async move { shut_down_users(&host, &volume).await }).await;
+        stopped.map_err(|cause| ApiError::failed(cause.to_string()))?.map_err(failed)?;
+    }
     let may_run = own.id.kind == VolumeKind::Container && !object.is_moving();
     send_to_member(&server.host, &own, volume.part, *accepts, may_run).await.map_err(failed)
+}
+
+/// Whether an instance or a volume is moving away from this member.
+fn is_leaving(server: &Server, object: &Object) -> Result<bool, ApiError> {
+    if let Some(FollowUp::ReplacedBy(copy)) = FollowUp::of(&object.spec) {
+        return Ok(server.replica.store().get(&copy).map_err(store_failed)?.is_some());
+    }
+    let own = object.placements.get(&server.replica.node().name);
+    Ok(object.is_moving() && own.is_some_and(|own| own.assignment == Assignment::Withdrawn))
 }
 
 fn find(server: &Server, volume: &RemoteVolume) -> Result<Option<Object>, ApiError> {

@@ -325,6 +325,15 @@ impl Containers for LinuxContainers {
         })
     }
 
+    fn shutdown_timeout(&self, name: &str) -> std::time::Duration {
+        let settings = Folder::of(&self.state, name).ok().and_then(|folder| folder.settings());
+        std::time::Duration::from_secs(settings.unwrap_or_default().halt.timeout_s.into())
+    }
+
+    fn users_of(&self, volume: &crate::host::VolumeId) -> Vec<String> {
+        record::users_of(&self.state, volume).collect()
+    }
+
     fn guest_sockets(&self) -> Option<mpsc::UnboundedReceiver<GuestSocket>> {
         self.guest_sockets.take(record::all(&self.state).unwrap_or_default())
     }

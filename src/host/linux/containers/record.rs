@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use crate::host::linux::Doing;
 use crate::host::linux::files::Files;
 use crate::host::linux::process::Process;
-use crate::host::{DesiredContainer, Device, Disk, DiskSource, Ending, HaltPolicy, HostError, LiveSettings, VolumeId};
+use crate::host::{DesiredContainer, Device, Ending, HaltPolicy, HostError, LiveSettings, VolumeId};
 
 const DESIRED: &str = "asked.json";
 const STARTED: &str = "started.json";
@@ -66,14 +66,13 @@ pub fn all(state: &Path) -> Result<Vec<Folder>, HostError> {
 
 /// A running container that uses a volume.
 pub fn user_of(state: &Path, volume: &VolumeId) -> Option<String> {
-    let uses = |desired: &DesiredContainer| {
-        let is_it = |disk: &Disk| matches!(&disk.source, DiskSource::Volume(id) if id == volume);
-        desired.root == *volume
-            || desired.devices.values().any(|device| matches!(device, Device::Disk(disk) if is_it(disk)))
-    };
-    let folders = all(state).unwrap_or_default().into_iter();
-    let mut users = folders.filter(|folder| folder.running().is_some() && folder.started().as_ref().is_some_and(uses));
-    users.next().map(|folder| folder.name)
+    users_of(state, volume).next()
+}
+
+/// All running containers that use a volume.
+pub fn users_of(state: &Path, volume: &VolumeId) -> impl Iterator<Item = String> {
+    let uses = |folder: &Folder| folder.running().is_some() && folder.started().is_some_and(|it| it.has_volume(volume));
+    all(state).unwrap_or_default().into_iter().filter(uses).map(|folder| folder.name)
 }
 
 impl Folder {

@@ -23,6 +23,7 @@ use std::sync::Arc;
 
 use super::containers::user_of;
 use super::locks::Locks;
+use crate::host::linux::{Runner as _, ToolCommand, Tools};
 use crate::host::transfer::{StreamFormat, VolumeExport, VolumeImport};
 use crate::host::{
     ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
@@ -39,6 +40,9 @@ pub use mark::is_marked;
 pub use metadata::LinuxMetadata;
 pub use ownership::{give, shifted};
 pub use place::files_of;
+
+/// A plan waits for this.
+const MEASURE_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(3);
 
 /// The volumes of this machine.
 pub struct LinuxVolumes {
@@ -209,6 +213,17 @@ impl Volumes for LinuxVolumes {
         Box::pin(async move {
             drop(self.locks.hold(&volume.to_string()).await);
             Ok(())
+        })
+    }
+
+    fn measure<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
+        Box::pin(async move {
+            if let Some(bytes) = self.usage(volume).await? {
+                return Ok(Some(bytes));
+            }
+            let at = VolumePaths::of(&self.state, volume)?.volume();
+            let du = ToolCommand::new("du", ["-sxB1", &*at.to_string_lossy()]).within(MEASURE_TIME_MAX);
+            Ok(Tools.run(du).await?.stdout.split_whitespace().next().and_then(|bytes| bytes.parse().ok()))
         })
     }
 

@@ -297,7 +297,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         "SB078",
         "a removal that looks like a rename or a move",
-        "An instance or volume is no longer declared, and a new one has its name in another pool or project, or has the same declaration. With delete: allow, a declaration that differs only in config counts as the same. The new one would be empty, so nothing is applied, even with delete: allow. To keep the data, suspend the source, release the old object from it, and rename or move it by hand. To replace it, delete it first: by hand, or in an apply of its own.",
+        "An instance or volume is no longer declared, and a new one has its name in another pool or project, or has the same declaration. With delete: allow, a declaration that differs only in config counts as the same. The new one would be empty, so nothing is applied, even with delete: allow. To keep the data, give the earlier name as renamed_from. To begin without the data, write an empty renamed_from. Objects cannot move between projects.",
     ).mandatory(),
     rule(
         "SB079",
@@ -318,5 +318,15 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "SB082",
         "an apply that is too large",
         "An apply is one entry of the log, which may have 8 MiB. The entry has each changed object as it is to be stored and as it is declared, and the previous object for the history. Apply a part of the objects first, or split the manifest.",
+    ).mandatory(),
+    rule(
+        "SB083",
+        "a rename or a move that cannot be made",
+        "An object with renamed_from takes over the one of that name, and a volume with another pool or member takes over its namesake. That is refused when the earlier object is still declared, when both exist, when several volumes could be meant, when an object of another manifest would still use the earlier name, and when an instance would be renamed and moved at once.",
+    ).mandatory(),
+    rule(
+        "SB084",
+        "an object that the source does not own",
+        "A source changes only what it has created and what a person has handed over, so that a commit cannot take an object by naming it. Hand one object over with seedbed adopt KEY --source NAME, or all that the files declare with seedbed apply PATH --source NAME. The server configuration, the members, the default project and default profiles need no adoption.",
     ).mandatory(),
 ];

@@ -1,0 +1,25 @@
+//! Shuts containers down for a change that cannot be made while they run.
+
+use futures_util::future::try_join_all;
+
+use super::{ContainerStep, DesiredContainer, Host, HostError, Power, VolumeId};
+
+/// Asks a container to end, and kills it when its shutdown timeout is over.
+pub async fn shut_down(host: &Host, container: &DesiredContainer) -> Result<(), HostError> {
+    if host.containers.state(&container.name).await?.power == Power::Stopped {
+        return Ok(());
+    }
+    let within = host.containers.shutdown_timeout(&container.name);
+    let Err(error) = host.containers.act(container, &ContainerStep::Stop { within }).await else { return Ok(()) };
+    tracing::warn!(container = container.name, cause = error.cause, "killing");
+    host.containers.act(container, &ContainerStep::Kill).await
+}
+
+/// Shuts down every container that runs with a volume.
+pub async fn shut_down_users(host: &Host, volume: &VolumeId) -> Result<(), HostError> {
+    let names = host.containers.users_of(volume);
+    let entries = host.containers.list().await?.into_iter().filter(|entry| names.contains(&entry.name));
+    let users: Vec<_> =
+        entries.map(|entry| DesiredContainer::bare(entry.name, entry.uid.unwrap_or_default())).collect();
+    try_join_all(users.iter().map(|user| shut_down(host, user))).await.map(drop)
+}

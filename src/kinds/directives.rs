@@ -1,0 +1,66 @@
+//! Directives: fields of a declaration that tell an apply how to treat an object. They are no part of its stored spec, and are
+//! remembered with its last declaration.
+
+use serde_json::{Value, json};
+
+use super::custom_volume;
+use crate::model::{Key, Spec};
+
+/// The earlier name of the object.
+pub const RENAMED_FROM: &str = "renamed_from";
+/// Whether another `image` replaces the root of an instance.
+pub const REBUILD: &str = "rebuild";
+/// Whether an apply restarts an instance that needs it.
+pub const RESTART: &str = "restart";
+/// The keys whose values are secret.
+pub const SECRETS: &str = "secrets";
+
+const ALLOW: &str = "allow";
+
+/// The directives of a kind.
+pub fn of(kind: &str) -> &'static [&'static str] {
+    match kind {
+        "instance" => &[RENAMED_FROM, REBUILD, RESTART, SECRETS],
+        "profile" => &[RENAMED_FROM, SECRETS],
+        "network" | custom_volume::KIND => &[RENAMED_FROM],
+        _ => &[],
+    }
+}
+
+/// Whether the kind of an object has a directive.
+pub fn has(key: &Key, directive: &str) -> bool {
+    of(key.kind.as_str()).contains(&directive)
+}
+
+/// A spec without the directives of its kind.
+pub fn without(key: &Key, mut spec: Spec) -> Spec {
+    spec.0.retain(|field, _| !has(key, field));
+    spec
+}
+
+/// Whether a declaration says `allow`.
+pub fn allows(declared: &Spec, directive: &str) -> bool {
+    declared.text(directive) == ALLOW
+}
+
+/// The JSON Schema of a directive.
+pub fn schema(kind: &str, directive: &str) -> Value {
+    let permission = |description: &str| json!({ "type": "string", "enum": ["deny", ALLOW], "default": "deny", "description": description });
+    let text = |description: &str| json!({ "type": "string", "description": description });
+    match directive {
+        REBUILD => permission(
+            "Whether another image replaces the root. Its files are deleted; volumes, snapshots and MAC addresses stay.",
+        ),
+        RESTART => permission("Whether an apply restarts the instance when a change of it or of a profile needs that."),
+        SECRETS => json!({
+            "type": "array", "items": { "type": "string" },
+            "description": "The keys whose values are masked and not exported: KEY, or devices.DEVICE.KEY. A listed key without a value keeps the stored one.",
+        }),
+        _ if kind == custom_volume::KIND => text(
+            "Its earlier name: NAME or POOL/NAME, with @MEMBER where several members have one. That volume is renamed or moved, with its data. Empty for a new volume.",
+        ),
+        _ => {
+            text("Its earlier name in the same project. That object is renamed, with its data. Empty for a new object.")
+        }
+    }
+}

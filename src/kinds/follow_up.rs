@@ -1,0 +1,85 @@
+//! Follow-ups: what an apply leaves for the member of an object to do later, with further entries of the log.
+//!
+//! A follow-up is a field of the stored spec that no manifest or request can write. Releases that do not know it keep it
+//! and do nothing.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::model::{Key, Revision, Spec};
+
+/// The field of the spec.
+pub const FOLLOW_UP: &str = "follow_up";
+
+/// What is left to do for an object.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum FollowUp {
+    /// The instance is restarted or rebuilt in its wave.
+    Turn(Turn),
+    /// The volume is a copy of this one, which is deleted once the copy is whole.
+    Replaces {
+        /// The earlier volume.
+        key: Key,
+        /// Tells it from a later one of the name.
+        uid: Revision,
+    },
+    /// The volume is being copied to the one with this key.
+    ReplacedBy(Key),
+}
+
+/// The place of an instance in a rollout of restarts and rebuilds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Turn {
+    /// The revision that the apply was planned on, the same for all its instances; 0 while the plan is being made.
+    pub rollout: Revision,
+    /// Its wave, counted from 0.
+    pub wave: usize,
+    /// The name of the image to rebuild it from, until that is resolved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rebuild: Option<String>,
+    /// Whether all earlier waves are done.
+    pub is_due: bool,
+    /// Whether it had an address before. It is not ready until it has one again.
+    pub needs_address: bool,
+}
+
+impl FollowUp {
+    /// The follow-up in a stored spec.
+    pub fn of(spec: &Spec) -> Option<Self> {
+        Self::read(spec.0.get(FOLLOW_UP))
+    }
+
+    /// The follow-up in the value of the field.
+    pub fn read(field: Option<&Value>) -> Option<Self> {
+        Self::deserialize(field?).ok()
+    }
+
+    /// Stores it in a spec.
+    pub fn write(&self, spec: &mut Spec) {
+        spec.0.insert(FOLLOW_UP.to_owned(), json!(self));
+    }
+
+    /// The turn, if this is one.
+    pub fn turn(self) -> Option<Turn> {
+        if let Self::Turn(turn) = self { Some(turn) } else { None }
+    }
+
+    /// Whether an object with this spec is not yet as it was applied, whatever its member has reported.
+    pub fn is_open(spec: &Spec) -> bool {
+        matches!(Self::of(spec), Some(Self::Turn(_) | Self::Replaces { .. }))
+    }
+}
+
+impl Turn {
+    /// The turn in a stored spec.
+    pub fn of(spec: &Spec) -> Option<Self> {
+        FollowUp::of(spec)?.turn()
+    }
+
+    /// Stores it in a spec.
+    pub fn write(self, spec: &mut Spec) {
+        FollowUp::Turn(self).write(spec);
+    }
+}

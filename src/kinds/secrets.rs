@@ -1,0 +1,106 @@
+//! The values of instances and profiles that a declaration marks as secret, in its directive `secrets`.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Map, Value};
+
+use super::directives::SECRETS;
+use crate::model::{SecretReference, Spec};
+
+const CONFIG: &str = "config";
+const DEVICES: &str = "devices";
+
+/// Before a value that would be read as a reference, this says that it is none.
+const TEXT: &str = "text:";
+
+/// Whether a value of an instance or a profile has the form of a reference. A URL with `file://` is none.
+pub fn is_reference(value: &str) -> bool {
+    SecretReference::parse(value).is_some() && !value.starts_with("file://")
+}
+
+/// A value as a manifest has to write it.
+pub fn escaped(value: &str) -> String {
+    if is_reference(value.trim_start_matches(TEXT)) { format!("{TEXT}{value}") } else { value.to_owned() }
+}
+
+/// The value that a text of a manifest stands for, when that is no reference.
+pub fn unescaped(text: &str) -> &str {
+    text.strip_prefix(TEXT).filter(|_| is_reference(text.trim_start_matches(TEXT))).unwrap_or(text)
+}
+
+/// The marked keys of a declaration, as it writes them: `environment.TOKEN`, `devices.web.connect`.
+pub fn marked(declared: &Spec) -> impl Iterator<Item = &str> {
+    declared.0.get(SECRETS).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
+}
+
+/// The keys that any of these declarations marks, as paths of a plan.
+pub fn paths<'a>(declarations: impl IntoIterator<Item = &'a Spec>) -> BTreeSet<String> {
+    let path = |name: &str| if is_of_device(name) { name.to_owned() } else { format!("{CONFIG}.{name}") };
+    declarations.into_iter().flat_map(marked).map(path).collect()
+}
+
+/// Marks further keys.
+pub fn mark(declared: &mut Spec, names: impl IntoIterator<Item = String>) {
+    let all: BTreeSet<String> = marked(declared).map(str::to_owned).chain(names).collect();
+    if !all.is_empty() {
+        declared.0.insert(SECRETS.to_owned(), all.into_iter().collect());
+    }
+}
+
+/// Every value of a configuration or of a device, with the name under which it would be marked.
+pub fn values(spec: &mut Spec) -> Vec<(String, &mut String)> {
+    let mut found = Vec::new();
+    for (field, value) in &mut spec.0 {
+        match (field.as_str(), value) {
+            (CONFIG, config) => found.extend(texts(String::new(), config)),
+            (DEVICES, Value::Object(devices)) => {
+                found.extend(devices.iter_mut().flat_map(|(name, device)| texts(format!("{DEVICES}.{name}."), device)));
+            }
+            _ => {}
+        }
+    }
+    found
+}
+
+fn texts(prefix: String, map: &mut Value) -> impl Iterator<Item = (String, &mut String)> {
+    map.as_object_mut().into_iter().flatten().filter_map(move |(key, value)| match value {
+        Value::String(text) => Some((format!("{prefix}{key}"), text)),
+        _ => None,
+    })
+}
+
+/// Takes the value of a key out of a spec.
+pub fn take(spec: &mut Spec, name: &str) -> Option<Value> {
+    let (map, key) = holder(spec, name)?;
+    map.remove(key)
+}
+
+/// Gives the marked keys that a declaration has no value for their stored values.
+pub fn keep_stored(declared: &mut Spec, stored: &Spec) {
+    let mut stored = stored.clone();
+    for name in marked(declared).map(str::to_owned).collect::<Vec<_>>() {
+        let Some(value) = take(&mut stored, &name) else { continue };
+        if !is_of_device(&name) {
+            declared.0.entry(CONFIG).or_insert_with(|| Map::new().into());
+        }
+        if let Some((map, key)) = holder(declared, &name) {
+            map.entry(key).or_insert(value);
+        }
+    }
+}
+
+/// The configuration or the device that a key belongs in, and its name there. Names of devices may contain dots.
+fn holder<'s, 'n>(spec: &'s mut Spec, name: &'n str) -> Option<(&'s mut Map<String, Value>, &'n str)> {
+    if !is_of_device(name) {
+        return Some((spec.0.get_mut(CONFIG)?.as_object_mut()?, name));
+    }
+    let devices = spec.0.get_mut(DEVICES)?.as_object_mut()?.iter_mut().filter_map(|(device, config)| {
+        let key = name[DEVICES.len() + 1..].strip_prefix(device.as_str())?.strip_prefix('.')?;
+        Some((config.as_object_mut()?, key))
+    });
+    devices.min_by_key(|(_, key)| key.len())
+}
+
+fn is_of_device(name: &str) -> bool {
+    name.strip_prefix(DEVICES).is_some_and(|rest| rest.starts_with('.'))
+}

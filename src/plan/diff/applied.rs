@@ -1,0 +1,42 @@
+//! What an object remembers of its declaration.
+
+use super::merge::is_unset;
+use super::placement::DeclaredConfigs;
+use crate::kinds::directives::{self, REBUILD, RENAMED_FROM, RESTART, SECRETS};
+use crate::kinds::{self, secrets};
+use crate::model::{Declared, Key, MemberName, Object, Spec};
+use crate::plan::context::Mode;
+
+/// The declaration to store; `None` keeps the stored one.
+pub fn applied(
+    key: &Key,
+    declared: &Declared,
+    (stored, mode): (Option<&Object>, Mode),
+    owned: &DeclaredConfigs,
+) -> Option<Spec> {
+    // Members that join later need the rule for every member, also that of a preseed.
+    let is_chosen = kinds::of(key).is_some_and(|kind| kind.placement_policy().is_chosen());
+    let has_rule = !is_chosen && owned.members.contains_key(MemberName::EVERY);
+    if mode == Mode::Merge && !(has_rule && stored.is_none()) {
+        return with_directives(key, &declared.spec, stored);
+    }
+    // A rename is done once, and may leave the manifest afterwards without a change.
+    let is_kept = |field: &str| field != RENAMED_FROM || !directives::has(key, field);
+    let fields = declared.spec.0.iter().filter(|(field, value)| !is_unset(value) && is_kept(field));
+    let mut applied = Spec(fields.map(|(field, value)| (field.clone(), value.clone())).collect());
+    owned.write(&mut applied);
+    Some(applied)
+}
+
+/// A declaration that is merged leaves only its directives, and the image that `rebuild` is about.
+fn with_directives(key: &Key, declared: &Spec, stored: Option<&Object>) -> Option<Spec> {
+    let is_declared = |directive: &str| directives::has(key, directive) && declared.0.contains_key(directive);
+    if ![REBUILD, RESTART, SECRETS].into_iter().any(is_declared) {
+        return None;
+    }
+    let mut applied = stored.and_then(|stored| stored.applied.clone()).unwrap_or_default();
+    let is_kept = |field: &str| [REBUILD, RESTART].contains(&field) || field == "image" && is_declared(REBUILD);
+    applied.0.extend(declared.0.clone().into_iter().filter(|(field, _)| is_kept(field)));
+    secrets::mark(&mut applied, secrets::marked(declared).map(str::to_owned));
+    Some(applied)
+}

@@ -1,0 +1,64 @@
+//! The summary line of a plan.
+
+use super::impact::consequence::ConsequenceKind;
+use super::report::Plan;
+use super::rules::ownership::HELD;
+use crate::kinds::directives;
+
+impl Plan {
+    /// The changes in one sentence: `5 to create, 1 to change, nothing to delete`.
+    pub fn headline(&self) -> String {
+        if self.is_empty() && self.barred.is_empty() {
+            return self.nothing();
+        }
+        let deletions = match self.consequences.iter().filter(|it| it.kind == ConsequenceKind::DataDeleted).count() {
+            0 => "to delete".to_owned(),
+            with_data => format!("to delete ({with_data} with data)"),
+        };
+        let changed = || self.changes.iter();
+        let of_instances =
+            changed().filter(|it| !it.restarts.is_empty() && directives::has(&it.key, directives::RESTART));
+        let effects =
+            [(changed().filter(|it| it.is_rebuild()).count(), "rebuilt"), (of_instances.count(), "restarted")];
+        let effects: Vec<String> =
+            effects.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect();
+        let updates =
+            if effects.is_empty() { "to change".to_owned() } else { format!("to change ({})", effects.join(", ")) };
+        let all = [
+            (self.summary.create, "to create"),
+            (self.summary.resume, "to resume"),
+            (self.summary.update, updates.as_str()),
+            (self.summary.adopt, "to adopt"),
+            (self.summary.delete, deletions.as_str()),
+            (self.summary.barred, "refused"),
+        ];
+        let some = all.iter().filter(|(count, _)| *count > 0);
+        let mut parts: Vec<String> = some.map(|(count, what)| format!("{count} {what}")).collect();
+        if self.summary.delete == 0 {
+            parts.push("nothing to delete".to_owned());
+        }
+        // Not all that is wrong is wrong with one object.
+        if self.summary.barred == 0 && !self.barred.is_empty() {
+            parts.push(format!("stopped by {}", count_of(self.barred.len(), "error", "errors")));
+        }
+        if self.summary.waiting > 0 {
+            let silent: Vec<String> = self.offline.iter().map(|silent| silent.member.to_string()).collect();
+            parts.push(format!("{} waiting for {}", self.summary.waiting, silent.join(", ")));
+        }
+        parts.join(", ")
+    }
+
+    /// The message of an empty plan. Held objects are not compared, so the message does not claim that they are as
+    /// declared.
+    fn nothing(&self) -> String {
+        let held = self.notes.iter().filter(|note| note.code == HELD).count();
+        let as_declared = count_of(self.unchanged.saturating_sub(held), "object", "objects");
+        let text = format!("nothing to change, {as_declared} as declared");
+        if held == 0 { text } else { format!("{text}, {held} held") }
+    }
+}
+
+/// `1 object`, `2 objects`.
+pub fn count_of(count: usize, one: &str, many: &str) -> String {
+    format!("{count} {}", if count == 1 { one } else { many })
+}

@@ -1,0 +1,75 @@
+//! Masks the secrets in free text, such as the user data of cloud-init.
+
+use similar::{ChangeTag, TextDiff};
+
+use crate::kinds::tables::key_table::SECRET_WORDS;
+
+/// Larger values are not compared, because the time for that grows with the square of their lines.
+pub const COMPARED_LINES_MAX: usize = 5_000;
+pub const MASK: &str = "(secret)";
+/// Public keys decide who may log in, so a reviewer has to see them.
+const PUBLIC_WORDS: [&str; 2] = ["ssh_authorized_keys", "ssh-authorized-keys"];
+
+/// Whether a key has data for cloud-init.
+pub fn is_user_data(path: &str) -> bool {
+    path.ends_with("-data")
+}
+
+/// Two versions of a value. Those of several lines and user data are masked, and a masked line that has changed says so.
+pub fn pair(path: &str, before: Option<&String>, after: Option<&String>) -> (Option<String>, Option<String>) {
+    let [old, new] = [before, after].map(|text| text.map(|it| it.split('\n').collect::<Vec<_>>()).unwrap_or_default());
+    if !is_user_data(path) && [before, after].iter().flatten().all(|text| !text.trim_end().contains('\n')) {
+        return (before.cloned(), after.cloned());
+    }
+    let (mut old_shown, mut new_shown) = (masked(&old), masked(&new));
+    if before.is_some() && old.len().max(new.len()) <= COMPARED_LINES_MAX {
+        for change in TextDiff::from_slices(&old, &new).iter_all_changes() {
+            match (change.tag(), change.old_index(), change.new_index()) {
+                (ChangeTag::Insert, _, Some(at)) if new_shown[at].ends_with(MASK) => {
+                    new_shown[at].push_str(" (changed)")
+                }
+                // An unchanged line may be below a secret key on one side only.
+                (_, Some(from), Some(to)) if old_shown[from].ends_with(MASK) => {
+                    new_shown[to].clone_from(&old_shown[from])
+                }
+                (_, Some(from), Some(to)) => old_shown[from].clone_from(&new_shown[to]),
+                _ => {}
+            }
+        }
+    }
+    (before.map(|_| old_shown.join("\n")), after.map(|_| new_shown.join("\n")))
+}
+
+/// A line with a secret word is masked, and so is the block below it.
+pub fn masked(lines: &[&str]) -> Vec<String> {
+    // The indentation of the secret key whose block is open, and whether a PEM block is open.
+    let (mut block, mut is_in_pem) = (None, false);
+    let mask = |line: &&str| {
+        let content = line.trim_start();
+        let indent = line.len() - content.len();
+        let is_below = |key: &usize| content.is_empty() || indent > *key || indent == *key && content.starts_with("- ");
+        block = block.filter(is_below);
+        let is_hidden = is_in_pem || block.is_some();
+        is_in_pem = (is_in_pem || content.contains("-----BEGIN")) && !content.contains("-----END");
+        if is_hidden && !content.is_empty() {
+            return format!("{}{MASK}", &line[..indent]);
+        }
+        let Some(start) = secret_start(line) else { return (*line).to_owned() };
+        block = Some(line.len() - line.trim_start_matches([' ', '-']).len());
+        format!("{} {MASK}", line[..start].trim_end())
+    };
+    lines.iter().map(mask).collect()
+}
+
+/// Where the secret part of a line begins. A command, which may have it anywhere, is masked whole.
+fn secret_start(line: &str) -> Option<usize> {
+    let lower = PUBLIC_WORDS.iter().fold(line.to_ascii_lowercase(), |text, word| text.replace(word, ""));
+    let has_user = lower.split_once("://").is_some_and(|(_, rest)| rest.contains('@'));
+    if !has_user && !SECRET_WORDS.iter().any(|word| lower.contains(word)) {
+        return None;
+    }
+    let start = line.len() - line.trim_start_matches([' ', '-']).len();
+    let name = line[start..].find(|letter: char| !letter.is_ascii_alphanumeric() && !"_-.".contains(letter));
+    let separator = name.map(|end| start + end).filter(|end| line[*end..].starts_with([':', '=']));
+    Some(separator.map_or(start, |at| at + 1))
+}

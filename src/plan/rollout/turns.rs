@@ -1,0 +1,195 @@
+//! Rollouts of restarts and rebuilds: the instances that allow them take turns, in waves.
+//!
+//! The plan gives each instance a [`Turn`]. Its member starts the turn when the instances of earlier waves have none left,
+//! and ends it when the instance is ready. A failure keeps its turn, and so stops the later waves.
+
+use super::canary::instance_waves;
+use crate::kinds::Problem;
+use crate::kinds::directives::{self, REBUILD, RESTART};
+use crate::kinds::follow_up::{FOLLOW_UP, Turn};
+use crate::kinds::instance::{Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, power};
+use crate::model::{
+    Change, ClusterState, Condition, Declared, Finding, Generation, Key, MemberName, Object, Phase, Spec,
+};
+use crate::plan::change::{FieldChange, Impact, PlannedChange, unchanged};
+use crate::plan::context::PlanInput;
+use crate::plan::maintenance::held;
+use crate::plan::rules::effective;
+
+const IMAGE: &str = "image";
+
+/// Turns another image of an instance into a rebuild, if its declaration allows that. The spec keeps the image of the root.
+pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
+    let (held, name, pending) = (stored.spec.text(IMAGE), declared.text(IMAGE), Turn::of(&stored.spec));
+    if !directives::has(&stored.key, REBUILD) || !is_fingerprint(held) || name.is_empty() {
+        return;
+    }
+    if spec.text(IMAGE) == held {
+        pending.into_iter().for_each(|turn| Turn { rebuild: None, ..turn }.write(spec));
+    } else if directives::allows(declared, REBUILD) && stored.may_hold_data() {
+        spec.0.insert(IMAGE.to_owned(), held.into());
+        if pending.as_ref().is_none_or(|turn| turn.rebuild.as_deref() != Some(name)) {
+            Turn { rebuild: Some(name.to_owned()), ..Turn::default() }.write(spec);
+        }
+    }
+}
+
+/// Tells the ways to another image in the refusal of one.
+pub fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec) {
+    if directives::has(key, REBUILD) && problem.code == "SB061" && problem.path == [IMAGE] {
+        let (image, name, project) = (declared.text(IMAGE), &key.name, key.project.option());
+        problem.help = vec!["to replace its root and keep its volumes, declare it with `rebuild: allow`".to_owned()];
+        let by_hand = format!("or by hand: seedbed stop {name}{project}; seedbed rebuild '{image}' {name}{project}");
+        problem.help.extend((!image.is_empty()).then_some(by_hand));
+    }
+}
+
+/// Adds the restarts that the changes need, and puts them and the rebuilds into waves.
+///
+/// # Errors
+/// A rebuild of a protected instance, and see [`instance_waves`].
+pub(in crate::plan) fn arrange(
+    input: &PlanInput<'_>,
+    changes: &mut Vec<(PlannedChange, Change)>,
+) -> Result<(), Box<Finding>> {
+    for instance in to_restart(input, changes) {
+        let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
+        // A rename or a move restarts it anyway.
+        if planned.restarts.is_empty() {
+            Turn { rebuild: Turn::of(&put.spec).and_then(|turn| turn.rebuild), ..Turn::default() }.write(&mut put.spec);
+        }
+    }
+    let mut queue: Vec<(bool, &Object, MemberName)> = Vec::new();
+    for (planned, change) in changes.iter_mut() {
+        let (Change::Put(put), Some(stored)) = (change, input.state.get(&planned.key)) else { continue };
+        let Some(turn) = Turn::of(&put.spec) else { continue };
+        name_rebuild(planned, (stored, &put.spec), input)?;
+        if let Some(member) = put.placements.keys().next().filter(|_| turn.rollout.is_zero()) {
+            // One that an earlier rollout has stopped at goes first.
+            queue.push((Turn::of(&stored.spec).is_none_or(|turn| !turn.is_due), stored, member.clone()));
+        }
+    }
+    queue.sort_by_key(|(is_later, instance, _)| (*is_later, &instance.key));
+    let canary = input.context.sync_policy.and_then(|policy| policy.canary.as_ref());
+    let members: Vec<&MemberName> = queue.iter().map(|(_, _, member)| member).collect();
+    let waves = instance_waves(canary, &members, input)?;
+    for (wave, places) in waves.iter().enumerate() {
+        for (_, instance, _) in places.iter().map(|place| &queue[*place]) {
+            let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
+            let needs_address = Turn::of(&instance.spec).is_some_and(|turn| turn.needs_address);
+            let turn = Turn::of(&put.spec).unwrap_or_default();
+            Turn { rollout: input.state.revision, wave, needs_address, ..turn }.write(&mut put.spec);
+            if power::is_up(instance) {
+                planned.impact = Impact::Restart;
+                planned.restarts = format!("the instance in wave {} of {}", wave + 1, waves.len());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Lists a rebuild that begins or is cancelled among the fields of a change.
+fn name_rebuild(
+    planned: &mut PlannedChange,
+    (stored, spec): (&Object, &Spec),
+    input: &PlanInput<'_>,
+) -> Result<(), Box<Finding>> {
+    let [before, after] = [&stored.spec, spec].map(|spec| Turn::of(spec).and_then(|turn| turn.rebuild));
+    if before == after {
+        return Ok(());
+    }
+    let Some(after) = after else {
+        planned.fields.push(FieldChange::new(REBUILD, before, None));
+        return Ok(());
+    };
+    let config = spec.read().map(|spec| expanded(&stored.key, &spec, input.state).config).unwrap_or_default();
+    if stored.management.protect
+        || config.value("security.protection.delete").and_then(crate::model::read_bool) == Some(true)
+    {
+        let finding =
+            Finding::error("SB061", format!("{} is protected, and a rebuild would delete its root", stored.key))
+                .helping("apply it without `protect` and `security.protection.delete` first");
+        return Err(Box::new(Finding { place: planned.at.clone(), ..finding }));
+    }
+    let before = stored.applied.as_ref().filter(|applied| !applied.text(IMAGE).is_empty()).unwrap_or(&stored.spec);
+    planned.fields.push(FieldChange::new(IMAGE, Some(before.text(IMAGE).to_owned()), Some(after.clone())));
+    planned.fields.push(FieldChange::new(REBUILD, None, Some(after)));
+    Ok(())
+}
+
+/// The running instances that allow a restart, and take up the changes only with one.
+fn to_restart<'a>(input: &PlanInput<'a>, changes: &[(PlannedChange, Change)]) -> Vec<&'a Object> {
+    let allowed_before = |it: &Object| it.applied.as_ref().is_some_and(|applied| directives::allows(applied, RESTART));
+    let allows = |instance: &&Object| match input.wanted.get(&instance.key) {
+        Some(declared) => directives::allows(&declared.spec, RESTART),
+        None => allowed_before(instance),
+    };
+    let is_free = |instance: &&Object| {
+        !input.held.contains_key(&instance.key) && held::note(instance, &Declared::default(), input.state).is_none()
+    };
+    let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
+    let mut keys = effective::reached(&all, input.state);
+    keys.extend(changes.iter().map(|(planned, _)| &planned.key).filter(|key| directives::has(key, RESTART)).cloned());
+    let stored = keys.iter().filter_map(|key| input.state.get(key));
+    // One that a rollout has stopped at may have ended, and gets a new turn with its repair.
+    let is_up = |it: &&Object| power::is_up(it) || Turn::of(&it.spec).is_some_and(|turn| turn.is_due);
+    let mut running: Vec<&Object> = stored.filter(allows).filter(is_up).filter(is_free).collect();
+    if running.is_empty() {
+        return running;
+    }
+    let after = effective::after(&all, input.state);
+    running.retain(|instance| {
+        let is_waiting = instance.assigned().any(|(_, it)| it.condition.reason == Condition::RESTART_NEEDED);
+        let stays_up = after
+            .get(&instance.key)
+            .is_some_and(|it| ["", PowerState::Running.word()].contains(&it.spec.text("state")));
+        let differs = read_at_start(&instance.key, input.state) != read_at_start(&instance.key, &after);
+        stays_up && (differs || is_waiting && !allowed_before(instance))
+    });
+    running
+}
+
+/// The keys of an instance and its profiles that it takes up when it starts.
+fn read_at_start(key: &Key, state: &ClusterState) -> Vec<(String, String)> {
+    let spec = state.get(key).and_then(|instance| instance.spec.read().ok());
+    let Expanded { config, .. } = spec.map(|spec| expanded(key, &spec, state)).unwrap_or_default();
+    config.0.into_iter().filter(|(key, _)| is_read_at_start(key)).collect()
+}
+
+/// What the member of an instance does next for its turn.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TurnStep {
+    /// The earlier waves are done.
+    Begin,
+    /// The instance is ready.
+    End,
+}
+
+/// The next step for an instance. `others` has all instances with a turn.
+pub fn next_step<'a>(instance: &Object, mut others: impl Iterator<Item = &'a Object>) -> Option<TurnStep> {
+    let turn = Turn::of(&instance.spec).filter(|_| instance.phase != Phase::Deleting)?;
+    if turn.is_due {
+        return (turn.rebuild.is_none() && instance.is_converged()).then_some(TurnStep::End);
+    }
+    let is_made = instance.assigned().all(|(_, placement)| placement.applied_generation > Generation(0));
+    let goes_before = |other: &Object| {
+        Turn::of(&other.spec).is_some_and(|it| it.rollout == turn.rollout && it.wave < turn.wave)
+            && other.phase != Phase::Deleting
+            && !other.is_lost()
+    };
+    (is_made && !instance.is_moving() && !instance.awaits_takeover() && !others.any(goes_before))
+        .then_some(TurnStep::Begin)
+}
+
+/// The change for a step. `has_address` says whether the instance has one now.
+pub fn take(step: TurnStep, instance: &Object, has_address: bool) -> Change {
+    let mut put = unchanged(instance);
+    match (step, Turn::of(&instance.spec)) {
+        (TurnStep::Begin, Some(turn)) => {
+            Turn { is_due: true, needs_address: turn.needs_address || has_address, ..turn }.write(&mut put.spec);
+            power::start_again(&mut put);
+        }
+        (TurnStep::End, _) | (_, None) => drop(put.spec.0.remove(FOLLOW_UP)),
+    }
+    Change::Put(put)
+}

@@ -1,0 +1,51 @@
+//! Keeps the values that declarations mark as secret out of plans and findings.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use super::change::FieldChange;
+use super::masked_text::MASK;
+use crate::kinds::directives::{self, SECRETS};
+use crate::kinds::secrets::{keep_stored, marked, paths, take};
+use crate::model::{Declared, Finding, Key, Object, Spec};
+
+/// A shorter value is only masked between quotes, because it may be part of any word.
+const UNQUOTED_BYTES_MIN: usize = 8;
+
+/// The declaration with the stored values of the secrets that it only lists.
+pub fn completed<'a>(declared: &'a Declared, stored: Option<&Object>) -> Cow<'a, Declared> {
+    let mut declared = Cow::Borrowed(declared);
+    if let Some(stored) =
+        stored.filter(|it| directives::has(&it.key, SECRETS) && marked(&declared.spec).next().is_some())
+    {
+        keep_stored(&mut declared.to_mut().spec, &stored.spec);
+    }
+    declared
+}
+
+/// Masks the fields that any of the declarations marks.
+pub fn mask<'a>(fields: &mut [FieldChange], declarations: impl IntoIterator<Item = &'a Spec>) {
+    let paths = paths(declarations);
+    for field in fields.iter_mut().filter(|field| paths.contains(&field.path)) {
+        (field.before, field.after, field.secret) = (None, None, true);
+    }
+}
+
+/// Masks the marked values where findings quote them.
+pub fn scrub(findings: &mut [Finding], wanted: &BTreeMap<Key, Declared>) {
+    if findings.is_empty() {
+        return;
+    }
+    for declared in wanted.values().filter(|declared| marked(&declared.spec).next().is_some()) {
+        let mut spec = declared.spec.clone();
+        for value in marked(&declared.spec).filter_map(|name| take(&mut spec, name)) {
+            let Some(value) = value.as_str().filter(|value| !value.is_empty()) else { continue };
+            let bare = (value.len() >= UNQUOTED_BYTES_MIN).then(|| value.to_owned());
+            for quoted in [format!("`{value}`"), format!("{value:?}")].into_iter().chain(bare) {
+                for Finding { message, note, help, .. } in findings.iter_mut() {
+                    help.iter_mut().chain(note).chain([message]).for_each(|text| *text = text.replace(&quoted, MASK));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! Finds the stored object whose place a declared one takes.
+
+use super::namesakes::{named, namesakes};
+use super::successor::{Succession, earlier_name};
+use crate::kinds::custom_volume::{self, VolumeName};
+use crate::kinds::directives::RENAMED_FROM;
+use crate::kinds::follow_up::FollowUp;
+use crate::kinds::instance::Instance;
+use crate::kinds::{self, Resource as _};
+use crate::model::{
+    ClusterState, Declared, Finding, Generation, Key, Object, PartialState, Phase, PlacementPolicy, ReadSet, Severity,
+};
+use crate::plan::context::PlanInput;
+use crate::plan::impact::consequence::has_data;
+use crate::plan::maintenance::held;
+use crate::plan::rules::{ownership, references};
+
+/// The successions of all declared objects.
+pub fn successions<'a>(
+    input: &PlanInput<'_>,
+    state: &'a ClusterState,
+    findings: &mut Vec<Finding>,
+) -> Vec<Succession<'a>> {
+    let mut found: Vec<Succession<'a>> = Vec::new();
+    let is_applied = |(_, declared): &(&Key, &Declared)| !ownership::is_left_alone(declared, None);
+    let mut new: Vec<(&Key, &Declared, Vec<&Object>)> = Vec::new();
+    for (key, declared) in input.wanted.iter().filter(is_applied) {
+        match state.get(key) {
+            Some(stored) => findings.extend(both_exist(stored, declared, input)),
+            None => new.push((key, declared, namesakes(key, declared, state))),
+        }
+    }
+    // Of the volumes of one declaration, each takes the one on its own member first.
+    new.sort_by_key(|(key, _, namesakes)| namesakes.iter().all(|old| old.key.location != key.location));
+    for (key, declared, mut namesakes) in new {
+        namesakes.retain(|old| found.iter().all(|it| it.old.key != old.key));
+        let chosen = choose(key, declared, namesakes, input).and_then(|old| match old {
+            Some(old) => obstacle(old, key, input).map_or(Ok(Some(old)), |finding| Err(Box::new(finding))),
+            None => Ok(None),
+        });
+        match chosen {
+            Ok(old) => found.extend(old.map(|old| Succession { old, new: key.clone() })),
+            Err(finding) => findings.push(finding.at(declared.at.clone())),
+        }
+    }
+    found
+}
+
+fn choose<'a>(
+    key: &Key,
+    declared: &Declared,
+    mut namesakes: Vec<&'a Object>,
+    input: &PlanInput<'_>,
+) -> Result<Option<&'a Object>, Box<Finding>> {
+    let is_named = named(key, declared).is_some();
+    let still_declared: Vec<&Object> = namesakes.extract_if(.., |old| input.wanted.contains_key(&old.key)).collect();
+    if let Some(old) = still_declared.first().filter(|_| is_named && namesakes.is_empty() && declared.members.len() < 2)
+    {
+        let text = format!("{key} is renamed from {}, which is still declared", old.key);
+        return Err(Box::new(Finding::error("SB083", text).helping("remove the declaration of the earlier name")));
+    }
+    if !is_named {
+        namesakes.retain(|old| old.applied.is_some() && old.management.source.as_deref() == input.context.source());
+        let unsure = namesakes.first().map(|old| stays(key, old));
+        namesakes.retain(|old| is_left_behind(old, input));
+        if namesakes.is_empty() {
+            return unsure.filter(|_| input.context.sync_policy.is_some()).map_or(Ok(None), |note| Err(Box::new(note)));
+        }
+    }
+    let closeness = |old: &&Object| {
+        let pool = |key| VolumeName::of(key).map(|volume| volume.pool);
+        (old.key.location == key.location, pool(&old.key) == pool(key))
+    };
+    let best = namesakes.iter().map(closeness).max();
+    namesakes.retain(|old| Some(closeness(old)) == best);
+    match namesakes.as_slice() {
+        [first, second, ..] => {
+            let text = format!("{key} may take the place of {} or of {}", first.key, second.key);
+            let help = format!("name one: renamed_from: {}; or none: renamed_from: \"\"", earlier_name(&first.key));
+            Err(Box::new(Finding::error("SB083", text).helping(help)))
+        }
+        _ => Ok(namesakes.pop()),
+    }
+}
+
+/// Whether the declarations show that they no longer want a volume. A source declares all that it has; a file of a person may
+/// be one of many, so it has to declare a user of the volume.
+fn is_left_behind(old: &Object, input: &PlanInput<'_>) -> bool {
+    let users = || references::users(std::slice::from_ref(&old.key), input.state).into_values().flatten();
+    input.context.sync_policy.is_some()
+        && (input.context.source().is_some() || users().any(|user| input.wanted.contains_key(&user)))
+}
+
+fn stays(new: &Key, old: &Object) -> Finding {
+    let text =
+        format!("{new} begins empty, and {} stays; to move it: renamed_from: {}", old.key, earlier_name(&old.key));
+    Finding { severity: Severity::Note, ..Finding::warning("SB083", text) }
+}
+
+/// Why an object cannot be renamed or moved now. That passes by itself.
+fn obstacle(old: &Object, new: &Key, input: &PlanInput<'_>) -> Option<Finding> {
+    let mut members = old.placements.keys().chain(&new.location);
+    let silent = members.find(|member| input.offline.iter().any(|silent| silent.member == **member));
+    let is_made = match old.placement_policy {
+        // A failure after its creation does not matter: the rename may come with its repair.
+        PlacementPolicy::One => !old.is_moving() && old.assigned().all(|(_, it)| it.applied_generation > Generation(0)),
+        PlacementPolicy::Fixed => old.has_arrived() && !FollowUp::is_open(&old.spec),
+        PlacementPolicy::Record | PlacementPolicy::Everywhere | PlacementPolicy::Replicas(_) => true,
+    };
+    let is_held = input.context.source().is_some() && input.held.contains_key(&old.key);
+    let why = match silent {
+        Some(member) => format!("{member} does not answer"),
+        None if !is_made => "its member has not made it as it was last applied".to_owned(),
+        None if is_held || held::note(old, &Declared::default(), input.state).is_some() => "it is held".to_owned(),
+        None => return None,
+    };
+    let text = format!("{} cannot become {new} yet: {why}", old.key);
+    Some(
+        Finding::error("SB066", text).helping(format!("apply again after that; to see it: seedbed status {}", old.key)),
+    )
+}
+
+/// The error for a `renamed_from` that comes after the new object was created empty.
+fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Option<Finding> {
+    named(&stored.key, declared)?;
+    let is_earlier = |old: &&Object| {
+        old.uid < stored.uid
+            && has_data(old)
+            && old.key.location == stored.key.location
+            && !input.wanted.contains_key(&old.key)
+    };
+    let old = namesakes(&stored.key, declared, input.state).into_iter().find(is_earlier)?;
+    let (new, kind) = (&stored.key, kinds::of(&stored.key)?);
+    let finding = Finding::error("SB083", format!("{new} is renamed from {}, but both exist", old.key))
+        .helping(format!("to replace {new} with it: seedbed {} delete {}", kind.words().noun, kind.arguments(new)))
+        .helping(format!("to keep {new} as it is: remove `renamed_from`"));
+    Some(finding.at(declared.place(&[RENAMED_FROM])))
+}
+
+/// The volumes that are being moved, each with its copy.
+pub fn moving(state: &ClusterState) -> impl Iterator<Item = (&Object, &Object)> {
+    state.of_kind(custom_volume::KIND).filter(|old| old.phase != Phase::Deleting).filter_map(|old| {
+        let FollowUp::ReplacedBy(copy) = FollowUp::of(&old.spec)? else { return None };
+        Some((old, state.get(&copy).filter(|copy| copy.phase != Phase::Deleting && FollowUp::is_open(&copy.spec))?))
+    })
+}
+
+/// The error for a volume that is declared again when its move can no longer be cancelled.
+pub fn too_late(old: &Object, copy: &Object, input: &PlanInput<'_>) -> Option<Finding> {
+    let text = format!("{} is being moved to {}: apply again after that", old.key, copy.key);
+    let at = input.wanted.get(&old.key).map(|declared| declared.at.clone());
+    (copy.may_hold_data() || input.wanted.contains_key(&copy.key))
+        .then(|| Finding { place: at, ..Finding::error("SB066", text) })
+}
+
+/// Adds what the succession of a declared object needs to a read set. Successions are rare, so they read whole kinds.
+pub fn read(reads: &mut ReadSet, key: &Key, declared: &Declared, known: &PartialState) {
+    match named(key, declared) {
+        _ if key.kind.as_str() == custom_volume::KIND => drop(reads.kinds.insert(key.kind.clone())),
+        Some(name) => drop(reads.keys.insert(Key { name: name.to_owned(), ..key.clone() })),
+        None => return,
+    }
+    if known.state.get(key).is_none() && !namesakes(key, declared, &known.state).is_empty() {
+        let others = [Instance::KIND, kinds::project::Project::KIND, kinds::records::maintenance::Evacuation::KIND];
+        reads.kinds.extend(others.iter().chain(Instance::NAMES).chain(Instance::READS).map(|kind| (*kind).into()));
+    }
+}

@@ -1,0 +1,162 @@
+//! Successions: a declared object takes the place of a stored one under another key, with its data. These are renames, and
+//! moves of volumes to other pools and members.
+//!
+//! The declarations are compared with an *assumed* state, in which each successor is stored already. So the comparison,
+//! the references and the pruning need no cases of their own. Afterwards, [`Successions::complete`] adds what turns the real
+//! state into the assumed one.
+
+mod find;
+pub mod namesakes;
+mod successor;
+mod users;
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::change::{FieldChange, PlannedChange};
+use super::context::PlanInput;
+use super::diff::fields;
+use super::rules::ownership::with_management;
+use crate::kinds::directives::RENAMED_FROM;
+use crate::kinds::follow_up::{FOLLOW_UP, FollowUp};
+use crate::model::{Change, ClusterState, Declared, Finding, Key, Management, Object, PlacementPolicy, Put};
+use successor::Succession;
+
+pub use find::read;
+pub use successor::{came_from, earlier_name};
+
+/// The successions of one plan.
+pub struct Successions<'a> {
+    state: &'a ClusterState,
+    all: Vec<Succession<'a>>,
+    /// Volumes that earlier applies have begun to move, each with its copy.
+    moving: Vec<(&'a Object, &'a Object)>,
+    /// Those of them that are declared again.
+    cancelled: Vec<(&'a Object, &'a Object)>,
+}
+
+/// What successions add to the write of a plan.
+#[derive(Default)]
+pub struct Completed {
+    /// The changes of the earlier objects.
+    pub changes: Vec<Change>,
+    /// The objects that must change on all members at once, because a member that lagged would use the earlier object.
+    pub at_once: BTreeSet<Key>,
+}
+
+impl<'a> Successions<'a> {
+    /// Finds the successions. Those that cannot be made are reported, and left out.
+    pub fn find(input: &PlanInput<'_>, state: &'a ClusterState, findings: &mut Vec<Finding>) -> Self {
+        let (cancelled, moving) = find::moving(state).partition(|(old, _)| input.wanted.contains_key(&old.key));
+        let this = Self { state, all: find::successions(input, state, findings), moving, cancelled };
+        findings.extend(this.cancelled.iter().filter_map(|(old, copy)| find::too_late(old, copy, input)));
+        this
+    }
+
+    /// The state to compare the declarations with.
+    pub fn assumed(&self, wanted: &BTreeMap<Key, Declared>) -> Cow<'a, ClusterState> {
+        let mut assumed = Cow::Borrowed(self.state);
+        for (old, _) in &self.moving {
+            assumed.to_mut().objects.remove(&old.key);
+        }
+        for (old, copy) in &self.cancelled {
+            let objects = &mut assumed.to_mut().objects;
+            objects.remove(&copy.key);
+            objects.entry(old.key.clone()).and_modify(|old| drop(old.spec.0.remove(FOLLOW_UP)));
+        }
+        for it in &self.all {
+            users::follow(it, self.state, assumed.to_mut(), wanted);
+        }
+        // Afterwards, because a user may get another name as well.
+        for it in &self.all {
+            let objects = &mut assumed.to_mut().objects;
+            let old = objects.remove(&it.old.key);
+            objects.extend(old.map(|old| (it.new.clone(), it.successor(old))));
+        }
+        assumed
+    }
+
+    /// Names the new member of a volume in the declarations of its users that name none.
+    pub fn take_users_along(&self, wanted: &mut BTreeMap<Key, Declared>) {
+        self.all.iter().for_each(|it| users::take_along(it, self.state, wanted));
+    }
+
+    /// Adds the successions to the changes that were planned on the assumed state.
+    ///
+    /// # Errors
+    /// The objects that would go on using an earlier one, and instances that would be renamed and moved at once.
+    pub fn complete(
+        &self,
+        assumed: &ClusterState,
+        changes: &mut Vec<(PlannedChange, Change)>,
+    ) -> Result<Completed, Vec<Finding>> {
+        let (mut completed, mut errors) = (Completed::default(), Vec::new());
+        for (old, copy) in &self.cancelled {
+            if let Some((planned, _)) = assumed.get(&old.key).and_then(|old| PlannedChange::update_in(changes, old)) {
+                planned.fields.push(FieldChange::new("moves_to", Some(copy.key.to_string()), None));
+            }
+            completed.changes.push(Change::Delete { key: copy.key.clone() });
+        }
+        for it in &self.all {
+            let Some(new) = assumed.get(&it.new) else { continue };
+            let Some((planned, put)) = PlannedChange::update_in(changes, new) else { continue };
+            errors.extend(take_over(it, new, planned, put));
+            completed.changes.push(retire(it));
+            completed.at_once.insert(it.new.clone());
+        }
+        for it in &self.all {
+            for user in users::affected(it, self.state) {
+                let key = self.all.iter().find(|it| it.old.key == user.key).map_or(&user.key, |it| &it.new);
+                let Some(now) = assumed.get(key) else { continue };
+                completed.at_once.insert(key.clone());
+                let is_interrupted = users::is_interrupted(it, user, self.state);
+                if (is_interrupted || now.references != user.references)
+                    && let Some((planned, put)) = PlannedChange::update_in(changes, now)
+                {
+                    if now.references != user.references && planned.fields.is_empty() {
+                        planned.fields = fields::of_object(user, &now.spec);
+                    }
+                    if is_interrupted {
+                        planned.interrupt(put, format!("the instance, while {} is renamed or moved", it.old.key));
+                    }
+                }
+            }
+        }
+        errors.extend(users::left_behind(&self.all, assumed, changes));
+        if errors.is_empty() { Ok(completed) } else { Err(errors) }
+    }
+}
+
+/// Makes the change of an assumed object one that creates it.
+fn take_over(it: &Succession<'_>, new: &Object, planned: &mut PlannedChange, put: &mut Put) -> Option<Finding> {
+    planned.fields.insert(0, FieldChange::new(RENAMED_FROM, None, Some(it.old.key.to_string())));
+    put.applied = put.applied.take().or_else(|| new.applied.clone());
+    put.management = put.management.take().or_else(|| Some(new.management.clone()));
+    if new.placement_policy != PlacementPolicy::One {
+        return None;
+    }
+    if crate::kinds::instance::power::is_up(it.old) {
+        planned.interrupt(put, "the instance, to rename it".to_owned());
+    }
+    let stays = new.assigned().map(|(member, _)| member).eq(put.placements.keys());
+    let text = format!("{} cannot be renamed and moved to another member at once", it.old.key);
+    let finding = Finding::error("SB083", text).helping("apply the new name first, and the new member afterwards");
+    (!stays).then(|| Finding { place: planned.at.clone(), ..finding })
+}
+
+/// The change of the earlier object.
+fn retire(it: &Succession<'_>) -> Change {
+    let key = it.old.key.clone();
+    match it.old.placement_policy {
+        _ if it.is_copied() => {
+            // Its copy has the protection.
+            let mut put =
+                with_management(it.old, Management { protect: false, waves: None, ..it.old.management.clone() });
+            FollowUp::ReplacedBy(it.new.clone()).write(&mut put.spec);
+            Change::Put(put)
+        }
+        // The member of the new object takes over what this one has.
+        PlacementPolicy::One | PlacementPolicy::Fixed => Change::Forget { key },
+        PlacementPolicy::Record | PlacementPolicy::Everywhere | PlacementPolicy::Replicas(_) => Change::Delete { key },
+    }
+}

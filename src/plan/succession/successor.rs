@@ -1,0 +1,74 @@
+//! The stored form of an object that takes the place of another one.
+
+use serde_json::json;
+
+use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::follow_up::FollowUp;
+use crate::kinds::instance::{InstanceSpec, RootOrigin, machine_name};
+use crate::kinds::storage_volume::{OtherVolume, StorageVolumeSpec, VolumeOrigin};
+use crate::kinds::{RemoteVolume, Transfer, VolumePart};
+use crate::model::{Key, Object, PlacementPolicy};
+
+/// A stored object, and the key of the one that takes its place.
+pub struct Succession<'a> {
+    pub old: &'a Object,
+    pub new: Key,
+}
+
+impl Succession<'_> {
+    /// Whether a volume goes to another pool or member, which takes a copy.
+    pub fn is_copied(&self) -> bool {
+        let pool = |key| VolumeName::of(key).map(|volume| volume.pool);
+        pool(&self.old.key) != pool(&self.new) || self.old.key.location != self.new.location
+    }
+
+    /// The earlier object under the new key, with the fields that tell its member where the data is.
+    pub fn successor(&self, mut object: Object) -> Object {
+        let (old, spec) = (self.old, &mut object.spec);
+        let origin = match old.placement_policy {
+            PlacementPolicy::One => old.spec.read().ok().map(|typed| json!(RootOrigin::renamed(old, &typed))),
+            PlacementPolicy::Fixed if !self.is_copied() => {
+                Some(json!(VolumeOrigin::Renamed { from: OtherVolume::of(old) }))
+            }
+            PlacementPolicy::Fixed => Some(json!(VolumeOrigin::Copy { of: OtherVolume::of(old), snapshot: None })),
+            PlacementPolicy::Record | PlacementPolicy::Everywhere | PlacementPolicy::Replicas(_) => None,
+        };
+        spec.0.remove("transfer");
+        spec.0.extend(origin.map(|origin| ("origin".to_owned(), origin)));
+        if self.is_copied() {
+            FollowUp::Replaces { key: old.key.clone(), uid: old.uid }.write(spec);
+        }
+        if let Some(member) = self.new.location.as_ref().filter(|member| old.key.location.as_ref() != Some(member)) {
+            let remote = RemoteVolume { of: old.key.clone(), uid: old.uid, part: VolumePart::WithSnapshots };
+            spec.0.remove("origin");
+            spec.0.insert("transfer".to_owned(), json!(Transfer::Copy(remote)));
+            object.placements = object.placements.into_values().map(|it| (member.clone(), it)).collect();
+        }
+        object.management.waves = None;
+        Object { key: self.new.clone(), ..object }
+    }
+}
+
+/// Whether a stored object has the data that an `earlier` one had under another key.
+pub fn came_from(object: &Object, earlier: &Object) -> bool {
+    let is_it = |key: &Key, uid| (key, uid) == (&earlier.key, earlier.uid);
+    let first = |instance: &Object| {
+        let spec: InstanceSpec = instance.spec.read().ok()?;
+        Some((spec.first_uid(instance.uid), spec.first_name(&machine_name(&instance.key)).to_owned()))
+    };
+    match object.placement_policy {
+        _ if object.key.kind != earlier.key.kind => false,
+        PlacementPolicy::One => first(object).is_some_and(|own| Some(own) == first(earlier)),
+        PlacementPolicy::Fixed => object.spec.read::<StorageVolumeSpec>().is_ok_and(|spec| {
+            spec.origin.is_some_and(|origin| is_it(&origin.other().key, origin.other().uid))
+                || matches!(spec.transfer, Some(Transfer::Copy(other)) if is_it(&other.of, other.uid))
+        }),
+        PlacementPolicy::Record | PlacementPolicy::Everywhere | PlacementPolicy::Replicas(_) => false,
+    }
+}
+
+/// How `renamed_from` names an object.
+pub fn earlier_name(key: &Key) -> String {
+    let name = VolumeName::of(key).map_or_else(|| key.name.clone(), |it| format!("{}/{}", it.pool, it.name));
+    key.location.as_ref().map_or_else(|| name.clone(), |member| format!("{name}@{member}"))
+}

@@ -1,0 +1,116 @@
+//! The users of an object that is renamed or moved.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::successor::Succession;
+use crate::kinds::custom_volume::VolumeName;
+use crate::kinds::instance::{Instance, expanded, power};
+use crate::kinds::{self, Resource as _, effective_key};
+use crate::model::{Change, ClusterState, Config, Declared, Finding, Key, Object, Phase, Spec};
+use crate::plan::change::PlannedChange;
+use crate::plan::context::Mode;
+use crate::plan::diff::implied::stored_features;
+use crate::plan::diff::merge::merge_stored;
+use crate::plan::rules::{effective, references};
+
+/// The objects that refer to the earlier one, and the instances that have it through a profile.
+pub fn affected<'a>(it: &Succession<'_>, state: &'a ClusterState) -> Vec<&'a Object> {
+    let direct = direct(&it.old.key, state);
+    let is_affected = |user: &&Object| direct.contains(&user.key) || has_volume(user, &user.spec, &it.old.key, state);
+    state.objects.values().filter(|user| user.phase != Phase::Deleting).filter(is_affected).collect()
+}
+
+/// Whether a user is shut down for the succession.
+pub fn is_interrupted(it: &Succession<'_>, user: &Object, state: &ClusterState) -> bool {
+    power::is_up(user) && has_volume(user, &user.spec, &it.old.key, state)
+}
+
+/// Gives the users that no manifest declares the new name.
+pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut ClusterState, wanted: &BTreeMap<Key, Declared>) {
+    for key in direct(&it.old.key, state).iter().filter(|key| !wanted.contains_key(key)) {
+        let Some(user) = assumed.objects.get_mut(key).filter(|user| user.applied.is_none()) else { continue };
+        let mut spec = Value::Object(std::mem::take(&mut user.spec.0));
+        let needs = state.get(key).map(|stored| references::needs(key, &stored.spec)).unwrap_or_default();
+        for need in needs.iter().filter(|need| is_meant(&need.key, &it.old.key, state)) {
+            let mut set = |path: &[String], text: &str| {
+                spec.pointer_mut(&crate::model::pointer(path)).into_iter().for_each(|value| *value = text.into());
+            };
+            match (VolumeName::of(&it.new), need.path.split_last()) {
+                (Some(volume), Some((_, device))) => {
+                    set(&need.path, volume.name);
+                    set(&[device, &["pool".to_owned()]].concat(), volume.pool);
+                }
+                _ => set(&need.path, &it.new.name),
+            }
+        }
+        user.spec = Spec(spec.as_object_mut().map(std::mem::take).unwrap_or_default());
+        user.references = kinds::references(key, &user.spec);
+    }
+}
+
+/// Names the new member of a volume for the declared instances that keep it, and that name no member themselves.
+pub fn take_along(it: &Succession<'_>, state: &ClusterState, wanted: &mut BTreeMap<Key, Declared>) {
+    let Some((from, to)) = it.old.key.location.as_ref().zip(it.new.location.as_ref()).filter(|(from, to)| from != to)
+    else {
+        return;
+    };
+    let new_here = it.new.unlocated().located(from);
+    for user in state.of_kind(Instance::KIND).filter(|user| has_volume(user, &user.spec, &it.old.key, state)) {
+        let Some(declared) = wanted.get_mut(&user.key).filter(|it| it.members.keys().all(|member| member.is_every()))
+        else {
+            continue;
+        };
+        let spec = merge_stored(&Instance, user, &declared.spec, Mode::Declarative);
+        if [&it.old.key, &new_here].iter().any(|volume| has_volume(user, &spec, volume, state)) {
+            declared.members.insert(to.clone(), Config::default());
+        }
+    }
+}
+
+/// An error for each object that would still use an earlier one after the changes.
+pub fn left_behind(
+    all: &[Succession<'_>],
+    assumed: &ClusterState,
+    changes: &[(PlannedChange, Change)],
+) -> Vec<Finding> {
+    if all.is_empty() {
+        return Vec::new();
+    }
+    let after = effective::after(&changes.iter().map(|(_, change)| change).collect::<Vec<_>>(), assumed);
+    let goes = |user: &Object| changes.iter().any(|(_, it)| matches!(it, Change::Delete { key } if *key == user.key));
+    let mut errors = Vec::new();
+    for it in all {
+        // A profile names a volume for all members, and some of them may keep theirs.
+        let stays_elsewhere = !references::meant(&it.old.key.unlocated(), &after).is_empty();
+        let counts = |user: &&Object| !stays_elsewhere || has_volume(user, &user.spec, &it.old.key, &after);
+        let at = changes.iter().find(|(planned, _)| planned.key == it.new).and_then(|(planned, _)| planned.at.clone());
+        for user in affected(it, &after).into_iter().filter(counts).filter(|user| !goes(user)) {
+            let text = format!("{} cannot become {}: {} would still use it", it.old.key, it.new, user.key);
+            let finding = Finding::error("SB083", text).helping(format!("change {} in the same apply", user.key));
+            errors.push(Finding { place: at.clone(), ..finding });
+        }
+    }
+    errors
+}
+
+fn direct(key: &Key, state: &ClusterState) -> Vec<Key> {
+    references::users(std::slice::from_ref(key), state).into_values().flatten().collect()
+}
+
+/// Whether an instance with this spec has a volume as a disk, also through a profile.
+fn has_volume(instance: &Object, spec: &Spec, volume: &Key, state: &ClusterState) -> bool {
+    let is_there = instance.assigned().any(|(member, _)| Some(member) == volume.location.as_ref());
+    let is_it = |device: &Config| {
+        VolumeName::attached(|key| device.value(key))
+            .is_some_and(|named| is_meant(&named.key(&instance.key.project), volume, state))
+    };
+    is_there
+        && instance.key.kind.as_str() == Instance::KIND
+        && spec.read().is_ok_and(|spec| expanded(&instance.key, &spec, state).devices.values().any(is_it))
+}
+
+fn is_meant(reference: &Key, key: &Key, state: &ClusterState) -> bool {
+    effective_key(reference, |project| stored_features(project, state)) == key.unlocated()
+}

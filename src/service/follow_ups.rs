@@ -1,0 +1,98 @@
+//! The loop that carries out the [follow-ups](crate::kinds::follow_up) of this member's objects: it begins and ends the turns
+//! of instances, and deletes a moved volume once its copy is whole.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::access::caller::Caller;
+use super::commit::{commit_once, read_kinds};
+use super::error::store_failed;
+use super::objects::change;
+use super::objects::path::ObjectPath;
+use super::replica::LocalMember;
+use super::server::Server;
+use crate::api::ApiError;
+use crate::kinds::Resource as _;
+use crate::kinds::follow_up::FollowUp;
+use crate::kinds::instance::{Instance, has_address, machine_name};
+use crate::kinds::storage_volume::StorageVolume;
+use crate::model::{Expect, Key, Object, PartialState, Phase, Revision};
+use crate::plan::lxd::{self, ApiRequest};
+use crate::plan::{read_set, turns};
+
+/// The pause after a step that has failed.
+const AGAIN: Duration = Duration::from_secs(2);
+
+const KINDS: [&str; 2] = [Instance::KIND, StorageVolume::KIND];
+
+/// The author of the entries.
+const BY: &str = "reconciler";
+
+/// Runs as long as this member uses the store, until `stop` turns true.
+pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
+    let mut changes = node.store.changes(&KINDS);
+    let mut open = OpenFollowUps::default();
+    loop {
+        changes.mark_seen();
+        let outcome = open.advance(&server, &node).await;
+        tokio::select! {
+            changed = changes.changed() => if changed.is_err() { return },
+            () = sleep(AGAIN), if outcome.is_err() => {}
+            _ = stop.changed() => return,
+        }
+    }
+}
+
+/// The objects with a follow-up, on all members.
+#[derive(Default)]
+struct OpenFollowUps {
+    objects: BTreeMap<Key, Object>,
+    seen: Option<Revision>,
+}
+
+impl OpenFollowUps {
+    async fn advance(&mut self, server: &Server, node: &LocalMember) -> Result<(), ApiError> {
+        let (changed, is_all) = read_kinds(&node.store, &KINDS, self.seen).map_err(store_failed)?;
+        self.seen = Some(changed.revision);
+        self.objects.retain(|key, _| !is_all && !changed.objects.contains_key(key));
+        let open = changed.objects.into_values().flatten().filter(|object| FollowUp::is_open(&object.spec));
+        self.objects.extend(open.map(|object| (object.key.clone(), object)));
+        let (me, mut outcome) = (server.replica.node().name.clone(), Ok(()));
+        for object in self.objects.values().filter(|object| object.assigned().any(|(member, _)| *member == me)) {
+            let done = match FollowUp::of(&object.spec) {
+                Some(FollowUp::Replaces { key, uid }) => delete_replaced(server, object, (&key, uid)).await,
+                Some(FollowUp::Turn(_) | FollowUp::ReplacedBy(_)) | None => self.take_turn(server, object).await,
+            };
+            let note = |error: &ApiError| tracing::debug!(object = %object.key, error = %error.message, "tried again");
+            outcome = outcome.and(done.inspect_err(note));
+        }
+        outcome
+    }
+
+    async fn take_turn(&self, server: &Server, instance: &Object) -> Result<(), ApiError> {
+        let Some(step) = turns::next_step(instance, self.objects.values()) else { return Ok(()) };
+        let state = server.host.containers.state(&machine_name(&instance.key)).await;
+        let change = turns::take(step, instance, state.is_ok_and(|state| has_address(&state)));
+        commit_once(server, BY, (vec![Expect::unchanged(instance)], vec![change])).await.map(drop)
+    }
+}
+
+/// Deletes the volume that `copy` replaces, once the copy is whole and nothing uses the earlier one.
+async fn delete_replaced(server: &Server, copy: &Object, (key, uid): (&Key, Revision)) -> Result<(), ApiError> {
+    if !copy.has_arrived() || copy.phase == Phase::Deleting {
+        return Ok(());
+    }
+    let Some(path) = ObjectPath::of(key) else { return Ok(()) };
+    let extent = |key: &Key, known: &PartialState| {
+        let mut reads = read_set::of_removal(key, known);
+        reads.keys.insert(copy.key.clone());
+        reads.kinds.insert(StorageVolume::KIND.into());
+        reads
+    };
+    let decide = |request: &ApiRequest<'_>| lxd::end_move(request, (copy, uid));
+    change::begin(server, &Caller::Member(server.replica.node().name.clone()), &path, &extent, decide).await.map(drop)
+}

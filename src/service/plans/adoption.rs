@@ -1,0 +1,33 @@
+//! A source changes only what it has created and what a person has handed over.
+
+use crate::api::ApiError;
+use crate::kinds::{self, Prune};
+use crate::model::Finding;
+use crate::plan::{Plan, PlannedChange};
+
+/// The code of the error.
+pub const NOT_ADOPTED: &str = "SB084";
+
+/// Refuses the plan of a source that would take objects without an owner.
+///
+/// # Errors
+/// 409 with a finding for each of them.
+pub fn check(plan: &Plan) -> Result<(), ApiError> {
+    let findings: Vec<Finding> = plan.changes.iter().filter_map(refusal).collect();
+    if findings.is_empty() {
+        return Ok(());
+    }
+    Err(ApiError::conflict("the manifests declare objects that the source does not own: nothing was changed")
+        .with_findings(findings))
+}
+
+fn refusal(change: &PlannedChange) -> Option<Finding> {
+    // What every cluster has was made by nobody.
+    let is_made = !kinds::is_permanent(&change.key) && kinds::of(&change.key)?.handling().prune != Prune::Never;
+    let owner = change.fields.iter().find(|field| field.path == "source" && field.before.is_none());
+    let (key, source) = (change.stored_key(), owner.filter(|_| is_made)?.after.as_ref()?);
+    let finding = Finding::error(NOT_ADOPTED, format!("{key} exists, and does not belong to the source `{source}`"))
+        .helping(format!("to hand it over: seedbed adopt {key} --source {source}"))
+        .helping(format!("or all that the files declare, in a copy of them: seedbed apply . --source {source}"));
+    Some(Finding { place: change.at.clone(), ..finding })
+}
