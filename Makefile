@@ -7,6 +7,8 @@ PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-cert
     attr e2fsprogs mount xfsprogs lxd-client lxc busybox-static squashfs-tools libarchive-tools tmux openssl
 # What the commands of the book use besides.
 PACKAGES += curl git openssh-client
+# The ssh server of a private repository. This package starts no service.
+PACKAGES += dropbear-bin
 # The firewalls beside which bridges are tested. Installing ufw does not enable it.
 PACKAGES += iptables ufw
 # The fixtures of earlier releases are compressed.

@@ -4,7 +4,7 @@ storage_pools:
   description: One disk in each member
   driver: zfs
   config:
-    volume.zfs.use_refquota: true
+    volume.size: 10GiB
   members:
     node1: {source: /dev/vdb1}
     node2: {source: /dev/vdc1}

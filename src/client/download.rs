@@ -1,34 +1,24 @@
 //! Downloads from servers outside of the cluster: over HTTPS only, through a proxy if there is one, following redirects.
 
 mod cache;
-mod no_proxy;
 mod persistent;
 mod retries;
 
 use std::io;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
-use bytes::Bytes;
 use hyper::body::Incoming;
-use hyper::client::conn::http1::handshake;
-use hyper::header::{CONTENT_RANGE, HOST, HeaderName, LOCATION, PROXY_AUTHORIZATION, RANGE, RETRY_AFTER, USER_AGENT};
-use hyper::http::request::Builder;
+use hyper::header::{CONTENT_RANGE, HOST, HeaderName, LOCATION, RANGE, RETRY_AFTER, USER_AGENT};
 use hyper::{HeaderMap, Request, Response, StatusCode, Uri};
-use hyper_util::rt::TokioIo;
-use percent_encoding::percent_decode_str;
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
-use tokio::net::TcpStream;
+use tokio::io::AsyncReadExt as _;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
 use super::body_reader::BodyReader;
-use super::connection::body;
 use super::external::trusting;
+use super::proxy::{ForwardProxy, send};
 use super::tls::client_config;
-use no_proxy::is_direct;
 use retries::Retry;
 
 const REDIRECTS_MAX: usize = 10;
@@ -92,9 +82,6 @@ impl From<DownloadError> for Failure {
     }
 }
 
-trait Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static {}
-impl<S: AsyncRead + AsyncWrite + Unpin + Send + 'static> Stream for S {}
-
 impl Downloader {
     /// The bytes of a file, from this one on.
     ///
@@ -152,7 +139,9 @@ impl Downloader {
         };
         let connector = TlsConnector::from(config.map_err(Refused)?);
         let name = ServerName::try_from(host(uri).to_owned()).map_err(|cause| Refused(cause.to_string()))?;
-        let stream = connector.connect(name, self.connect(uri).await?).await;
+        let proxy = ForwardProxy { address: self.proxy.clone(), ignored: self.proxy_ignored.clone() };
+        let stream = proxy.connect(host(uri), uri.port_u16().unwrap_or(443)).await.map_err(Unreachable)?;
+        let stream = connector.connect(name, stream).await;
         let stream = stream.map_err(|cause| {
             let text = format!("no secure connection to {}: {cause}", host(uri));
             // This kind is a refusal of TLS itself, such as that of a certificate.
@@ -163,42 +152,6 @@ impl Downloader {
         let request = headers.iter().fold(request, |request, (name, value)| request.header(name, value));
         send(stream, request).await.map_err(|cause| Failure::broken(format!("{} does not answer: {cause}", host(uri))))
     }
-
-    async fn connect(&self, uri: &Uri) -> Result<Box<dyn Stream>, DownloadError> {
-        let port = uri.port_u16().unwrap_or(443);
-        if self.proxy.is_empty() || is_direct(host(uri), &self.proxy_ignored) {
-            return Ok(Box::new(dial(host(uri), port).await?));
-        }
-        let proxy = self.proxy.parse::<Uri>().ok().filter(|proxy| matches!(proxy.scheme_str(), None | Some("http")));
-        let proxy = proxy.ok_or_else(|| Refused("the address of a proxy is http://HOST:PORT".to_owned()))?;
-        let target = format!("{}:{port}", uri.host().unwrap_or_default());
-        let mut request = Request::connect(&target).header(HOST, &target);
-        if let Some((user, _)) = authority(&proxy).rsplit_once('@') {
-            let user: Vec<u8> = percent_decode_str(user).collect();
-            request = request.header(PROXY_AUTHORIZATION, format!("Basic {}", BASE64_STANDARD.encode(user)));
-        }
-        let failed =
-            |cause: String| Unreachable(format!("the proxy {} does not reach {target}: {cause}", host(&proxy)));
-        let response =
-            send(dial(host(&proxy), proxy.port_u16().unwrap_or(80)).await?, request).await.map_err(failed)?;
-        if !response.status().is_success() {
-            return Err(failed(response.status().to_string()));
-        }
-        let tunnel = hyper::upgrade::on(response).await.map_err(|cause| failed(cause.to_string()))?;
-        Ok(Box::new(TokioIo::new(tunnel)))
-    }
-}
-
-async fn dial(host: &str, port: u16) -> Result<TcpStream, DownloadError> {
-    TcpStream::connect((host, port)).await.map_err(|cause| Unreachable(format!("{host} cannot be reached: {cause}")))
-}
-
-async fn send(stream: impl Stream, request: Builder) -> Result<Response<Incoming>, String> {
-    let request = request.body(body(Bytes::new())).map_err(|cause| cause.to_string())?;
-    let (mut sender, connection) = handshake(TokioIo::new(stream)).await.map_err(|cause| cause.to_string())?;
-    // It ends when the response is read or dropped.
-    tokio::spawn(connection.with_upgrades());
-    sender.send_request(request).await.map_err(|cause| cause.to_string())
 }
 
 fn header(headers: &HeaderMap, name: HeaderName) -> Option<&str> {

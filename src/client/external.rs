@@ -25,6 +25,8 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
 use super::connection::{Body, body};
+use super::proxy::{Duplex, ForwardProxy, ProxyConnection};
+use crate::model::Config;
 
 /// The files with the system's trusted authorities on different distributions. The first existing one is used.
 const AUTHORITIES: [&str; 4] = [
@@ -106,18 +108,20 @@ impl ExternalServer {
         text: &str,
         limit: Duration,
     ) -> Result<(), ExternalServerError> {
-        self.attempt(headers, text, limit).await.map_err(|(error, _)| error)
+        self.attempt(&Config::default(), headers, text, limit).await.map_err(|(error, _)| error)
     }
 
-    /// The same. An error comes with the server's `Retry-After`.
+    /// The same, through the proxy of a server configuration. An error comes with the server's `Retry-After`.
     pub(crate) async fn attempt(
         &self,
+        settings: &Config,
         headers: &[(&'static str, String)],
         text: &str,
         limit: Duration,
     ) -> Result<(), (ExternalServerError, Option<Duration>)> {
         let host = self.to_string();
-        let Parts { status, headers, .. } = match timeout(limit, self.exchange(headers, text)).await {
+        let proxy = ForwardProxy::of(settings, self.tls.is_some());
+        let Parts { status, headers, .. } = match timeout(limit, self.exchange(&proxy, headers, text)).await {
             Ok(Ok(head)) => head,
             Ok(Err(cause)) => return Err((ExternalServerError::Unreachable { host, cause }, None)),
             Err(_) => return Err((ExternalServerError::Timeout { host, limit }, None)),
@@ -126,17 +130,36 @@ impl ExternalServer {
         if status.is_success() { Ok(()) } else { Err((ExternalServerError::Refused { host, status }, wait)) }
     }
 
-    async fn exchange(&self, headers: &[(&'static str, String)], text: &str) -> Result<Parts, String> {
-        let request = self.request(headers, text)?;
-        let stream = TcpStream::connect((self.host.as_str(), self.port)).await.map_err(|cause| cause.to_string())?;
+    async fn exchange(
+        &self,
+        proxy: &ForwardProxy,
+        headers: &[(&'static str, String)],
+        text: &str,
+    ) -> Result<Parts, String> {
+        // Proxies rarely allow tunnels to other ports than those of TLS, so they get a plain request itself.
+        if self.tls.is_none()
+            && let Some(ProxyConnection { stream, authorization }) = proxy.open(&self.host).await?
+        {
+            let target = format!("http://{}{}", self.authority.to_str().unwrap_or_default(), self.target);
+            let all: Vec<_> =
+                headers.iter().cloned().chain(authorization.map(|it| ("proxy-authorization", it))).collect();
+            return send(stream, self.request(&target, &all, text)?).await;
+        }
+        let request = self.request(&self.target, headers, text)?;
+        let stream: Box<dyn Duplex> = match proxy.for_host(&self.host) {
+            Some(_) => proxy.connect(&self.host, self.port).await?,
+            None => {
+                Box::new(TcpStream::connect((self.host.as_str(), self.port)).await.map_err(|cause| cause.to_string())?)
+            }
+        };
         let Some(config) = &self.tls else { return send(stream, request).await };
         let name = ServerName::try_from(self.host.clone()).map_err(|cause| cause.to_string())?;
         let stream = TlsConnector::from(Arc::clone(config)).connect(name, stream).await;
         send(stream.map_err(|cause| cause.to_string())?, request).await
     }
 
-    fn request(&self, headers: &[(&'static str, String)], text: &str) -> Result<Request<Body>, String> {
-        let start = Request::post(&self.target)
+    fn request(&self, target: &str, headers: &[(&'static str, String)], text: &str) -> Result<Request<Body>, String> {
+        let start = Request::post(target)
             .header(HOST, &self.authority)
             .header(CONNECTION, "close")
             .header(CONTENT_LENGTH, text.len());
@@ -312,6 +335,29 @@ mod tests {
             assert!(refused.contains("cannot be reached: ") && refused.contains(why), "{refused}");
             assert!(!refused.contains("T0K3N"), "{refused}");
             assert_eq!(served.await.expect("served"), None, "the message was sent");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_proxy_gets_the_message_or_the_request_for_a_tunnel() {
+        for (url, key, start) in [
+            ("http://ci.invalid/in", "core.proxy_http", "POST http://ci.invalid/in HTTP/1.1\r\n"),
+            ("https://ci.invalid/in", "core.proxy_https", "CONNECT ci.invalid:443 HTTP/1.1\r\n"),
+        ] {
+            let proxy = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
+            let address = format!("http://ann:p%40ss@{}", proxy.local_addr().expect("an address"));
+            let settings = Config::from([(key, address.as_str())]);
+            let outside = ExternalServer::new(url, &certified("ci.invalid").cert.pem()).expect("an address");
+            let receive = async {
+                let (mut stream, mut head) = (proxy.accept().await.expect("a connection").0, Vec::new());
+                while !head.ends_with(b"\r\n\r\n") {
+                    head.push(tokio::io::AsyncReadExt::read_u8(&mut stream).await.expect("a byte"));
+                }
+                String::from_utf8(head).expect("text")
+            };
+            let (sent, head) = tokio::join!(outside.attempt(&settings, &[], "", LIMIT), receive);
+            assert!(head.starts_with(start) && head.contains("proxy-authorization: Basic YW5uOnBAc3M=\r\n"), "{head}");
+            assert!(!sent.expect_err("no answer").0.to_string().contains("p%40ss"));
         }
     }
 

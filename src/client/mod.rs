@@ -6,6 +6,8 @@ mod connection;
 mod download;
 mod error;
 mod external;
+mod no_proxy;
+mod proxy;
 mod tls;
 
 use std::path::{Path, PathBuf};
@@ -25,6 +27,7 @@ pub use connection::{Body, BufferedResponse, body, detect_dead_peer, reader_body
 pub use download::{DownloadError, Downloader};
 pub use error::ClientError;
 pub use external::{ExternalServer, ExternalServerError};
+pub(crate) use proxy::ForwardProxy;
 pub(crate) use tls::fetch_member_certificate;
 pub use tls::{Identity, der_of, fetch_certificate, fingerprint, pem_of};
 

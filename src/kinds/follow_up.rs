@@ -16,7 +16,7 @@ pub const FOLLOW_UP: &str = "follow_up";
 #[serde(rename_all = "snake_case")]
 pub enum FollowUp {
     /// The instance is restarted or rebuilt in its wave.
-    Turn(Turn),
+    Turn(InstanceTurn),
     /// The volume is a copy of this one, which is deleted once the copy is whole.
     Replaces {
         /// The earlier volume.
@@ -31,7 +31,7 @@ pub enum FollowUp {
 /// The place of an instance in a rollout of restarts and rebuilds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Turn {
+pub struct InstanceTurn {
     /// The revision that the apply was planned on, the same for all its instances; 0 while the plan is being made.
     pub rollout: Revision,
     /// Its wave, counted from 0.
@@ -62,7 +62,7 @@ impl FollowUp {
     }
 
     /// The turn, if this is one.
-    pub fn turn(self) -> Option<Turn> {
+    pub fn turn(self) -> Option<InstanceTurn> {
         if let Self::Turn(turn) = self { Some(turn) } else { None }
     }
 
@@ -72,7 +72,7 @@ impl FollowUp {
     }
 }
 
-impl Turn {
+impl InstanceTurn {
     /// The turn in a stored spec.
     pub fn of(spec: &Spec) -> Option<Self> {
         FollowUp::of(spec)?.turn()

@@ -28,6 +28,7 @@ pub mod storage_pool;
 pub mod storage_volume;
 pub mod tables;
 pub mod token;
+mod unsupported;
 pub mod webhook;
 
 use std::collections::BTreeSet;

@@ -1,9 +1,10 @@
 //! The programs that a set of manifests is written for.
 
+use crate::kinds::tables::capability;
 use crate::kinds::tables::dialect::Product;
 
-/// Rules that speak of Seedbed alone: sections, drivers and types that this version does not apply.
-const OURS: [&str; 4] = ["SB032", "SB047", "SB050", "SB112"];
+/// The rule for sections that this version does not apply.
+const NOT_APPLIED: &str = "SB112";
 
 /// For whom a set of manifests is written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -25,6 +26,6 @@ impl Dialect {
 
     /// Whether a rule is about what Seedbed cannot host.
     pub(crate) fn is_about_seedbed(code: &str) -> bool {
-        OURS.contains(&code)
+        code == NOT_APPLIED || capability::is_about_seedbed(code)
     }
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use ignore::WalkBuilder;
 use parking_lot::Mutex;
 
+use super::linked_dir::unread_link;
 use super::loaded::InputLimits;
 use super::regular::{open_regular, open_regular_below, stray};
 use super::source::Source;
@@ -89,6 +90,11 @@ fn read_directory(path: &str, into: &mut Sources) {
         match entry {
             Ok(entry) => {
                 into.findings.extend(entry.error().map(unusable));
+                let is_link = entry.path_is_symlink() && entry.depth() > 0;
+                if let Some(why) = is_link.then(|| unread_link(entry.path(), &root)).flatten() {
+                    let link = entry.path().to_string_lossy();
+                    into.unreadable(&link, Finding::error("SB002", format!("cannot read `{link}`: {why}")));
+                }
                 files.extend(Some(entry.into_path()).filter(|path| is_manifest(path)));
             }
             Err(cause) => into.unreadable(path, Finding::error("SB002", format!("cannot list `{path}`: {cause}"))),

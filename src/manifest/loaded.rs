@@ -66,7 +66,7 @@ pub struct InputLimits {
 impl Default for InputLimits {
     fn default() -> Self {
         Self {
-            source_bytes_max: 16 << 20,
+            source_bytes_max: 40 << 20,
             source_nodes_max: 500_000,
             set_bytes_max: 64 << 20,
             set_objects_max: 200_000,

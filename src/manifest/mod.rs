@@ -10,6 +10,7 @@
 
 mod dialect;
 mod files;
+pub(crate) mod linked_dir;
 mod lint;
 mod load;
 mod loaded;

@@ -121,7 +121,7 @@ impl FieldChange {
     }
 
     /// Whether a consequence of the change tells of the field.
-    fn is_told_otherwise(&self) -> bool {
+    fn is_shown_elsewhere(&self) -> bool {
         self.is_request()
             || self.after.is_some() && [directives::RENAMED_FROM, directives::REBUILD].contains(&self.path.as_str())
     }
@@ -198,7 +198,7 @@ fn details(change: &PlannedChange) -> Vec<Detail> {
     let declared = change
         .fields
         .iter()
-        .filter(|field| !(field.computed || field.is_told_otherwise() || is_new && is_omitted(field)));
+        .filter(|field| !(field.computed || field.is_shown_elsewhere() || is_new && is_omitted(field)));
     let mut details: Vec<Detail> = declared.map(|field| detail(field, is_new)).collect();
     details.extend(chosen(&change.fields));
     let is_on_one = kinds::of(&change.key).is_some_and(|kind| kind.placement_policy() == PlacementPolicy::One);
@@ -213,7 +213,7 @@ fn details(change: &PlannedChange) -> Vec<Detail> {
         Action::Adopt => "as declared: the manifest owns it from now on",
         Action::Update
             if details.is_empty()
-                && (change.fields.iter().any(FieldChange::is_told_otherwise) || !change.restarts.is_empty()) =>
+                && (change.fields.iter().any(FieldChange::is_shown_elsewhere) || !change.restarts.is_empty()) =>
         {
             ""
         }

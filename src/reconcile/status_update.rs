@@ -28,7 +28,7 @@ impl StatusUpdate {
     pub fn done(task: &Task, computed: Config, steps: &[String], notice: Option<Notice>, now: Timestamp) -> Self {
         let (reason, message, restored) = match (steps, notice) {
             ([_, ..], _) if task.was_made => {
-                let message = format!("had drifted, and was restored: {}", steps.join(", "));
+                let message = format!("had drifted, and was restored by these steps: {}", steps.join(", "));
                 (Condition::RESTORED, message, Some(now))
             }
             (_, Some(Notice { reason, message })) => (reason, message, None),

@@ -7,6 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use super::access::signature::hmac;
+use super::cluster::configuration::configuration;
 use super::events::rfc3339;
 use super::server::Server;
 use crate::api::ApiError;
@@ -56,7 +57,9 @@ impl WebhookMessage {
         let id = format!("{}-{}", cluster.get(..PREFIX).unwrap_or_default(), self.id);
         let text = self.text(&id, (&cluster, &fingerprint), dropped);
         let headers = signed(&id, server.host.clock.now().0 / 1000, key, &text);
-        to.attempt(&headers, &text, LIMIT).await.map_err(|(error, wait)| match error {
+        let settings = configuration(&server.replica, &server.replica.node().name);
+        let settings = settings.map_err(|error| (error.message, NextAttempt::Usual))?;
+        to.attempt(&settings, &headers, &text, LIMIT).await.map_err(|(error, wait)| match error {
             crate::client::ExternalServerError::Refused { status: hyper::StatusCode::GONE, .. } => {
                 (format!("{error}: nothing is sent until the webhook is changed"), NextAttempt::Never)
             }

@@ -12,10 +12,12 @@ use super::objects::path::ObjectPath;
 use super::objects::records;
 use super::peers::forward;
 use super::plans::requests;
+use super::push_hook;
 use super::replica::Replica;
 use super::server::Server;
 use super::wire::parse;
 use crate::api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, paths};
+use crate::kinds::source::access::HOOK_SECRET;
 use crate::kinds::source::{SourceKind, SourceSpec, SourceStatus};
 use crate::model::{MemberName, Object, ProjectName, Timestamp};
 use crate::store::Store;
@@ -104,8 +106,30 @@ pub async fn request_sync(server: &Server, caller: &Caller, name: &str) -> Resul
         server.replica.store().read_index().await.map_err(store_failed)?;
         find(&server.replica.store(), name)?;
     }
-    let request_round = |status: SourceStatus| SourceStatus { requested: status.requested + 1, ..status };
-    set_source_status(server, name, &caller.audit(), request_round).await
+    set_source_status(server, name, &caller.audit(), with_request).await
+}
+
+/// Requests a sync for the push hook of a git server.
+///
+/// # Errors
+/// 403 without a proof of the secret, whether or not the source exists; 429 after too many of these.
+pub(crate) async fn pushed(
+    server: &Server,
+    name: &str,
+    headers: &hyper::HeaderMap,
+    body: &[u8],
+) -> Result<(), ApiError> {
+    server.strangers.count_attempt()?;
+    let config = find(&server.replica.store(), name).map(|source| source.spec.config()).unwrap_or_default();
+    if !config.value(HOOK_SECRET).is_some_and(|secret| push_hook::is_proven(secret, headers, body)) {
+        return Err(ApiError::forbidden_because("the message does not prove the `hook.secret` of this source"));
+    }
+    server.strangers.attempt_succeeded();
+    set_source_status(server, name, &format!("hook:{name}"), with_request).await.map(drop)
+}
+
+fn with_request(status: SourceStatus) -> SourceStatus {
+    SourceStatus { requested: status.requested + 1, ..status }
 }
 
 /// Suspends a source until a time.

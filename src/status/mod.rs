@@ -8,7 +8,7 @@ mod wire;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::api::{ObjectsReply, RunningStep};
-use crate::kinds::follow_up::{FollowUp, Turn};
+use crate::kinds::follow_up::{FollowUp, InstanceTurn};
 use crate::kinds::{self, Export};
 use crate::model::{
     Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase, PlacementPolicy,
@@ -212,7 +212,7 @@ impl Row {
         if !FollowUp::is_open(&object.spec) {
             return self;
         }
-        let (state, message) = match Turn::of(&object.spec) {
+        let (state, message) = match InstanceTurn::of(&object.spec) {
             Some(turn) if stopped.get(&turn.rollout).is_some_and(|wave| *wave < turn.wave) => {
                 (State::Stopped, "it is not restarted or rebuilt, because an instance of an earlier wave is not ready")
             }
@@ -270,7 +270,7 @@ impl WaveProgress {
 /// For each rollout of restarts and rebuilds, the first wave with an instance that waits for a person or a member.
 fn stopped_turns(objects: &[Object], silent: &BTreeMap<MemberName, Timestamp>) -> BTreeMap<Revision, usize> {
     let mut stopped = BTreeMap::new();
-    for (object, turn) in objects.iter().filter_map(|object| Some((object, Turn::of(&object.spec)?))) {
+    for (object, turn) in objects.iter().filter_map(|object| Some((object, InstanceTurn::of(&object.spec)?))) {
         let mut cells =
             object.assigned().filter_map(|(member, _)| Cell::of(object, member, silent.get(member).copied(), false));
         if cells.any(|cell| cell.state == State::Offline || turn.is_due && cell.state.is_blocked()) {

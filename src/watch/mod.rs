@@ -11,6 +11,7 @@ mod hints;
 mod ignored;
 mod program;
 mod resolve;
+pub(crate) mod round;
 mod scan;
 mod secret;
 mod set;
@@ -19,6 +20,7 @@ mod tree;
 
 pub use follower::{Follower, FollowerEvent, Roots};
 pub use program::RunAs;
+pub(crate) use secret::fetch as fetch_secret;
 pub use secret::{Exec, Resolver, SecretFiles, SecretNames, resolve as resolve_secrets};
 pub use set::{Recipe, load, load_with_progress};
 pub use tracker::{Elapsed, Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use super::ignored::Ignored;
 use super::resolve::{Resolved, resolve};
+use crate::manifest::linked_dir::unread_link;
 use crate::manifest::stray;
 
 /// Limit for the manifests of a tree. A larger tree was named by mistake.
@@ -176,6 +177,8 @@ impl Root {
                     ));
                 }
                 self.list(&path, &below.join(&name), depth + 1, &ignored)?;
+            } else if let Some(why) = kind.is_symlink().then(|| unread_link(&path, &self.way.real)).flatten() {
+                return Err(ScanError::new(&path, io::Error::other(why)));
             } else if is_manifest && kind.is_symlink() {
                 self.link(&path, below.join(&name))?;
             } else if is_manifest && kind.is_file() {

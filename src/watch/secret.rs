@@ -12,6 +12,8 @@ use tokio::time::timeout;
 
 use super::program::Program;
 use super::resolve::resolve as follow;
+use crate::kinds::Resource as _;
+use crate::kinds::source::{SourceKind, access};
 use crate::kinds::tables::key_table;
 use crate::kinds::{self, directives, secrets, server};
 use crate::manifest::{SecretReference, open_regular, open_regular_below, read_at_most};
@@ -75,7 +77,9 @@ pub async fn resolve(desired: &mut Desired, resolver: &Resolver<'_>) -> Vec<Find
         let mut config = declared.spec.config();
         let own: Vec<&Config> = declared.members.values().chain([&declared.here]).collect();
         for (name, text) in own.into_iter().flat_map(|config| config.iter()).chain(config.iter()) {
-            let is_allowed = *key == Key::server() && name == server::TRUST_PASSWORD;
+            // The token of a repository stays a reference, which the reader resolves for each fetch.
+            let is_allowed = (*key == Key::server() && name == server::TRUST_PASSWORD)
+                || (name == access::TOKEN && *key == SourceKind::key(&key.name));
             if !is_allowed && SecretReference::parse(text).is_some() {
                 findings.push(refused_reference(key, name, kinds::is_secret(kind, name)).at(at.clone()));
             }
@@ -137,7 +141,8 @@ fn refused_reference(key: &Key, name: &str, is_secret: bool) -> Finding {
     Finding::warning("SB192", format!("`{name}` of {key} is not a secret: the reference is used as plain text"))
 }
 
-async fn fetch(reference: SecretReference, resolver: &Resolver<'_>) -> Result<String, String> {
+/// The secret of one reference. The error never contains it.
+pub async fn fetch(reference: SecretReference, resolver: &Resolver<'_>) -> Result<String, String> {
     let secret = match reference {
         SecretReference::Env(name) if !resolver.names.has(&name) => {
             return Err(format!(

@@ -316,3 +316,25 @@ fn what_another_client_changes_or_deletes_is_put_back_unless_healing_is_off() {
         wait_cpus(lab, 1);
     });
 }
+
+#[test]
+fn drift_is_repaired_from_the_last_good_set_while_the_newest_is_broken() {
+    with_three(|lab| {
+        lab.form();
+        let site = new_site(lab);
+        lab.nodes[0].run_ok(&["source", "add", "site", "--path", &site.to_string_lossy(), "--interval", "1s"]);
+        wait_state(&lab.nodes[0], "site", "Ready");
+        fs::write(site.join("a.yaml"), "profiles:\n- nam: web\n").expect("a bad file");
+        wait_state(&lab.nodes[0], "site", "Stalled");
+        assert_eq!(lab.nodes[1].request("DELETE", "/1.0/profiles/web", None).0, 200);
+        wait_cpus(lab, 1);
+        lab.nodes[0].stop();
+        lab.nodes[0].start();
+        lab.nodes[0].wait_ready();
+        let edit = serde_json::json!({ "config": { "limits.cpu": "7" } });
+        assert_eq!(lab.nodes[1].request("PATCH", "/1.0/profiles/web", Some(&edit)).0, 200);
+        wait_cpus(lab, 1);
+        assert!(lab.nodes[1].run_exit(&["status"], 4).contains("site"));
+        assert!(lab.nodes[1].run_ok(&["history"]).contains("repair from set "));
+    });
+}

@@ -71,22 +71,19 @@ fn power(world: &mut World, state: PowerState, stop: Option<StopRequest>) -> Res
 }
 
 #[test]
-fn an_instance_is_on_one_member_and_stays_there() {
+fn an_instance_is_on_one_member_and_stays_there_while_that_is_silent() {
     let mut world = made();
     let home = home(&world);
     assert!(world.plan(&manifest(SITE), Mode::Declarative).expect("a plan").is_empty());
     let to = |member: &MemberName| SITE.replace("{name: web,", &format!("{{name: web, members: {{{member}: {{}}}},"));
     let away = to(&other(&world));
-    for is_silent in [false, true] {
-        if is_silent {
-            // What it has may still run there.
-            world.lose(home.as_str());
-        }
-        let refused = world.plan(&manifest(&away), Mode::Declarative).expect_err("it cannot move");
-        let codes: Vec<&str> = refused.iter().map(|finding: &Finding| finding.code.as_str()).collect();
-        assert_eq!(codes, ["SB077"], "{refused:#?}");
-        assert!(refused[0].message.contains(&format!("it is on {home}")), "{refused:#?}");
-    }
+    assert_eq!(world.plan(&manifest(&away), Mode::Declarative).expect("it moves").changes.len(), 1);
+    // What it has may still run there.
+    world.lose(home.as_str());
+    let refused = world.plan(&manifest(&away), Mode::Declarative).expect_err("it cannot move");
+    let codes: Vec<&str> = refused.iter().map(|finding: &Finding| finding.code.as_str()).collect();
+    assert_eq!(codes, ["SB077"], "{refused:#?}");
+    assert!(refused[0].message.contains(&format!("it is on {home}")), "{refused:#?}");
     world.find(home.as_str());
     world.plan(&manifest(&to(&home)), Mode::Declarative).expect("it is there");
 }

@@ -1,5 +1,7 @@
 //! Instances and volumes as desired state: where they go, what a change reaches, and when their data may be pruned.
 
+mod successions;
+
 use seedbed::kinds::instance::{LAST_POWER, PowerState};
 use seedbed::manifest::{self, EmitOptions};
 use seedbed::model::{Canary, Config, Key, PlacementPolicy, SyncPolicy};
@@ -76,7 +78,11 @@ fn data_is_pruned_only_where_the_last_declaration_allowed_it() {
     };
     let mut other = World::with_members(2);
     other.put(&Key::new("source", "site"), PlacementPolicy::Record, json!({"path": "/srv", "config": {}}));
-    for (volumes, deleted) in [(on("node1"), 0), (on("node2"), 0), (String::new(), 2)] {
+    for (volumes, deleted) in [
+        (on("node1"), 0),
+        (on("node2").replace("a, pool", "a, renamed_from: '', pool").replace("{node2", "{node1: {}, node2"), 0),
+        (String::new(), 2),
+    ] {
         assert_eq!(
             keys(&applied(&mut other, &sync_policy, &format!("{POOL}{volumes}")), Action::Delete).len(),
             deleted,
@@ -146,10 +152,9 @@ fn a_removal_that_looks_like_a_rename_or_a_move_is_refused_with_a_hint_that_name
     let (mut world, sync_policy) = with_source();
     applied(&mut world, &sync_policy, SITE);
     for (from, to, hint) in [
-        ("orders, pool: data", "orders, pool: fast", "storage volume delete data orders --target node1 --project red"),
         ("name: orders", "name: sales", "storage volume delete data orders --target node1 --project red"),
         ("name: db", "name: database", "instance delete db --project red"),
-        ("name: db", "name: database, config: {limits.cpu: 2}", "source suspend site --for 1h"),
+        ("name: db", "name: database, config: {limits.cpu: 2}", "renamed_from: db"),
         ("db, project: red", "db", "instance delete db --project red"),
     ] {
         let refused = world.plan_as(&sync_policy, &manifest(&SITE.replace(from, to)), Mode::Declarative);

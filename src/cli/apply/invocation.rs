@@ -115,6 +115,11 @@ impl Invocation {
         Self { title: format!("back to revision {revision}"), back_to: Some(revision), ..invocation }
     }
 
+    /// The path of the request for a plan.
+    pub fn plan_path(&self) -> String {
+        format!("{}{}", crate::api::paths::PLAN, if self.shows_secrets { "?secrets=1" } else { "" })
+    }
+
     /// The request for a plan.
     pub fn request(&self) -> PlanRequest {
         let (selection, sync_policy, back_to) = (self.selection.clone(), self.sync_policy.clone(), self.back_to);

@@ -12,4 +12,4 @@ mod secrets;
 pub use commit::{Done, commit, execute, report, wait_for};
 pub use invocation::{ApplySelection, How, Invocation};
 pub use plan::{barred, plan, text, whole};
-pub use secrets::{resolve, resolved};
+pub use secrets::{resolved, resolver};

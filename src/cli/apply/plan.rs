@@ -27,8 +27,11 @@ pub async fn plan(invocation: &Invocation, session: &Session) -> Result<Plan, Fa
 /// # Errors
 /// An error of the daemon.
 pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, Failure> {
-    let path = format!("{}{}", crate::api::paths::PLAN, if invocation.shows_secrets { "?secrets=1" } else { "" });
-    session.client.post(&path, &invocation.request()).await.map_err(|error| refused(error, &invocation.sources))
+    session
+        .client
+        .post(&invocation.plan_path(), &invocation.request())
+        .await
+        .map_err(|error| refused(error, &invocation.sources))
 }
 
 /// The failure for a plan with blocked changes.

@@ -6,20 +6,21 @@ use crate::cli::session::Session;
 use crate::model::{Desired, Finding};
 use crate::watch::{Exec, Resolver, SecretFiles, SecretNames, resolve_secrets};
 
-/// Replaces secret references by their secrets, from this process's environment and from files. Only sources may run
-/// programs.
-pub async fn resolve(desired: &mut Desired) -> Vec<Finding> {
-    let env = |name: &str| std::env::var_os(name).and_then(|value| value.into_string().ok());
-    let resolver = Resolver { env: &env, names: SecretNames::All, files: SecretFiles::All, exec: Exec::Refused };
-    resolve_secrets(desired, &resolver).await
+/// Commands read secrets from their environment and from files. Only sources may run programs.
+pub fn resolver() -> Resolver<'static> {
+    Resolver { env: &variable, names: SecretNames::All, files: SecretFiles::All, exec: Exec::Refused }
 }
 
-/// [`resolve`] for a command that needs every secret.
+fn variable(name: &str) -> Option<String> {
+    std::env::var_os(name)?.into_string().ok()
+}
+
+/// Replaces secret references by their secrets.
 ///
 /// # Errors
 /// The references that cannot be resolved.
 pub async fn resolved(mut desired: Desired, session: &Session) -> Result<Desired, Failure> {
-    let findings = resolve(&mut desired).await;
+    let findings = resolve_secrets(&mut desired, &resolver()).await;
     let (errors, warnings): (Vec<_>, Vec<_>) = findings.into_iter().partition(Finding::is_error);
     warnings.iter().for_each(|finding| session.screen.say(&finding.to_string()));
     match errors.is_empty() {

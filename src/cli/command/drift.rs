@@ -102,7 +102,7 @@ fn show(report: &DriftReport, screen: Screen) -> Result<(), Failure> {
 fn summarize(report: &DriftReport, screen: Screen) {
     for item in &report.pending {
         let on = item.member.as_ref().map(|member| format!(" on {member}")).unwrap_or_default();
-        screen.say(&format!("{}{on} is no drift: {}", item.key, item.why));
+        screen.say(&format!("{}{on} has not converged, which does not count as drift: {}", item.key, item.why));
     }
     for unknown in &report.unknown {
         screen.say(&format!("{} gives no answer: {}; the state of its host is unknown", unknown.member, unknown.why));

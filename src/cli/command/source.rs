@@ -1,5 +1,6 @@
 //! `seedbed source`: manages the directories and repositories that the cluster applies by itself.
 
+mod access;
 mod show;
 
 use std::path::PathBuf;
@@ -9,6 +10,7 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Map, Value, json};
 
+use self::access::RepositoryAccess;
 use crate::api::paths;
 use crate::cli::apply;
 use crate::cli::duration;
@@ -59,6 +61,8 @@ enum SourceVerb {
         limits: Limits,
         #[command(flatten)]
         grants: Grants,
+        #[command(flatten)]
+        access: Box<RepositoryAccess>,
     },
     /// Read and apply one now, even if nothing changed, and wait until its objects have converged
     Sync {
@@ -119,6 +123,8 @@ struct AddArgs {
     limits: Limits,
     #[command(flatten)]
     grants: Grants,
+    #[command(flatten)]
+    access: RepositoryAccess,
 }
 
 /// Rights that only a person can give to a source. Each of them makes everybody who can change its manifests root on
@@ -200,9 +206,10 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
             session.change(Method::DELETE, &path(name), &Value::Null, None).await?;
             session.screen.say(&format!("Source {name} removed; its objects stay, without an owner"));
         }
-        SourceVerb::Set { name, limits, grants } => {
+        SourceVerb::Set { name, limits, grants, access } => {
             let mut fields = limits.fields();
             fields.extend(grants.fields());
+            fields.extend(access.field()?);
             if fields.is_empty() {
                 return Err(Failure::usage("nothing to change: see seedbed source set --help"));
             }
@@ -248,6 +255,7 @@ async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
     set("merge", json!(args.merge));
     args.limits.fields().into_iter().for_each(|(field, value)| set(&field, value));
     args.grants.fields().into_iter().for_each(|(field, value)| set(&field, value));
+    args.access.field()?.into_iter().for_each(|(field, value)| set(&field, value));
     set("layers", json!(args.layers));
     if !args.variables.is_empty() {
         let variables: Map<String, Value> =

@@ -53,6 +53,9 @@ pub struct ValidateArgs {
     /// Append a summary in Markdown to FILE, such as "$GITHUB_STEP_SUMMARY"
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
+    /// Put allowed findings into SARIF reports, as suppressed results; GitHub shows these as open alerts
+    #[arg(long)]
+    sarif_allowed: bool,
 }
 
 /// The dialects by their names on the command line.
@@ -212,6 +215,8 @@ struct Output<'a> {
     screen: Screen,
     /// Whether people read standard output.
     shows_text: bool,
+    /// See [`ValidateArgs::sarif_allowed`].
+    sarif_allowed: bool,
     /// The files of `--report text=FILE`.
     texts: Vec<(&'a Path, File)>,
 }
@@ -229,7 +234,7 @@ impl<'a> Output<'a> {
             None => !screen.format.is_for_programs(),
             Some(_) => on_stdout.any(|report| report.format.is_none()),
         };
-        Ok(Self { reports, screen, shows_text, texts })
+        Ok(Self { reports, screen, shows_text, sarif_allowed: args.sarif_allowed, texts })
     }
 
     fn renderer(&self) -> Renderer {
@@ -248,6 +253,8 @@ impl<'a> Output<'a> {
 
     fn finish(&self, run: &Run<'_>) -> Result<(), Failure> {
         for Report { format, file } in self.reports {
+            let has_allowed = self.sarif_allowed || *format != Some(ReportFormat::Sarif);
+            let run = &Run { allowed: if has_allowed { run.allowed } else { &[] }, ..*run };
             match (format, file) {
                 (None, _) => {}
                 // The log of a CI job is shown like a terminal: control characters are escaped.

@@ -1,5 +1,6 @@
 //! `seedbed watch PATH…`: applies a directory, and applies it again whenever it changes.
 
+use std::convert::Infallible;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -18,8 +19,10 @@ use crate::cli::session::{Session, failure_in};
 use crate::cli::status_view::DisplayTime;
 use crate::client::ClientError;
 use crate::manifest::{self, Loaded, Source};
-use crate::model::Severity;
+use crate::model::{Finding, Severity};
 use crate::plan::Plan;
+use crate::watch::child_protocol::LoadedSet;
+use crate::watch::round::{Unfit, prepare, set_name, verdict_of};
 use crate::watch::{Follower, FollowerEvent, Recipe, Roots, Tree, Verdict, WatchTiming, load};
 
 /// The arguments of `seedbed watch`.
@@ -115,31 +118,29 @@ impl Watch<'_> {
 
     async fn load(&mut self, tree: &Tree) -> Result<RoundOutcome, Failure> {
         let screen = self.session.screen;
-        if let Some(why) = tree.half_written().filter(|_| self.args.how.prune) {
-            screen.fail(&Failure::new(Exit::Failed, why).untouched("The last applied set stays in force."));
-            return Ok(RoundOutcome::Round(Verdict::Bad, Exit::Failed));
-        }
         let recipe = Recipe { overlays: self.args.layers.overlays.len(), variables: self.args.layers.variables()? };
-        let mut loaded = load(tree.clone(), &recipe);
-        if loaded.is_usable() {
-            let findings = apply::resolve(&mut loaded.desired).await;
-            loaded.findings.extend(findings);
-        }
-        self.show_findings(tree, &loaded);
-        if !loaded.is_usable() {
-            let errors = plural(count(&loaded.findings, Severity::Error), "error");
-            self.line(&format!("{} has {errors}; the last applied set stays in force", tree.digest.short()));
-            return Ok(RoundOutcome::Round(Verdict::Bad, Exit::Failed));
-        }
-        let invocation = Invocation::new(loaded.desired, texts(tree), &self.args.paths, &self.args.how);
-        let sync_policy = invocation.sync_policy.clone();
-        let request = PlanRequest {
-            desired: invocation.desired.clone(),
-            merge: invocation.is_merge,
-            sync_policy,
-            ..PlanRequest::default()
+        let parse = async |tree| {
+            let Loaded { desired, findings, .. } = load(tree, &recipe);
+            Ok::<_, Infallible>(LoadedSet { desired, errors: count(&findings, Severity::Error), findings })
         };
-        let plan: Plan = match self.session.client.plan(&request).await {
+        let set = match prepare(tree.clone(), self.args.how.prune, parse, &apply::resolver()).await {
+            Ok(set) => set,
+            Err(Unfit::HalfWritten(why)) => {
+                screen.fail(&Failure::new(Exit::Failed, why).untouched("The last applied set stays in force."));
+                return Ok(RoundOutcome::Round(Verdict::Bad, Exit::Failed));
+            }
+            Err(Unfit::Invalid(errors, findings)) => {
+                self.show_findings(tree, &findings);
+                let errors = plural(errors, "error");
+                self.line(&format!("{} has {errors}; the last applied set stays in force", tree.digest.short()));
+                return Ok(RoundOutcome::Round(Verdict::Bad, Exit::Failed));
+            }
+        };
+        self.show_findings(tree, &set.findings);
+        let invocation = Invocation::new(set.desired, texts(tree), &self.args.paths, &self.args.how);
+        let invocation = Invocation { reason: set_name(&tree.digest, ""), ..invocation };
+        let request = PlanRequest { whole: false, ..invocation.request() };
+        let plan: Plan = match self.session.client.post(&invocation.plan_path(), &request).await {
             Ok(plan) => plan,
             Err(error) => return Ok(self.failed(error, &invocation.sources)),
         };
@@ -210,8 +211,7 @@ impl Watch<'_> {
     }
 
     fn failed(&mut self, error: ClientError, sources: &[Source]) -> RoundOutcome {
-        // A refusal of the content is final. Any other error may be temporary.
-        let is_refused = matches!(&error, ClientError::Api { status: 400 | 404 | 409 | 413 | 422, .. });
+        let is_refused = matches!(&error, ClientError::Api { status, findings, .. } if verdict_of(*status, findings) == Verdict::Bad);
         let failure = failure_in(error, sources);
         if is_refused {
             self.session.screen.fail(&failure);
@@ -232,14 +232,14 @@ impl Watch<'_> {
         RoundOutcome::Round(Verdict::Later, failure.exit)
     }
 
-    fn show_findings(&self, tree: &Tree, loaded: &Loaded) {
+    fn show_findings(&self, tree: &Tree, findings: &[Finding]) {
         let screen = self.session.screen;
-        if loaded.findings.is_empty() || (screen.is_quiet && loaded.is_usable()) {
+        if findings.is_empty() || (screen.is_quiet && !findings.iter().any(Finding::is_error)) {
             return;
         }
         let sources = texts(tree);
         let colour = if screen.talk.is_coloured() { manifest::Colour::Always } else { manifest::Colour::Never };
-        screen.print_talk(&screen.talk.own(&manifest::render(&loaded.findings, &sources, colour)));
+        screen.print_talk(&screen.talk.own(&manifest::render(findings, &sources, colour)));
     }
 
     fn line(&self, text: &str) {

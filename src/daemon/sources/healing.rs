@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::model::{Key, Object, Revision};
 use crate::plan::Impact;
-use crate::service::{Server, SinceSource, since_source};
+use crate::service::{Server, SinceSource, last_of_source, since_source};
 
 /// The result of the last check.
 #[derive(Default)]
@@ -41,6 +41,17 @@ impl Healing {
                 DriftCheck::AsApplied
             }
         }
+    }
+
+    /// Notes which objects the source has after an apply, so that the next check misses none that is deleted before it.
+    pub fn remember(&mut self, server: &Server, name: &str) {
+        self.owned = last_of_source(server, name).map(|it| it.objects.into_keys().collect()).unwrap_or_default();
+        self.check_again();
+    }
+
+    /// Makes the next check run even if nothing has changed.
+    pub fn check_again(&mut self) {
+        self.revision = Revision::default();
     }
 
     /// Whether an object of the source has changed since. If that is unknown, the source is checked.

@@ -3,6 +3,7 @@
 //! A directory is read by the member that has it, a repository by the leader. The reader sends the loaded set to the
 //! leader like any client, so that every write passes the leader's checks and has its term.
 
+mod access;
 mod healing;
 mod loader;
 mod reader;

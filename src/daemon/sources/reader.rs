@@ -7,13 +7,15 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
+use super::access;
 use super::healing::{DriftCheck, Healing};
 use super::loader::Loader;
 use super::round::{Round, is_open};
 use crate::kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use crate::model::{Generation, Heal, Object};
-use crate::service::{Server, set_source_status, source_status};
+use crate::model::{Desired, Generation, Heal, Object};
+use crate::service::{Server, last_of_source, set_source_status, source_status};
 use crate::watch::git::{self, Checkout, GitError, GitRemote};
+use crate::watch::round::verdict_of;
 use crate::watch::{Digest, Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
 
 /// The pause before a status is written again.
@@ -36,6 +38,8 @@ pub struct Reader {
     evaluated: SourceStatus,
     /// The drift of this source's objects.
     healing: Healing,
+    /// The set that this reader has applied last, for repairs while newer ones cannot be applied.
+    last_good: Option<Desired>,
 }
 
 impl Reader {
@@ -51,7 +55,19 @@ impl Reader {
         let (name, generation) = (object.key.name.clone(), object.generation);
         let status = SourceStatus::default();
         let healing = Healing::default();
-        Self { server, loader, name, generation, spec, home, requests, evaluated: status.clone(), status, healing }
+        Self {
+            server,
+            loader,
+            name,
+            generation,
+            spec,
+            home,
+            requests,
+            evaluated: status.clone(),
+            status,
+            healing,
+            last_good: None,
+        }
     }
 
     /// Reads until it is aborted.
@@ -118,16 +134,7 @@ impl Reader {
             };
             let status = self.status.clone();
             match event {
-                FollowerEvent::Load(tree) => match tree.half_written().filter(|_| self.spec.prune) {
-                    Some(why) => {
-                        self.set_state(status, SourceState::Stalled, Reason::Unsettled, &why).await;
-                        follower.took(Verdict::Bad);
-                    }
-                    None => {
-                        let verdict = self.evaluate(tree, "", &top).await;
-                        follower.took(verdict);
-                    }
-                },
+                FollowerEvent::Load(tree) => follower.took(self.evaluate(tree, "", &top).await),
                 FollowerEvent::Nothing(why) => {
                     self.set_state(status, SourceState::Stalled, Reason::SourceMissing, &why).await
                 }
@@ -187,7 +194,8 @@ impl Reader {
         let SourceSpec { git, reference, verify, .. } = &self.spec;
         let user = self.loader.git_user(git);
         let remote = GitRemote { url: git.clone(), reference: reference.clone(), signers: verify.clone(), user };
-        git::fetch(&remote, &self.home).await
+        let access = access::of(&self.server, &self.spec).await;
+        git::fetch_with(&remote, access.map_err(|why| GitError::without_access(git, why))?, &self.home).await
     }
 
     /// Evaluates a commit that was checked out. `None` when there is nothing to evaluate.
@@ -219,10 +227,12 @@ impl Reader {
 
     async fn evaluate(&mut self, tree: Tree, commit: &str, top: &Path) -> Verdict {
         let requests = *self.requests.borrow();
-        let Self { server, loader, name, generation, spec, .. } = &*self;
-        let round = Round { server, loader, name, generation: *generation, spec, top };
         let digest = tree.digest.short().to_owned();
-        let (verdict, status) = round.take(tree, commit, self.status.clone()).await;
+        let (verdict, status, applied) = self.round(top).take(tree, commit, self.status.clone()).await;
+        if applied.is_some() && self.spec.heal() == Heal::On {
+            self.last_good = applied;
+            self.healing.remember(&self.server, &self.name);
+        }
         let why = &status.message;
         let has_changed = *why != self.status.message || status.last_success != self.status.last_success;
         match verdict {
@@ -231,11 +241,38 @@ impl Reader {
             Verdict::Good => tracing::info!(source = %self.name, digest, commit, "in force"),
             Verdict::Bad | Verdict::Later => tracing::warn!(source = %self.name, why, "not applied"),
         }
-        if verdict != Verdict::Later {
+        if verdict != Verdict::Later && status.reason != Reason::Unsettled {
             self.evaluated = status.clone();
         }
         self.write(SourceStatus { handled: requests, ..status }).await;
         verdict
+    }
+
+    fn round<'a>(&'a self, top: &'a Path) -> Round<'a> {
+        let Self { server, loader, name, generation, spec, .. } = self;
+        Round { server, loader, name, generation: *generation, spec, top }
+    }
+
+    /// Repairs drift from the last good set while the newest one cannot be read or applied.
+    async fn repair(&mut self) {
+        let is_stuck = self.status.state == SourceState::Stalled || self.status.reason == Reason::FetchFailed;
+        let may_heal = self.spec.heal() == Heal::On && self.spec.closed_until(self.server.replica.now()).is_none();
+        if !is_stuck || !may_heal || self.healing.check(&self.server, &self.name) != DriftCheck::Drifted {
+            return;
+        }
+        // After a restart or a change of the leader, only the declarations of the objects that still exist are known.
+        let Some(desired) = self.last_good.clone().or_else(|| last_of_source(&self.server, &self.name).ok()) else {
+            return;
+        };
+        match self.round(&self.home).repair(desired, &self.status).await {
+            Ok(_) => self.healing.remember(&self.server, &self.name),
+            Err(error) => {
+                tracing::warn!(source = %self.name, error = %error.message, "cannot repair from the last good set");
+                if verdict_of(error.status, &error.findings) == Verdict::Later {
+                    self.healing.check_again();
+                }
+            }
+        }
     }
 
     /// Whether the current set has to be applied again: objects may be free to be changed or pruned now, or others have
@@ -244,6 +281,7 @@ impl Reader {
         if let Some(left) = self.until_window() {
             return left.is_zero();
         }
+        self.repair().await;
         if is_open(&self.status) {
             return true;
         }

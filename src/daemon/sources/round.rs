@@ -5,14 +5,15 @@ use std::sync::Arc;
 
 use super::loader::Loader;
 use super::unread::Unread;
-use crate::api::{ApiError, ApplyRequest};
+use crate::api::{ApiError, ApplyReply, ApplyRequest};
 use crate::kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use crate::model::{Desired, Finding, Generation, MemberName, Origin, SyncPolicy, Timestamp};
+use crate::model::{Desired, Finding, Generation, MemberName, Origin, SyncPolicy, Timestamp, plural};
 use crate::plan::{HELD, NOT_PRUNED};
 use crate::service::peers::request_origin;
+use crate::service::plans::adoption::NOT_ADOPTED;
 use crate::service::{Server, hand_over, rfc3339};
-use crate::watch::child_protocol::LoadedSet;
-use crate::watch::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, Tree, Verdict, resolve_secrets};
+use crate::watch::round::{ReadySet, Unfit, prepare, set_name, verdict_of};
+use crate::watch::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, Tree, Verdict};
 
 /// The most findings in a status, which people read.
 const FINDINGS_MAX: usize = 20;
@@ -34,80 +35,110 @@ pub struct Round<'a> {
 }
 
 impl Round<'_> {
-    /// Loads a set, submits it, and returns the new status.
-    pub async fn take(&self, tree: Tree, commit: &str, status: SourceStatus) -> (Verdict, SourceStatus) {
-        let digest = tree.digest.clone();
-        let read = self.load(tree).await;
-        let now = self.server.replica.now();
+    /// Loads a set and submits it. Returns the new status, and the objects if they were applied.
+    pub async fn take(
+        &self,
+        tree: Tree,
+        commit: &str,
+        status: SourceStatus,
+    ) -> (Verdict, SourceStatus, Option<Desired>) {
+        let (digest, name) = (tree.digest.clone(), set_name(&tree.digest, commit));
         let status = SourceStatus { observed: self.generation, ..status };
-        let LoadedSet { mut desired, findings: found, errors } = match read {
-            Ok(answer) => answer,
-            Err(unread) => return not_read(&unread, &shown(&digest, commit), status, now),
+        let ReadySet { desired, mut findings } = match self.prepare(tree, commit, &name, &status).await {
+            Ok(set) => set,
+            Err(outcome) => return (outcome.0, outcome.1, None),
         };
-        if errors > 0 {
-            let message =
-                format!("{} has {errors} error{}", shown(&digest, commit), if errors == 1 { "" } else { "s" });
-            let status = status.state(SourceState::Stalled, Reason::Invalid, &message, now);
-            return (Verdict::Bad, with_findings(status, found));
-        }
-        if let Err(findings) = self.place(&mut desired) {
-            let message = format!("{} has keys that name no member", shown(&digest, commit));
-            let status = status.state(SourceState::Stalled, Reason::Invalid, &message, now);
-            return (Verdict::Bad, with_findings(status, findings));
-        }
-        if let Some(opening) = self.spec.closed_until(now) {
-            let message = format!("{} waits for the window at {}", shown(&digest, commit), rfc3339(opening));
-            let status = status.state(SourceState::Suspended, Reason::OutsideWindow, &message, now);
-            // Not `Later`, which would parse it again and again: the reader asks for a round when the window opens.
-            return (Verdict::Bad, with_findings(status, found));
-        }
-        let (source, prune, heal) = (Some(self.name.to_owned()), self.spec.deletes_max(), Some(self.spec.heal()));
-        let sync_policy = SyncPolicy { source, prune, heal, canary: self.spec.canary(), ..SyncPolicy::default() };
-        let request = ApplyRequest { desired, merge: self.spec.merge, sync_policy, ..ApplyRequest::default() };
-        let revision = if commit.is_empty() { digest.short().to_owned() } else { commit.to_owned() };
-        let from = Origin { source: self.name.to_owned(), revision, ..Origin::default() };
-        let by = format!("source:{}", self.name);
-        match request_origin::within(from, hand_over(self.server, &by, &request)).await {
-            Ok(reply) => {
-                let applied = reply.revision.unwrap_or(status.applied);
-                let kept = reply.notes.iter().filter(|note| note.code == NOT_PRUNED).count();
-                let kept = if kept == 0 { String::new() } else { format!("; {kept} not pruned") };
-                let held = reply.notes.iter().filter(|note| note.code == HELD).count();
-                let held = if held == 0 { String::new() } else { format!("; {held} held") };
-                let message = format!("{} is in force{kept}{held}", shown(&digest, commit));
-                // A repeated round that has changed nothing is not a new success.
-                let is_again = is_open(&status) && reply.revision.is_none() && status.message == message;
-                let last_success = status.last_success.filter(|_| is_again);
-                let status = SourceStatus {
-                    digest: digest.to_string(),
-                    commit: commit.to_owned(),
-                    applied,
-                    last_success: last_success.or(Some(now)),
-                    ..status.state(SourceState::Ready, Reason::Applied, &message, now)
-                };
-                let findings = reply.notes.into_iter().chain(found).collect();
-                (Verdict::Good, with_findings(status, findings))
+        let revision = if commit.is_empty() { digest.short() } else { commit };
+        let sync_policy = SyncPolicy { prune: self.spec.deletes_max(), ..self.policy() };
+        let request = ApplyRequest {
+            desired,
+            merge: self.spec.merge,
+            sync_policy,
+            reason: name.clone(),
+            ..ApplyRequest::default()
+        };
+        let (reply, now) = (self.submit(&request, revision).await, self.server.replica.now());
+        let reply = match reply {
+            Ok(reply) => reply,
+            Err(error) => {
+                let (verdict, status) = refused(status, error, now);
+                return (verdict, status, None);
             }
-            Err(error) => refused(status, error, now),
-        }
+        };
+        let count = |code: &str, words: &str| match reply.notes.iter().filter(|note| note.code == code).count() {
+            0 => String::new(),
+            count => format!("; {count} {words}"),
+        };
+        let message = format!("{name} is in force{}{}", count(NOT_PRUNED, "not pruned"), count(HELD, "held"));
+        // A repeated round that has changed nothing is not a new success.
+        let is_again = is_open(&status) && reply.revision.is_none() && status.message == message;
+        let status = SourceStatus {
+            digest: digest.to_string(),
+            commit: commit.to_owned(),
+            applied: reply.revision.unwrap_or(status.applied),
+            last_success: status.last_success.filter(|_| is_again).or(Some(now)),
+            ..status.state(SourceState::Ready, Reason::Applied, &message, now)
+        };
+        // The cluster has found every object that the files name without declaring it.
+        findings.retain(|finding| finding.code != "SB113");
+        (Verdict::Good, with_findings(status, reply.notes.into_iter().chain(findings).collect()), Some(request.desired))
     }
 
-    /// The declared objects of the tree, with the secrets to which they refer.
-    async fn load(&self, tree: Tree) -> Result<LoadedSet, Unread> {
-        let overlays = self.spec.layers.len().saturating_sub(1);
-        let recipe = Recipe { overlays, variables: self.spec.variables.clone() };
-        let mut answer = self.loader.load(tree, recipe).await?;
-        if answer.errors == 0 {
-            let exec = if self.spec.exec { Exec::Allowed } else { Exec::Refused };
-            let dirs = Some(&self.spec.secrets_dir).filter(|dir| !dir.is_empty()).map(PathBuf::from);
-            let files = SecretFiles::Below(dirs.into_iter().chain([self.top.to_owned()]).collect());
-            let env = |name: &str| environment(name);
-            let resolver = Resolver { env: &env, names: SecretNames::Only(&self.spec.env), files, exec };
-            let findings = resolve_secrets(&mut answer.desired, &resolver).await;
-            answer.errors += findings.iter().filter(|finding| finding.is_error()).count();
-            answer.findings.extend(findings);
-        }
-        Ok(answer)
+    /// Applies the last good set again, without pruning. `status` names that set.
+    pub async fn repair(&self, desired: Desired, status: &SourceStatus) -> Result<ApplyReply, ApiError> {
+        let digest = Digest::read(&status.digest);
+        let name = digest.as_ref().map_or("the last applied set".to_owned(), |digest| set_name(digest, &status.commit));
+        let revision =
+            if status.commit.is_empty() { digest.as_ref().map_or("", Digest::short) } else { &status.commit };
+        let (merge, reason) = (self.spec.merge, format!("repair from {name}"));
+        let request = ApplyRequest { desired, merge, sync_policy: self.policy(), reason, ..ApplyRequest::default() };
+        self.submit(&request, revision).await
+    }
+
+    fn policy(&self) -> SyncPolicy {
+        let (source, heal) = (Some(self.name.to_owned()), Some(self.spec.heal()));
+        SyncPolicy { source, heal, canary: self.spec.canary(), ..SyncPolicy::default() }
+    }
+
+    async fn submit(&self, request: &ApplyRequest, revision: &str) -> Result<ApplyReply, ApiError> {
+        let from = Origin { source: self.name.to_owned(), revision: revision.to_owned(), ..Origin::default() };
+        request_origin::within(from, hand_over(self.server, &format!("source:{}", self.name), request)).await
+    }
+
+    /// The set of a tree if it may be applied now, or else the outcome of the round.
+    async fn prepare(
+        &self,
+        tree: Tree,
+        commit: &str,
+        name: &str,
+        status: &SourceStatus,
+    ) -> Result<ReadySet, Box<(Verdict, SourceStatus)>> {
+        let recipe =
+            Recipe { overlays: self.spec.layers.len().saturating_sub(1), variables: self.spec.variables.clone() };
+        let exec = if self.spec.exec { Exec::Allowed } else { Exec::Refused };
+        let dirs = Some(&self.spec.secrets_dir).filter(|dir| !dir.is_empty()).map(PathBuf::from);
+        let files = SecretFiles::Below(dirs.into_iter().chain([self.top.to_owned()]).collect());
+        let resolver = Resolver { env: &environment, names: SecretNames::Only(&self.spec.env), files, exec };
+        let load = |tree| self.loader.load(tree, recipe);
+        let prepared = prepare(tree, self.spec.prune && commit.is_empty(), load, &resolver).await;
+        let now = self.server.replica.now();
+        let ended = |state, reason, message: String, findings| {
+            Box::new((Verdict::Bad, with_findings(status.clone().state(state, reason, &message, now), findings)))
+        };
+        let mut set = prepared.map_err(|unfit| match unfit {
+            Unfit::HalfWritten(why) => ended(SourceState::Stalled, Reason::Unsettled, why, Vec::new()),
+            Unfit::Unread(unread) => Box::new(not_read(&unread, name, status.clone(), now)),
+            Unfit::Invalid(errors, found) => {
+                ended(SourceState::Stalled, Reason::Invalid, format!("{name} has {}", plural(errors, "error")), found)
+            }
+        })?;
+        self.place(&mut set.desired).map_err(|found| {
+            ended(SourceState::Stalled, Reason::Invalid, format!("{name} has keys that name no member"), found)
+        })?;
+        let Some(opening) = self.spec.closed_until(now) else { return Ok(set) };
+        // Not `Later`, which would parse it again and again: the reader asks for a round when the window opens.
+        let message = format!("{name} waits for the window at {}", rfc3339(opening));
+        Err(ended(SourceState::Suspended, Reason::OutsideWindow, message, set.findings))
     }
 
     /// Assigns member-specific keys without a member to the member that reads the source, as from its own command line.
@@ -138,16 +169,16 @@ impl Round<'_> {
     }
 }
 
-/// Whether the last round has left objects that are on hold or could not be pruned: a later round may finish them.
+/// Whether the last round has left objects that are on hold, not adopted or could not be pruned: a later round may finish them.
 pub fn is_open(status: &SourceStatus) -> bool {
-    status.findings.iter().any(|finding| [NOT_PRUNED, HELD].contains(&finding.code.as_str()))
+    status.findings.iter().any(|finding| [NOT_PRUNED, HELD, NOT_ADOPTED].contains(&finding.code.as_str()))
 }
 
 #[expect(
     clippy::disallowed_methods,
     reason = "a reference names a variable of the environment that the daemon was started with"
 )]
-fn environment(name: &str) -> Option<String> {
+pub fn environment(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
@@ -161,14 +192,6 @@ fn not_read(unread: &Unread, what: &str, status: SourceStatus, now: Timestamp) -
     (verdict, with_findings(status, vec![unread.finding()]))
 }
 
-fn shown(digest: &Digest, commit: &str) -> String {
-    if commit.is_empty() {
-        format!("set {}", digest.short())
-    } else {
-        format!("commit {}", &commit[..commit.len().min(12)])
-    }
-}
-
 fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> SourceStatus {
     // Errors come first, because they prevent the apply.
     findings.sort_by_key(|finding| !finding.is_error());
@@ -176,17 +199,12 @@ fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> SourceStat
     SourceStatus { findings, ..status }
 }
 
-/// The status after an error of the cluster. A refusal of the content is final for the set; any other error may pass.
+/// The status after an error of the cluster.
 fn refused(status: SourceStatus, error: ApiError, now: Timestamp) -> (Verdict, SourceStatus) {
-    // An object that is being removed can be created again when it is gone.
-    let mut errors = error.findings.iter().filter(|finding| finding.is_error()).peekable();
-    let is_passing = errors.peek().is_some() && errors.all(|finding| finding.code == "SB066");
-    let (verdict, state, reason) = match error.status {
-        400 if is_passing => (Verdict::Later, SourceState::Reconciling, Reason::ApplyFailed),
-        // 423: an apply waits to be confirmed.
-        412 | 423 | 429 => (Verdict::Later, SourceState::Reconciling, Reason::ApplyFailed),
-        400..=499 => (Verdict::Bad, SourceState::Stalled, Reason::Refused),
-        _ => (Verdict::Later, SourceState::Reconciling, Reason::ApplyFailed),
+    let verdict = verdict_of(error.status, &error.findings);
+    let (state, reason) = match verdict {
+        Verdict::Bad => (SourceState::Stalled, Reason::Refused),
+        Verdict::Good | Verdict::Later => (SourceState::Reconciling, Reason::ApplyFailed),
     };
     let status = status.state(state, reason, &error.message, now);
     (verdict, with_findings(status, error.findings))

@@ -1,9 +1,10 @@
-//! `/1.0/sources/X/…`: status, sync, suspend and resume of a source.
+//! `/1.0/sources/X/…`: status, sync, push hook, suspend and resume of a source.
 
 use std::sync::Arc;
 
 use axum::body::Bytes;
 use axum::extract::{Path, State};
+use axum::http::HeaderMap;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use serde::Deserialize;
@@ -21,6 +22,7 @@ pub fn routes() -> Router<Arc<Server>> {
     Router::new()
         .route("/1.0/sources/{name}/status", get(status))
         .route("/1.0/sources/{name}/sync", post(sync))
+        .route("/1.0/sources/{name}/hook", post(hook))
         .route("/1.0/sources/{name}/suspend", post(suspend))
         .route("/1.0/sources/{name}/resume", post(resume))
 }
@@ -46,6 +48,17 @@ async fn sync(
     caller.trusted()?;
     let status = sources::request_sync(&server, &caller, &name).await?;
     ApiResponse::of(&json!({ "requested": status.requested }))
+}
+
+/// `POST /1.0/sources/NAME/hook`: a git server requests a sync. It needs no certificate.
+async fn hook(
+    State(server): State<Arc<Server>>,
+    Path(name): Path<String>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> ApiResult {
+    sources::pushed(&server, &name, &headers, &body).await?;
+    ApiResponse::done()
 }
 
 #[derive(Deserialize)]

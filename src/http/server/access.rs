@@ -25,6 +25,7 @@ use crate::service::access::bodies::BodyLimit;
 use crate::service::access::caller::Caller;
 use crate::service::access::format_0;
 use crate::service::access::strangers::{is_open, is_open_to_joiner};
+use crate::service::push_hook;
 use crate::service::server::Server;
 
 /// Paths that stay open during a join: those of other members, and the progress of the join itself.
@@ -96,7 +97,7 @@ fn limit(server: &Server, caller: &Caller, request: &Request) -> Result<BodyLimi
             // A join request contains a manifest and may be large.
             if !matches!(path, internal::JOIN_OFFER | internal::JOIN_PREVIEW) {
                 return Ok(BodyLimit {
-                    bytes_max: STRANGER_BYTES_MAX,
+                    bytes_max: if push_hook::is_path(path) { push_hook::BODY_BYTES_MAX } else { STRANGER_BYTES_MAX },
                     time_max: Some(STRANGER_TIME_MAX),
                     is_budgeted: true,
                 });

@@ -4,7 +4,6 @@ mod lint;
 mod proxy;
 mod rules;
 pub(crate) mod unsupported;
-pub(crate) mod without_effect;
 
 use std::collections::BTreeMap;
 
@@ -168,7 +167,11 @@ fn key_problem(
     let Some(info) = key_table::lookup_any(entities, key) else {
         let variant = config.value("nictype").or_else(|| config.value("gputype"));
         let spoken = variant.map_or_else(|| kind.to_owned(), |variant| format!("{variant} {kind}"));
-        let problem = Problem::at_key("SB014", &path, format!("unknown key `{key}` for a {spoken} device"));
+        let problem = Problem::at_key(
+            "SB014",
+            &path,
+            format!("unknown key `{key}` for {} device", crate::model::with_article(&spoken)),
+        );
         return Some(match key_table::suggest(entities, key) {
             Some(meant) => problem.noting(format!("did you mean `{meant}`?")),
             None => problem,

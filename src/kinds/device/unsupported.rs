@@ -1,55 +1,26 @@
-//! Keys and devices with which a container cannot start in this version, because leaving them out silently would make it less
-//! safe or break it.
+//! Keys and devices of a container that Seedbed refuses, and those that have no effect.
 
 use std::collections::BTreeMap;
 
-use super::without_effect;
 use crate::kinds::registry::Problem;
-use crate::kinds::tables::value::read_bool;
+use crate::kinds::tables::capability;
+use crate::kinds::unsupported::{self as table, ConfigMap};
 use crate::model::Config;
 
 /// What every variable of a container is called: `environment.LANG`.
 pub const ENVIRONMENT: &str = "environment.";
 
-/// Keys without which a container would not be what its owner relies on.
-const RELIED_UPON: [&str; 11] = [
-    "raw.apparmor",
-    "raw.idmap",
-    "raw.lxc",
-    "raw.seccomp",
-    "security.protection.start",
-    "security.syscalls.allow",
-    "security.syscalls.blacklist",
-    "security.syscalls.blacklist_compat",
-    "security.syscalls.deny",
-    "security.syscalls.deny_compat",
-    "security.syscalls.whitelist",
-];
+/// So many keys without effect are reported.
+const REPORTED_MAX: usize = 100;
 
-/// The same for disks.
-const OF_DISKS: [&str; 3] = ["raw.mount.options", "recursive", "source.snapshot"];
+const INSTANCE: ConfigMap<'_> = ("instance", &["instance"]);
+/// The keys that devices of all types have.
+const DEVICE: ConfigMap<'_> = ("device", &[]);
 
-/// The same for interfaces.
-const OF_INTERFACES: [&str; 7] = [
-    "security.acls",
-    "security.ipv4_filtering",
-    "security.ipv6_filtering",
-    "security.mac_filtering",
-    "security.port_isolation",
-    "vlan",
-    "vlan.tagged",
-];
-
-/// All of them. No message contains the value of a variable, which may be secret.
+/// All that is refused. No message contains the value of a variable, which may be secret.
 pub fn unsupported(config: &Config, devices: &BTreeMap<String, Config>) -> Vec<Problem> {
     let at = |name: &str, text: String| Problem::at_value("SB032", &["config", name], text);
-    let mut problems = Vec::new();
-    if config.value("security.privileged").and_then(read_bool) == Some(true) {
-        let text = "privileged containers are not supported: their root would be that of the machine";
-        problems.push(at("security.privileged", text.to_owned()));
-    }
-    let is_set = |name: &&str| config.value(name).is_some_and(|value| read_bool(value) != Some(false));
-    problems.extend(RELIED_UPON.into_iter().filter(is_set).map(|name| at(name, format!("`{name}` is not supported"))));
+    let mut problems = table::refused(INSTANCE, config, &["config"]);
     for (name, value) in config.iter() {
         let Some(variable) = name.strip_prefix(ENVIRONMENT) else { continue };
         let fault = if variable.is_empty() || variable.contains('=') || variable.contains(char::is_control) {
@@ -65,6 +36,18 @@ pub fn unsupported(config: &Config, devices: &BTreeMap<String, Config>) -> Vec<P
     problems
 }
 
+/// A warning for each key that is stored and does nothing to a container.
+pub fn without_effect(config: &Config, devices: &BTreeMap<String, Config>) -> Vec<Problem> {
+    let of_device = |(name, device): (&String, &Config)| {
+        let mut found = map_of(device).map(|map| table::without_effect(map, device, &["devices", name]))?;
+        let is_common = |key: &String| capability::of(DEVICE.0, key, device.value(key).unwrap_or_default()).is_some();
+        found.retain(|warning| !warning.path.last().is_some_and(is_common));
+        Some(found)
+    };
+    let own = table::without_effect(INSTANCE, config, &["config"]);
+    own.into_iter().chain(devices.iter().filter_map(of_device).flatten()).take(REPORTED_MAX).collect()
+}
+
 /// Adds warnings about what a profile cannot give to containers. It is an error only once an instance inherits it.
 pub fn add_profile_warnings(problems: &mut Vec<Problem>, config: &Config, devices: &BTreeMap<String, Config>) {
     let mut found = unsupported(config, devices);
@@ -76,34 +59,26 @@ pub fn add_profile_warnings(problems: &mut Vec<Problem>, config: &Config, device
 
 /// Adds warnings about keys that do nothing, unless they have a problem already.
 pub fn add_without_effect(problems: &mut Vec<Problem>, config: &Config, devices: &BTreeMap<String, Config>) {
-    let mut warnings = without_effect::warnings(config, devices);
+    let mut warnings = without_effect(config, devices);
     warnings.retain(|warning| problems.iter().all(|refused| refused.path != warning.path));
     problems.extend(warnings);
 }
 
-fn of_device(name: &str, device: &Config) -> Vec<Problem> {
-    let has = |key: &&str| device.value(key).is_some_and(|value| value != "none" && read_bool(value) != Some(false));
-    let is_off = |key: &&str| device.value(key).and_then(read_bool) == Some(false);
-    let detached = ["attached", "connected"].into_iter().filter(is_off);
-    let mut faults: Vec<(&str, String)> =
-        detached.map(|key| (key, format!("`{key}: false` is not supported: remove the device"))).collect();
-    faults.extend(OF_DISKS.into_iter().filter(has).map(|key| (key, format!("`{key}` is not supported for disks"))));
-    match device.value("type") {
-        None | Some("none" | "proxy") => {}
-        Some("nic") => match device.value("nictype").filter(|kind| *kind != "bridged") {
-            Some(kind) => {
-                faults.push(("nictype", format!("interfaces of the type {kind} are not supported: use bridged")))
-            }
-            None => {
-                let keys = OF_INTERFACES.into_iter().filter(has);
-                faults.extend(keys.map(|key| (key, format!("`{key}` is not supported for interfaces"))));
-            }
-        },
-        Some("disk") => faults.extend(of_disk(device)),
-        Some(kind) => faults.push(("type", format!("devices of the type {kind} are not supported"))),
+fn map_of(device: &Config) -> Option<ConfigMap<'static>> {
+    match device.value("type")? {
+        "disk" if device.value("path") == Some("/") => Some(("root-disk", &["device-disk"])),
+        "disk" => Some(("disk", &["device-disk"])),
+        "nic" if device.value("nictype").is_none_or(|kind| kind == "bridged") => Some(("nic", &["device-nic-bridged"])),
+        _ => None,
     }
-    let problem = |(key, text)| Problem::at_value("SB032", &["devices", name, key], format!("device `{name}`: {text}"));
-    faults.into_iter().map(problem).collect()
+}
+
+fn of_device(name: &str, device: &Config) -> Vec<Problem> {
+    let maps = [DEVICE].into_iter().chain(map_of(device));
+    let refused = maps.flat_map(|map| table::refused(map, device, &["devices", name]));
+    let fault = Some(device).filter(|device| device.value("type") == Some("disk")).and_then(of_disk);
+    let fault = fault.map(|(key, text)| Problem::at_value("SB032", &["devices", name, key], text));
+    refused.chain(fault).map(|it| Problem { message: format!("device `{name}`: {}", it.message), ..it }).collect()
 }
 
 fn of_disk(disk: &Config) -> Option<(&'static str, String)> {

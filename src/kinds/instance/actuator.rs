@@ -18,7 +18,7 @@ use crate::host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
     ObservedContainer, Power, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image, shut_down,
 };
-use crate::kinds::device::without_effect;
+use crate::kinds::device::unsupported::without_effect;
 use crate::kinds::never_created::observe_volume;
 use crate::kinds::registry::actuator::typed;
 use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
@@ -212,7 +212,7 @@ impl Actuator for InstanceActuator {
 /// Tells of keys that do nothing, also those of profiles: LXD's clients are shown no warnings when they set one.
 fn ignored_keys(local: &Local<InstanceSpec>) -> Option<Notice> {
     let all = expand(&local.spec, &local.inputs);
-    let warnings = without_effect::warnings(&all.config, &all.devices);
+    let warnings = without_effect(&all.config, &all.devices);
     let keys: Vec<String> = warnings.iter().map(|warning| warning.path[1..].join(".")).collect();
     let message = format!("these keys have no effect on containers: {}", keys.join(", "));
     (!keys.is_empty()).then_some(Notice { reason: Condition::KEYS_IGNORED, message })

@@ -12,6 +12,7 @@ use crate::kinds::device;
 use crate::kinds::device::unsupported::{add_without_effect, unsupported};
 use crate::kinds::registry::Problem;
 use crate::kinds::tables::value;
+use crate::kinds::unsupported::refused_field;
 use crate::model::{ClusterState, Config, Key};
 
 /// All problems of an instance that are visible without the cluster.
@@ -43,7 +44,7 @@ pub fn expanded(key: &Key, spec: &InstanceSpec, state: &ClusterState) -> Expande
 /// The problems that only the objects show from which an instance inherits, and those that it uses.
 pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -> Vec<Problem> {
     let mut problems = of_devices(key, &expanded(key, spec, state), state);
-    problems.extend(impossible_addresses(key, &spec.devices, state));
+    problems.extend(of_interfaces(key, &spec.devices, state));
     if !spec.image.is_empty()
         && !is_fingerprint(&spec.image)
         && !is_to_be_pulled(key, &spec.image, state)
@@ -59,7 +60,7 @@ pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -
 pub fn obstacles(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<Problem> {
     let mut problems = unsupported(&all.config, &all.devices);
     problems.extend(of_devices(key, all, state));
-    problems.extend(impossible_addresses(key, &all.devices, state));
+    problems.extend(of_interfaces(key, &all.devices, state));
     problems
 }
 
@@ -75,11 +76,18 @@ fn of_devices(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<Problem> {
 }
 
 /// Addresses that the DHCP server of their network cannot give out.
-fn impossible_addresses(key: &Key, devices: &BTreeMap<String, Config>, state: &ClusterState) -> Vec<Problem> {
+fn of_interfaces(key: &Key, devices: &BTreeMap<String, Config>, state: &ClusterState) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (device, config) in devices.iter().filter(|(_, config)| config.value("type") == Some("nic")) {
         let network = config.value("network").or_else(|| config.value("parent")).unwrap_or_default();
         let stored = state.get(&effective(&Key::in_project("network", &key.project, network), state));
+        // An interface with a `parent` uses the link of that name, whatever made it.
+        let kind = stored.filter(|_| config.value("network").is_some()).map_or("", |stored| stored.spec.text("type"));
+        if let Some(Problem { code, message, .. }) = refused_field("nic-network", "type", kind) {
+            let text = format!("device `{device}`: {message}");
+            problems.push(Problem::at_value(code, &["devices", device, "network"], text));
+            continue;
+        }
         let Some(given) = stored.map(|stored| stored.spec.config()) else { continue };
         let has_dhcp6 = is_on(&given, "ipv6.dhcp.stateful") && !is_off(&given, "ipv6.dhcp");
         for (field, gives) in [("ipv4.address", !is_off(&given, "ipv4.dhcp")), ("ipv6.address", has_dhcp6)] {

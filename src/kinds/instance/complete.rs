@@ -3,7 +3,7 @@
 use super::image_keys::{IMAGE_KEYS, keys_of_image};
 use super::{InstanceSpec, PowerState};
 use crate::host::{Fingerprint, RemoteImage};
-use crate::kinds::follow_up::Turn;
+use crate::kinds::follow_up::InstanceTurn;
 use crate::kinds::image_spec::{self, DeclaredImageSpec, ImageSpec, NoImage};
 use crate::kinds::registry::Completion;
 use crate::kinds::registry::effective_project::effective_key;
@@ -17,7 +17,7 @@ pub fn complete(spec: &mut InstanceSpec, with: &mut Completion<'_>) {
     }
     let held = with.held.map(|held| held.text("image")).filter(|image| is_fingerprint(image));
     // While a rebuild waits for its turn, the last declaration says nothing of the root.
-    let awaits_rebuild = with.held.and_then(Turn::of).is_some_and(|turn| turn.rebuild.is_some());
+    let awaits_rebuild = with.held.and_then(InstanceTurn::of).is_some_and(|turn| turn.rebuild.is_some());
     let before = with.applied.map(|applied| applied.text("image")).filter(|name| !name.is_empty() && !awaits_rebuild);
     let is_as_before = match before {
         Some(name) => name == spec.image,

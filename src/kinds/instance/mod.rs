@@ -54,7 +54,7 @@ use serde_json::json;
 
 use super::declared_object::DeclaredObject;
 use super::device;
-use super::follow_up::{FOLLOW_UP, FollowUp, Turn};
+use super::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
     Resource, Routes, Scope, Texts, UnknownFields, lenient,
@@ -144,7 +144,7 @@ pub struct InstanceSpec {
 
 impl InstanceSpec {
     /// Its turn in a rollout, once that has come.
-    fn due_turn(&self) -> Option<Turn> {
+    fn due_turn(&self) -> Option<InstanceTurn> {
         FollowUp::read(self.unknown.get(FOLLOW_UP))?.turn().filter(|turn| turn.is_due)
     }
 }

@@ -7,7 +7,10 @@ use super::settings::{Settings, Wrong, interface_fault, of};
 use super::{NetworkSpec, NetworkType};
 use crate::host::{Cidr, Family};
 use crate::kinds::registry::Problem;
+use crate::kinds::unsupported::{ConfigMap, all_without_effect, refused, refused_field};
 use crate::model::{Config, Key, MemberName};
+
+const BRIDGE: ConfigMap<'_> = ("bridge", &["network-bridge"]);
 
 /// Names that no interface can have.
 const RESERVED: [(&str, &str); 3] = [
@@ -22,12 +25,13 @@ pub fn check(key: &Key, spec: &NetworkSpec, members: &BTreeMap<MemberName, Confi
     match spec.kind {
         NetworkType::Bridge => problems.extend(bridge(key, &spec.config, members)),
         NetworkType::Macvlan | NetworkType::Sriov | NetworkType::Physical => problems.extend(parents(spec, members)),
-        NetworkType::Ovn => problems.push(
-            Problem::at_value("SB050", &["type"], "networks of type ovn are not supported")
-                .noting("needs Open vSwitch and an OVN control plane on every member")
-                .helping("use type: bridge, and bridge.external_interfaces to connect the members"),
-        ),
+        NetworkType::Ovn => {}
     }
+    problems.extend(refused_field("network", "type", spec.kind.as_str()).map(|problem| {
+        problem
+            .noting("needs Open vSwitch and an OVN control plane on every member")
+            .helping("use type: bridge, and bridge.external_interfaces to connect the members")
+    }));
     problems
 }
 
@@ -62,7 +66,7 @@ fn bridge(key: &Key, config: &Config, members: &BTreeMap<MemberName, Config>) ->
     }
     problems.extend([Family::V4, Family::V6].into_iter().flat_map(|family| subnets(settings, family)));
     problems.extend(unsupported(config));
-    problems.extend(not_implemented(config));
+    problems.extend(all_without_effect(BRIDGE, config, members));
     problems.extend(raw_settings(config));
     problems
 }
@@ -169,29 +173,7 @@ fn small(settings: Settings<'_>, address: Cidr) -> Option<Problem> {
 
 /// Settings that this version does not support. Members report them as a permanent failure.
 pub fn unsupported(config: &Config) -> Vec<Problem> {
-    let at = |key: &str, message: &str| Problem::at_value("SB047", &["config", key], message);
-    let mut problems = Vec::new();
-    if config.value("bridge.mode") == Some("fan") {
-        problems.push(at("bridge.mode", "fan bridges are not supported: they need a kernel that only Ubuntu builds"));
-    }
-    if config.value("bridge.driver") == Some("openvswitch") {
-        problems.push(at("bridge.driver", "bridges of Open vSwitch are not supported: use native"));
-    }
-    if config.value("security.acls").is_some() {
-        problems.push(at("security.acls", "network ACLs are not supported, and a bridge without them would be open"));
-    }
-    let tunnels = config.keys().filter(|key| key.starts_with("tunnel."));
-    problems.extend(tunnels.map(|key| at(key, "tunnels are not supported")));
-    problems
-}
-
-fn not_implemented(config: &Config) -> Vec<Problem> {
-    let is_record =
-        |key: &&String| key.starts_with("bgp.") || key.starts_with("dns.zone.") || key.ends_with(".ovn.ranges");
-    let warn = |key: &String| {
-        Problem::at_key("SB047", &["config", key], format!("`{key}` is kept and has no effect on bridges")).as_warning()
-    };
-    config.keys().filter(is_record).map(warn).collect()
+    refused(BRIDGE, config, &["config"])
 }
 
 fn parents(spec: &NetworkSpec, members: &BTreeMap<MemberName, Config>) -> Vec<Problem> {

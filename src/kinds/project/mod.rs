@@ -11,6 +11,7 @@ use super::registry::{
     CellFormat, Column, Completion, Handling, KindNames, Need, Problem, Rename, Resource, Texts, UnknownFields, lenient,
 };
 use super::tables::value;
+use super::unsupported::without_effect;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
 /// The kind.
@@ -113,6 +114,7 @@ impl Resource for Project {
 
     fn check(&self, key: &Key, spec: &ProjectSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
         let mut problems = name_problems(&key.name);
+        problems.extend(without_effect(("project", &["project"]), &spec.config, &["config"]));
         if spec.config.keys().any(|name| name.starts_with("restricted.")) && spec.config.value("restricted").is_none() {
             let text = "`restricted.*` keys have no effect without `restricted: true`";
             problems.push(Problem::at_key("SB023", &["config"], text).as_warning());

@@ -6,11 +6,9 @@ use super::kind::{Kind, TypedSpec};
 use super::need::Need;
 use super::problem::Problem;
 use super::unknown_fields::UNKNOWN_KEY;
+use crate::kinds::tables::capability::is_about_seedbed;
 use crate::kinds::tables::key_table::{self, Edit, KeyInfo, KeyScope};
-use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
-
-/// Rules about features that Seedbed does not support yet. They do not replace the error about an invalid value.
-const OF_THIS_VERSION: [&str; 3] = ["SB032", "SB047", "SB050"];
+use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec, with_article};
 
 /// The number of reported problems per object. It is bounded because each unknown key is compared with the whole table.
 const PROBLEMS_MAX: usize = 1_000;
@@ -71,9 +69,9 @@ pub fn examine(
     let mut problems: Vec<Problem> = of_table.take(PROBLEMS_MAX).collect();
     problems.extend(invalid_name(kind, key));
     let found = by_kind(&*read, key, members, here);
-    // The error of the kind is more specific than the one of the table, except for the rules in `OF_THIS_VERSION`.
+    // The error of the kind is more specific than the one of the table, unless it is about what Seedbed lacks.
     let is_reported = |problem: &Problem| {
-        found.iter().filter(|better| !OF_THIS_VERSION.contains(&better.code)).any(|better| {
+        found.iter().filter(|better| !is_about_seedbed(better.code)).any(|better| {
             (&better.path, better.spot) == (&problem.path, problem.spot) && better.severity >= problem.severity
         })
     };
@@ -86,14 +84,21 @@ pub fn examine(
 // holds are exempt, because they are built from another key.
 fn invalid_name(kind: &dyn Kind, key: &Key) -> Option<Problem> {
     if key.name.contains(Key::SEPARATORS) {
-        let text = format!("`{}` cannot name a {}: names cannot contain `:` or `@`", key.name, kind.words().spoken);
+        let text = format!(
+            "`{}` cannot name {}: names cannot contain `:` or `@`",
+            key.name,
+            with_article(kind.words().spoken)
+        );
         return Some(Problem::at_value("SB018", &["name"], text));
     }
     if key.name.len() <= NAME_BYTES_MAX || kind.words().kind == "hold" {
         return None;
     }
     let start: String = key.name.chars().take(16).collect();
-    let text = format!("`{start}…` cannot name a {}: it is longer than {NAME_BYTES_MAX} bytes", kind.words().spoken);
+    let text = format!(
+        "`{start}…` cannot name {}: it is longer than {NAME_BYTES_MAX} bytes",
+        with_article(kind.words().spoken)
+    );
     Some(Problem::at_value("SB018", &["name"], text))
 }
 
@@ -197,7 +202,7 @@ fn about(kind: &dyn Kind, entities: &[&str]) -> String {
     let variant = first.and_then(|entity| entity.strip_prefix("storage-").or_else(|| entity.strip_prefix("network-")));
     match variant {
         Some(variant) => format!("a {variant} {spoken}"),
-        None => format!("a {spoken}"),
+        None => with_article(spoken),
     }
 }
 

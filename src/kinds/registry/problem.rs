@@ -1,7 +1,7 @@
 //! Problems: errors and warnings about one object, independent of files and requests. `manifest` adds the place and
 //! `http` the status.
 
-use crate::model::Severity;
+use crate::model::{Severity, with_article};
 
 /// One error or warning about an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub enum Spot {
 impl Problem {
     /// A value that is no spec of the kind with this name.
     pub fn no_spec(spoken: &str, cause: impl std::fmt::Display) -> Self {
-        Self::at_value("SB001", &[], format!("not a {spoken}: {cause}"))
+        Self::at_value("SB001", &[], format!("not {}: {cause}", with_article(spoken)))
     }
 
     /// An error about the value at `path`.

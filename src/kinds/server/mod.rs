@@ -12,6 +12,7 @@ use super::registry::{
 };
 use super::tables::key_table::{self, KeyScope};
 use super::tables::value;
+use super::unsupported::all_without_effect;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, is_wildcard, split_address};
 
 old_names!(server);
@@ -73,7 +74,7 @@ impl Resource for ServerKind {
         let own = members.iter().flat_map(|(member, config)| {
             config.iter().filter_map(|(name, value)| value_problem(name, value, &["members", &member.0, name]))
         });
-        shared.chain(own).collect()
+        shared.chain(own).chain(all_without_effect(("server", &["server"]), &spec.config, members)).collect()
     }
 }
 

@@ -18,9 +18,11 @@ pub fn fault(address: &str) -> Option<&'static str> {
     let has_password = authority.split_once('@').is_some_and(|(user, _)| user.contains(':'));
     match scheme {
         "https" | "ssh" | "file" if has_password => {
-            Some("a password in it would be stored and shown; use a key of ssh")
+            Some("a password in it would be stored and shown; give it by reference with --token")
         }
-        "https" if authority.contains('@') => Some("a token in it would be stored and shown; use a key of ssh"),
+        "https" if authority.contains('@') => {
+            Some("a token in it would be stored and shown; give it by reference with --token")
+        }
         "https" | "ssh" | "file" if authority.starts_with('-') => Some("its host is no host"),
         "https" | "ssh" if authority.is_empty() => Some("it names no host"),
         "file" if !authority.is_empty() => Some("a file has no host: write file:///path"),

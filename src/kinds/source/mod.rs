@@ -1,5 +1,6 @@
 //! Sources (GitOps): where manifests are read from automatically, either a directory of one member or a git repository.
 
+pub(crate) mod access;
 mod address;
 mod status;
 mod trust;
@@ -39,7 +40,7 @@ pub struct SourceSpec {
     /// Free text.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub description: String,
-    /// `user.*` keys.
+    /// `user.*` keys, the `auth.*` keys of a private repository, and `hook.secret`.
     #[serde(default, deserialize_with = "lenient")]
     pub config: Config,
     /// The absolute path of a directory or file on the member that reads it.
@@ -202,6 +203,7 @@ impl Resource for SourceKind {
         }
         problems.extend(layer_problems(&spec.layers));
         problems.extend(secret_problems(spec));
+        problems.extend(access::problems(spec));
         problems.extend(window_problems(&spec.windows));
         problems.extend(variable_problems(spec.variables.iter().flatten()));
         if !spec.interval.is_empty() && read_duration(&spec.interval).is_none() {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::SourceSpec;
+use super::{SourceSpec, access};
 use crate::kinds::registry::Problem;
 
 /// The reasons why no source may change `old` into `new`.
@@ -11,6 +11,13 @@ pub fn beyond_sources(old: Option<&SourceSpec>, new: &SourceSpec) -> Vec<Problem
     let nothing = SourceSpec::default();
     let before = old.unwrap_or(&nothing);
     let mut problems: Vec<Problem> = granted(before, new).into_iter().map(|field| refuse(field, GIVES)).collect();
+    let is_given = |key: &&str| new.config.value(key).is_some_and(|value| before.config.value(key) != Some(value));
+    problems.extend(
+        access::KEYS
+            .into_iter()
+            .filter(is_given)
+            .map(|key| Problem { path: vec!["config".to_owned(), key.to_owned()], ..refuse(key, GIVES) }),
+    );
     if has_any(new) {
         problems.extend(redirected(before, new).into_iter().map(|field| refuse(field, REDIRECTS)));
     }
@@ -41,7 +48,8 @@ fn granted(old: &SourceSpec, new: &SourceSpec) -> Vec<&'static str> {
 }
 
 fn has_any(spec: &SourceSpec) -> bool {
-    spec.may_be_raw() || !spec.secrets_dir.is_empty() || !spec.env.is_empty()
+    let has_credentials = [access::TOKEN, access::SSH_KEY].iter().any(|key| spec.config.value(key).is_some());
+    spec.may_be_raw() || !spec.secrets_dir.is_empty() || !spec.env.is_empty() || has_credentials
 }
 
 /// The changed fields that determine the content of the source.
@@ -96,6 +104,13 @@ mod tests {
         assert_eq!(given(SourceSpec { secrets_dir: "/run".to_owned(), ..plain.clone() }), ["secrets_dir"]);
         assert_eq!(given(SourceSpec { env: vec!["PW".to_owned()], ..plain.clone() }), ["env"]);
         assert_eq!(given(SourceSpec { description: "x".to_owned(), ..plain.clone() }), [""; 0]);
+    }
+
+    #[test]
+    fn a_source_cannot_send_a_token_to_another_server() {
+        let private = SourceSpec { config: [(access::TOKEN, "file:/etc/token")].into(), exec: false, ..ops() };
+        assert_eq!(fields(None, &private), ["config.auth.token", "git"]);
+        assert_eq!(fields(Some(&private), &SourceSpec { git: "https://b/c".to_owned(), ..private.clone() }), ["git"]);
     }
 
     #[test]

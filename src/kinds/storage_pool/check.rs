@@ -6,6 +6,7 @@ use super::disk_filter::{DiskFilter, filter_in};
 use super::{DRIVERS, StoragePoolSpec};
 use crate::kinds::registry::Problem;
 use crate::kinds::tables::{key_table, value};
+use crate::kinds::unsupported::{all_without_effect, refused_field};
 use crate::model::{ByteSize, Config, Key, MemberName};
 
 /// The smallest loop file that each driver's tools accept.
@@ -18,6 +19,7 @@ const SHAPE: [&str; 4] =
 
 pub fn check(key: &Key, spec: &StoragePoolSpec, members: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
     let mut problems: Vec<Problem> = name(&key.name).into_iter().chain(driver(&spec.driver)).collect();
+    problems.extend(unsupported(spec, members));
     for (member, config) in members {
         let at = |key: &'static str| ["members", member.as_str(), key];
         problems.extend(source(spec, config, &at("source")));
@@ -29,6 +31,17 @@ pub fn check(key: &Key, spec: &StoragePoolSpec, members: &BTreeMap<MemberName, C
         }
     }
     problems
+}
+
+// A driver is only a warning here, because the same file may be meant for LXD or Incus.
+fn unsupported(spec: &StoragePoolSpec, members: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
+    let Some((_, entity)) = DRIVERS.iter().find(|(name, _)| *name == spec.driver) else { return Vec::new() };
+    match refused_field("pool-driver", "driver", &spec.driver) {
+        Some(problem) => {
+            vec![problem.as_warning().helping("members of Seedbed cannot create it: use dir, btrfs, zfs or lvm")]
+        }
+        None => all_without_effect(("pool", &[entity]), &spec.config, members),
+    }
 }
 
 fn name(name: &str) -> Option<Problem> {
@@ -189,8 +202,8 @@ mod tests {
             ("btrfs", Config::from([("source", "/dev/vdb1")])),
             ("zfs", Config::from([("source", "tank/pool")])),
             ("lvm", Config::from([("source", "vg0")])),
-            ("ceph", Config::default()),
         ];
+        assert_eq!(codes("data", "ceph", Config::default()), ["SB050"]);
         for (driver, config) in cases {
             assert!(codes("data", driver, config).is_empty(), "{driver}");
         }

@@ -14,11 +14,12 @@ use serde::{Deserialize, Serialize};
 use super::custom_volume::VolumeName;
 use super::follow_up::FOLLOW_UP;
 use super::registry::{
-    AnyActuator, Completion, Handling, KindNames, Need, Parent, Problem, Prune, Resource, Routes, Scope, Texts,
+    AnyActuator, Completion, Handling, KindNames, Need, Parent, Problem, Prune, Resource, Routes, Scope, Spot, Texts,
     UnknownFields, lenient,
 };
 use super::snapshots::{RestoreRequest, SnapshotRecord};
 use super::tables::{key_table, value};
+use super::unsupported::{refused, refused_field, without_effect};
 use crate::host::transfer::Transfer;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
@@ -162,26 +163,12 @@ impl Resource for StorageVolume {
 /// What volumes of LXD and Incus may have, and those of this version cannot.
 fn unsupported(spec: &StorageVolumeSpec) -> Vec<Problem> {
     let copied = spec.source.get("type").map_or("", String::as_str);
-    let fields = [
-        ("type", &*spec.volume_type, "custom"),
-        ("content_type", &*spec.content_type, "filesystem"),
-        ("source", copied, "none"),
-    ];
-    let fields = fields.into_iter().filter(|(_, given, usual)| !given.is_empty() && given != usual);
-    let fields = fields.map(|(field, given, _)| {
-        Problem::at_value("SB050", &[field], format!("this version makes no storage volume with the {field} `{given}`"))
-    });
-    let all = StorageVolume.entities(spec);
-    let is_foreign =
-        |key: &&String| key_table::lookup_any(&ENTITIES, key).is_none() && key_table::lookup_any(&all, key).is_some();
-    let keys = spec.config.keys().filter(is_foreign).map(|key| {
-        Problem::at_key(
-            "SB050",
-            &["config", key],
-            format!("`{key}` is a key of LXD or Incus that the volumes of this version do not have"),
-        )
-    });
-    fields.chain(keys).collect()
+    let fields = [("type", &*spec.volume_type), ("content_type", &*spec.content_type), ("source", copied)];
+    let fields = fields.into_iter().filter_map(|(field, given)| refused_field("volume-field", field, given));
+    let (entities, at) = (StorageVolume.entities(spec), ["config"]);
+    let keys =
+        refused(("volume", &entities), &spec.config, &at).into_iter().map(|it| Problem { spot: Spot::Key, ..it });
+    fields.chain(keys).chain(without_effect(("volume", &entities), &spec.config, &at)).collect()
 }
 
 /// The problem with the name of a volume. It is the name of a directory on the machine.

@@ -15,6 +15,7 @@ struct ForeignFormat {
     help: &'static str,
 }
 
+const OF_INSTANCES: [&str; 7] = ["boot.", "cloud-init.", "environment.", "limits.", "linux.", "raw.", "security."];
 const LEAVE_OUT: &str = "list it in .seedbedignore if it is in a directory of manifests";
 const IN_CLOUD_INIT: &str = "the manifest in it is the text under `preseed`";
 const CLOUD_INIT_ANSWERS: &str = "`init` and `bridge` answer the questions of `lxd init`: write the pool and the network that they ask for as a manifest";
@@ -70,7 +71,8 @@ pub fn check(document: &Document<'_>) -> Option<Finding> {
         return Some(at(marked, format!("this is {}, not a manifest", foreign.name)).helping(foreign.help));
     }
     let section = section_of(root)?;
-    let finding = at("name", "this is a single object, not a manifest".to_owned());
+    let marked = ["name", "devices", "config"].into_iter().find(|key| has(key)).unwrap_or_default();
+    let finding = at(marked, "this is a single object, not a manifest".to_owned());
     Some(
         finding.helping(format!("objects are listed under their section: write `{section}:` and `- name: …` below it")),
     )
@@ -83,9 +85,10 @@ fn section_of(root: &YamlNode<'_>) -> Option<&'static str> {
     let configures =
         |prefixes: &[&str]| config().iter().any(|entry| prefixes.iter().any(|prefix| entry.key.starts_with(prefix)));
     match () {
-        () if !has("name") => None,
-        () if has("ephemeral") => Some("instances"),
+        () if has("ephemeral") || (has("name") && has("image")) => Some("instances"),
         () if has("devices") => Some("profiles"),
+        // The input of `lxc profile edit` has no name. No key of a server begins so.
+        () if !has("name") => configures(&OF_INSTANCES).then_some("profiles"),
         () if has("driver") => Some("storage_pools"),
         () if has("type") => Some("networks"),
         () if configures(&["features.", "restricted"]) => Some("projects"),

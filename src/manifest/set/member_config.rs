@@ -49,7 +49,8 @@ pub fn blank(section: &ClusterNode<'_>, entry: &MemberConfig) -> Option<Finding>
 }
 
 fn unknown(entry: &MemberConfig, entities: &[&'static str], spoken: &str) -> Finding {
-    let finding = Finding::error("SB014", format!("unknown key `{}` for a {spoken}", entry.key));
+    let finding =
+        Finding::error("SB014", format!("unknown key `{}` for {}", entry.key, crate::model::with_article(spoken)));
     let of_member = |info: &&KeyInfo| info.scope != KeyScope::Global;
     let known = entities.iter().flat_map(|entity| key_table::keys_of(entity)).filter(of_member).map(|info| info.key);
     match key_table::nearest(&entry.key, known) {

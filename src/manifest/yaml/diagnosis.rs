@@ -17,11 +17,13 @@ pub fn explain(source: &Source, kind: &ErrorKind, at: Span, bracket: Option<Span
     failure
         .elided_certificate()
         .or_else(|| failure.conflict())
+        .or_else(|| failure.fence())
         .or_else(|| failure.forbidden())
         .or_else(|| failure.tab())
         .or_else(|| failure.template())
         .or_else(|| failure.open_bracket())
         .or_else(|| failure.unknown_anchor())
+        .or_else(|| failure.false_space())
         .or_else(|| failure.colon())
         .or_else(|| failure.unquoted())
         .unwrap_or_else(|| failure.plain())
@@ -199,6 +201,25 @@ impl ParseFailure<'_> {
     }
 
     // `name:a`, or `networks` without a colon, is a scalar, so the following lines do not parse.
+    fn fence(&self) -> Option<Finding> {
+        let line = self.line().filter(|line| line.text.trim_start().starts_with("```"))?;
+        let finding = self.finding("SB005", "this line is a code fence of Markdown", line.span());
+        Some(finding.helping("remove the lines with ``` before and after the manifest"))
+    }
+
+    // The parser stops in that line, or in the next one.
+    fn false_space(&self) -> Option<Finding> {
+        let mut lines =
+            Lines::of(&self.source.text).take(self.at.line as usize).skip(self.at.line.saturating_sub(2) as usize);
+        lines.find_map(|line| {
+            let (key, value) = line.text.split_once(':')?;
+            let character = value.chars().next().filter(|first| is_false_space(*first))?;
+            let message = format!("the colon is followed by {}, which is no blank to YAML", invisible::name(character));
+            let finding = self.finding("SB031", message, line.span_at(key.len() + 1, character.len_utf8()));
+            Some(finding.helping("delete it, and type a space"))
+        })
+    }
+
     fn colon(&self) -> Option<Finding> {
         let is_colon = matches!(self.kind, ErrorKind::MappingValueNotAllowed | ErrorKind::SimpleKeyExpected);
         let number = self.at.line as usize;

@@ -87,7 +87,7 @@ fn unknown(name: &str, variables: &Variables) -> Finding {
 }
 
 /// Warns about every `${NAME}` in a document that is loaded without variables, because they were probably forgotten.
-/// Texts with several lines are skipped, because scripts have their own variables.
+/// In texts with several lines only an escape counts, because scripts have their own variables.
 pub fn unsubstituted(document: &Document<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     seek(document, &document.root, &mut Vec::new(), &mut findings);
@@ -113,12 +113,12 @@ fn seek<'d>(
         Value::Map(entries) => {
             entries.iter().for_each(|entry| below(Cow::Borrowed(&entry.key), &entry.value, findings));
         }
-        Value::Scalar(scalar) if !scalar.text.contains('\n') => {
-            if let Some(finding) = kept_as_written(&scalar.text) {
+        Value::Scalar(scalar) => {
+            let start = if scalar.text.contains('\n') { scalar.text.find("$${") } else { Some(0) };
+            if let Some(finding) = start.and_then(|start| kept_as_written(&scalar.text[start..])) {
                 findings.push(finding.at(document.place(node.span, pointer(path))));
             }
         }
-        Value::Scalar(_) => {}
     }
 }
 

@@ -82,9 +82,11 @@ pub fn exceeded(before: Option<&ProjectContent>, after: &ProjectContent) -> Vec<
         let old_amount = old.amounts.get(resource).copied().unwrap_or_default();
         let old_excess = old_limit(resource).map_or(0, |limit| old_amount.saturating_sub(limit));
         if amount.saturating_sub(limit) > old_excess {
-            let unit = if resource == "memory" || resource.starts_with("disk") { " bytes" } else { "" };
+            let is_size = resource == "memory" || resource.starts_with("disk");
+            let [limit, amount] = [limit, *amount]
+                .map(|number| if is_size { crate::model::ByteSize(number).to_string() } else { number.to_string() });
             found.push(format!(
-                "limits.{resource} of the project {} is {limit}{unit}, and {amount} would be taken: free some, or raise the limit",
+                "limits.{resource} of the project {} is {limit}, and {amount} would be taken: free some, or raise the limit",
                 after.name
             ));
         }

@@ -2,6 +2,7 @@
 
 pub mod arrange;
 pub mod canary;
+pub(super) mod parts;
 pub mod planned_waves;
 pub mod progress;
 pub mod turns;

@@ -1,12 +1,12 @@
 //! Rollouts of restarts and rebuilds: the instances that allow them take turns, in waves.
 //!
-//! The plan gives each instance a [`Turn`]. Its member starts the turn when the instances of earlier waves have none left,
+//! The plan gives each instance a [`InstanceTurn`]. Its member starts the turn when the instances of earlier waves have none left,
 //! and ends it when the instance is ready. A failure keeps its turn, and so stops the later waves.
 
 use super::canary::instance_waves;
 use crate::kinds::Problem;
 use crate::kinds::directives::{self, REBUILD, RESTART};
-use crate::kinds::follow_up::{FOLLOW_UP, Turn};
+use crate::kinds::follow_up::{FOLLOW_UP, InstanceTurn};
 use crate::kinds::instance::{Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, power};
 use crate::model::{
     Change, ClusterState, Condition, Declared, Finding, Generation, Key, MemberName, Object, Phase, Spec,
@@ -20,16 +20,16 @@ const IMAGE: &str = "image";
 
 /// Turns another image of an instance into a rebuild, if its declaration allows that. The spec keeps the image of the root.
 pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
-    let (held, name, pending) = (stored.spec.text(IMAGE), declared.text(IMAGE), Turn::of(&stored.spec));
+    let (held, name, pending) = (stored.spec.text(IMAGE), declared.text(IMAGE), InstanceTurn::of(&stored.spec));
     if !directives::has(&stored.key, REBUILD) || !is_fingerprint(held) || name.is_empty() {
         return;
     }
     if spec.text(IMAGE) == held {
-        pending.into_iter().for_each(|turn| Turn { rebuild: None, ..turn }.write(spec));
+        pending.into_iter().for_each(|turn| InstanceTurn { rebuild: None, ..turn }.write(spec));
     } else if directives::allows(declared, REBUILD) && stored.may_hold_data() {
         spec.0.insert(IMAGE.to_owned(), held.into());
         if pending.as_ref().is_none_or(|turn| turn.rebuild.as_deref() != Some(name)) {
-            Turn { rebuild: Some(name.to_owned()), ..Turn::default() }.write(spec);
+            InstanceTurn { rebuild: Some(name.to_owned()), ..InstanceTurn::default() }.write(spec);
         }
     }
 }
@@ -56,17 +56,21 @@ pub(in crate::plan) fn arrange(
         let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
         // A rename or a move restarts it anyway.
         if planned.restarts.is_empty() {
-            Turn { rebuild: Turn::of(&put.spec).and_then(|turn| turn.rebuild), ..Turn::default() }.write(&mut put.spec);
+            InstanceTurn {
+                rebuild: InstanceTurn::of(&put.spec).and_then(|turn| turn.rebuild),
+                ..InstanceTurn::default()
+            }
+            .write(&mut put.spec);
         }
     }
     let mut queue: Vec<(bool, &Object, MemberName)> = Vec::new();
     for (planned, change) in changes.iter_mut() {
         let (Change::Put(put), Some(stored)) = (change, input.state.get(&planned.key)) else { continue };
-        let Some(turn) = Turn::of(&put.spec) else { continue };
+        let Some(turn) = InstanceTurn::of(&put.spec) else { continue };
         name_rebuild(planned, (stored, &put.spec), input)?;
         if let Some(member) = put.placements.keys().next().filter(|_| turn.rollout.is_zero()) {
             // One that an earlier rollout has stopped at goes first.
-            queue.push((Turn::of(&stored.spec).is_none_or(|turn| !turn.is_due), stored, member.clone()));
+            queue.push((InstanceTurn::of(&stored.spec).is_none_or(|turn| !turn.is_due), stored, member.clone()));
         }
     }
     queue.sort_by_key(|(is_later, instance, _)| (*is_later, &instance.key));
@@ -76,9 +80,9 @@ pub(in crate::plan) fn arrange(
     for (wave, places) in waves.iter().enumerate() {
         for (_, instance, _) in places.iter().map(|place| &queue[*place]) {
             let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
-            let needs_address = Turn::of(&instance.spec).is_some_and(|turn| turn.needs_address);
-            let turn = Turn::of(&put.spec).unwrap_or_default();
-            Turn { rollout: input.state.revision, wave, needs_address, ..turn }.write(&mut put.spec);
+            let needs_address = InstanceTurn::of(&instance.spec).is_some_and(|turn| turn.needs_address);
+            let turn = InstanceTurn::of(&put.spec).unwrap_or_default();
+            InstanceTurn { rollout: input.state.revision, wave, needs_address, ..turn }.write(&mut put.spec);
             if power::is_up(instance) {
                 planned.impact = Impact::Restart;
                 planned.restarts = format!("the instance in wave {} of {}", wave + 1, waves.len());
@@ -94,7 +98,7 @@ fn name_rebuild(
     (stored, spec): (&Object, &Spec),
     input: &PlanInput<'_>,
 ) -> Result<(), Box<Finding>> {
-    let [before, after] = [&stored.spec, spec].map(|spec| Turn::of(spec).and_then(|turn| turn.rebuild));
+    let [before, after] = [&stored.spec, spec].map(|spec| InstanceTurn::of(spec).and_then(|turn| turn.rebuild));
     if before == after {
         return Ok(());
     }
@@ -132,7 +136,7 @@ fn to_restart<'a>(input: &PlanInput<'a>, changes: &[(PlannedChange, Change)]) ->
     keys.extend(changes.iter().map(|(planned, _)| &planned.key).filter(|key| directives::has(key, RESTART)).cloned());
     let stored = keys.iter().filter_map(|key| input.state.get(key));
     // One that a rollout has stopped at may have ended, and gets a new turn with its repair.
-    let is_up = |it: &&Object| power::is_up(it) || Turn::of(&it.spec).is_some_and(|turn| turn.is_due);
+    let is_up = |it: &&Object| power::is_up(it) || InstanceTurn::of(&it.spec).is_some_and(|turn| turn.is_due);
     let mut running: Vec<&Object> = stored.filter(allows).filter(is_up).filter(is_free).collect();
     if running.is_empty() {
         return running;
@@ -167,13 +171,13 @@ pub enum TurnStep {
 
 /// The next step for an instance. `others` has all instances with a turn.
 pub fn next_step<'a>(instance: &Object, mut others: impl Iterator<Item = &'a Object>) -> Option<TurnStep> {
-    let turn = Turn::of(&instance.spec).filter(|_| instance.phase != Phase::Deleting)?;
+    let turn = InstanceTurn::of(&instance.spec).filter(|_| instance.phase != Phase::Deleting)?;
     if turn.is_due {
         return (turn.rebuild.is_none() && instance.is_converged()).then_some(TurnStep::End);
     }
     let is_made = instance.assigned().all(|(_, placement)| placement.applied_generation > Generation(0));
     let goes_before = |other: &Object| {
-        Turn::of(&other.spec).is_some_and(|it| it.rollout == turn.rollout && it.wave < turn.wave)
+        InstanceTurn::of(&other.spec).is_some_and(|it| it.rollout == turn.rollout && it.wave < turn.wave)
             && other.phase != Phase::Deleting
             && !other.is_lost()
     };
@@ -184,9 +188,10 @@ pub fn next_step<'a>(instance: &Object, mut others: impl Iterator<Item = &'a Obj
 /// The change for a step. `has_address` says whether the instance has one now.
 pub fn take(step: TurnStep, instance: &Object, has_address: bool) -> Change {
     let mut put = unchanged(instance);
-    match (step, Turn::of(&instance.spec)) {
+    match (step, InstanceTurn::of(&instance.spec)) {
         (TurnStep::Begin, Some(turn)) => {
-            Turn { is_due: true, needs_address: turn.needs_address || has_address, ..turn }.write(&mut put.spec);
+            InstanceTurn { is_due: true, needs_address: turn.needs_address || has_address, ..turn }
+                .write(&mut put.spec);
             power::start_again(&mut put);
         }
         (TurnStep::End, _) | (_, None) => drop(put.spec.0.remove(FOLLOW_UP)),

@@ -21,13 +21,13 @@ pub fn check<'a>(
     changes: &[(PlannedChange, Change)],
     wanted: &BTreeMap<Key, Declared>,
 ) -> Vec<Finding> {
-    let says_it_is_new =
+    let is_declared_new =
         |key: &Key| wanted.get(key).is_some_and(|it| it.spec.0.get(RENAMED_FROM).is_some_and(|name| name == ""));
     let finding = |old: &Object| {
         let kind = kinds::of(&old.key).filter(|_| has_data(old))?;
         let is_successor = |(planned, change): &&(PlannedChange, Change)| {
             planned.action == Action::Create
-                && !says_it_is_new(&planned.key)
+                && !is_declared_new(&planned.key)
                 && matches!(change, Change::Put(put) if resembles(old, put))
         };
         let (planned, _) = changes.iter().find(is_successor)?;

@@ -131,7 +131,9 @@ fn check_one(
     // The default project exists even without a record.
     if !key.project.is_default() && !exists(&project, wanted, state) {
         let text = format!("{key} is in the project `{}`, which neither exists nor is declared", key.project);
-        findings.push(with_hint(Finding::error("SB062", text), &project, wanted, state).at(declared.at.clone()));
+        findings.push(
+            with_hint(Finding::error("SB062", text), &project, wanted, state).at(declared.at.within(&["project"])),
+        );
     }
     for need in needs(key, &declared.spec).into_iter().filter(|need| need.strength == Strength::Required) {
         let target = effective(&need.key);
@@ -144,7 +146,8 @@ fn check_one(
             target.name,
             need.path.join(".")
         );
-        findings.push(with_hint(Finding::error("SB062", text), &target, wanted, state).at(declared.at.clone()));
+        findings
+            .push(with_hint(Finding::error("SB062", text), &target, wanted, state).at(declared.at.within(&need.path)));
     }
     findings
 }

@@ -150,7 +150,7 @@ async fn drift_is_repaired_and_reported_once() {
     let reports = bench.sync(&object, Trigger::Resync).await;
     assert_eq!(reports.len(), 1);
     assert_eq!(reports[0].condition.reason, "Restored");
-    assert!(reports[0].condition.message.starts_with("had drifted, and was restored: "));
+    assert!(reports[0].condition.message.starts_with("had drifted, and was restored by these steps: "));
     let object = stored(object, &reports);
     assert_eq!(bench.sync(&object, Trigger::Resync).await, []);
 }

@@ -15,6 +15,7 @@ use super::summary::EventSummary;
 use crate::api::{ApiError, internal, paths};
 use crate::service::health::misdirected_calls::MisdirectedCalls;
 use crate::service::peers::request_origin;
+use crate::service::push_hook;
 
 /// The requests of a join.
 const JOIN: [&str; 5] =
@@ -63,14 +64,14 @@ pub fn is_open(method: &Method, path: &str) -> bool {
                 || path.starts_with(internal::MEMBERSHIP)
                 || path.starts_with(internal::EPOCH)
         }
-        Method::POST => path == paths::CERTIFICATES || JOIN.contains(&path),
+        Method::POST => path == paths::CERTIFICATES || JOIN.contains(&path) || push_hook::is_path(path),
         _ => false,
     }
 }
 
 /// Whether a member that is still joining may send this request: only those of the join.
 pub fn is_open_to_joiner(method: &Method, path: &str) -> bool {
-    is_open(method, path) && path != paths::CERTIFICATES
+    is_open(method, path) && path != paths::CERTIFICATES && !push_hook::is_path(path)
 }
 
 impl Strangers {

@@ -16,7 +16,6 @@ mod settle;
 
 pub use decide::{Consistency, Decide, Decision, commit, commit_changes, commit_object};
 pub use entry::{Changes, Submitted, commit_once, entry, stamp, submit};
-pub(crate) use progress::lacks_inherited;
 pub use progress::{Progress, progress, progress_on};
 pub use settle::{read_changes, settle, wait};
 pub(crate) use settle::{read_kinds, settle_applied};

@@ -1,8 +1,6 @@
 //! How far members are with an object, from what they have reported of its newest generation.
 
-use crate::kinds;
-use crate::model::{MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy};
-use crate::store::Store;
+use crate::model::{MemberName, Object, Phase, PlacementPhase, PlacementPolicy};
 
 /// How far an object is.
 pub enum Progress {
@@ -47,13 +45,4 @@ pub fn progress(object: &Object) -> Progress {
         .map(|(member, placement)| format!("{} on {member}: {}", object.key, placement.condition.message))
         .collect();
     if failed.is_empty() { Progress::Running } else { Progress::Failed(failed.join("; ")) }
-}
-
-/// Whether the member of an instance has made its newest generation, but with an earlier version of its profiles.
-pub fn lacks_inherited(store: &Store, object: &Object) -> bool {
-    let lacks = |(member, placement): (&MemberName, &Placement)| {
-        let local = kinds::local_of(object, member, |key| store.get(key));
-        local.is_ok_and(|local| local.is_some_and(|local| local.inputs.digest() != placement.inputs))
-    };
-    object.placement_policy == PlacementPolicy::One && object.is_converged() && object.assigned().any(lacks)
 }

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 
-use super::progress::{Progress, lacks_inherited, progress};
+use super::progress::{Progress, progress};
 use crate::api::ApiError;
 use crate::kinds::follow_up::FollowUp;
 use crate::model::{Key, Object, ReadSet, Revision};
 use crate::service::error::store_failed;
+use crate::service::instances::inherited::lacks_inherited;
 use crate::store::{ChangesSince, Store, StoreError};
 
 /// Up to this number, reading the objects is faster than reading all changes since the last read.

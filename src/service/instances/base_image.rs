@@ -7,7 +7,7 @@ use serde_json::json;
 use super::{create, place, progress};
 use crate::api::{ApiError, InstanceSource, InstancesPost};
 use crate::host::{RemoteImage, RemoteImageError};
-use crate::kinds::follow_up::Turn;
+use crate::kinds::follow_up::InstanceTurn;
 use crate::kinds::instance::{keys_of_image, rebuilt_config};
 use crate::kinds::remote_image::DeclaredImage;
 use crate::kinds::snapshots::RestoreRequest;
@@ -120,7 +120,7 @@ pub async fn resolve(
         let Some(instance) = state.get(key).filter(|it| it.phase != Phase::Deleting) else {
             return Ok(Default::default());
         };
-        let turn = Turn::of(&instance.spec).filter(|turn| turn.is_due && turn.rebuild.as_deref() == Some(name));
+        let turn = InstanceTurn::of(&instance.spec).filter(|turn| turn.is_due && turn.rebuild.as_deref() == Some(name));
         if turn.is_none() && instance.spec.text("image") != name {
             return Ok(Default::default());
         }
@@ -147,10 +147,10 @@ fn resolved(instance: &Object, image: &Object) -> Spec {
 }
 
 /// The spec with the request to replace the root, unless that was made of this very image.
-fn rebuilt(instance: &Object, image: &Object, turn: Turn, request: Revision) -> Result<Spec, ApiError> {
+fn rebuilt(instance: &Object, image: &Object, turn: InstanceTurn, request: Revision) -> Result<Spec, ApiError> {
     must_fit(image, instance.spec.text("architecture"))?;
     let mut spec = instance.spec.clone();
-    Turn { rebuild: None, ..turn }.write(&mut spec);
+    InstanceTurn { rebuild: None, ..turn }.write(&mut spec);
     if spec.text("image") != image.key.name {
         spec.0.insert("image".to_owned(), json!(image.key.name));
         spec.0.insert("restore".to_owned(), json!(RestoreRequest { snapshot: RestoreRequest::IMAGE, request }));

@@ -8,6 +8,7 @@ mod copy;
 pub mod create;
 pub mod ephemeral;
 pub mod exec;
+pub(crate) mod inherited;
 mod names;
 pub mod place;
 pub mod power;

@@ -2,7 +2,7 @@
 
 use crate::api::ApiError;
 use crate::kinds::{self, Prune};
-use crate::model::Finding;
+use crate::model::{ClusterState, Finding};
 use crate::plan::{Plan, PlannedChange};
 
 /// The code of the error.
@@ -12,8 +12,8 @@ pub const NOT_ADOPTED: &str = "SB084";
 ///
 /// # Errors
 /// 409 with a finding for each of them.
-pub fn check(plan: &Plan) -> Result<(), ApiError> {
-    let findings: Vec<Finding> = plan.changes.iter().filter_map(refusal).collect();
+pub fn check(plan: &Plan, state: &ClusterState, source: &str) -> Result<(), ApiError> {
+    let findings: Vec<Finding> = plan.changes.iter().filter_map(|change| refusal(change, state, source)).collect();
     if findings.is_empty() {
         return Ok(());
     }
@@ -21,11 +21,12 @@ pub fn check(plan: &Plan) -> Result<(), ApiError> {
         .with_findings(findings))
 }
 
-fn refusal(change: &PlannedChange) -> Option<Finding> {
+fn refusal(change: &PlannedChange, state: &ClusterState, source: &str) -> Option<Finding> {
     // What every cluster has was made by nobody.
     let is_made = !kinds::is_permanent(&change.key) && kinds::of(&change.key)?.handling().prune != Prune::Never;
-    let owner = change.fields.iter().find(|field| field.path == "source" && field.before.is_none());
-    let (key, source) = (change.stored_key(), owner.filter(|_| is_made)?.after.as_ref()?);
+    // Images have a field of this name, too.
+    let is_taken = change.fields.iter().any(|field| field.path == "source" && field.after.as_deref() == Some(source));
+    let key = &state.get(&change.stored_key()).filter(|it| is_made && is_taken && it.management.source.is_none())?.key;
     let finding = Finding::error(NOT_ADOPTED, format!("{key} exists, and does not belong to the source `{source}`"))
         .helping(format!("to hand it over: seedbed adopt {key} --source {source}"))
         .helping(format!("or all that the files declare, in a copy of them: seedbed apply . --source {source}"));

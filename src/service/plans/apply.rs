@@ -5,11 +5,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::make::{self, PlanOptions};
-use super::{adoption, confirm};
+use super::{adoption, confirm, large};
 use crate::api::ApiError;
 use crate::kinds::records::history;
 use crate::model::{ClusterState, Desired, Finding, Key, Revision, Timestamp, Write};
-use crate::plan::{Occasion, Plan};
+use crate::plan::{Occasion, Plan, PlanPart};
 use crate::service::blocking;
 use crate::service::cluster::listen::MovedPorts;
 use crate::service::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
@@ -78,8 +78,37 @@ pub async fn commit_plan<P>(
 where
     P: Fn() -> Result<(Plan, ClusterState), ApiError> + Send + Sync,
 {
+    let (mut outcome, parts) = commit_entry(server, plan, why, options).await?;
+    for (done, part) in parts.iter().enumerate() {
+        let plan = || part.ready(|key| server.replica.store().get(key).map_err(store_failed));
+        let committed = commit_entry(server, plan, why, ApplyOptions { expect: None, ..options }).await;
+        let (ApplyOutcome { revision, keys, .. }, _) = committed.map_err(|error| ApiError {
+            message: format!(
+                "{done} of {} parts are committed; apply again for the rest: {}",
+                parts.len(),
+                error.message
+            ),
+            ..error
+        })?;
+        outcome.revision = revision;
+        outcome.keys.extend(keys);
+    }
+    Ok(outcome)
+}
+
+/// Commits a plan as one entry. One that is too large for that is returned in parts instead.
+async fn commit_entry<P>(
+    server: &Server,
+    plan: P,
+    why: &str,
+    options: ApplyOptions<'_>,
+) -> Result<(ApplyOutcome, Vec<PlanPart>), ApiError>
+where
+    P: Fn() -> Result<(Plan, ClusterState), ApiError> + Send + Sync,
+{
     // Callers that need current data have caught up before they chose what to apply.
-    let (begun, mut decision) = (Instant::now(), PlanCommit { server, plan, why, options, planned: None });
+    let (begun, mut decision) =
+        (Instant::now(), PlanCommit { server, plan, why, options, planned: None, parts: Vec::new() });
     let committed = commit(server, Consistency::Local, &mut decision).await;
     // Sources apply again and again without a change. That is worth no trace.
     let written = committed.as_ref().map(|(revision, outcome)| revision.map(|it| (it, outcome.keys.as_slice())));
@@ -87,7 +116,7 @@ where
         traces.record(&server.replica, &TracedApply { by: options.by, begun, planned: decision.planned, outcome });
     }
     let (revision, outcome) = committed?;
-    Ok(ApplyOutcome { revision, ..outcome })
+    Ok((ApplyOutcome { revision, ..outcome }, decision.parts))
 }
 
 struct PlanCommit<'a, P> {
@@ -97,6 +126,8 @@ struct PlanCommit<'a, P> {
     options: ApplyOptions<'a>,
     /// When the last plan was ready.
     planned: Option<Instant>,
+    /// The parts of a plan that was too large to commit.
+    parts: Vec<PlanPart>,
 }
 
 impl<P> Decide for PlanCommit<'_, P>
@@ -112,13 +143,18 @@ where
             return Err(ApiError::new(412, "the cluster has changed since the plan was made: look at the plan again"));
         }
         // Only the round of a source has this origin. A person who applies in its name hands the objects over.
-        if request_origin::now().is_some_and(|origin| !origin.source.is_empty()) {
-            adoption::check(&plan)?;
+        if let Some(origin) = request_origin::now().filter(|origin| !origin.source.is_empty()) {
+            adoption::check(&plan, &state, &origin.source)?;
         }
         if plan.is_empty() {
             return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
         }
         let (write, confirm_until) = plan_entry(self.server, &plan, &state, self.why, self.options).await?;
+        let parts = blocking::block_in_place(|| large::split(&plan, &state, &write, confirm_until.is_some()));
+        if let Some(parts) = parts.map_err(|finding| make::barred(vec![*finding]))? {
+            self.parts = parts;
+            return Ok(Decision::Answer(Ok(ApplyOutcome { notes: plan.notes, ..ApplyOutcome::default() })));
+        }
         let keys = plan.changes.into_iter().map(|change| change.key).collect();
         Ok(Decision::Write(write, ApplyOutcome { revision: None, keys, notes: plan.notes, confirm_until }))
     }

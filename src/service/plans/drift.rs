@@ -120,6 +120,13 @@ pub fn since_source(server: &Server, source: &str, known: &BTreeSet<Key>) -> Res
     Ok(SinceSource { changes: edited(server, &state, objects), owned, is_one_gone: known.iter().any(is_gone) })
 }
 
+/// The last applied declarations of the objects of a source.
+pub(crate) fn last_of_source(server: &Server, source: &str) -> Result<crate::model::Desired, StoreError> {
+    let state = blocking::block_in_place(|| server.replica.store().part(&|read| read_set::of_drift(source, read)))?;
+    let owned = state.objects.values().filter(|object| object.management.source.as_deref() == Some(source));
+    Ok(plan::last_desired(owned, &state))
+}
+
 fn edited<'a>(server: &Server, state: &ClusterState, objects: impl Iterator<Item = &'a Object>) -> Vec<PlannedChange> {
     let node = server.replica.node();
     let liveness = server.replica.liveness();

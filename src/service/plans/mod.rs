@@ -1,10 +1,11 @@
 //! Plans and applies of whole manifests, with their history.
 
-pub mod adoption;
+pub(crate) mod adoption;
 pub mod apply;
 pub mod confirm;
 pub mod drift;
 pub mod history;
+mod large;
 pub mod make;
 pub mod requests;
 pub mod resolve_drift;

@@ -3,20 +3,20 @@
 use std::time::Duration;
 
 use super::apply::{self, ApplyOptions, ApplyOutcome};
+use super::large;
 use super::make::{self, PlanOptions};
 use super::{confirm, history, sizes};
 use crate::api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
 use crate::kinds::Resource as _;
 use crate::kinds::profile::Profile;
 use crate::manifest::{self, Source};
-use crate::model::{ClusterState, Desired, Finding, Key, Selection, SyncPolicy};
+use crate::model::{ClusterState, Desired, Key, Selection, SyncPolicy};
 use crate::plan::{Mode, Occasion, Plan, read_set, users};
 use crate::service::blocking;
 use crate::service::commit::{settle_applied, stamp};
 use crate::service::error::store_failed;
 use crate::service::replica::Replica;
 use crate::service::server::Server;
-use crate::store::COMMAND_BYTES_MAX;
 
 /// What applying would do, with the users of everything that changes.
 ///
@@ -48,26 +48,17 @@ async fn compared(server: &Server, request: PlanRequest) -> Result<(Plan, Cluste
             true => make::whole(replica, &selected.desired, options)?,
             false => make::planned(replica, &selected.desired, options, None)?,
         };
-        plan.barred.extend(too_large(replica, &plan, &state));
+        let write = plan.write_remembered(stamp(replica, ""), Occasion { why: "", reason: "" }, &state, &[]);
+        match large::split(&plan, &state, &write, false) {
+            Ok(parts) => plan.notes.extend(parts.map(|parts| large::note(parts.len()))),
+            Err(finding) => plan.barred.push(*finding),
+        }
         if !whole && !plan.barred.is_empty() {
             return Err(make::barred(plan.barred));
         }
         Ok((plan.of_part(&selected), state))
     })
     .await
-}
-
-/// The error for a plan whose entry, with its record in the history, the log would not take.
-fn too_large(replica: &Replica, plan: &Plan, state: &ClusterState) -> Option<Finding> {
-    let write = plan.write_remembered(stamp(replica, ""), Occasion { why: "", reason: "" }, state, &[]);
-    let bytes = serde_json::to_vec(&write).map_or(0, |json| json.len());
-    let text = format!(
-        "this apply would store {} KiB, and one apply may store {} MiB: each value counts twice, and its previous value twice more",
-        bytes >> 10,
-        COMMAND_BYTES_MAX >> 20
-    );
-    let help = "apply a part of the objects first, or split the manifest";
-    (bytes > COMMAND_BYTES_MAX).then(|| Finding::error("SB082", text).helping(help))
 }
 
 fn with_users(replica: &Replica, plan: Plan) -> Result<Plan, ApiError> {

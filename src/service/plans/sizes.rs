@@ -21,15 +21,15 @@ pub async fn add(server: &Server, plan: &mut Plan) {
     let stored_key = |key: &Key| plan.changes.iter().find(|change| change.key == *key).map(PlannedChange::stored_key);
     let keys: Vec<Option<Key>> =
         plan.consequences.iter().map(|it| stored_key(&it.key).filter(|_| it.depends_on_size())).collect();
-    let asked: Vec<Key> = keys.iter().flatten().cloned().collect();
-    if asked.is_empty() {
+    let requested: Vec<Key> = keys.iter().flatten().cloned().collect();
+    if requested.is_empty() {
         return;
     }
     let here = async {
-        let measured = tokio::time::timeout(LIMIT, measure_here(server, &asked)).await;
+        let measured = tokio::time::timeout(LIMIT, measure_here(server, &requested)).await;
         Ok::<_, ApiError>(measured.unwrap_or_default())
     };
-    let answers = fanout::post(server, internal::SIZES, json!(asked), LIMIT, here).await.unwrap_or_default();
+    let answers = fanout::post(server, internal::SIZES, json!(requested), LIMIT, here).await.unwrap_or_default();
     let sizes: Vec<(Key, u64)> = answers.into_iter().filter_map(|(_, sizes)| sizes.ok()).flatten().collect();
     for (consequence, key) in plan.consequences.iter_mut().zip(keys) {
         if let Some((_, bytes)) = sizes.iter().find(|(measured, _)| Some(measured) == key.as_ref()) {

@@ -8,6 +8,7 @@
 //! the
 //! directory of the checked out commits is open to the daemon only.
 
+mod access;
 mod listing;
 mod repository;
 mod unread;
@@ -18,6 +19,7 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as 
 use std::path::{Path, PathBuf};
 
 use super::program::{ProgramError, RunAs};
+pub(crate) use access::GitAccess;
 use repository::{FETCH_BYTES_MAX, Repository};
 
 old_names!(git);
@@ -98,6 +100,11 @@ pub enum GitError {
 }
 
 impl GitError {
+    /// The credentials for a repository are not at hand.
+    pub(crate) fn without_access(url: &str, why: String) -> Self {
+        Self::Fetch { what: url.to_owned(), cause: ProgramError::Failed("git".to_owned(), why) }
+    }
+
     fn disk<'a>(doing: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> Self + 'a {
         move |cause| Self::Disk { doing, path: path.to_owned(), cause }
     }
@@ -111,9 +118,14 @@ impl GitError {
 /// # Errors
 /// See [`GitError`]. The last commit that was fetched stays checked out.
 pub async fn fetch(remote: &GitRemote, home: &Path) -> Result<Checkout, GitError> {
+    fetch_with(remote, GitAccess::default(), home).await
+}
+
+/// The same with credentials or a proxy.
+pub(crate) async fn fetch_with(remote: &GitRemote, access: GitAccess, home: &Path) -> Result<Checkout, GitError> {
     let user = remote.user;
-    disk(home, move |home| prepare(home, user)).await?;
-    let repository = Repository::of(home, user);
+    let env = disk(home, move |home| prepare(home, user).and_then(|()| access.environment(home))).await?;
+    let repository = Repository::of(home, user).reaching_with(env);
     let fetched = fetch_newest(&repository, remote, home).await;
     match &fetched {
         Ok((_, None)) => {}

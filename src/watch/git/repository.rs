@@ -27,12 +27,25 @@ pub struct Repository {
     home: PathBuf,
     git_dir: PathBuf,
     user: Option<RunAs>,
+    /// The environment of the commands that reach the server.
+    access: Vec<(&'static str, String)>,
 }
 
 impl Repository {
     /// The repository of a source. Its directory belongs to the user that git runs as.
     pub fn of(home: &Path, user: Option<RunAs>) -> Self {
-        Self { home: home.to_owned(), git_dir: home.join("repository"), user }
+        Self { home: home.to_owned(), git_dir: home.join("repository"), user, access: Vec::new() }
+    }
+
+    /// Sets the environment of the commands that reach the server.
+    pub fn reaching_with(self, access: Vec<(&'static str, String)>) -> Self {
+        Self { access, ..self }
+    }
+
+    fn remote_git(&self, args: &[&str]) -> Program {
+        let mut program = self.git(args, FETCH_LIMIT);
+        program.env.extend(self.access.iter().cloned());
+        program
     }
 
     /// Creates the repository, unless it exists with this hash function.
@@ -56,7 +69,7 @@ impl Repository {
         let reference = if remote.reference.is_empty() { "HEAD" } else { &remote.reference };
         let what = format!("{reference} of {}", remote.url);
         let failed = |cause| GitError::Fetch { what: what.clone(), cause };
-        let listed = self.git(&["ls-remote", "--", &remote.url, reference], FETCH_LIMIT).run().await.map_err(failed)?;
+        let listed = self.remote_git(&["ls-remote", "--", &remote.url, reference]).run().await.map_err(failed)?;
         let (name, format) = resolve(reference, &String::from_utf8_lossy(&listed));
         self.create(format).await?;
         let target = format!("+{name}:{HEAD}");
@@ -71,7 +84,7 @@ impl Repository {
             &remote.url,
             &target,
         ];
-        let fetch = self.git(&args, FETCH_LIMIT).run();
+        let fetch = self.remote_git(&args).run();
         tokio::select! {
             fetched = fetch => drop(fetched.map_err(failed)?),
             () = self.overflow() => {
@@ -176,7 +189,6 @@ impl Repository {
             ("GIT_CONFIG_GLOBAL", "/dev/null"),
             ("GIT_TERMINAL_PROMPT", "0"),
             ("GIT_ALLOW_PROTOCOL", "https:ssh:file"),
-            ("GIT_SSH_COMMAND", "ssh -oBatchMode=yes -oConnectTimeout=20"),
             ("GIT_NO_REPLACE_OBJECTS", "1"),
         ];
         Program {

@@ -204,3 +204,25 @@ fn tools_end_with_a_killed_daemon_and_containers_and_their_servers_do_not() {
         );
     });
 }
+
+/// A sample of the law that `daemon::tests::instances::admission` holds on the simulated host.
+#[test]
+fn whatever_is_admitted_starts_and_stops_on_a_real_host() {
+    super::with_members(1, |lab| {
+        super::run(lab, "launch busybox c1");
+        let edits = [
+            ("set default limits.memory 64MiB", true),
+            ("set default security.privileged true", false),
+            ("set default environment.A b", true),
+            ("device add default gpu gpu", false),
+            ("device add default home disk pool=data source=missing path=/home", false),
+            ("device remove default root", false),
+        ];
+        for (edit, is_admitted) in edits {
+            let said = crate::lxc::lxc(lab, &lab.nodes[0], &format!("profile {edit}"));
+            assert_eq!(said.ends_with("exit 0\n"), is_admitted, "{edit}: {said}");
+            super::run(lab, "restart --force c1");
+        }
+        super::run(lab, "delete --force c1");
+    });
+}

@@ -2,6 +2,8 @@
 
 mod debian;
 mod downloads;
+mod gitops;
+mod hints;
 mod hostile;
 mod manifests;
 mod package;

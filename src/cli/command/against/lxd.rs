@@ -16,6 +16,7 @@ use crate::kinds::network::Network;
 use crate::kinds::profile::Profile;
 use crate::kinds::project::Project;
 use crate::kinds::storage_pool::StoragePool;
+use crate::kinds::tables::capability;
 use crate::kinds::tables::dialect::Product;
 use crate::kinds::{self, Kind, Resource as _, Routes, Scope};
 use crate::model::{
@@ -25,9 +26,8 @@ use crate::model::{
 use crate::plan::{Context, Mode, plan};
 use crate::service::SystemRng;
 
-/// Findings that only Seedbed has. Its manifests have keys for each member, a preseed of LXD those of the member that
-/// reads it.
-const SEEDBED_RULES: [&str; 4] = ["SB032", "SB047", "SB050", "SB064"];
+/// A manifest of Seedbed has keys for each member, a preseed of LXD only those of the member that reads it.
+const WITHOUT_MEMBER: &str = "SB064";
 
 /// The answers of the server.
 #[derive(Debug, Default)]
@@ -287,7 +287,10 @@ fn refusals(mut desired: Desired, state: &ClusterState, info: &Info) -> Vec<Find
     // accepted as it is.
     desired.objects.retain(|key, _| listed_kinds().any(|kind| kind.words().kind == key.kind.as_str()));
     let findings = plan(&desired, state, &context, &mut SystemRng).err().unwrap_or_default();
-    findings.into_iter().filter(|finding| !SEEDBED_RULES.contains(&finding.code.as_str())).collect()
+    findings
+        .into_iter()
+        .filter(|finding| !(finding.code == WITHOUT_MEMBER || capability::is_about_seedbed(&finding.code)))
+        .collect()
 }
 
 /// Findings for what this server cannot do, whatever its extensions are.

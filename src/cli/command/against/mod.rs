@@ -166,45 +166,34 @@ fn nothing_compared(place: &str) -> String {
 // The cluster knows all objects, so its findings replace those on undeclared references.
 fn merge_findings(input: &mut Input, compared: Vec<Finding>) {
     let loaded = &mut input.loaded;
-    let is_name = |finding: &Finding| finding.code == UNDECLARED && !finding.message.starts_with('`');
-    let compared = without_echoes(compared);
-    let (names, mut findings): (Vec<Finding>, Vec<Finding>) = loaded.findings.drain(..).partition(is_name);
-    let mut refused = BTreeSet::new();
-    for mut finding in compared {
-        if finding.severity == Severity::Error {
-            refused.extend(subject(&finding.message).map(str::to_owned));
-        }
-        if let Some(exact) = names.iter().find(|name| is_same(name, &finding)) {
-            finding.place.clone_from(&exact.place);
-        }
-        findings.push(finding);
-    }
+    // The keys of the server name volumes too, which no plan checks.
+    let is_name =
+        |finding: &Finding| finding.code == UNDECLARED && subject(finding).is_some_and(|(_, at)| at != "/config");
+    let mut compared = without_echoes(compared);
+    locate(&mut compared, &input.sources);
+    let n_refused =
+        compared.iter().filter(|finding| finding.is_error()).filter_map(subject).collect::<BTreeSet<_>>().len();
+    let mut findings: Vec<Finding> = loaded.findings.drain(..).filter(|it| !is_name(it)).chain(compared).collect();
     findings.sort_by_key(|finding| finding.place.as_ref().map(|place| (place.file.clone(), place.start)));
     loaded.findings = findings;
-    loaded.counts.valid = loaded.counts.valid.saturating_sub(refused.len());
+    loaded.counts.valid = loaded.counts.valid.saturating_sub(n_refused);
 }
 
 // If an object needs another driver or type, its stored keys are refused too. These errors only follow from the first.
-fn without_echoes(mut findings: Vec<Finding>) -> Vec<Finding> {
+fn without_echoes(findings: Vec<Finding>) -> Vec<Finding> {
     let recreated = findings.iter().filter(|finding| ["SB041", "SB049"].contains(&finding.code.as_str()));
-    let recreated: BTreeSet<String> =
-        recreated.filter_map(|finding| subject(&finding.message)).map(str::to_owned).collect();
-    findings.retain(|finding| {
-        finding.code != "SB014" || subject(&finding.message).is_none_or(|key| !recreated.contains(key))
-    });
-    findings
+    let recreated: BTreeSet<_> = recreated.filter_map(subject).collect();
+    let is_echo =
+        |finding: &Finding| finding.code == "SB014" && subject(finding).is_some_and(|it| recreated.contains(&it));
+    findings.iter().filter(|finding| !is_echo(finding)).cloned().collect()
 }
 
-// Both messages start with the object, and contain the missing name.
-fn is_same(name: &Finding, refusal: &Finding) -> bool {
-    let missing = name.message.split_once(" names ").and_then(|(_, rest)| rest.split_once(',')).map(|(key, _)| key);
-    let missing = missing.and_then(|key| key.parse::<Key>().ok()).map(|key| format!("`{}`", key.name));
-    subject(&name.message) == subject(&refusal.message) && missing.is_some_and(|name| refusal.message.contains(&name))
-}
-
-fn subject(message: &str) -> Option<&str> {
-    let word = message.split(' ').next()?;
-    Some(word.strip_suffix(':').unwrap_or(word)).filter(|word| word.parse::<Key>().is_ok())
+/// The object of a finding: its file, and the pointer of its entry in a section.
+fn subject(finding: &Finding) -> Option<(&str, &str)> {
+    let (file, pointer) = product::at(finding)?;
+    let is_list = pointer.split('/').nth(2).is_some_and(|step| step.parse::<usize>().is_ok());
+    let end = pointer.match_indices('/').nth(if is_list { 2 } else { 1 }).map_or(pointer.len(), |(at, _)| at);
+    Some((file, &pointer[..end]))
 }
 
 // Members of another version may know other keys than the rules of this program.

@@ -12,9 +12,8 @@ use crate::kinds::tables::dialect::Product;
 use crate::manifest::Dialect;
 use crate::model::{Finding, Place, Severity};
 
-/// Findings that only Seedbed has: what it cannot do, what it ignores without harm, and guesses at the product of the
-/// files.
-const SEEDBED_RULES: [&str; 6] = ["SB032", "SB047", "SB050", "SB105", "SB112", "SB175"];
+/// What Seedbed ignores without harm, and its guesses at the product of the files.
+const SEEDBED_RULES: [&str; 2] = ["SB105", "SB175"];
 
 /// Findings on what a product does not support.
 const PRODUCT_RULES: [&str; 7] = ["SB105", "SB170", "SB171", "SB172", "SB173", "SB174", "SB176"];
@@ -84,7 +83,8 @@ pub fn apply_rules(input: &mut Input, info: &Info, product: Product) {
     let parts: Vec<Finding> = newer.iter().filter(is_new).filter_map(|finding| part(finding, info)).collect();
     refusals.extend(parts);
     let findings = &mut input.loaded.findings;
-    findings.retain(|finding| !SEEDBED_RULES.contains(&finding.code.as_str()) && !refusals.contains(finding));
+    let is_own = |code: &str| SEEDBED_RULES.contains(&code) || Dialect::is_about_seedbed(code);
+    findings.retain(|finding| !is_own(&finding.code) && !refusals.contains(finding));
     for finding in findings.iter_mut().filter(|finding| is_size_of_dir(finding)) {
         finding.severity = Severity::Error;
         finding.help.push(format!("{} refuses it: leave it out", info.display_name()));
@@ -126,9 +126,9 @@ pub fn valid(objects: usize, findings: &[Finding]) -> usize {
     objects.saturating_sub(refused.len())
 }
 
-// For other drivers, SB027 means that a size is too small.
+// For other drivers, SB027 means that a size is too small, and its note has the minimum.
 fn is_size_of_dir(finding: &Finding) -> bool {
-    finding.code == "SB027" && finding.message.ends_with("does nothing")
+    finding.code == "SB027" && finding.note.is_none()
 }
 
 fn last_step(finding: &Finding) -> &str {

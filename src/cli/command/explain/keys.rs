@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::cli::failure::Failure;
 use crate::cli::input::plural;
 use crate::cli::screen::{Format, Screen, Table};
+use crate::kinds::tables::capability;
 use crate::kinds::tables::key_table::{self, Edit, KeyInfo, KeyScope};
 use crate::kinds::tables::meaning::{self, Meaning};
 
@@ -82,8 +83,9 @@ fn block(key: &NamedKey, screen: Screen) -> String {
         ("members", scope_word(*scope).to_owned()),
         ("changes", edit_word(*edit).to_owned()),
         ("known to", dialect_words(dialect).to_owned()),
+        ("Seedbed", capability::summary(entity, key)),
     ];
-    for (name, fact) in facts {
+    for (name, fact) in facts.into_iter().filter(|(_, fact)| !fact.is_empty()) {
         text.push_str(&format!("  {name:8}  {fact}\n"));
     }
     if (of, row) != (entity, &key.as_str()) {
@@ -119,6 +121,7 @@ fn object(named: &NamedKey) -> Value {
         "words": info.words().collect::<Vec<_>>(), "other_words": info.has_other_words(),
         "members": scope_word(info.scope), "default": info.default, "known_to": dialect_words(info.dialect),
         "changes": edit_word(info.edit), "instead": instead, "secret": key_table::is_secret_key(key),
+        "support": capability::summary(entity, key),
     })
 }
 

@@ -71,7 +71,10 @@ fn body(kind: &dyn Kind, args: &CreateArgs) -> Result<Value, Failure> {
     match (type_field(kind), &args.type_name) {
         (Some(field), name) => body[field] = json!(name.as_deref().unwrap_or_default()),
         (None, Some(_)) => {
-            return Err(Failure::usage(format!("a {} has no type: leave --type out", words.spoken)));
+            return Err(Failure::usage(format!(
+                "{} has no type: leave --type out",
+                crate::model::with_article(words.spoken)
+            )));
         }
         (None, None) => {}
     }

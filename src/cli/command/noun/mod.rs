@@ -156,8 +156,11 @@ fn has_members(kind: &dyn Kind) -> bool {
 
 fn without_members(kind: &dyn Kind) -> Failure {
     let words = kind.words();
-    Failure::usage(format!("a {} is the same for all members: --target makes no sense", words.spoken))
-        .hint("leave --target out; only storage pools and networks have keys of single members")
+    Failure::usage(format!(
+        "{} is the same for all members: --target makes no sense",
+        crate::model::with_article(words.spoken)
+    ))
+    .hint("leave --target out; only storage pools and networks have keys of single members")
 }
 
 /// The kind whose noun this is.

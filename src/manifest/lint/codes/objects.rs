@@ -158,6 +158,11 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "LXD or Incus has this key, device or type of device. This version stores it, but its containers do not have it. Where a container would be less safe without it, or would not work at all, it is refused.",
     ),
     rule(
+        "SB033",
+        "a key without effect",
+        "LXD or Incus has this key of a server, a project, a storage pool or a volume. Seedbed stores it and does not act on it. `seedbed explain KEY` says what Seedbed does with a key.",
+    ),
+    rule(
         "SB040",
         "an invalid interface name of a network",
         "The interface of a network has its name: at most 15 characters, and no name of an existing interface.",
@@ -201,8 +206,8 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule("SB049", "a network that cannot be changed in place", "The change would need a new network."),
     rule(
         "SB050",
-        "an unsupported type of network or volume",
-        "OVN networks need Open vSwitch and a control plane on every member, which this version does not manage. Its storage volumes hold files, begin empty, and are in dir and btrfs pools.",
+        "an unsupported type of network, pool or volume",
+        "OVN networks need Open vSwitch and a control plane on every member, which this version does not manage. Its storage volumes hold files, begin empty, and are in dir, btrfs, zfs and lvm pools.",
     ),
     rule(
         "SB051",
@@ -317,7 +322,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         "SB082",
         "an apply that is too large",
-        "An apply is one entry of the log, which may have 8 MiB. The entry has each changed object as it is to be stored and as it is declared, and the previous object for the history. Apply a part of the objects first, or split the manifest.",
+        "One entry of the log holds 8 MiB, with each changed object as it is stored and as it is declared. A larger apply is committed in parts, in the order of the dependencies; if it is interrupted, apply again. An apply with a rename, a move, a restart, --canary or --confirm, and a saved plan, must fit into one entry.",
     ).mandatory(),
     rule(
         "SB083",

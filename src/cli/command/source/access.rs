@@ -1,0 +1,68 @@
+//! The options of `seedbed source` for private repositories and push hooks.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use serde_json::{Map, Value};
+
+use crate::cli::failure::Failure;
+use crate::kinds::source::access;
+
+/// How the repository is reached. An empty value removes a setting.
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Private repositories and push hooks")]
+pub struct RepositoryAccess {
+    /// The token for https, as file:/PATH, env:NAME or exec:PROGRAM; the leader resolves it, so every member needs it
+    #[arg(long, value_name = "REFERENCE")]
+    token: Option<String>,
+    /// The user name that goes with the token, where the server needs a certain one
+    #[arg(long, value_name = "NAME")]
+    token_user: Option<String>,
+    /// Trust these authorities for https, instead of the system's; the text of the file is stored
+    #[arg(long, value_name = "FILE", value_parser = path)]
+    git_ca: Option<PathBuf>,
+    /// The absolute path of the private key for ssh, on every member
+    #[arg(long, value_name = "PATH")]
+    ssh_key: Option<String>,
+    /// Trust these host keys for ssh, as ssh-keyscan prints them; the text of the file is stored
+    #[arg(long, value_name = "FILE", value_parser = path)]
+    known_hosts: Option<PathBuf>,
+    /// Sync at once when a git server calls /1.0/sources/NAME/hook with the secret in this file
+    #[arg(long, value_name = "FILE", value_parser = path)]
+    hook_secret_file: Option<PathBuf>,
+}
+
+impl RepositoryAccess {
+    /// The field `config` of the source; `None` without any option.
+    pub fn field(&self) -> Result<Option<(String, Value)>, Failure> {
+        let texts = [(access::TOKEN, &self.token), (access::USER, &self.token_user), (access::SSH_KEY, &self.ssh_key)];
+        let mut config: Map<String, Value> =
+            texts.into_iter().filter_map(|(key, text)| Some((key.to_owned(), text.clone()?.into()))).collect();
+        let files = [
+            (access::AUTHORITIES, &self.git_ca),
+            (access::KNOWN_HOSTS, &self.known_hosts),
+            (access::HOOK_SECRET, &self.hook_secret_file),
+        ];
+        for (key, file) in files {
+            config.extend(file.as_deref().map(read).transpose()?.map(|text| (key.to_owned(), text.into())));
+        }
+        Ok((!config.is_empty()).then(|| ("config".to_owned(), Value::Object(config))))
+    }
+}
+
+// The default parser refuses an empty path.
+fn path(text: &str) -> Result<PathBuf, std::convert::Infallible> {
+    text.parse()
+}
+
+fn read(file: &Path) -> Result<String, Failure> {
+    if file.as_os_str().is_empty() {
+        return Ok(String::new());
+    }
+    let text =
+        std::fs::read_to_string(file).map_err(|cause| Failure::because(format!("read {}", file.display()), &cause))?;
+    match text.trim_start_matches('\u{feff}').trim().replace("\r\n", "\n") {
+        text if text.is_empty() => Err(Failure::usage(format!("{} is empty", file.display()))),
+        text => Ok(text),
+    }
+}

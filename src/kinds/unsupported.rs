@@ -1,0 +1,40 @@
+//! The problems that the table of capabilities gives.
+
+use std::collections::BTreeMap;
+
+use super::registry::Problem;
+use crate::kinds::tables::capability::{self, Support};
+use crate::model::{Config, MemberName};
+
+/// A configuration map in the table of capabilities, and its entities in the key table.
+pub type ConfigMap<'a> = (&'a str, &'a [&'a str]);
+
+/// The error for a field with a value that is refused.
+pub fn refused_field(map: &str, field: &str, value: &str) -> Option<Problem> {
+    let row = capability::of(map, field, value).filter(|row| row.support == Support::Refused)?;
+    Some(Problem::at_value(row.code, &[field], row.message(field, value)))
+}
+
+/// An error for each key of a configuration map at `at` that is refused.
+pub fn refused(map: ConfigMap<'_>, config: &Config, at: &[&str]) -> Vec<Problem> {
+    let found = capability::with_support(Support::Refused, map, config);
+    found
+        .map(|(key, value, row)| Problem::at_value(row.code, &[at, &[key]].concat(), row.message(key, value)))
+        .collect()
+}
+
+/// A warning for each key of a configuration map at `at` that has no effect.
+pub fn without_effect(map: ConfigMap<'_>, config: &Config, at: &[&str]) -> Vec<Problem> {
+    let warning = |(key, value, row): (&str, &str, &capability::Capability)| {
+        let path = [at, &[key]].concat();
+        let shown = if at.first() == Some(&"devices") { path[1..].join(".") } else { key.to_owned() };
+        Problem::at_key(row.code, &path, row.message(&shown, value)).as_warning()
+    };
+    capability::with_support(Support::NoEffect, map, config).map(warning).collect()
+}
+
+/// The same for the shared keys of an object and those of each member.
+pub fn all_without_effect(map: ConfigMap<'_>, shared: &Config, members: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
+    let own = members.iter().flat_map(|(member, config)| without_effect(map, config, &["members", member.as_str()]));
+    without_effect(map, shared, &["config"]).into_iter().chain(own).collect()
+}

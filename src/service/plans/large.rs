@@ -1,0 +1,43 @@
+//! Applies that do not fit into one log entry.
+
+use crate::model::{ClusterState, Finding, Write};
+use crate::plan::{Plan, PlanPart};
+use crate::store::COMMAND_BYTES_MAX;
+
+/// The room that an entry needs beside its changes.
+const RESERVE_BYTES: usize = 512 << 10;
+
+/// The parts of a plan whose `write` is too large; `None` when it fits.
+///
+/// # Errors
+/// When it cannot be split.
+pub fn split(
+    plan: &Plan,
+    state: &ClusterState,
+    write: &Write,
+    is_confirmed_later: bool,
+) -> Result<Option<Vec<PlanPart>>, Box<Finding>> {
+    let bytes = serde_json::to_vec(write).map_or(0, |json| json.len());
+    if bytes <= COMMAND_BYTES_MAX {
+        return Ok(None);
+    }
+    let parts = plan.parts(state, COMMAND_BYTES_MAX - RESERVE_BYTES).filter(|_| !is_confirmed_later);
+    parts.map(Some).ok_or_else(|| {
+        let text = format!(
+            "this apply would store {} KiB, and one log entry holds {} MiB: each value counts twice",
+            bytes >> 10,
+            COMMAND_BYTES_MAX >> 20
+        );
+        let help = "an apply is not split within an object, or with a rename, a move, a restart, --canary or --confirm: apply a part with --target";
+        Box::new(Finding::error("SB082", text).helping(help))
+    })
+}
+
+/// The note of a plan that is split.
+pub fn note(parts: usize) -> Finding {
+    let text = format!(
+        "this apply is committed in {parts} parts, because one log entry holds {} MiB",
+        COMMAND_BYTES_MAX >> 20
+    );
+    Finding::warning("SB082", text).helping("if it is interrupted, the earlier parts stay: apply again")
+}

@@ -1,0 +1,4 @@
+```yaml
+profiles:
+- name: web
+```

@@ -1,0 +1,4 @@
+profiles:
+- name: web
+  description: mine
+  config: {}

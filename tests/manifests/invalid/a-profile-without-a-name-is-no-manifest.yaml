@@ -1,0 +1,2 @@
+config:
+  raw.lxc: lxc.apparmor.profile=unconfined

@@ -1,0 +1,3 @@
+name: web
+image: debian
+config: {limits.cpu: 2}

@@ -1,0 +1,6 @@
+profiles:
+- name: web
+  config:
+    user.script: |
+      echo ${USER}
+      echo $${HOME}
