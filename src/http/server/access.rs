@@ -20,6 +20,7 @@ use axum::response::{IntoResponse as _, Response};
 use hyper::body::Body as _;
 use tokio::time::Instant;
 
+use super::lingering::Lingering;
 use crate::api::{ApiError, internal, paths};
 use crate::service::access::bodies::BodyLimit;
 use crate::service::access::caller::Caller;
@@ -73,7 +74,7 @@ async fn admit(server: &Arc<Server>, request: Request, next: Next) -> Result<Res
         drop(arrived);
         return answer;
     }
-    let (body, control) = server.bodies.limit(body, limit, trust_check(server, &caller));
+    let (body, control) = server.bodies.limit(Body::new(Lingering(body)), limit, trust_check(server, &caller));
     head.extensions.insert(Arc::clone(&control));
     let request = Request::from_parts(head, Body::new(body));
     let answer = while_trusted(server, &caller, only_reads, next.run(request)).await;

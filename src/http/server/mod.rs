@@ -5,6 +5,7 @@ pub mod authorization;
 pub mod current_reads;
 pub mod filter;
 pub mod forwarding;
+mod lingering;
 pub mod main_runtime;
 pub mod outdated_header;
 pub mod query;
