@@ -108,11 +108,16 @@ ansible: PACKAGES += ansible-core
 ansible: packages toolchain
 	cargo test --test cluster book::examples::the_play -- --ignored
 
+# Validates a collection of other people's preseed files, which is not in the repository: make corpus CORPUS=DIR.
+.PHONY: corpus
+corpus: toolchain
+	SEEDBED_CORPUS="$(CORPUS)" cargo test --test manifests corpus:: -- --ignored
+
 # Asks a real LXD 5.0.2 and Incus 6.0.4, where they are installed, about every key with good and bad values, writes what
 # they say into tests/oracle and holds the key table to it. About twenty minutes; SEEDBED_ORACLE=lxd-5.0.2 asks one of them.
 oracle: packages toolchain
 	cargo test --test oracle -- --ignored record --nocapture
-	cargo test --test oracle
+	cargo test --test oracle -- --include-ignored --skip record
 
 # The web page with 10,000 objects, in outages and under axe-core, and its pictures for docs/pictures, which are left in
 # target/tmp. Some minutes.

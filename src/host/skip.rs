@@ -1,12 +1,16 @@
 //! Skips tests that need root, network namespaces or programs which the machine does not have.
 
-/// Prints why a test is skipped on this machine. With `SEEDBED_REQUIRE_ROOT`, which CI sets, the test fails instead,
-/// because a skipped test would count as passed.
+use std::io::Write as _;
+
+/// Reports why a test is skipped on this machine, in a line that `tests/run` counts. With `SEEDBED_REQUIRE_ROOT`, which CI sets,
+/// the test fails instead, because the harness counts a skipped test as passed.
 ///
 /// # Panics
 /// When `SEEDBED_REQUIRE_ROOT` is set.
 pub(crate) fn skip(reason: &str) {
-    println!("skipped: {reason}");
+    // The harness captures `println!`, and hides it for a test that passes.
+    let line = format!("\nSKIPPED {}: {reason}\n", std::thread::current().name().unwrap_or("a test"));
+    let _stdout_may_be_closed = std::io::stdout().write_all(line.as_bytes());
     assert!(
         std::env::var_os("SEEDBED_REQUIRE_ROOT").is_none(),
         "SEEDBED_REQUIRE_ROOT is set, and this test cannot run: {reason}"

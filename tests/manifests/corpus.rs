@@ -1,4 +1,5 @@
-//! Real preseed files of other people, from a collection that stands beside the project when it is there.
+//! Real preseed files of other people, from a collection outside of the repository: `make corpus`. Each finding that they
+//! show has a file of our own in `valid` or `invalid`.
 //!
 //! The collection's `index.tsv` says which of three parsers takes each file: today's LXD and Incus, which are strict,
 //! and the lenient LXD of the years before 5.0.2. The rule that this test holds:
@@ -93,14 +94,11 @@ const FAULTY: [(&str, Cause); 15] = [
     ("15-restricted-cluster-groups-join", Cause::Hidden("the projects of the cluster are not in the file")),
 ];
 
-fn corpus() -> Option<PathBuf> {
-    // A worktree of the project may stand deeper than the project itself.
-    let above = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().skip(1);
-    let found = above.map(|folder| folder.join("shared/corpus/preseeds")).find(|path| path.is_dir());
-    if found.is_none() {
-        eprintln!("skipped: there is no collection of preseeds in shared/corpus/preseeds beside the project");
-    }
-    found
+fn corpus() -> PathBuf {
+    let path =
+        PathBuf::from(std::env::var_os("SEEDBED_CORPUS").expect("SEEDBED_CORPUS names the collection of preseeds"));
+    assert!(path.join("index.tsv").is_file(), "{} has no index.tsv", path.display());
+    path
 }
 
 fn read(path: &Path) -> (Vec<Source>, Loaded) {
@@ -120,8 +118,9 @@ fn errors(loaded: &Loaded) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "needs the collection: make corpus"]
 fn real_preseeds_are_taken_as_their_parsers_take_them() {
-    let Some(corpus) = corpus() else { return };
+    let corpus = corpus();
     let index = fs::read_to_string(corpus.join("index.tsv")).expect("the index");
     let mut wrong = Vec::new();
     for row in index.lines().skip(1).filter(|row| !row.starts_with("faulty/")) {
@@ -143,8 +142,9 @@ fn real_preseeds_are_taken_as_their_parsers_take_them() {
 }
 
 #[test]
+#[ignore = "needs the collection: make corpus"]
 fn errors_beyond_the_grammar_are_the_ones_that_we_know_of() {
-    let Some(corpus) = corpus() else { return };
+    let corpus = corpus();
     let mut found = BTreeMap::new();
     for entry in fs::read_dir(corpus).expect("the collection") {
         let path = entry.expect("an entry").path();
@@ -165,8 +165,9 @@ fn errors_beyond_the_grammar_are_the_ones_that_we_know_of() {
 }
 
 #[test]
+#[ignore = "needs the collection: make corpus"]
 fn what_people_met_with_faulty_preseeds_is_found_or_known_to_be_hidden() {
-    let Some(corpus) = corpus() else { return };
+    let corpus = corpus();
     let mut wrong = Vec::new();
     for (name, cause) in FAULTY {
         let (sources, loaded) = read(&corpus.join("faulty").join(name).with_extension("yaml"));
@@ -188,8 +189,9 @@ fn what_people_met_with_faulty_preseeds_is_found_or_known_to_be_hidden() {
 }
 
 #[test]
+#[ignore = "needs the collection: make corpus"]
 fn no_secret_of_the_collection_is_shown() {
-    let Some(corpus) = corpus() else { return };
+    let corpus = corpus();
     for folder in [corpus.clone(), corpus.join("faulty")] {
         for entry in fs::read_dir(folder).expect("the collection") {
             let path = entry.expect("an entry").path();

@@ -109,12 +109,12 @@ const SAMPLE: [(&str, &str); 6] = [
 ];
 
 #[test]
+#[ignore = "needs LXD or Incus: make oracle"]
 fn installed_servers_answer_as_they_did() {
+    let mut n_asked = 0;
     for (product, name) in PRODUCTS {
-        let Some(server) = Server::start(product) else {
-            println!("skipped: {name} is not installed, or nobody may make namespaces here");
-            continue;
-        };
+        let Some(server) = Server::start(product) else { continue };
+        n_asked += 1;
         questions::prepare_profile(&server);
         let recorded = recorded(name);
         for (entity, key) in SAMPLE {
@@ -123,6 +123,7 @@ fn installed_servers_answer_as_they_did() {
             assert_eq!(before, Some(&row), "{name} {entity} {key}: make oracle records the answers anew");
         }
     }
+    assert!(n_asked > 0, "neither LXD nor Incus is installed, or nobody may make namespaces here");
 }
 
 fn recorded(name: &str) -> BTreeMap<(String, String), String> {
