@@ -95,7 +95,7 @@ impl StatusNotice {
                     display_time.since(status.since),
                     status.message
                 ),
-                format!("  Drift of its objects is not repaired meanwhile. For details: seedbed source show {name}"),
+                format!("  For details: seedbed source show {name}"),
             ],
             Self::Hold { key, hold } => vec![
                 format!("{key} is held until {}: {}", display_time.when(hold.until), hold.description),

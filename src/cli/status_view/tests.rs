@@ -232,9 +232,9 @@ fn stalled_sources_and_held_objects_are_notices_and_records_are_no_rows() {
     source/lost  Created
 
     source site: Stalled for 38 s (since 22:12:42): set 99b4918badd7 has 1 error
-      Drift of its objects is not repaired meanwhile. For details: seedbed source show site
+      For details: seedbed source show site
     source lost: Stalled for 38 s (since 22:12:42): node9, which reads it, is no member any more: add the source with another `member` (last: set c1a6ae168183 is in force)
-      Drift of its objects is not repaired meanwhile. For details: seedbed source show lost
+      For details: seedbed source show lost
     profile/web is held until 22:14:20: a disk is swapped
       To end it: seedbed hold release profile/web
     4 objects: 4 converged · 3 members · revision 12

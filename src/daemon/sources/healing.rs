@@ -66,7 +66,8 @@ impl Healing {
 
     fn evaluate(&mut self, since: SinceSource) -> DriftCheck {
         let SinceSource { changes, owned, is_one_gone } = since;
-        self.owned = owned;
+        // A deleted object counts until an apply has made it again.
+        self.owned.extend(owned);
         // An instance is only restarted where its declaration allows that.
         let severe = changes.iter().filter(|change| change.impact == Impact::Restart && !change.stops().is_empty());
         let severe: Vec<String> = severe.map(|change| format!("{} ({})", change.key, change.restarts)).collect();
@@ -90,6 +91,7 @@ mod tests {
     fn changed(impact: Impact) -> PlannedChange {
         let text = serde_json::json!({
             "key": Key::new("network", "br0"), "action": Action::Update, "precondition": 3, "impact": impact, "restarts": "its DHCP server",
+            "fields": [{"path": "config.ipv4.address", "before": "10.0.0.1/24", "after": "10.0.1.1/24"}],
         });
         serde_json::from_value(text).expect("a change")
     }

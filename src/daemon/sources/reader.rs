@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::time::{MissedTickBehavior, interval, sleep};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
 
 use super::access;
 use super::healing::{DriftCheck, Healing};
@@ -149,10 +149,10 @@ impl Reader {
     async fn follow_git(&mut self, is_known: bool) {
         let interval = Duration::from_millis(self.spec.interval_ms());
         let mut evaluated = if is_known { self.status.commit.clone() } else { String::new() };
-        let mut failures = 0;
+        let (mut failures, mut has_drifted) = (0, false);
         loop {
             let is_requested = *self.requests.borrow_and_update() > self.status.handled;
-            let is_needed = is_requested || self.needs_round().await;
+            let is_needed = is_requested || has_drifted || self.needs_round().await;
             let is_done = match self.fetch().await {
                 Ok(checkout) if checkout.commit == evaluated && !is_needed => {
                     self.restore().await;
@@ -168,15 +168,29 @@ impl Reader {
                 },
                 Err(error) => {
                     self.fetch_failed(&error).await;
+                    self.healing.check_again();
                     false
                 }
             };
             failures = if is_done { 0 } else { failures + 1 };
             let wait = if is_done { interval } else { RETRY.saturating_mul(1 << failures.min(10)).min(interval) };
             let wait = self.until_window().filter(|_| is_done).map_or(wait, |left| left.max(RETRY).min(wait));
+            let Some(found) = self.pause(wait).await else { return };
+            has_drifted = found;
+        }
+    }
+
+    /// Waits until the next fetch is due or requested. Returns whether drift has ended the wait; `None` when the source is gone.
+    async fn pause(&mut self, wait: Duration) -> Option<bool> {
+        let until = Instant::now() + wait;
+        loop {
             tokio::select! {
-                () = sleep(wait) => {}
-                changed = self.requests.changed() => if changed.is_err() { return },
+                () = sleep_until(until) => return Some(false),
+                changed = self.requests.changed() => return changed.ok().map(|()| false),
+                () = sleep(HEAL_INTERVAL) => {}
+            }
+            if !is_open(&self.status) && self.until_window().is_none() && self.needs_round().await {
+                return Some(true);
             }
         }
     }
@@ -232,6 +246,9 @@ impl Reader {
         if applied.is_some() && self.spec.heal() == Heal::On {
             self.last_good = applied;
             self.healing.remember(&self.server, &self.name);
+        } else {
+            // The drift that this round was to repair is still there.
+            self.healing.check_again();
         }
         let why = &status.message;
         let has_changed = *why != self.status.message || status.last_success != self.status.last_success;
