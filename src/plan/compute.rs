@@ -59,7 +59,7 @@ fn compute(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: 
     findings.extend(references::check(&wanted, &assumed, context.mode));
     findings.extend(unknown_source(&input));
     findings.extend(ownership::hold_notes(&input));
-    let Compared { mut changes, unchanged, refused } = compare(&input, &mut findings, rng);
+    let Compared { mut changes, unchanged, mut refused } = compare(&input, &mut findings, rng);
     let compared = changes.len();
     let mut completed = Completed::default();
     if !findings.iter().any(Finding::is_error) {
@@ -85,7 +85,8 @@ fn compute(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: 
         None
     });
     findings.extend(turns::arrange(&input, &mut changes).err().map(|finding| *finding));
-    secrets::scrub(&mut findings, &wanted);
+    findings.extend(secrets::without_value(&wanted, &assumed));
+    secrets::scrub(&mut findings, &mut refused, &wanted);
     // Successions and restarts change objects that are as declared.
     let is_added = |(planned, _): &&(PlannedChange, Change)| planned.at.is_none() && wanted.contains_key(&planned.key);
     let unchanged =

@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use super::change::FieldChange;
+use super::change::{FieldChange, PlannedChange};
 use super::masked_text::MASK;
 use crate::kinds::directives::{self, SECRETS};
 use crate::kinds::secrets::{keep_stored, marked, paths, take};
-use crate::model::{Declared, Finding, Key, Object, Spec};
+use crate::model::{ClusterState, Declared, Finding, Key, Object, Spec};
 
 /// A shorter value is only masked between quotes, because it may be part of any word.
 const UNQUOTED_BYTES_MIN: usize = 8;
@@ -31,9 +31,30 @@ pub fn mask<'a>(fields: &mut [FieldChange], declarations: impl IntoIterator<Item
     }
 }
 
-/// Masks the marked values where findings quote them.
-pub fn scrub(findings: &mut [Finding], wanted: &BTreeMap<Key, Declared>) {
-    if findings.is_empty() {
+/// A warning for each key that is listed as secret, and has neither a declared nor a stored value.
+pub fn without_value(wanted: &BTreeMap<Key, Declared>, state: &ClusterState) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (key, declared) in
+        wanted.iter().filter(|(key, it)| directives::has(key, SECRETS) && marked(&it.spec).next().is_some())
+    {
+        let mut spec = completed(declared, state.get(key)).spec.clone();
+        findings.extend(marked(&declared.spec).filter(|name| take(&mut spec, name).is_none()).map(|name| {
+            Finding::warning("SB193", format!("{key} lists `{name}` under `secrets`, and has no value for it"))
+                .at(declared.place(&[SECRETS]))
+                .helping("give it a value, or correct its name")
+        }));
+    }
+    findings
+}
+
+/// Masks the marked values where findings, or the reasons of refused changes, quote them.
+pub fn scrub(findings: &mut [Finding], refused: &mut [(usize, PlannedChange)], wanted: &BTreeMap<Key, Declared>) {
+    let of_findings = findings
+        .iter_mut()
+        .flat_map(|Finding { message, note, help, .. }| help.iter_mut().chain(note).chain([message]));
+    let mut texts: Vec<&mut String> =
+        of_findings.chain(refused.iter_mut().flat_map(|(_, it)| &mut it.barred)).collect();
+    if texts.is_empty() {
         return;
     }
     for declared in wanted.values().filter(|declared| marked(&declared.spec).next().is_some()) {
@@ -42,9 +63,7 @@ pub fn scrub(findings: &mut [Finding], wanted: &BTreeMap<Key, Declared>) {
             let Some(value) = value.as_str().filter(|value| !value.is_empty()) else { continue };
             let bare = (value.len() >= UNQUOTED_BYTES_MIN).then(|| value.to_owned());
             for quoted in [format!("`{value}`"), format!("{value:?}")].into_iter().chain(bare) {
-                for Finding { message, note, help, .. } in findings.iter_mut() {
-                    help.iter_mut().chain(note).chain([message]).for_each(|text| *text = text.replace(&quoted, MASK));
-                }
+                texts.iter_mut().for_each(|text| **text = text.replace(&quoted, MASK));
             }
         }
     }

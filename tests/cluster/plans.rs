@@ -95,3 +95,28 @@ fn a_saved_plan_is_carried_out_once_and_exactly_on_whichever_member() {
         }
     });
 }
+
+#[test]
+fn a_secret_is_masked_in_refusals_and_rollbacks_and_a_rollback_restarts() {
+    crate::lab::with(&["10.93.0.1"], |lab| {
+        lab.start_imagined();
+        let (node, secret) = (&lab.nodes[0], lab.write("secret", "hunter2-and-more"));
+        let site = |config: &str| {
+            let root = "devices: {root: {type: disk, path: /, pool: data}}";
+            let text = format!(
+                "storage_pools: [{{name: data, driver: dir}}]\nprofiles: [{{name: p, {root}, config: {{{config}}}}}]\n\
+                 instances: [{{name: c1, profiles: [p], state: running, restart: allow}}]"
+            );
+            lab.write("site.yaml", &text)
+        };
+        let refused = node.run_exit(&["plan", &site(&format!("limits.memory: 'file:{secret}'"))], 1);
+        assert!(refused.contains("must be a size") && !refused.contains("hunter2"), "{refused}");
+        node.run_ok(&["apply", &site(&format!("user.a: 'file:{secret}', environment.A: one"))]);
+        let revision = node.get("/1.0/seedbed/history").expect("the history")[0]["revision"].to_string();
+        node.run_ok(&["apply", &site("environment.A: two")]);
+        let back = node.run_ok(&["apply", "--revision", &revision]);
+        assert!(back.contains("user.a") && back.contains("1 restarted") && !back.contains("hunter2"), "{back}");
+        assert_eq!(node.get("/1.0/profiles/p").expect("the profile")["config"]["user.a"], "hunter2-and-more");
+        assert!(!node.run_ok(&["status"]).contains("restart"));
+    });
+}

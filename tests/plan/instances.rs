@@ -78,6 +78,7 @@ fn an_instance_is_on_one_member_and_stays_there_while_that_is_silent() {
     let to = |member: &MemberName| SITE.replace("{name: web,", &format!("{{name: web, members: {{{member}: {{}}}},"));
     let away = to(&other(&world));
     assert_eq!(world.plan(&manifest(&away), Mode::Declarative).expect("it moves").changes.len(), 1);
+    world.here = other(&world);
     // What it has may still run there.
     world.lose(home.as_str());
     let refused = world.plan(&manifest(&away), Mode::Declarative).expect_err("it cannot move");

@@ -148,14 +148,15 @@ storage_volumes: [{name: orders, pool: data, project: red, delete: allow}]
 instances: [{name: db, project: red, delete: allow, profiles: [], devices: {root: {type: disk, path: /, pool: data}}}]";
 
 #[test]
-fn a_removal_that_looks_like_a_rename_or_a_move_is_refused_with_a_hint_that_names_the_project() {
+fn a_removal_that_looks_like_a_rename_or_a_move_is_refused_with_a_hint() {
     let (mut world, sync_policy) = with_source();
     applied(&mut world, &sync_policy, SITE);
     for (from, to, hint) in [
-        ("name: orders", "name: sales", "storage volume delete data orders --target node1 --project red"),
-        ("name: db", "name: database", "instance delete db --project red"),
+        ("name: orders", "name: sales", "renamed_from: data/orders@node1"),
+        ("name: db", "name: database", "renamed_from: db"),
         ("name: db", "name: database, config: {limits.cpu: 2}", "renamed_from: db"),
-        ("db, project: red", "db", "instance delete db --project red"),
+        ("db, project: red", "db", "import it into the other project"),
+        ("name: db", "name: other, renamed_from: bd, ephemeral: true", "renamed_from: db"),
     ] {
         let refused = world.plan_as(&sync_policy, &manifest(&SITE.replace(from, to)), Mode::Declarative);
         let errors: Vec<_> = refused.expect_err(to).into_iter().filter(|finding| finding.is_error()).collect();

@@ -75,7 +75,13 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
 /// Which source each object belongs to.
 fn owners(reply: &ObjectsReply) -> BTreeMap<Key, String> {
     let owner = |object: &Object| Some((object.key.clone(), object.management.source.clone()?));
-    reply.objects.iter().filter_map(owner).collect()
+    // The export of a single server names volumes without their member.
+    reply
+        .objects
+        .iter()
+        .filter_map(owner)
+        .flat_map(|(key, source)| [(key.unlocated(), source.clone()), (key, source)])
+        .collect()
 }
 
 /// Leaves out the objects of sources, because an apply by hand would be refused. Returns messages on them.

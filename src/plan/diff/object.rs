@@ -8,6 +8,7 @@ use super::merge::{merge, merge_stored};
 use super::outcome::{DiffOutcome, excluded, lost_note, management_change};
 use super::placement::{Placed, place};
 use super::projected::Projected;
+use crate::kinds::instance::LAST_POWER;
 use crate::kinds::instance::power;
 use crate::kinds::{self, Completion, Kind, Problem, Rng, directives, variant};
 use crate::model::{
@@ -234,7 +235,14 @@ impl ObjectDiff<'_> {
     fn relocate(&self, spec: &mut Spec, placed: &Placed) -> Option<Problem> {
         let stored = self.stored.filter(|stored| !self.kind.handling().moves && stored.phase != Phase::Pending)?;
         let from = placed.leaves(stored)?;
-        let reason = self.kind.relocate(stored, spec).map(|moved| *spec = moved).err()?;
+        let is_silent = self.input.offline.iter().any(|silent| silent.member == *from);
+        let is_stopped = stored.assigned().all(|(_, it)| it.config.value(LAST_POWER) == Some("STOPPED"));
+        let reason = match self.kind.relocate(stored, spec) {
+            Ok(_) if is_silent && !is_stopped && !stored.is_moving() => {
+                "that member, which has to stop it, does not answer"
+            }
+            moved => moved.map(|moved| *spec = moved).err()?,
+        };
         let text = format!("it is on {from}, and {reason}");
         if stored.assigned().any(|(_, it)| it.observed < stored.generation) || stored.awaits_takeover() {
             return Some(Problem::at_value("SB066", &["members"], text).helping("apply again after that"));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::directives::RENAMED_FROM;
+use crate::kinds::directives::{self, RENAMED_FROM, RESTART, SECRETS};
 use crate::kinds::records::history::{PriorObject, PriorObjects};
 use crate::kinds::{self, Prune, Rng};
 use crate::model::{
@@ -74,6 +74,11 @@ impl PriorState {
         let declared = previous.map(|(key, object)| {
             let mut declared: Declared = declare(object);
             declared.members.retain(|member, _| member.is_every() || members.contains(member));
+            let kept = [RESTART, SECRETS].into_iter().filter(|directive| directives::has(&key, directive));
+            declared
+                .spec
+                .0
+                .extend(kept.filter_map(|it| Some((it.to_owned(), object.applied.as_ref()?.0.get(it)?.clone()))));
             // It gets its name and its data back from the object that took its place.
             let mut new = self.objects.iter().filter(|(_, was)| was.is_none()).filter_map(|(key, _)| state.get(key));
             if let Some(new) = state.get(&key).is_none().then(|| new.find(|new| came_from(new, object))).flatten() {

@@ -21,14 +21,16 @@ pub fn check<'a>(
     changes: &[(PlannedChange, Change)],
     wanted: &BTreeMap<Key, Declared>,
 ) -> Vec<Finding> {
-    let is_declared_new =
-        |key: &Key| wanted.get(key).is_some_and(|it| it.spec.0.get(RENAMED_FROM).is_some_and(|name| name == ""));
+    let earlier = |key: &Key| wanted.get(key)?.spec.0.get(RENAMED_FROM)?.as_str();
     let finding = |old: &Object| {
         let kind = kinds::of(&old.key).filter(|_| has_data(old))?;
         let is_successor = |(planned, change): &&(PlannedChange, Change)| {
             planned.action == Action::Create
-                && !is_declared_new(&planned.key)
-                && matches!(change, Change::Put(put) if resembles(old, put))
+                && match earlier(&planned.key) {
+                    // It is created, so its earlier name has matched nothing: that may be a typing error.
+                    Some(name) => !name.is_empty() && planned.key.kind == old.key.kind,
+                    None => matches!(change, Change::Put(put) if resembles(old, put)),
+                }
         };
         let (planned, _) = changes.iter().find(is_successor)?;
         let finding = refusal(kind, old, &planned.key);

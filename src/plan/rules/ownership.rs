@@ -115,7 +115,8 @@ pub fn released<'a>(key: &Key, state: &'a ClusterState) -> Vec<(&'a Object, Mana
     all.map(|object| (object, Management { source: None, ..object.management.clone() })).collect()
 }
 
-fn foreign_owner(key: &Key, declared: &Declared, now: &Management, source: Option<&str>) -> Finding {
+/// The error for an object of another source.
+pub fn foreign_owner(key: &Key, declared: &Declared, now: &Management, source: Option<&str>) -> Finding {
     let owner = now.source.as_deref().unwrap_or_default();
     let finding = Finding::error("SB069", format!("{key} belongs to the source `{owner}`"))
         .at(declared.at.clone())

@@ -33,9 +33,15 @@ pub fn successions<'a>(
     // Of the volumes of one declaration, each takes the one on its own member first.
     new.sort_by_key(|(key, _, namesakes)| namesakes.iter().all(|old| old.key.location != key.location));
     for (key, declared, mut namesakes) in new {
+        let rival = found.iter().find(|it| namesakes.iter().any(|old| it.old.key == old.key) && key.location.is_none());
+        if let Some(Succession { old, new }) = rival {
+            let text = format!("{key} and {new} are both renamed from {}", old.key);
+            findings.push(Finding::error("SB083", text).at(declared.place(&[RENAMED_FROM])));
+            continue;
+        }
         namesakes.retain(|old| found.iter().all(|it| it.old.key != old.key));
         let chosen = choose(key, declared, namesakes, input).and_then(|old| match old {
-            Some(old) => obstacle(old, key, input).map_or(Ok(Some(old)), |finding| Err(Box::new(finding))),
+            Some(old) => obstacle(old, (key, declared), input).map_or(Ok(Some(old)), |finding| Err(Box::new(finding))),
             None => Ok(None),
         });
         match chosen {
@@ -58,6 +64,10 @@ fn choose<'a>(
     {
         let text = format!("{key} is renamed from {}, which is still declared", old.key);
         return Err(Box::new(Finding::error("SB083", text).helping("remove the declaration of the earlier name")));
+    }
+    if let Some(name) = named(key, declared).filter(|name| !name.is_empty() && namesakes.is_empty()) {
+        let note = Finding::warning("SB083", format!("{key} is created anew: nothing has its earlier name `{name}`"));
+        return Err(Box::new(Finding { severity: Severity::Note, ..note }));
     }
     if !is_named {
         namesakes.retain(|old| old.applied.is_some() && old.management.source.as_deref() == input.context.source());
@@ -97,8 +107,12 @@ fn stays(new: &Key, old: &Object) -> Finding {
     Finding { severity: Severity::Note, ..Finding::warning("SB083", text) }
 }
 
-/// Why an object cannot be renamed or moved now. That passes by itself.
-fn obstacle(old: &Object, new: &Key, input: &PlanInput<'_>) -> Option<Finding> {
+/// Why an object cannot be renamed or moved now. Unless it has another owner, that passes by itself.
+fn obstacle(old: &Object, (new, declared): (&Key, &Declared), input: &PlanInput<'_>) -> Option<Finding> {
+    let is_foreign = old.management.source.as_deref().is_some_and(|owner| Some(owner) != input.context.source());
+    if is_foreign && input.context.sync_policy.is_some_and(|policy| !policy.take_over) {
+        return Some(ownership::foreign_owner(&old.key, declared, &old.management, input.context.source()));
+    }
     let mut members = old.placements.keys().chain(&new.location);
     let silent = members.find(|member| input.offline.iter().any(|silent| silent.member == **member));
     let is_made = match old.placement_policy {
@@ -120,16 +134,28 @@ fn obstacle(old: &Object, new: &Key, input: &PlanInput<'_>) -> Option<Finding> {
     )
 }
 
-/// The error for a `renamed_from` that comes after the new object was created empty.
+/// The error for a `renamed_from` whose new name is taken.
 fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Option<Finding> {
     named(&stored.key, declared)?;
+    let namesakes = namesakes(&stored.key, declared, input.state);
+    let names_it = |old: &&&Object| {
+        let theirs = input.wanted.get(&old.key).filter(|theirs| named(&old.key, theirs).is_some());
+        theirs
+            .is_some_and(|theirs| self::namesakes(&old.key, theirs, input.state).iter().any(|it| it.key == stored.key))
+    };
+    if let Some(old) = namesakes.iter().filter(|old| old.key.name != stored.key.name).find(names_it) {
+        let finding =
+            Finding::error("SB083", format!("{} and {} cannot swap their names at once", stored.key, old.key));
+        return Some(finding.helping("give one of them a third name first").at(declared.place(&[RENAMED_FROM])));
+    }
+    // One that was made by hand after the rename is another object.
     let is_earlier = |old: &&Object| {
-        old.uid < stored.uid
+        (old.uid <= stored.uid || old.applied.is_some())
             && has_data(old)
             && old.key.location == stored.key.location
             && !input.wanted.contains_key(&old.key)
     };
-    let old = namesakes(&stored.key, declared, input.state).into_iter().find(is_earlier)?;
+    let old = namesakes.into_iter().find(is_earlier)?;
     let (new, kind) = (&stored.key, kinds::of(&stored.key)?);
     let finding = Finding::error("SB083", format!("{new} is renamed from {}, but both exist", old.key))
         .helping(format!("to replace {new} with it: seedbed {} delete {}", kind.words().noun, kind.arguments(new)))

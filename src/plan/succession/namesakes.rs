@@ -20,7 +20,9 @@ pub fn namesakes<'a>(key: &Key, declared: &Declared, state: &'a ClusterState) ->
     };
     let text = named.unwrap_or(own.name);
     let (text, member) = text.split_once('@').map_or((text, None), |(text, member)| (text, Some(member)));
+    // Plans print `POOL/custom/NAME`, and a server outside of a cluster lists its location as `none`.
     let (pool, name) = text.split_once('/').map_or((None, text), |(pool, name)| (Some(pool), name));
+    let (name, member) = (name.strip_prefix("custom/").unwrap_or(name), member.filter(|member| *member != "none"));
     let is_meant = |old: &&Object| {
         VolumeName::of(&old.key).is_some_and(|it| it.name == name && pool.is_none_or(|pool| pool == it.pool))
             && old.key.project == key.project

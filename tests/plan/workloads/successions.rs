@@ -81,3 +81,33 @@ fn only_instances_that_allow_it_are_restarted() {
     assert!(text.contains("1 restarted"), "{text}");
     assert!(!text.contains("two"), "the environment is masked:\n{text}");
 }
+
+#[test]
+fn a_rename_that_cannot_be_meant_is_refused() {
+    let web = "- {name: web, profiles: [base], state: running, members: {node1: {}}}\n";
+    let cases = [
+        (SITE.replace(web, "").replace("name: db,", "name: db, renamed_from: web,"), "both exist"),
+        (
+            SITE.replace("name: web,", "name: web, renamed_from: db,")
+                .replace("name: db,", "name: db, renamed_from: web,"),
+            "swap",
+        ),
+        (
+            SITE.replace(web, &["a", "b"].map(|it| web.replace("web,", &format!("{it}, renamed_from: web,"))).concat()),
+            "both renamed",
+        ),
+    ];
+    for (text, why) in cases {
+        let findings = site().plan(&manifest(&text), Mode::Declarative).expect_err(why);
+        assert!(findings.iter().any(|it| it.code == "SB083" && it.message.contains(why)), "{findings:#?}");
+    }
+}
+
+#[test]
+fn an_earlier_name_that_matches_nothing_and_a_secret_without_a_value_are_noted() {
+    let plan = shown(
+        &mut site(),
+        &format!("{SITE}- {{name: new, renamed_from: wep, secrets: [user.typo], profiles: [base]}}"),
+    );
+    assert_eq!(plan.notes.iter().map(|note| note.code.as_str()).collect::<Vec<_>>(), ["SB083", "SB193"]);
+}
