@@ -3,8 +3,6 @@ storage_pools:
 - name: data
   description: One disk in each member
   driver: zfs
-  config:
-    volume.size: 10GiB
   members:
     node1: {source: /dev/vdb1}
     node2: {source: /dev/vdc1}

@@ -17,7 +17,7 @@ storage_pools:
 - name: data
   driver: dir
   config:
-    rsync.bwlimit: 100MiB
+    user.tier: standard
 
 networks:
 - name: lxdbr0

@@ -292,7 +292,7 @@ mod tests {
 
     #[tokio::test]
     async fn keys_that_are_stored_as_plain_text_take_no_reference() {
-        let text = "networks:\n- name: br0\n  type: bridge\n  config: {bgp.peers.a.password: 'env:TRUST'}\nprofiles:\n- name: web\n  config: {user.a: 'env:TRUST'}\n";
+        let text = "networks:\n- name: br0\n  type: bridge\n  config: {bgp.peers.a.password: 'env:TRUST'}\nprojects:\n- name: web\n  config: {user.a: 'env:TRUST'}\n";
         let mut desired = manifest::load(&[Source::new("a.yaml", text)], &Options::default()).desired;
         let env = |_: &str| Some("sekret".to_owned());
         let findings = resolve(&mut desired, &Resolver { exec: Exec::Allowed, ..for_a_command(&env) }).await;

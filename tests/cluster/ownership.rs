@@ -113,8 +113,9 @@ fn a_second_owner_is_refused_until_the_object_is_handed_over() {
 
         third.run_ok(&["apply", "--yes", "--take-over", &by_hand]);
         wait_owner(third, "profile/web", None);
-        first.run_ok(&["source", "sync", "one"]);
-        wait_owner(third, "profile/web", Some("one"));
+        assert!(first.run_exit(&["source", "sync", "one"], 1).contains("seedbed adopt profile/web --source one"));
+        third.run_ok(&["adopt", "profile/web", "--source", "one"]);
+        wait_message(third, "one", "Ready", "is in force");
         third.run_ok(&["adopt", "profile/web", "--release"]);
         wait_owner(third, "profile/web", None);
     });

@@ -195,6 +195,6 @@ async fn a_plan_is_refused_for_its_size_exactly_when_its_apply_is() {
         let planned = machine.client.plan::<Value>(&crate::api::PlanRequest { desired, ..Default::default() }).await;
         let applied = machine.client.post::<Value>("/1.0/seedbed/apply", &json!({ "yaml": yaml })).await;
         assert_eq!((planned.is_ok(), applied.is_ok()), (fits, fits), "{mib} MiB");
-        assert!(planned.err().is_none_or(|error| format!("{error:?}").contains("may store 8 MiB")));
+        assert!(planned.err().is_none_or(|error| format!("{error:?}").contains("holds 8 MiB")));
     }
 }

@@ -306,7 +306,7 @@ mod tests {
         let output = output.expect("it ran");
         assert_eq!((output.code, output.stdout.as_str()), (Some(3), "in C\n"));
         let error = output.checked("try it").expect_err("it failed");
-        assert_eq!((error.reason, error.to_string().as_str()), ("ToolFailed", "try it: bad"));
+        assert_eq!((error.reason, error.to_string().as_str()), ("ToolFailed", "cannot try it: bad"));
     }
 
     #[tokio::test]
@@ -318,7 +318,8 @@ mod tests {
     #[tokio::test]
     async fn a_missing_program_is_named_with_its_package() {
         let missing = not_started(&ToolCommand::new("zpool", ["list"]), &ErrorKind::NotFound.into());
-        let text = "run `zpool list`: the program `zpool` is not installed; install it: apt install zfsutils-linux";
+        let text =
+            "cannot run `zpool list`: the program `zpool` is not installed; install it: apt install zfsutils-linux";
         assert_eq!((missing.reason, missing.to_string().as_str()), ("MissingTool", text));
         let error = Tools.run(ToolCommand::new("seedbed-no-such-tool", ["x"])).await.expect_err("missing");
         assert_eq!(error.reason, "MissingTool");

@@ -28,7 +28,7 @@ fn leases_and_names_follow_the_keys_of_a_device_and_go_with_it() {
         let second = lease(lab, "c1", "eth0");
         assert!(resolved("c1").contains(&format!("Address: {second}")), "{}", resolved("c1"));
         refused(lab, "config device override c1 eth0 ipv4.address=10.77.0.50", "the address of the container `c2`");
-        refused(lab, "stop c1", "the address of the container `c2`");
+        run(lab, "stop c1");
         run(lab, "delete c1");
         wait_for("its name to go", TIMEOUT, || resolved("c1").contains("NXDOMAIN"));
         run(lab, "snapshot c2 s");

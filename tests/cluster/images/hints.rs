@@ -38,8 +38,10 @@ fn hints_name_the_project_and_the_member() {
         }
         site.ok(0, "seedbed source sync site", "Ready");
         site.ok(0, "seedbed source suspend site --for 1h", "");
-        site.lab.write("site/shop.yaml", &newer.replace("name: orders", "name: sales"));
-        follow(site, &site.fails(0, "seedbed plan site --source site --prune", "SB078"), "volume delete");
+        let old = "storage_volumes: [{name: old, pool: data, project: shop, members: {node2: {}}}]";
+        site.ok(0, &format!("seedbed apply {}", site.lab.write("old.yaml", old)), "");
+        site.lab.write("site/shop.yaml", &newer.replace("name: orders", "name: orders, renamed_from: old"));
+        follow(site, &site.fails(0, "seedbed plan site --source site", "both exist"), "volume delete");
 
         site.ok(0, "lxc list --format csv --columns nsF", &format!("db,RUNNING,{twelve}"));
         let volumes = |project: &str| site.ok(0, &format!("lxc storage volume list data --project {project}"), "");

@@ -27,9 +27,11 @@ fn every_member_keeps_the_same_chain_and_names_the_entry_that_was_tampered_with(
         fs::create_dir(&site).expect("a directory");
         fs::write(site.join("a.yaml"), "profiles:\n- name: web\n  config: {limits.cpu: 3}\n").expect("a file");
         lab.nodes[follower].run_ok(&["source", "add", "site", "--path", &site.to_string_lossy()]);
-        wait_for("the source's entry", TIMEOUT, || list(&lab.nodes[0], "profile/web").len() == 3);
+        lab.nodes[follower].run_ok(&["adopt", "profile/web", "--source", "site"]);
+        wait_for("the source's entry", TIMEOUT, || list(&lab.nodes[0], "profile/web").len() == 4);
 
-        let entries = list(&lab.nodes[0], "profile/web");
+        let mut entries = list(&lab.nodes[0], "profile/web");
+        assert_eq!(entries.remove(1)["by"], "unix:0", "the adoption");
         let who: Vec<&Value> = entries.iter().map(|entry| &entry["by"]).collect();
         assert_eq!(who, ["source:site", "unix:0", "unix:0"], "{entries:?}");
         assert_eq!(entries[0]["source"], "site");

@@ -52,7 +52,7 @@ fn an_instance_moves_and_is_copied_with_all_of_its_files_and_snapshots() {
         assert_eq!(stored(three), "containers/c3", "c5 is in the other pool");
 
         a_move_that_fails_goes_back(lab);
-        a_manifest_moves_what_has_stopped(lab);
+        a_manifest_moves_an_instance(lab);
         shifted_owners_arrive_as_the_container_sees_them(lab);
     });
 }
@@ -64,15 +64,15 @@ fn a_move_that_fails_goes_back(lab: &Lab) {
     assert_eq!(run(lab, &["start c1", "exec c1 -- cat /notes"]), "late");
 }
 
-fn a_manifest_moves_what_has_stopped(lab: &Lab) {
+fn a_manifest_moves_an_instance(lab: &Lab) {
     let apply = |member: &str, state: &str, code: i32| {
         let web = format!("instances: [{{name: web, image: busybox, state: {state}, members: {{{member}: {{}}}}}}]");
         lab.nodes[2].run_exit(&["apply", &lab.write("web.yaml", &web)], code)
     };
     apply("node1", "running", 0);
     run(lab, &["exec web -- sh -c 'echo kept > /notes'"]);
-    assert!(apply("node2", "running", 1).contains("SB077"));
-    apply("node1", "stopped", 0);
+    assert!(apply("node3", "running", 0).contains("1 restarted"));
+    apply("node3", "stopped", 0);
     apply("node2", "running", 0);
     assert_eq!(run(lab, &[&format!("{LIST} web")]), "web,RUNNING,node2,0");
     assert_eq!((run(lab, &["exec web -- cat /notes"]).as_str(), stored(&lab.nodes[0]).as_str()), ("kept", ""));

@@ -132,7 +132,7 @@ fn an_interface_of_somebody_else_is_neither_taken_over_nor_removed() {
     let observed =
         ObservedBridge { medium, service: ServiceState::Otherwise, files: true, ..ObservedBridge::default() };
     let error = steps(&asked, Intent::Present, Some(&observed)).expect_err("it is taken");
-    insta::assert_snapshot!(error, @"make the bridge `br0`: `br0` exists already: an interface of kind bridge that this network did not make; choose another name, or remove the interface: ip link delete br0");
+    insta::assert_snapshot!(error, @"cannot make the bridge `br0`: `br0` exists already: an interface of kind bridge that this network did not make; choose another name, or remove the interface: ip link delete br0");
     assert_eq!((error.reason, error.lasting), ("InterfaceTaken", Lasting::UntilMended));
     let left = steps(&asked, Intent::Absent, Some(&observed)).expect("steps");
     assert_eq!(listed(&left), "stop the DHCP and DNS server; remove its files");

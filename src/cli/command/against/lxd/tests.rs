@@ -219,8 +219,8 @@ storage_pools:
     assert_eq!(
         compared,
         [
-            "4 SB065 storage-pool/data has keys for the member `node9`, which is not in the cluster",
             "4 SB174 `members` is Seedbed's own: LXD does not know it",
+            "4 SB065 storage-pool/data has keys for the member `node9`, which is not in the cluster",
         ]
     );
 }

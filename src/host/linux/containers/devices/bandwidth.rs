@@ -74,7 +74,7 @@ mod tests {
         let error = limit(&runner, &Kernel::default(), &limits, "add it").await.expect_err("refused");
         assert_eq!(
             error.to_string(),
-            "add it: `limits.ingress` cannot be kept: qdisc kind is unknown; the kernel needs sch_tbf for it"
+            "cannot add it: `limits.ingress` cannot be kept: qdisc kind is unknown; the kernel needs sch_tbf for it"
         );
     }
 }
