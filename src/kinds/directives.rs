@@ -15,6 +15,9 @@ pub const RESTART: &str = "restart";
 /// The keys whose values are secret.
 pub const SECRETS: &str = "secrets";
 
+/// The field of an instance that `rebuild` is about.
+pub const IMAGE: &str = "image";
+
 const ALLOW: &str = "allow";
 
 /// The directives of a kind.

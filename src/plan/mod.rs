@@ -66,6 +66,7 @@ pub use compute::{plan, preview};
 pub use context::{Context, Mode};
 pub use copies::{copies, further_copies};
 pub use diff::declared::{ComparedField, adopted, compared_fields};
+pub(crate) use diff::fields::OWNER;
 pub use digest::seed_of;
 pub(crate) use drift::last_desired;
 pub use drift::{drift, last_desired_of};

@@ -20,7 +20,7 @@ use crate::cli::follow::Goal;
 use crate::cli::layers::variable;
 use crate::cli::session::{Session, failure};
 use crate::kinds::Resource as _;
-use crate::kinds::profile::Profile;
+use crate::kinds::profile::is_heritable;
 use crate::kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
 use crate::model::{ClusterState, Key, Object};
 use crate::plan::users;
@@ -312,7 +312,7 @@ async fn converge(name: &str, status: &SourceStatus, limit: Duration, session: &
         ClusterState { objects: all.into_iter().map(|it| (it.key.clone(), it)).collect(), ..ClusterState::default() };
     let is_owned = |object: &&Object| object.management.source.as_deref() == Some(name);
     let mut keys: Vec<Key> = state.objects.values().filter(is_owned).map(|object| object.key.clone()).collect();
-    let profiles: Vec<Key> = keys.iter().filter(|key| key.kind.as_str() == Profile::KIND).cloned().collect();
+    let profiles: Vec<Key> = keys.iter().filter(|key| is_heritable(key)).cloned().collect();
     keys.extend(users(&profiles, &state).into_values().flatten());
     if keys.is_empty() {
         return Ok(Exit::Done);

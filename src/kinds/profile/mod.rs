@@ -42,6 +42,11 @@ pub struct ProfileSpec {
     pub unknown: UnknownFields,
 }
 
+/// Whether the users of an object take their keys and devices from it.
+pub(crate) fn is_heritable(key: &Key) -> bool {
+    key.kind.as_str() == Profile::KIND
+}
+
 impl Resource for Profile {
     type Spec = ProfileSpec;
 

@@ -14,6 +14,9 @@ use super::tables::value;
 use super::unsupported::without_effect;
 use crate::model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
+/// The field in which a declaration names its project.
+pub(crate) const FIELD: &str = "project";
+
 /// The kind.
 pub struct Project;
 

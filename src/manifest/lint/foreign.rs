@@ -1,6 +1,7 @@
 //! Recognises files of other programs among the manifests. One finding names the format, instead of one for each
 //! unknown key.
 
+use crate::kinds::directives::IMAGE;
 use crate::manifest::schema::section;
 use crate::manifest::yaml::dom::{Document, Value, YamlNode};
 use crate::model::{Finding, pointer};
@@ -85,7 +86,7 @@ fn section_of(root: &YamlNode<'_>) -> Option<&'static str> {
     let configures =
         |prefixes: &[&str]| config().iter().any(|entry| prefixes.iter().any(|prefix| entry.key.starts_with(prefix)));
     match () {
-        () if has("ephemeral") || (has("name") && has("image")) => Some("instances"),
+        () if has("ephemeral") || (has("name") && has(IMAGE)) => Some("instances"),
         () if has("devices") => Some("profiles"),
         // The input of `lxc profile edit` has no name. No key of a server begins so.
         () if !has("name") => configures(&OF_INSTANCES).then_some("profiles"),

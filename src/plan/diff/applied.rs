@@ -2,7 +2,7 @@
 
 use super::merge::is_unset;
 use super::placement::DeclaredConfigs;
-use crate::kinds::directives::{self, REBUILD, RENAMED_FROM, RESTART, SECRETS};
+use crate::kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS};
 use crate::kinds::{self, secrets};
 use crate::model::{Declared, Key, MemberName, Object, Spec};
 use crate::plan::context::Mode;
@@ -35,7 +35,7 @@ fn with_directives(key: &Key, declared: &Spec, stored: Option<&Object>) -> Optio
         return None;
     }
     let mut applied = stored.and_then(|stored| stored.applied.clone()).unwrap_or_default();
-    let is_kept = |field: &str| [REBUILD, RESTART].contains(&field) || field == "image" && is_declared(REBUILD);
+    let is_kept = |field: &str| [REBUILD, RESTART].contains(&field) || field == IMAGE && is_declared(REBUILD);
     applied.0.extend(declared.0.clone().into_iter().filter(|(field, _)| is_kept(field)));
     secrets::mark(&mut applied, secrets::marked(declared).map(str::to_owned));
     Some(applied)

@@ -10,6 +10,9 @@ use crate::model::{ApplyMode, Config, Key, Management, Object, Policy, Spec};
 use crate::plan::change::FieldChange;
 use crate::plan::{masked_text, secrets};
 
+/// The path of a change of the owner.
+pub const OWNER: &str = "source";
+
 /// The differences between two specs. `computed` lists the paths whose values the system has chosen.
 pub fn between(key: &Key, before: Option<&Spec>, after: &Spec, computed: &[String]) -> Vec<FieldChange> {
     let before = before.map(flat).unwrap_or_default();
@@ -54,7 +57,7 @@ pub fn of_management(before: Option<&Management>, after: &Management) -> Vec<Fie
         ("apply", mode(before), mode(after)),
         ("delete", allowed(before), allowed(after)),
         ("protect", word(before.protect), word(after.protect)),
-        ("source", before.source.clone(), after.source.clone()),
+        (OWNER, before.source.clone(), after.source.clone()),
     ];
     let differing = pairs.into_iter().filter(|(_, before, after)| before != after);
     differing.map(|(path, before, after)| FieldChange::new(path, before, after)).collect()

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::consequence;
-use crate::kinds::profile::Profile;
-use crate::kinds::{self, Resource as _};
+use crate::kinds;
+use crate::kinds::profile::is_heritable;
 use crate::model::{ClusterState, Key, PartialState, ReadSet};
 use crate::plan::change::{Action, PlannedChange};
 use crate::plan::read_set;
@@ -38,8 +38,7 @@ impl Plan {
 
     /// The changed objects, and the instances that inherit from them. The plan must have its [users](Self::with_users).
     pub(crate) fn reached(&self) -> Vec<Key> {
-        let inherited =
-            self.changes.iter().filter(|it| it.action == Action::Update && it.key.kind.as_str() == Profile::KIND);
+        let inherited = self.changes.iter().filter(|it| it.action == Action::Update && is_heritable(&it.key));
         let mut heirs: BTreeSet<&Key> = inherited.flat_map(|change| &change.used_by).collect();
         for change in &self.changes {
             heirs.remove(&change.key);

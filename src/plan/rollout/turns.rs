@@ -5,7 +5,7 @@
 
 use super::canary::instance_waves;
 use crate::kinds::Problem;
-use crate::kinds::directives::{self, REBUILD, RESTART};
+use crate::kinds::directives::{self, IMAGE, REBUILD, RESTART};
 use crate::kinds::follow_up::{FOLLOW_UP, InstanceTurn};
 use crate::kinds::instance::{Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, power};
 use crate::model::{
@@ -15,8 +15,6 @@ use crate::plan::change::{FieldChange, Impact, PlannedChange, unchanged};
 use crate::plan::context::PlanInput;
 use crate::plan::maintenance::held;
 use crate::plan::rules::effective;
-
-const IMAGE: &str = "image";
 
 /// Turns another image of an instance into a rebuild, if its declaration allows that. The spec keeps the image of the root.
 pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {

@@ -188,7 +188,7 @@ fn puts<'a>(changes: &[&'a Change]) -> impl Iterator<Item = &'a Put> {
     changes.iter().filter_map(|change| if let Change::Put(put) = change { Some(put) } else { None })
 }
 
-fn is_instance(key: &Key) -> bool {
+pub fn is_instance(key: &Key) -> bool {
     key.kind.as_str() == Instance::KIND
 }
 

@@ -132,7 +132,8 @@ fn check_one(
     if !key.project.is_default() && !exists(&project, wanted, state) {
         let text = format!("{key} is in the project `{}`, which neither exists nor is declared", key.project);
         findings.push(
-            with_hint(Finding::error("SB062", text), &project, wanted, state).at(declared.at.within(&["project"])),
+            with_hint(Finding::error("SB062", text), &project, wanted, state)
+                .at(declared.at.within(&[kinds::project::FIELD])),
         );
     }
     for need in needs(key, &declared.spec).into_iter().filter(|need| need.strength == Strength::Required) {

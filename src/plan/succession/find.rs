@@ -182,7 +182,7 @@ pub fn too_late(old: &Object, copy: &Object, input: &PlanInput<'_>) -> Option<Fi
 /// Adds what the succession of a declared object needs to a read set. Successions are rare, so they read whole kinds.
 pub fn read(reads: &mut ReadSet, key: &Key, declared: &Declared, known: &PartialState) {
     match named(key, declared) {
-        _ if key.kind.as_str() == custom_volume::KIND => drop(reads.kinds.insert(key.kind.clone())),
+        _ if VolumeName::of(key).is_some() => drop(reads.kinds.insert(key.kind.clone())),
         Some(name) => drop(reads.keys.insert(Key { name: name.to_owned(), ..key.clone() })),
         None => return,
     }

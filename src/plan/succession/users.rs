@@ -107,7 +107,7 @@ fn has_volume(instance: &Object, spec: &Spec, volume: &Key, state: &ClusterState
             .is_some_and(|named| is_meant(&named.key(&instance.key.project), volume, state))
     };
     is_there
-        && instance.key.kind.as_str() == Instance::KIND
+        && crate::plan::rules::effective::is_instance(&instance.key)
         && spec.read().is_ok_and(|spec| expanded(&instance.key, &spec, state).devices.values().any(is_it))
 }
 

@@ -3,7 +3,7 @@
 use crate::api::ApiError;
 use crate::kinds::{self, Prune};
 use crate::model::{ClusterState, Finding};
-use crate::plan::{Plan, PlannedChange};
+use crate::plan::{OWNER, Plan, PlannedChange};
 
 /// The code of the error.
 pub const NOT_ADOPTED: &str = "SB084";
@@ -25,7 +25,7 @@ fn refusal(change: &PlannedChange, state: &ClusterState, source: &str) -> Option
     // What every cluster has was made by nobody.
     let is_made = !kinds::is_permanent(&change.key) && kinds::of(&change.key)?.handling().prune != Prune::Never;
     // Images have a field of this name, too.
-    let is_taken = change.fields.iter().any(|field| field.path == "source" && field.after.as_deref() == Some(source));
+    let is_taken = change.fields.iter().any(|field| field.path == OWNER && field.after.as_deref() == Some(source));
     let key = &state.get(&change.stored_key()).filter(|it| is_made && is_taken && it.management.source.is_none())?.key;
     let finding = Finding::error(NOT_ADOPTED, format!("{key} exists, and does not belong to the source `{source}`"))
         .helping(format!("to hand it over: seedbed adopt {key} --source {source}"))

@@ -7,8 +7,7 @@ use super::large;
 use super::make::{self, PlanOptions};
 use super::{confirm, history, sizes};
 use crate::api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
-use crate::kinds::Resource as _;
-use crate::kinds::profile::Profile;
+use crate::kinds::profile::is_heritable;
 use crate::manifest::{self, Source};
 use crate::model::{ClusterState, Desired, Key, Selection, SyncPolicy};
 use crate::plan::{Mode, Occasion, Plan, read_set, users};
@@ -101,7 +100,7 @@ pub async fn apply(
     };
     if let Some(limit) = wait {
         let mut keys = outcome.keys.clone();
-        let profiles: Vec<Key> = keys.iter().filter(|key| key.kind.as_str() == Profile::KIND).cloned().collect();
+        let profiles: Vec<Key> = keys.iter().filter(|key| is_heritable(key)).cloned().collect();
         let state = replica.store().part(&|known| read_set::of_users(&profiles, known)).map_err(store_failed)?;
         let heirs = users(&profiles, &state).into_values().flatten();
         keys.extend(heirs.filter(|key| state.get(key).is_some_and(|heir| !heir.is_lost())));
