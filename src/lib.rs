@@ -79,6 +79,8 @@
 //!   it. An object whose only member has left the cluster is reported as lost.
 //! - **Level-triggered.** The only input of a loop is the state; events only wake it. It observes the host before it acts,
 //!   retries for ever, and reports in a condition what it waits for.
+//! - **One driver runs the background loops** of a store (`service/background`): a loop is a round and a schedule, and the driver
+//!   has the wake-ups, the backoff, the cancellation and the status. `daemon/loops.rs` lists them.
 //! - **Two phases are states in the store**: a definition for each member, then the global create. Requests of a
 //!   client (`--target`) and the reconciler walk the same states.
 //! - **Nothing that a user wrote or stored is deleted because something failed.**

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::removal_check;
-use crate::api::internal;
+use crate::api::{ApiError, internal};
 use crate::kinds::member::id_of;
 use crate::model::{
     Config, Key, LivenessReport, LogFault, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX,
     StaleReason, millis,
 };
 use crate::reconcile::MemberSet;
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
 use crate::service::{Channel, HeardReport, LocalMember, Server};
 use crate::store::{Freshness, Leadership, PeerStatus, StoreError};
 
@@ -27,30 +27,42 @@ const NOTIFY_TIMEOUT: Duration = Duration::from_millis(400);
 const FOLLOWER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Keeps the table of this member current until `stop`.
-pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut leadership = node.store.leadership();
-    let mut sent = BTreeMap::new();
-    let mut heard = None;
-    while !*stop.borrow() {
-        let now = leadership.borrow_and_update().clone();
-        let wait = if now.is_me {
+/// Keeps the table of this member current.
+pub struct LivenessLoop {
+    context: LoopContext,
+    /// The last report that each member has accepted.
+    sent: BTreeMap<MemberName, LivenessReport>,
+    /// The address of the leader whose report this member has.
+    heard: Option<String>,
+}
+
+impl LivenessLoop {
+    pub fn new(context: LoopContext) -> Self {
+        Self { context, sent: BTreeMap::new(), heard: None }
+    }
+}
+
+impl BackgroundLoop for LivenessLoop {
+    const SCHEDULE: Schedule = Schedule { follows_leadership: true, ..Schedule::named("liveness") };
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.context;
+        let now = node.store.leadership().borrow().clone();
+        if now.is_me {
             server.replica.clock.lead();
-            lead(&server, &node, &now, &mut sent).await;
-            POLL_INTERVAL
-        } else {
-            sent.clear();
-            match follow(&server, &node, &now, &mut heard).await {
-                removal_check::RemovalStatus::Removed => return,
-                removal_check::RemovalStatus::Nothing => FOLLOWER_CHECK_INTERVAL,
-            }
-        };
-        tokio::select! {
-            () = sleep(wait) => {}
-            () = server.members_changed.notified() => heard = None,
-            _ = leadership.changed() => {}
-            _ = stop.changed() => {}
+            lead(server, node, &now, &mut self.sent).await;
+            return Ok(NextRound::After(POLL_INTERVAL));
         }
+        self.sent.clear();
+        Ok(match follow(server, node, &now, &mut self.heard).await {
+            removal_check::RemovalStatus::Removed => NextRound::Never,
+            removal_check::RemovalStatus::Nothing => NextRound::After(FOLLOWER_CHECK_INTERVAL),
+        })
+    }
+
+    async fn woken(&mut self) {
+        self.context.server.members_changed.notified().await;
+        self.heard = None;
     }
 }
 

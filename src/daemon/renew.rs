@@ -1,13 +1,13 @@
 //! Updates the member record after an upgrade, because it contains the version that the member runs.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::time::sleep;
 
+use crate::api::ApiError;
 use crate::kinds::member::id_of;
-use crate::model::{Key, Object, Phase, Spec};
+use crate::model::{Key, Object, Phase, Revision, Spec};
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
 use crate::service::objects::records;
 use crate::service::{EXTENSIONS, LocalMember, Release, Server, commit_once};
 
@@ -15,22 +15,37 @@ use crate::service::{EXTENSIONS, LocalMember, Release, Server, commit_once};
 const AGAIN: Duration = Duration::from_secs(5);
 
 /// Runs until the record matches this program.
-pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut applied = node.store.applied();
-    loop {
-        applied.borrow_and_update();
+pub struct RecordRenewal {
+    context: LoopContext,
+    applied: watch::Receiver<Revision>,
+}
+
+impl RecordRenewal {
+    pub fn new(context: LoopContext) -> Self {
+        Self { applied: context.node.store.applied(), context }
+    }
+}
+
+impl BackgroundLoop for RecordRenewal {
+    const SCHEDULE: Schedule = Schedule::named("member-record");
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.context;
+        self.applied.mark_unchanged();
         // After a downgrade, an old copy may lack the entry in which the newer program has named itself.
         let is_fresh = server.replica.outdated().is_none();
-        match own(&node) {
-            Some(record) if is_current(&record.spec) && is_fresh => return,
-            Some(record) if !is_current(&record.spec) && renewed(&server, &record).await => return,
-            Some(_) | None => {}
-        }
-        tokio::select! {
-            // The record may not exist yet, or may have changed while it was being written.
-            changed = applied.changed() => if changed.is_err() { return },
-            () = sleep(AGAIN) => {}
-            _ = stop.changed() => return,
+        let is_done = match own(node) {
+            Some(record) if is_current(&record.spec) => is_fresh,
+            Some(record) => renewed(server, &record).await,
+            None => false,
+        };
+        Ok(if is_done { NextRound::Never } else { NextRound::After(AGAIN) })
+    }
+
+    // The record may not exist yet, or may have changed while it was being written.
+    async fn woken(&mut self) {
+        if self.applied.changed().await.is_err() {
+            std::future::pending().await
         }
     }
 }

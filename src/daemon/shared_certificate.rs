@@ -1,41 +1,53 @@
 //! Follows changes of the certificate that all members share: each member fetches the one that the log names.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
+use crate::api::ApiError;
 use crate::model::Key;
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
 use crate::service::{LocalMember, Server, follow_shared_certificate, renew_shared_certificate};
+use crate::store::TopicSubscription;
 
 /// The pause before a retry: the member that has the certificate may still be starting.
 const AGAIN: Duration = Duration::from_millis(500);
 /// After this time the certificate counts as lost: the only member that had its key is gone.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Follows the log until `stop`.
-pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut changes = node.store.changes(&[Key::membership().kind.as_str()]);
-    let mut lacks_since = None;
-    loop {
-        changes.mark_seen();
-        let found = follow_shared_certificate(&server).await.inspect_err(|error| {
-            tracing::error!(error = %error.message, "cannot take the cluster's certificate; trying again");
-        });
-        let has_it = matches!(found, Ok(true));
-        // One that this member cannot store is not lost.
-        if has_it || found.is_err() {
-            lacks_since = None;
-        } else if lacks_since.get_or_insert_with(Instant::now).elapsed() > TIMEOUT {
-            replace(&server, &node).await;
-            lacks_since = None;
+/// Fetches the certificate that the log names.
+pub struct CertificateFollower {
+    context: LoopContext,
+    lacks_since: Option<Instant>,
+}
+
+impl CertificateFollower {
+    pub fn new(context: LoopContext) -> Self {
+        Self { context, lacks_since: None }
+    }
+}
+
+impl BackgroundLoop for CertificateFollower {
+    const SCHEDULE: Schedule = Schedule { retry: AGAIN, ..Schedule::named("cluster-certificate") };
+
+    fn changes(&self) -> Option<TopicSubscription> {
+        Some(self.context.node.store.changes(&[Key::membership().kind.as_str()]))
+    }
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.context;
+        // One that this member cannot store is not lost, so an error starts the time anew.
+        let lacks_since = self.lacks_since.take().unwrap_or_else(Instant::now);
+        let note = |error: &ApiError| tracing::error!(error = %error.message, "cannot take the cluster's certificate; trying again");
+        if follow_shared_certificate(server).await.inspect_err(note)? {
+            return Ok(NextRound::OnChange);
         }
-        tokio::select! {
-            changed = changes.changed() => if changed.is_err() { return },
-            () = sleep(AGAIN), if !has_it => {}
-            _ = stop.changed() => return,
+        if lacks_since.elapsed() > TIMEOUT {
+            replace(server, node).await;
+        } else {
+            self.lacks_since = Some(lacks_since);
         }
+        Ok(NextRound::After(AGAIN))
     }
 }
 

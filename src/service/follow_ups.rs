@@ -2,11 +2,7 @@
 //! of instances, and deletes a moved volume once its copy is whole.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
-
-use tokio::sync::watch;
-use tokio::time::sleep;
 
 use super::access::caller::Caller;
 use super::commit::{commit_once, read_kinds};
@@ -23,6 +19,8 @@ use crate::kinds::storage_volume::StorageVolume;
 use crate::model::{Expect, Key, Object, PartialState, Phase, Revision};
 use crate::plan::lxd::{self, ApiRequest};
 use crate::plan::{read_set, turns};
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::store::TopicSubscription;
 
 /// The pause after a step that has failed.
 const AGAIN: Duration = Duration::from_secs(2);
@@ -32,18 +30,28 @@ const KINDS: [&str; 2] = [Instance::KIND, StorageVolume::KIND];
 /// The author of the entries.
 const BY: &str = "reconciler";
 
-/// Runs as long as this member uses the store, until `stop` turns true.
-pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut changes = node.store.changes(&KINDS);
-    let mut open = OpenFollowUps::default();
-    loop {
-        changes.mark_seen();
-        let outcome = open.advance(&server, &node).await;
-        tokio::select! {
-            changed = changes.changed() => if changed.is_err() { return },
-            () = sleep(AGAIN), if outcome.is_err() => {}
-            _ = stop.changed() => return,
-        }
+/// The loop.
+pub struct FollowUpLoop {
+    context: LoopContext,
+    open: OpenFollowUps,
+}
+
+impl FollowUpLoop {
+    /// A loop that has seen nothing yet.
+    pub fn new(context: LoopContext) -> Self {
+        Self { context, open: OpenFollowUps::default() }
+    }
+}
+
+impl BackgroundLoop for FollowUpLoop {
+    const SCHEDULE: Schedule = Schedule { retry: AGAIN, ..Schedule::named("follow-ups") };
+
+    fn changes(&self) -> Option<TopicSubscription> {
+        Some(self.context.node.store.changes(&KINDS))
+    }
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        self.open.advance(&self.context.server, &self.context.node).await.map(|()| NextRound::OnChange)
     }
 }
 

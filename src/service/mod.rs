@@ -6,6 +6,7 @@
 
 pub(crate) mod access;
 pub(crate) mod audit;
+pub(crate) mod background;
 pub(crate) mod blocking;
 pub(crate) mod cluster;
 pub(crate) mod commit;

@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use tokio::sync::watch;
 
+use super::background::status::LoopStatuses;
 use super::error::store_failed;
 use crate::api::ApiError;
 use crate::host::{Clock, ClusterClock};
@@ -51,6 +52,8 @@ pub struct Replica {
     pub clock: Arc<ClusterClock>,
     /// The clock of this machine.
     machine_clock: Arc<dyn Clock>,
+    /// The status of the loops that work on it.
+    pub(crate) loops: LoopStatuses,
 }
 
 impl Replica {
@@ -61,6 +64,7 @@ impl Replica {
             liveness_report: watch::Sender::new(HeardReport::now(LivenessReport::default())),
             clock,
             machine_clock,
+            loops: LoopStatuses::default(),
         }
     }
 

@@ -1,41 +1,58 @@
 //! Sends a lifecycle event for every committed change as this member applies it.
 
-use std::sync::Arc;
-
 use tokio::sync::watch;
 
+use crate::api::ApiError;
 use crate::model::{MemberName, Revision};
-use crate::service::{LocalMember, Server, lifecycle_events};
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::service::{Server, lifecycle_events, store_failed};
 use crate::store::{Store, StoreError};
 
 /// The most entries of the audit log that are read at once.
 const BATCH: usize = 500;
 
-/// Sends events for new entries of the audit log while there are listeners, until `stop`.
-pub async fn publish_changes(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut applied = node.store.applied();
-    let mut sent = *applied.borrow_and_update();
-    let mut subscriptions = server.events.first_subscriptions();
-    while !*stop.borrow() {
+/// Sends events for new entries of the audit log while there are listeners.
+pub struct ChangeEvents {
+    context: LoopContext,
+    applied: watch::Receiver<Revision>,
+    subscriptions: watch::Receiver<Revision>,
+    /// The events up to this revision were sent, or had no listener.
+    sent: Revision,
+}
+
+impl ChangeEvents {
+    pub fn new(context: LoopContext) -> Self {
+        let (mut applied, subscriptions) = (context.node.store.applied(), context.server.events.first_subscriptions());
+        let sent = *applied.borrow_and_update();
+        Self { context, applied, subscriptions, sent }
+    }
+}
+
+impl BackgroundLoop for ChangeEvents {
+    const SCHEDULE: Schedule = Schedule::named("change-events");
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.context;
+        let now = *self.applied.borrow_and_update();
+        let has_subscribers = server.events.has_subscribers();
+        if let Some(subscribed_at) = take_change(&mut self.subscriptions) {
+            // It is later than `now` when it was read from the store that a join has replaced.
+            self.sent = self.sent.max(subscribed_at.min(now));
+        }
+        let outcome = if has_subscribers { send(server, &node.store, &node.name, &mut self.sent) } else { Ok(()) };
+        // Entries that were applied during the read have been sent as well.
+        self.sent = self.sent.max(now);
+        outcome.map(|()| NextRound::OnChange).map_err(store_failed)
+    }
+
+    async fn woken(&mut self) {
         tokio::select! {
-            // The entry that renames this member also ends this loop.
             biased;
             // Without listeners, a commit wakes no thread for this.
-            changed = applied.changed(), if server.events.has_subscribers() => if changed.is_err() { return },
-            Ok(()) = subscriptions.changed() => subscriptions.mark_changed(),
-            _ = stop.changed() => return,
+            Ok(()) = self.applied.changed(), if self.context.server.events.has_subscribers() => {}
+            Ok(()) = self.subscriptions.changed() => self.subscriptions.mark_changed(),
+            else => std::future::pending().await,
         }
-        let now = *applied.borrow_and_update();
-        let has_subscribers = server.events.has_subscribers();
-        if let Some(subscribed_at) = take_change(&mut subscriptions) {
-            // It is later than `now` when it was read from the store that a join has replaced.
-            sent = sent.max(subscribed_at.min(now));
-        }
-        if has_subscribers && let Err(error) = send(&server, &node.store, &node.name, &mut sent) {
-            tracing::warn!(%error, "listeners miss events: the audit log cannot be read");
-        }
-        // Entries that were applied during the read have been sent as well.
-        sent = sent.max(now);
     }
 }
 

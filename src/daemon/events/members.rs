@@ -11,44 +11,58 @@ use tokio::time::{Instant, sleep};
 
 use crate::api::{ApiError, EventPosition, MemberEvent, Socket, SocketMessage, internal};
 use crate::model::millis;
-use crate::service::{Channel, LocalMember, Server, unreachable};
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::service::{Channel, Server, unreachable};
 
 /// The pause before a new connection to a member that has closed it, or could not be reached.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Follows the list of members, and each of them, until `stop`.
-pub async fn follow_members(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut changes = server.trust.changes();
-    let (mut tasks, mut followed) = (JoinSet::new(), BTreeMap::<String, AbortHandle>::new());
-    loop {
-        changes.borrow_and_update();
-        match server.replica.members() {
-            Ok(members) => {
-                let others = members.iter().filter(|member| member.key.name != node.name.as_str());
-                let addresses: Vec<String> = others.map(|member| member.spec.text("address").to_owned()).collect();
-                followed.retain(|address, task| {
-                    let is_member = addresses.contains(address);
-                    if !is_member {
-                        task.abort();
-                    }
-                    is_member
-                });
-                for address in addresses {
-                    let begun = || tasks.spawn(follow(Arc::clone(&server), address.clone()));
-                    followed.entry(address.clone()).or_insert_with(begun);
-                }
+/// Follows the list of members, and each of them.
+pub struct MemberEvents {
+    context: LoopContext,
+    members: watch::Receiver<()>,
+    tasks: JoinSet<()>,
+    /// The tasks by the address that they follow.
+    followed: BTreeMap<String, AbortHandle>,
+}
+
+impl MemberEvents {
+    pub fn new(context: LoopContext) -> Self {
+        Self { members: context.server.trust.changes(), context, tasks: JoinSet::new(), followed: BTreeMap::new() }
+    }
+}
+
+impl BackgroundLoop for MemberEvents {
+    const SCHEDULE: Schedule = Schedule::named("member-events");
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.context;
+        self.members.mark_unchanged();
+        let members = server.replica.members()?;
+        let others = members.iter().filter(|member| member.key.name != node.name.as_str());
+        let addresses: Vec<String> = others.map(|member| member.spec.text("address").to_owned()).collect();
+        self.followed.retain(|address, task| {
+            let is_member = addresses.contains(address);
+            if !is_member {
+                task.abort();
             }
-            Err(error) => tracing::warn!(error = %error.message, "cannot read the members to subscribe to"),
+            is_member
+        });
+        for address in addresses {
+            let begun = || self.tasks.spawn(follow(Arc::clone(server), address.clone()));
+            self.followed.entry(address.clone()).or_insert_with(begun);
         }
+        Ok(NextRound::OnChange)
+    }
+
+    async fn woken(&mut self) {
         tokio::select! {
-            _ = changes.changed() => {}
-            _ = stop.changed() => return,
-            Some(_) = tasks.join_next() => {}
+            _ = self.members.changed() => {}
+            Some(_) = self.tasks.join_next() => {}
         }
     }
 }
 
-/// Passes on the events of a member, for ever. Those that it has while it cannot be reached follow afterwards.
 async fn follow(server: Arc<Server>, address: String) {
     let (begun, mut received) = (Instant::now(), None);
     loop {

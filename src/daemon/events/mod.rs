@@ -3,5 +3,5 @@
 mod changes;
 mod members;
 
-pub use changes::publish_changes;
-pub use members::follow_members;
+pub use changes::ChangeEvents;
+pub use members::MemberEvents;

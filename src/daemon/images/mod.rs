@@ -7,8 +7,8 @@ mod upkeep;
 
 pub use catalog::ClusterImages;
 pub use source::OtherMembers;
-pub use unused::run as remove_unused;
-pub use upkeep::run as keep_up;
+pub use unused::UnusedImages;
+pub use upkeep::{ImageUpdates, ImageUpkeep};
 
 /// In whose name the cluster changes its images by itself.
 const BY: &str = "reconciler";

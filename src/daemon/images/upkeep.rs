@@ -1,11 +1,9 @@
 //! What the leader does for images: it keeps enough replicas, deletes expired ones, and looks for newer ones.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::BY;
 use crate::api::ApiError;
@@ -13,10 +11,12 @@ use crate::kinds::Resource as _;
 use crate::kinds::image::{Image, ImageSpec};
 use crate::kinds::remote_image::DeclaredImage;
 use crate::model::{Key, Phase, Timestamp};
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
 use crate::service::images::pull::Pull;
 use crate::service::images::settings::ImageSettings;
 use crate::service::images::{expiry, replicas};
-use crate::service::{LocalMember, Server, store_failed};
+use crate::service::{Server, store_failed};
+use crate::store::TopicSubscription;
 
 /// How often the leader looks when nothing changes.
 const EVERY: Duration = Duration::from_secs(60);
@@ -25,44 +25,58 @@ const SETTLE: Duration = Duration::from_millis(250);
 /// After this time the next image has its turn: a slow server must not end all updates.
 const UPDATE_MAX: Duration = Duration::from_secs(3600);
 
-/// Runs while this member leads, until `stop` turns true.
-pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut leadership = node.store.leadership();
-    loop {
-        let leads = leadership.borrow_and_update().is_me;
-        let has_changed = async { leadership.wait_for(|now| now.is_me != leads).await.is_ok() };
-        tokio::select! {
-            () = keep(&server, &node), if leads => return,
-            () = update(&server), if leads => return,
-            has_changed = has_changed => if !has_changed { return },
-            _ = stop.changed() => return,
-        }
+const fn of_leader(name: &'static str) -> Schedule {
+    let schedule = Schedule::named(name);
+    Schedule {
+        delay: SETTLE,
+        settle: SETTLE,
+        retry: EVERY,
+        is_leader_only: true,
+        follows_leadership: true,
+        is_cancellable: true,
+        ..schedule
     }
 }
 
-async fn keep(server: &Server, node: &LocalMember) {
-    let mut changes = node.store.changes(&[Image::KIND, Key::MEMBER, Key::server().kind.as_str()]);
-    let has_any = |kind: &str| node.store.keys(kind, None).is_ok_and(|keys| !keys.is_empty());
-    loop {
-        sleep(SETTLE).await;
-        changes.mark_seen();
+/// Deletes expired images, and restores replicas.
+pub struct ImageUpkeep(pub LoopContext);
+
+impl BackgroundLoop for ImageUpkeep {
+    const SCHEDULE: Schedule = of_leader("image-upkeep");
+
+    fn changes(&self) -> Option<TopicSubscription> {
+        Some(self.0.node.store.changes(&[Image::KIND, Key::MEMBER, Key::server().kind.as_str()]))
+    }
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.0;
+        let has_any = |kind: &str| node.store.keys(kind, None).is_ok_and(|keys| !keys.is_empty());
         if has_any(Image::KIND) || has_any(DeclaredImage::KIND) {
-            warn("delete expired images", expiry::delete_expired(server, BY).await);
-            warn("restore the replicas of images", replicas::restore(server, BY).await);
+            let expired = expiry::delete_expired(server, BY).await;
+            replicas::restore(server, BY).await.and(expired)?;
         }
-        if let Ok(Err(_)) = timeout(EVERY, changes.changed()).await {
-            return;
-        }
+        Ok(NextRound::After(EVERY))
     }
 }
 
-async fn update(server: &Server) {
-    // It is not stored: a new leader asks the servers once more.
-    let mut requested_at = BTreeMap::new();
-    sleep(SETTLE).await;
-    loop {
-        warn("look for newer images", update_due(server, &mut requested_at).await);
-        sleep(EVERY).await;
+/// Asks the servers of images for newer ones.
+pub struct ImageUpdates {
+    context: LoopContext,
+    /// It is not stored: a new leader asks the servers once more.
+    requested_at: BTreeMap<Key, Timestamp>,
+}
+
+impl ImageUpdates {
+    pub fn new(context: LoopContext) -> Self {
+        Self { context, requested_at: BTreeMap::new() }
+    }
+}
+
+impl BackgroundLoop for ImageUpdates {
+    const SCHEDULE: Schedule = of_leader("image-updates");
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        update_due(&self.context.server, &mut self.requested_at).await.map(|()| NextRound::After(EVERY))
     }
 }
 

@@ -17,13 +17,14 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tokio::time::sleep;
 
+use crate::api::ApiError;
 use crate::kinds::Resource as _;
 use crate::kinds::source::{SourceKind, SourceSpec, SourceStatus};
 use crate::model::{Change, Expect, Generation, Key, Object, Revision};
-use crate::service::{LocalMember, Server, commit_once, typed};
-use crate::store::StoreError;
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::service::{LocalMember, Server, commit_once, store_failed, typed};
+use crate::store::{StoreError, TopicSubscription};
 use crate::watch::git;
 use reader::Reader;
 
@@ -33,7 +34,7 @@ pub use loader::Loader;
 const SETTLE: Duration = Duration::from_millis(100);
 
 /// What all readers use.
-pub struct Readers {
+struct Readers {
     /// The daemon.
     pub server: Arc<Server>,
     /// The parser of manifests.
@@ -51,31 +52,40 @@ struct Running {
     requests: watch::Sender<u64>,
 }
 
-/// Keeps the readers of this member running until `stop`.
-pub async fn run(readers: Readers, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut changes = node.store.changes(&[SourceKind::KIND, SourceStatus::KIND, Key::MEMBER]);
-    let mut leadership = node.store.leadership();
-    let mut running = BTreeMap::new();
-    let mut is_swept = false;
-    while !*stop.borrow() {
-        changes.mark_seen();
-        let is_leader = leadership.borrow_and_update().is_me;
-        match reconcile(&readers, &node, is_leader, &mut running).await {
-            Ok(names) if !is_swept => {
-                sweep(readers.homes.clone(), names);
-                is_swept = true;
-            }
-            Ok(_) => {}
-            Err(error) => tracing::warn!(%error, "cannot read the sources"),
-        }
-        sleep(SETTLE).await;
-        tokio::select! {
-            changed = changes.changed() => if changed.is_err() { break },
-            _ = leadership.changed() => {}
-            _ = stop.changed() => {}
-        }
+/// Keeps the readers of this member running.
+pub struct SourceLoop {
+    readers: Readers,
+    node: Arc<LocalMember>,
+    running: BTreeMap<String, Running>,
+    /// Whether the files of sources that went while the daemon was down are removed.
+    is_swept: bool,
+}
+
+impl SourceLoop {
+    pub fn new(LoopContext { server, node }: LoopContext, loader: Arc<Loader>, homes: PathBuf) -> Self {
+        Self { readers: Readers { server, loader, homes }, node, running: BTreeMap::new(), is_swept: false }
     }
-    running.values().for_each(|reader| reader.task.abort());
+}
+
+impl BackgroundLoop for SourceLoop {
+    const SCHEDULE: Schedule = Schedule { settle: SETTLE, follows_leadership: true, ..Schedule::named("sources") };
+
+    fn changes(&self) -> Option<TopicSubscription> {
+        Some(self.node.store.changes(&[SourceKind::KIND, SourceStatus::KIND, Key::MEMBER]))
+    }
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let is_leader = self.node.store.leadership().borrow().is_me;
+        let names = reconcile(&self.readers, &self.node, is_leader, &mut self.running).await.map_err(store_failed)?;
+        if !std::mem::replace(&mut self.is_swept, true) {
+            sweep(self.readers.homes.clone(), names);
+        }
+        Ok(NextRound::OnChange)
+    }
+
+    async fn end(self) {
+        self.running.values().for_each(|reader| reader.task.abort());
+    }
 }
 
 /// Starts and ends readers, and returns the names of all sources.

@@ -11,13 +11,14 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tokio::time::sleep;
 
+use crate::api::ApiError;
 use crate::kinds::Resource as _;
 use crate::kinds::webhook::{Webhook, WebhookStatus};
 use crate::model::{Change, Expect, Object, Revision};
-use crate::service::{LocalMember, Server, commit_once};
-use crate::store::StoreError;
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::service::{LocalMember, Server, commit_once, store_failed};
+use crate::store::{StoreError, TopicSubscription};
 use delivery::Delivery;
 
 /// Writes come in bursts: the webhooks are read once they have settled.
@@ -30,29 +31,41 @@ struct Running {
     task: JoinHandle<()>,
 }
 
-/// Keeps the delivery tasks of this member running until `stop`.
-pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut changes = node.store.changes(&[Webhook::KIND, WebhookStatus::KIND]);
-    let mut leadership = node.store.leadership();
-    let mut running = BTreeMap::new();
-    while !*stop.borrow() {
-        changes.mark_seen();
-        let is_leader = leadership.borrow_and_update().is_me;
-        if !is_leader {
-            end(&mut running);
-        } else if let Err(error) = reconcile(&server, &node, &mut running).await {
-            tracing::warn!(%error, "cannot read the webhooks");
-        }
-        sleep(SETTLE).await;
-        tokio::select! {
-            changed = changes.changed() => if changed.is_err() { break },
-            _ = leadership.changed() => {}
-            _ = stop.changed() => {}
-        }
+/// Keeps the delivery tasks of this member running.
+pub struct WebhookLoop {
+    context: LoopContext,
+    running: BTreeMap<String, Running>,
+}
+
+impl WebhookLoop {
+    pub fn new(context: LoopContext) -> Self {
+        Self { context, running: BTreeMap::new() }
     }
-    for task in end(&mut running) {
-        if let Err(error) = task.await {
-            tracing::debug!(%error, "a delivery task ended early");
+}
+
+impl BackgroundLoop for WebhookLoop {
+    const SCHEDULE: Schedule = Schedule { settle: SETTLE, follows_leadership: true, ..Schedule::named("webhooks") };
+
+    fn changes(&self) -> Option<TopicSubscription> {
+        Some(self.context.node.store.changes(&[Webhook::KIND, WebhookStatus::KIND]))
+    }
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.context;
+        let is_leader = node.store.leadership().borrow().is_me;
+        if is_leader {
+            reconcile(server, node, &mut self.running).await.map_err(store_failed)?;
+        } else {
+            end(&mut self.running);
+        }
+        Ok(NextRound::OnChange)
+    }
+
+    async fn end(mut self) {
+        for task in end(&mut self.running) {
+            if let Err(error) = task.await {
+                tracing::debug!(%error, "a delivery task ended early");
+            }
         }
     }
 }

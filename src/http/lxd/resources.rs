@@ -68,5 +68,5 @@ async fn own_state(server: &Server) -> ApiResult {
             Err(error) => tracing::debug!(pool = %pool.key.name, %error, "its usage is not shown"),
         }
     }
-    ApiResponse::of(&json!({"sysinfo": load, "storage_pools": pools}))
+    ApiResponse::of(&json!({"sysinfo": load, "storage_pools": pools, "loops": server.replica.loops.all()}))
 }

@@ -1,16 +1,15 @@
 //! The leader's loop that samples all members.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use super::sample::measure;
-use crate::api::internal;
+use crate::api::{ApiError, internal};
 use crate::client::ClientError;
 use crate::model::{HealthSample, MemberCondition, MemberConditionReason, MemberName, Object, Timestamp, millis};
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
 use crate::service::peers::connections::Channel;
 use crate::service::server::Server;
 
@@ -20,20 +19,18 @@ const SAMPLE_LIMIT: Duration = Duration::from_secs(2);
 
 type Answer = Result<HealthSample, ClientError>;
 
-/// Keeps the conditions in the liveness report current while this member leads, until `stop`.
-pub async fn run(server: Arc<Server>, mut stop: watch::Receiver<bool>) {
-    let rounds = async {
-        loop {
-            let leads = server.replica.store().leadership().borrow().is_me;
-            if leads {
-                update(&server).await;
-            }
-            sleep(SAMPLE_EVERY).await;
+/// Keeps the conditions in the liveness report current while this member leads.
+pub struct HealthMonitor(pub LoopContext);
+
+impl BackgroundLoop for HealthMonitor {
+    const SCHEDULE: Schedule = Schedule { is_cancellable: true, ..Schedule::named("health") };
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let is_leader = self.0.node.store.leadership().borrow().is_me;
+        if is_leader {
+            update(&self.0.server).await;
         }
-    };
-    tokio::select! {
-        () = rounds => {}
-        _ = stop.changed() => {}
+        Ok(NextRound::After(SAMPLE_EVERY))
     }
 }
 

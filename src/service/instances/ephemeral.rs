@@ -1,63 +1,60 @@
 //! Removes ephemeral instances that have ended, by themselves or because somebody has stopped them: their member writes that
 //! down, and removes them.
 
-use std::sync::Arc;
 use std::time::Duration;
-
-use tokio::sync::watch;
-use tokio::time::sleep;
 
 use super::place::{self, member_of};
 use super::power::is_ephemeral;
+use crate::api::ApiError;
 use crate::kinds::Resource as _;
 use crate::kinds::instance::{Instance, power};
 use crate::model::{MemberName, Object, Phase, Placement, Revision};
 use crate::service::access::caller::Caller;
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
 use crate::service::commit::read_kinds;
+use crate::service::error::store_failed;
 use crate::service::objects::change;
-use crate::service::replica::LocalMember;
-use crate::service::server::Server;
-use crate::store::Store;
+use crate::store::TopicSubscription;
 
 /// The pause after a removal that has failed.
 const AGAIN: Duration = Duration::from_secs(10);
 
-/// Removes them as long as this member uses the store, until `stop` turns true.
-pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    let mut changes = node.store.changes(&[Instance::KIND]);
-    let mut seen = None;
-    loop {
-        changes.mark_seen();
-        let is_done = remove_ended(&server, &node.store, &mut seen).await;
-        tokio::select! {
-            changed = changes.changed() => if changed.is_err() { return },
-            () = sleep(AGAIN), if !is_done => {}
-            _ = stop.changed() => return,
-        }
+/// The loop.
+pub struct EphemeralCleanup {
+    context: LoopContext,
+    /// Up to this revision nothing is left to do.
+    seen: Option<Revision>,
+}
+
+impl EphemeralCleanup {
+    /// A loop that has seen nothing yet.
+    pub fn new(context: LoopContext) -> Self {
+        Self { context, seen: None }
     }
 }
 
-/// Looks at what has changed since `seen`, and removes what has ended. False when something is left to do.
-async fn remove_ended(server: &Server, store: &Store, seen: &mut Option<Revision>) -> bool {
-    let me = server.replica.node().name.clone();
-    let (revision, changed) = match read_kinds(store, &[Instance::KIND], *seen) {
-        Ok((changes, _)) => (changes.revision, changes.objects),
-        Err(error) => {
-            tracing::warn!(%error, "the instances cannot be read");
-            return false;
-        }
-    };
-    let mut is_done = true;
-    for instance in changed.values().flatten().filter(|instance| has_ended(instance, &me)) {
-        let path = place::path(instance.key.project.clone(), &instance.key.name);
-        if let Err(error) = change::delete(server, &Caller::Member(me.clone()), &path).await {
-            tracing::warn!(instance = %instance.key, error = %error.message, "it has ended and cannot be removed yet");
-            is_done = false;
-        }
+impl BackgroundLoop for EphemeralCleanup {
+    const SCHEDULE: Schedule = Schedule { retry: AGAIN, ..Schedule::named("ephemeral-instances") };
+
+    fn changes(&self) -> Option<TopicSubscription> {
+        Some(self.context.node.store.changes(&[Instance::KIND]))
     }
-    // What is left is looked at again.
-    *seen = is_done.then_some(revision);
-    is_done
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.context;
+        let me = server.replica.node().name.clone();
+        let (changed, _) = read_kinds(&node.store, &[Instance::KIND], self.seen).map_err(store_failed)?;
+        let mut outcome = Ok(NextRound::OnChange);
+        for instance in changed.objects.values().flatten().filter(|instance| has_ended(instance, &me)) {
+            let path = place::path(instance.key.project.clone(), &instance.key.name);
+            if let Err(error) = change::delete(server, &Caller::Member(me.clone()), &path).await {
+                outcome =
+                    Err(ApiError { message: format!("cannot remove {}: {}", instance.key, error.message), ..error });
+            }
+        }
+        self.seen = outcome.is_ok().then_some(changed.revision);
+        outcome
+    }
 }
 
 fn has_ended(instance: &Object, me: &MemberName) -> bool {

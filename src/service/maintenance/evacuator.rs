@@ -1,10 +1,6 @@
 //! The loop that carries evacuations and restores out. Every member runs it, but only the leader acts.
 
-use std::sync::Arc;
 use std::time::Duration;
-
-use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
 
 use super::situation;
 use crate::api::ApiError;
@@ -13,10 +9,11 @@ use crate::kinds::instance::Instance;
 use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase};
 use crate::model::{Command, Key};
 use crate::plan::maintenance::{Situation, next_step};
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
 use crate::service::commit::commit_once;
 use crate::service::error::store_failed;
-use crate::service::replica::LocalMember;
 use crate::service::server::Server;
+use crate::store::TopicSubscription;
 
 /// How often liveness and time limits are checked while a member is evacuated.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -25,33 +22,44 @@ const SETTLE: Duration = Duration::from_millis(20);
 /// For how long a request that was decided before the evacuation may still place an instance.
 const LATECOMERS_MS: u64 = 60_000;
 
-/// Runs until `stop` turns true.
-pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    tokio::select! {
-        () = follow(&server, &node) => {}
-        _ = stop.changed() => {}
+/// The loop.
+pub struct Evacuator {
+    context: LoopContext,
+    /// The changes of instances, while a member is evacuated.
+    instances: Option<TopicSubscription>,
+}
+
+impl Evacuator {
+    /// A loop that has done nothing yet.
+    pub fn new(context: LoopContext) -> Self {
+        Self { context, instances: None }
     }
 }
 
-async fn follow(server: &Server, node: &LocalMember) {
-    let mut records = node.store.changes(&[Evacuation::KIND]);
-    let mut instances = node.store.changes(&[Instance::KIND]);
-    loop {
-        records.mark_seen();
-        instances.mark_seen();
-        let keys = node.store.keys(Evacuation::KIND, None);
-        let is_idle = keys.as_ref().is_ok_and(Vec::is_empty);
+impl BackgroundLoop for Evacuator {
+    const SCHEDULE: Schedule =
+        Schedule { settle: SETTLE, follows_leadership: true, is_cancellable: true, ..Schedule::named("evacuations") };
+
+    fn changes(&self) -> Option<TopicSubscription> {
+        Some(self.context.node.store.changes(&[Evacuation::KIND]))
+    }
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.context;
+        let keys = node.store.keys(Evacuation::KIND, None).map_err(store_failed)?;
+        self.instances = (!keys.is_empty()).then(|| node.store.changes(&[Instance::KIND]));
+        let mut outcome = Ok(if keys.is_empty() { NextRound::OnChange } else { NextRound::After(POLL_INTERVAL) });
         let is_leader = node.store.leadership().borrow().is_me;
-        let own = if is_leader { keys.unwrap_or_default() } else { Vec::new() };
-        for key in own {
-            if let Err(error) = advance(server, &key).await {
-                tracing::warn!(%key, error = %error.message, "the next step of an evacuation is tried again");
-                sleep(POLL_INTERVAL).await;
-            }
+        for key in if is_leader { keys } else { Vec::new() } {
+            outcome = advance(server, &key).await.and(outcome);
         }
-        tokio::select! {
-            changed = records.changed() => if changed.is_err() { return },
-            _ = timeout(POLL_INTERVAL, instances.changed()), if !is_idle => sleep(SETTLE).await,
+        outcome
+    }
+
+    async fn woken(&mut self) {
+        let has_changed = async { self.instances.as_mut()?.changed().await.ok() };
+        if has_changed.await.is_none() {
+            std::future::pending().await
         }
     }
 }

@@ -1,16 +1,15 @@
 //! The orderly end of a member: it tells the others, and does not stop on request when they need it for their quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::sync::watch;
 
 use super::assignment::voters;
 use crate::api::{ApiError, internal};
 use crate::kinds::member::id_of;
 use crate::model::MemberId;
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
 use crate::service::cluster::removal::step_down;
 use crate::service::error::store_failed;
 use crate::service::peers::connections::Channel;
@@ -31,10 +30,14 @@ pub async fn announce_stop(server: &Server) {
 }
 
 /// Tells the others that this member can have roles again.
-pub async fn announce_start(server: Arc<Server>, mut stop: watch::Receiver<bool>) {
-    tokio::select! {
-        _ = announce(&server, false, ANSWER_LIMIT) => {}
-        _ = stop.changed() => {}
+pub struct StartAnnouncement(pub LoopContext);
+
+impl BackgroundLoop for StartAnnouncement {
+    const SCHEDULE: Schedule = Schedule { is_cancellable: true, ..Schedule::named("start-announcement") };
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        announce(&self.0.server, false, ANSWER_LIMIT).await;
+        Ok(NextRound::Never)
     }
 }
 

@@ -1,12 +1,9 @@
 //! Deletes snapshots whose time is over. The member of their instance or volume does it.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
-use tokio::time::sleep;
-
 use super::revise;
+use crate::api::ApiError;
 use crate::kinds::Resource as _;
 use crate::kinds::instance::Instance;
 use crate::kinds::snapshots::WithSnapshots;
@@ -14,28 +11,28 @@ use crate::kinds::storage_volume::StorageVolume;
 use crate::model::{MemberName, Object, Timestamp};
 use crate::plan::lxd::SnapshotChange;
 use crate::service::access::caller::Caller;
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::service::error::store_failed;
 use crate::service::instances::place::member_of;
 use crate::service::objects::path::ObjectPath;
-use crate::service::replica::LocalMember;
 use crate::service::server::Server;
 
 /// How often it looks. LXD looks as often.
 const EVERY: Duration = Duration::from_secs(60);
 
-/// Deletes them as long as this member uses the store, until `stop` turns true.
-pub async fn run(server: Arc<Server>, node: Arc<LocalMember>, mut stop: watch::Receiver<bool>) {
-    loop {
-        tokio::select! {
-            () = sleep(EVERY) => {}
-            _ = stop.changed() => return,
-        }
+/// The loop.
+pub struct SnapshotExpiry(pub LoopContext);
+
+impl BackgroundLoop for SnapshotExpiry {
+    const SCHEDULE: Schedule = Schedule { delay: EVERY, retry: EVERY, ..Schedule::named("snapshot-expiry") };
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.0;
         let me = server.replica.node().name.clone();
         for kind in [Instance::KIND, StorageVolume::KIND] {
-            match node.store.list(kind) {
-                Ok(objects) => remove_expired(&server, &objects, &me).await,
-                Err(error) => tracing::warn!(%error, kind, "the snapshots cannot be read"),
-            }
+            remove_expired(server, &node.store.list(kind).map_err(store_failed)?, &me).await;
         }
+        Ok(NextRound::After(EVERY))
     }
 }
 

@@ -2,11 +2,7 @@
 //! made up for.
 
 use std::ops::RangeInclusive;
-use std::sync::Arc;
 use std::time::Duration;
-
-use tokio::sync::watch;
-use tokio::time::sleep;
 
 use super::begin;
 use crate::api::{ApiError, InstanceSnapshotsPost};
@@ -18,6 +14,7 @@ use crate::kinds::storage_volume::StorageVolume;
 use crate::kinds::tables::cron::Cron;
 use crate::model::{Config, Key, Object, Phase, Timestamp, read_bool};
 use crate::service::access::caller::Caller;
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
 use crate::service::commit::settle;
 use crate::service::error::store_failed;
 use crate::service::instances::place::member_of;
@@ -32,27 +29,33 @@ const LATE_MAX_MINUTES: i64 = 24 * 60;
 /// A snapshot that takes longer is given up.
 const SNAPSHOT_MAX: Duration = Duration::from_secs(3600);
 
-/// Makes them until `stop` turns true.
-pub async fn run(server: Arc<Server>, mut stop: watch::Receiver<bool>) {
-    tokio::select! {
-        () = every_minute(&server) => {}
-        _ = stop.changed() => {}
+/// The loop.
+pub struct ScheduledSnapshots {
+    context: LoopContext,
+    /// The first minute since 1970 that was not handled yet.
+    next: i64,
+}
+
+impl ScheduledSnapshots {
+    /// A loop that begins with this minute.
+    pub fn new(context: LoopContext) -> Self {
+        Self { next: context.server.replica.now().0 / MINUTE_MS, context }
     }
 }
 
-async fn every_minute(server: &Server) {
-    let mut next = server.replica.now().0 / MINUTE_MS;
-    loop {
+impl BackgroundLoop for ScheduledSnapshots {
+    const SCHEDULE: Schedule = Schedule { is_cancellable: true, ..Schedule::named("scheduled-snapshots") };
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let server = &self.context.server;
         let now = server.replica.now().0 / MINUTE_MS;
-        let due = due(server, &(next.max(now - LATE_MAX_MINUTES)..=now));
-        let due = due.inspect_err(|error| tracing::warn!(error = error.message, "the schedules cannot be read"));
-        for (object, config) in due.unwrap_or_default() {
+        for (object, config) in due(server, &(self.next.max(now - LATE_MAX_MINUTES)..=now))? {
             if let Err(error) = take(server, &object, &config).await {
                 tracing::warn!(object = %object.key, error = error.message, "a scheduled snapshot has failed");
             }
         }
-        next = now + 1;
-        sleep(Duration::from_millis((MINUTE_MS - server.replica.now().0 % MINUTE_MS).unsigned_abs())).await;
+        self.next = now + 1;
+        Ok(NextRound::After(Duration::from_millis((MINUTE_MS - server.replica.now().0 % MINUTE_MS).unsigned_abs())))
     }
 }
 

@@ -2,12 +2,9 @@
 //! crash has left of any.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Deserialize as _;
-use tokio::sync::watch;
-use tokio::time::sleep;
 
 use super::backups::{self, RECORD};
 use crate::api::ApiError;
@@ -16,6 +13,7 @@ use crate::kinds::Resource as _;
 use crate::kinds::instance::Instance;
 use crate::kinds::storage_volume::StorageVolume;
 use crate::model::{Generation, Object};
+use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
 use crate::service::error::store_failed;
 use crate::service::machine::failed;
 use crate::service::recovery::lost_revisions::LostRevisions;
@@ -23,19 +21,14 @@ use crate::service::server::Server;
 
 const EVERY: Duration = Duration::from_secs(60);
 
-/// Runs until `stop` turns true.
-pub async fn run(server: Arc<Server>, mut stop: watch::Receiver<bool>) {
-    let rounds = async {
-        loop {
-            if let Err(error) = remove_unused(&server).await {
-                tracing::warn!(error = %error.message, "backups that nobody needs are left; they are removed later");
-            }
-            sleep(EVERY).await;
-        }
-    };
-    tokio::select! {
-        () = rounds => {}
-        _ = stop.changed() => {}
+/// The loop.
+pub struct BackupCleanup(pub LoopContext);
+
+impl BackgroundLoop for BackupCleanup {
+    const SCHEDULE: Schedule = Schedule { retry: EVERY, is_cancellable: true, ..Schedule::named("backup-cleanup") };
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        remove_unused(&self.0.server).await.map(|()| NextRound::After(EVERY))
     }
 }
 

@@ -13,6 +13,8 @@ use crate::model::{MemberName, Outdated, Phase, StaleReason};
 
 /// From this usage on a pool is reported, in percent.
 const POOL_FULL: u64 = 90;
+/// From so many failures in a row a background loop is reported.
+const LOOP_FAILURES: u64 = 3;
 
 /// Asks the daemon, and judges its answers.
 ///
@@ -40,7 +42,7 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     }
     all.extend(members.iter().flat_map(|member| of_member(member, &view, &display_time)));
     all.extend(
-        join_all(members.iter().filter(answers).map(|member| space(client, member))).await.into_iter().flatten(),
+        join_all(members.iter().filter(answers).map(|member| of_state(client, member))).await.into_iter().flatten(),
     );
     all.extend(view.rows.iter().flat_map(of_object));
     all.extend(view.notices.iter().filter(|it| !it.is_over(&display_time)).map(|it| of_notice(it, &display_time)));
@@ -120,7 +122,7 @@ fn of_member(member: &ClusterMember, view: &StatusView, display_time: &DisplayTi
     all
 }
 
-async fn space(client: &Client, member: &ClusterMember) -> Vec<Diagnosis> {
+async fn of_state(client: &Client, member: &ClusterMember) -> Vec<Diagnosis> {
     let name = &member.server_name;
     let state: Value = match client.get(&format!("{}/state", paths::member(&MemberName(name.clone())))).await {
         Ok(state) => state,
@@ -130,7 +132,15 @@ async fn space(client: &Client, member: &ClusterMember) -> Vec<Diagnosis> {
         }
     };
     let pools = state["storage_pools"].as_object().into_iter().flatten();
-    pools.filter_map(|(pool, usage)| of_pool(pool, name, &usage["space"])).collect()
+    let loops = state["loops"].as_object().into_iter().flatten().filter_map(|(it, status)| of_loop(it, name, status));
+    pools.filter_map(|(pool, usage)| of_pool(pool, name, &usage["space"])).chain(loops).collect()
+}
+
+fn of_loop(name: &str, member: &str, status: &Value) -> Option<Diagnosis> {
+    let failures = status["failures_in_a_row"].as_u64().filter(|failures| *failures >= LOOP_FAILURES)?;
+    let message = format!("{failures} rounds have failed: {}", status["error"].as_str()?);
+    let remedy = format!("seedbed logs {member} --grep {name}");
+    Some(CheckSeverity::Warning.of(&format!("loop {name} on {member}"), &message, &remedy))
 }
 
 fn of_pool(pool: &str, member: &str, space: &Value) -> Option<Diagnosis> {
@@ -180,6 +190,15 @@ mod tests {
     fn only_an_offline_member_is_given_up() {
         let gives_up = ["Online", "Evacuated", "Offline"].map(|it| remedy_for_silence("node3", it).contains("--force"));
         assert_eq!(gives_up, [false, false, true]);
+    }
+
+    #[test]
+    fn a_loop_is_reported_when_it_keeps_failing() {
+        let found = |failures: u64| {
+            let status = serde_json::json!({"failures_in_a_row": failures, "error": "the disk is full"});
+            of_loop("unused-images", "node1", &status).map(|it| it.message)
+        };
+        assert_eq!([found(2), found(3)], [None, Some("3 rounds have failed: the disk is full".to_owned())]);
     }
 
     #[test]

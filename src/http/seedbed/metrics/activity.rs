@@ -1,6 +1,6 @@
-//! The metrics of operations, warnings and sources.
+//! The metrics of operations, warnings, sources and background loops.
 
-use super::figures::{Labels, MetricFamily, gauge, state_set};
+use super::figures::{Figures, Labels, MetricFamily, gauge, state_set};
 use crate::api::{ApiError, OperationClass, WarningStatus};
 use crate::kinds::Resource as _;
 use crate::kinds::source::SourceKind;
@@ -17,7 +17,20 @@ const SOURCE_STATUSES: [&str; 4] = ["ready", "reconciling", "stalled", "suspende
 /// # Errors
 /// When the replica cannot be read.
 pub fn families(server: &Server) -> Result<Vec<MetricFamily>, ApiError> {
+    let loops = server.replica.loops.all();
+    let label = |name: &str| ("loop", name.to_owned());
+    let rounds = loops.iter().flat_map(|(name, status)| {
+        [("success", status.succeeded), ("error", status.failed)]
+            .map(|(word, n)| (vec![label(name), ("result", word.to_owned())], n))
+    });
+    let failures = loops.iter().map(|(name, status)| (vec![label(name)], f64::from(status.failures_in_a_row)));
     Ok(vec![
+        MetricFamily {
+            name: "seedbed_loop_rounds",
+            help: "The rounds of background loops.",
+            figures: Figures::Counter(rounds.collect()),
+        },
+        gauge("seedbed_loop_failures", "The rounds that have failed since the last success.", failures.collect()),
         gauge("seedbed_operations", "The operations that run on this member.", operations(server)),
         gauge("seedbed_warnings", "The warnings that nobody has acknowledged.", warnings(&server.replica)?),
         gauge("seedbed_source_status", "1 for the status of the source, 0 for all others.", sources(&server.replica)?),
