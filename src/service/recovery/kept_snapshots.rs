@@ -103,4 +103,8 @@ impl Volumes for KeptSnapshots {
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
         self.volumes.usage(volume)
     }
+
+    fn measure<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
+        self.volumes.measure(volume)
+    }
 }

@@ -120,7 +120,7 @@ fn a_site_is_renamed_moved_rebuilt_and_restarted_by_commits_and_keeps_its_data()
 
         repo.change(
             &[("pool: data, delete: allow", "pool: fast, delete: allow"), ("data, source: up", "fast, source: up")],
-            "fast",
+            "uploads@node1, with its files (",
         );
         repo.sh("app", "cat /srv/file", "of-app");
         repo.change(&[("200MiB}, members: {node3", "200MiB}, members: {node2")], "node2");
