@@ -5,34 +5,30 @@
 //! member until it has what a manifest declares. This page explains the architecture. The
 //! repository's `README.md` explains how to use the program.
 //!
-//! # The layers
+//! # The crates
 //!
-//! The folders of `src` are the layers. A layer may import only the layers in its last column; `tests/architecture.rs`
-//! fails on anything else, and when this table differs from its own or from the folders.
+//! Each folder of `src` is a crate of the workspace, and uses only crates that stand above it in this table.
 //!
-//! | layer | what it is | may use |
-//! |---|---|---|
-//! | [`model`] | the nouns: key, object, placement, phase, condition, finding, command | nothing |
-//! | [`host`] | what one machine can do, as traits; `linux` does it, `fake` simulates it | model |
-//! | [`api`] | LXD's wire: paths, envelope, errors, events; server and client share it | model |
-//! | [`kinds`] | the registry, and one folder for each kind of resource | model, host |
-//! | [`manifest`] | YAML text to documents with positions to a validated desired state | model, kinds |
-//! | [`plan`] | desired and stored state to a plan, or to findings; pure | model, kinds |
-//! | [`store`] | Raft and SQLite; it knows no kind | model |
-//! | [`reconcile`] | the loops: leader (phases, membership) and member (observe, steps, act, report) | model, host, kinds, plan, store |
-//! | [`client`] | the typed HTTP client | model, api |
-//! | [`watch`] | watched directories and git checkouts: when to read them, and how to read them whole | model, host, kinds, manifest |
-//! | [`service`] | the application layer: commits, objects, plans, instances, images, volumes, joins, trust, peers | model, host, api, kinds, manifest, plan, store, client |
-//! | [`status`] | stored objects to what the terminal and the web page say of them | model, api, kinds, plan |
-//! | [`ui`] | the web page: templates over what the API answers | model, api, kinds, plan, status |
-//! | [`http`] | the server: routes from the registry, envelope, authentication, streaming | model, host, api, kinds, plan, store, client, service, status, ui |
-//! | [`daemon`] | the composition root: the only place that picks `linux` or `fake` | all above |
-//! | [`cli`] | one file for each command, screens, exit codes | all above |
-//!
-//! `status` is a layer so that the terminal and the web page say the same. `ui` cannot reach `service`: it asks a
-//! backend in `http/ui`, which acts in the name of the visitor. `http` reads the store directly, and serves Raft's calls.
-//! It uses `host` for the streams of files, images and terminals, and `watch` to end git with the daemon.
-//! There is no layer `remote`, because nothing applies a plan to an existing LXD or Incus yet.
+//! | crate | what it is |
+//! |---|---|
+//! | `model` | The nouns of Seedbed: keys, objects, placements, conditions, findings and commands |
+//! | `host` | What one machine can do, as traits |
+//! | `api` | LXD's wire format and Seedbed's own |
+//! | `kinds` | The registry of Seedbed's kinds of resources, and one folder for each kind |
+//! | `manifest` | YAML text to a validated desired state |
+//! | `plan` | Desired and stored state to a plan, without effects |
+//! | `status` | What the terminal and the web page say about objects |
+//! | `client` | The typed HTTP client of Seedbed |
+//! | `linux` | The real host: liblxc, netlink, mounts and storage tools |
+//! | `fake` | A simulated host |
+//! | `sync` | Directories, git checkouts and the round that applies them to a target |
+//! | `store` | Raft and SQLite |
+//! | `reconcile` | The controllers of Seedbed, and the driver of its background loops |
+//! | `service` | What all features of a member share: commits, objects, plans, peers and access |
+//! | `ui` | The web page of Seedbed |
+//! | `http` | The HTTP server: authentication, the envelope and the routes that all kinds share |
+//! | `daemon` | The composition root of a member |
+//! | `cli` | The commands of the program seedbed |
 //!
 //! # How one manifest flows
 //!
@@ -96,35 +92,6 @@
 
 #[macro_use]
 mod old_names;
+mod public;
 
-pub mod model;
-
-pub mod host;
-
-pub mod api;
-
-pub mod kinds;
-
-pub mod manifest;
-
-pub mod plan;
-
-pub mod store;
-
-pub mod reconcile;
-
-pub mod client;
-
-pub mod watch;
-
-pub mod service;
-
-pub mod status;
-
-pub mod ui;
-
-pub mod http;
-
-pub mod daemon;
-
-pub mod cli;
+pub use public::*;

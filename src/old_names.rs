@@ -1,7 +1,6 @@
 //! The names of release bc97785 for items that were moved or renamed since.
 //!
-//! A path can only be added from within its module, so each of these modules has a line `old_names!(…)`. Nothing in this
-//! crate uses these names, which is why they may lead into any layer.
+//! A path can only be added from within its module, so each of these modules in `public.rs` has a line `old_names!(…)`.
 
 /// Re-exports items under their old names. The documentation shows only the new ones.
 macro_rules! aliases {

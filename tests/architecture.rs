@@ -1,5 +1,5 @@
-//! The rules of the house as tests: which layer may import which, how long a function and a file may be, where
-//! `unsafe` and foreign crates may stand.
+//! The rules of the house as tests: how long a function and a file may be, which files may need each other, and
+//! where `unsafe` may stand. Which crate may use which is the business of their manifests, and so of the compiler.
 //!
 //! Files are read as Rust (`syn` and its tokens), because a grep lies about comments, strings, groups and tests.
 //! Every rule has a planted violation, so that none of them can pass by checking nothing.
@@ -16,8 +16,8 @@ use syn::visit::Visit;
 mod circles;
 #[path = "architecture/commits.rs"]
 mod commits;
-#[path = "architecture/fuzzed_crates.rs"]
-mod fuzzed_crates;
+#[path = "architecture/crates.rs"]
+mod crates;
 #[path = "architecture/lessons.rs"]
 mod lessons;
 #[path = "architecture/literals.rs"]
@@ -32,45 +32,6 @@ mod test_runner;
 mod tour;
 #[path = "architecture/type_names.rs"]
 mod type_names;
-
-/// A folder of `src` and what it may import of the others, bottom-up: the table of `src/lib.rs`.
-const LAYERS: &[(&str, &[&str])] = &[
-    ("model", &[]),
-    ("host", &["model"]),
-    ("api", &["model"]),
-    ("kinds", &["model", "host"]),
-    ("manifest", &["model", "kinds"]),
-    ("plan", &["model", "kinds"]),
-    ("store", &["model"]),
-    ("reconcile", &["model", "host", "kinds", "plan", "store"]),
-    ("client", &["model", "api"]),
-    ("watch", &["model", "host", "kinds", "manifest"]),
-    ("service", &["model", "host", "api", "kinds", "manifest", "plan", "store", "client"]),
-    ("status", &["model", "api", "kinds", "plan"]),
-    ("ui", &["model", "api", "kinds", "plan", "status"]),
-    ("http", &["model", "host", "api", "kinds", "plan", "store", "client", "service", "status", "ui"]),
-    ("daemon", ALL_BELOW),
-    ("cli", ALL_BELOW),
-    ("main", &["cli"]),
-];
-
-/// Everything that stands above a layer in the table.
-const ALL_BELOW: &[&str] = &["*"];
-
-/// Crates that one part of the program keeps to itself, so that it can be exchanged.
-const CONFINED: &[(&str, &[&str])] = &[
-    ("rtnetlink", &["src/host/linux"]),
-    ("bzip2", &["src/host/archive"]),
-    ("lzma_rust2", &["src/host/archive"]),
-    ("ruzstd", &["src/host/archive"]),
-    ("rusqlite", &["src/store"]),
-    ("openraft", &["src/store"]),
-    ("axum", &["src/http", "src/daemon"]),
-    ("maud", &["src/ui"]),
-    ("clap", &["src/cli", "src/main.rs"]),
-    ("granit_parser", &["src/manifest"]),
-    ("ignore", &["src/manifest/files.rs", "src/manifest/linked_dir.rs", "src/watch/ignored.rs"]),
-];
 
 const FUNCTION_LINES_MAX: usize = 70;
 const FILE_LINES_MAX: usize = 400;
@@ -98,7 +59,7 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/cli/command/noun/mod.rs", 2, "an option"),
     ("src/cli/command/source.rs", 1, "a field"),
     ("src/cli/sandbox/show.rs", 2, "a word for people"),
-    ("src/host/linux/storage/mod.rs", 1, "a key of pools"),
+    ("src/linux/storage/mod.rs", 1, "a key of pools"),
     ("src/http/seedbed/metrics/figures.rs", 2, "labels"),
     ("src/manifest/lint/references.rs", 1, "a field"),
     ("src/manifest/set/collect.rs", 1, "a field"),
@@ -212,13 +173,13 @@ fn is_cfg_test(attribute: &syn::Attribute) -> bool {
     attribute.path().is_ident("cfg") && attribute.parse_args::<syn::Ident>().is_ok_and(|condition| condition == "test")
 }
 
-/// A path from the crate's root: its segments as far as they are names, and where it stands.
+/// A path from the top of `src`: its segments as far as they are names, and where it stands.
 struct Import {
     segments: Vec<String>,
     at: Span,
 }
 
-/// Finds every path that starts at `crate`, or climbs there by `super`, also inside macros.
+/// Finds every path that starts at a crate of the workspace or at `super`, also inside macros.
 fn imports(source: &Source) -> Vec<Import> {
     let mut found = Vec::new();
     walk(&source.tokens.clone().into_iter().collect::<Vec<_>>(), &source.module(), &mut found);
@@ -253,10 +214,11 @@ struct PathStart {
 fn path_start(tokens: &[TokenTree], at: usize, module: &[String]) -> Option<PathStart> {
     let first = name_at(tokens, at)?;
     let follows = is_separator(tokens, at + 1);
-    let after_dollar = at > 0 && is_punct(&tokens[at - 1], '$');
     match first.as_str() {
-        "crate" if follows && !after_dollar => Some(PathStart { segments: Vec::new(), next: at + 3 }),
-        "seedbed" if follows && module == ["main"] => Some(PathStart { segments: Vec::new(), next: at + 3 }),
+        "crate" if follows => Some(PathStart { segments: module.iter().take(1).cloned().collect(), next: at + 3 }),
+        other if follows && other.starts_with("seedbed_") => {
+            Some(PathStart { segments: vec![other["seedbed_".len()..].to_owned()], next: at + 3 })
+        }
         "super" if follows => {
             let (mut base, mut next) = (module.to_vec(), at);
             while name_at(tokens, next).is_some_and(|name| name == "super") && is_separator(tokens, next + 1) {
@@ -314,27 +276,6 @@ fn module_name(tokens: &[TokenTree], at: usize) -> Option<String> {
 /// A rule reads one file and names every place that breaks it.
 type Rule = fn(&Source) -> Vec<String>;
 
-fn layers_import_only_what_the_table_allows(source: &Source) -> Vec<String> {
-    let module = source.module();
-    let Some(layer) = module.first().filter(|name| *name != "old_names") else { return Vec::new() };
-    let Some(place) = LAYERS.iter().position(|(name, _)| name == layer) else {
-        return vec![format!("{}: `{layer}` is no layer of the table", source.path)];
-    };
-    let allowed = |name: &str| {
-        name == layer
-            || match LAYERS[place].1 {
-                ALL_BELOW => LAYERS[..place].iter().any(|(below, _)| *below == name),
-                named => named.contains(&name),
-            }
-    };
-    let fault = |import: &Import| match import.segments.first().map(String::as_str) {
-        Some("{" | "*") | None => Some("import each layer by a `use` of its own, not as a group".to_owned()),
-        Some(name) if allowed(name) => None,
-        Some(name) => Some(format!("`{layer}` may not import `{name}`")),
-    };
-    imports(source).iter().filter_map(|import| Some(source.fault(import.at, &fault(import)?))).collect()
-}
-
 fn kinds_refer_to_each_other_by_key_only(source: &Source) -> Vec<String> {
     let module = source.module();
     let Some(own) = kind_folder(source) else { return Vec::new() };
@@ -365,20 +306,6 @@ fn kind_folder(source: &Source) -> Option<String> {
 fn is_kind_folder(name: &str) -> bool {
     let declares = |file: &Path| fs::read_to_string(file).is_ok_and(|text| text.contains("Resource for"));
     files_under(&root().join("src/kinds").join(name)).iter().any(|file| declares(file))
-}
-
-fn crates_stay_where_the_table_confines_them(source: &Source) -> Vec<String> {
-    let mut faults = Vec::new();
-    for (name, places) in CONFINED {
-        let at_home = places.iter().any(|place| source.path.starts_with(place));
-        let mut visit = |tokens: &[TokenTree], at: usize| {
-            if name_at(tokens, at).is_some_and(|found| found == *name) && is_separator(tokens, at + 1) && !at_home {
-                faults.push(source.fault(tokens[at].span(), &format!("`{name}` belongs to {}", places.join(", "))));
-            }
-        };
-        every_token(&source.tokens, &mut visit);
-    }
-    faults
 }
 
 fn functions_are_short(source: &Source) -> Vec<String> {
@@ -453,8 +380,8 @@ fn nothing_unwraps_outside_tests(source: &Source) -> Vec<String> {
 fn unsafe_code_stays_in_the_linux_host(source: &Source) -> Vec<String> {
     let mut faults = Vec::new();
     every_token(&source.tokens, &mut |tokens, at| {
-        if name_at(tokens, at).is_some_and(|name| name == "unsafe") && !source.path.starts_with("src/host/linux/") {
-            faults.push(source.fault(tokens[at].span(), "`unsafe` outside of src/host/linux"));
+        if name_at(tokens, at).is_some_and(|name| name == "unsafe") && !source.path.starts_with("src/linux/") {
+            faults.push(source.fault(tokens[at].span(), "`unsafe` outside of src/linux"));
         }
     });
     faults
@@ -479,7 +406,7 @@ fn lints_are_expected_never_allowed(source: &Source) -> Vec<String> {
 /// is left out: the recorded answers of other products, and a collection of files that is not part of the project.
 fn tests_skip_in_one_place(source: &Source) -> Vec<String> {
     const EXCEPT: [&str; 4] =
-        ["src/host/skip.rs", "tests/architecture.rs", "tests/oracle/main.rs", "tests/manifests/corpus.rs"];
+        ["tests/support/lib.rs", "tests/architecture.rs", "tests/oracle/main.rs", "tests/manifests/corpus.rs"];
     let says_so = |(_, line): &(usize, &str)| line.contains("println!(\"skipped");
     let lines = source.text.lines().enumerate().filter(says_so);
     let lines = lines.filter(|_| !EXCEPT.contains(&source.path.as_str()));
@@ -541,13 +468,8 @@ fn assert_none(faults: &[String]) {
 }
 
 /// Rules for everything below `src`.
-const OF_SOURCES: &[Rule] = &[
-    commits::http_commits_nothing,
-    layers_import_only_what_the_table_allows,
-    kinds_refer_to_each_other_by_key_only,
-    crates_stay_where_the_table_confines_them,
-    unsafe_code_stays_in_the_linux_host,
-];
+const OF_SOURCES: &[Rule] =
+    &[commits::http_commits_nothing, kinds_refer_to_each_other_by_key_only, unsafe_code_stays_in_the_linux_host];
 
 /// Rules for what is shipped: `src` without its tests.
 const OF_PRODUCT: &[Rule] = &[files_are_short, nothing_unwraps_outside_tests, private_words::names_are_standard_terms];
@@ -571,27 +493,6 @@ fn the_tests_keep_the_rules() {
     let (tests, vendored) = (sources("tests"), sources("vendor"));
     let all: Vec<&Source> = tests.iter().chain(&vendored).collect();
     assert_none(&faults(OF_ALL, &all));
-}
-
-#[test]
-fn the_table_has_every_folder_of_the_sources() {
-    for entry in fs::read_dir(root().join("src")).expect("the sources") {
-        let name = entry.expect("an entry").file_name().display().to_string();
-        let layer = name.trim_end_matches(".rs");
-        assert!(
-            ["lib", "old_names"].contains(&layer) || LAYERS.iter().any(|(known, _)| *known == layer),
-            "`src/{name}` is no layer"
-        );
-    }
-}
-
-#[test]
-fn the_table_is_bottom_up() {
-    for (place, (layer, imports)) in LAYERS.iter().enumerate() {
-        let below = |name: &str| LAYERS[..place].iter().any(|(known, _)| *known == name);
-        let upward: Vec<_> = imports.iter().filter(|name| **name != "*" && !below(name)).collect();
-        assert!(upward.is_empty(), "`{layer}` imports {upward:?}, which stand above it");
-    }
 }
 
 #[test]
@@ -624,7 +525,7 @@ fn files_need_each_other_only_where_the_list_says_why() {
 #[test]
 fn circles_are_found_through_what_modules_pass_on() {
     let files = [
-        Source::new("src/plan/mod.rs", "//! M.\nmod a;\nmod b;\npub use b::B;"),
+        Source::new("src/plan/lib.rs", "//! M.\nmod a;\nmod b;\npub use b::B;"),
         Source::new("src/plan/a.rs", "//! A.\nuse super::B;\npub struct A;"),
         Source::new("src/plan/b.rs", "//! B.\npub struct B;\nfn f() -> super::a::A { super::a::A }"),
         Source::new("src/plan/c.rs", "//! C.\nuse super::B;"),
@@ -692,43 +593,19 @@ fn planted(rule: Rule, path: &str, text: &str) -> usize {
 }
 
 #[test]
-fn upward_imports_are_caught() {
-    let rule: Rule = layers_import_only_what_the_table_allows;
-    for (path, text, faults) in [
-        ("src/model/key.rs", "use crate::store::Store;", 1),
-        ("src/model/key.rs", "use super::super::store::Store;", 1),
-        ("src/model/key.rs", "use crate::{store, kinds};", 2),
-        ("src/model/key.rs", "use crate::*;", 1),
-        ("src/model/mod.rs", "fn f() { let x = vec![crate::http::serve()]; }", 1),
-        ("src/store/apply.rs", "mod tests { use super::super::super::kinds::Kind; }", 1),
-        ("src/store/apply.rs", "mod tests { use super::super::log::Log; }", 0),
-        ("src/plan/mod.rs", "use crate::kinds::{self, Kind};\nuse crate::model::Key;", 0),
-        ("src/store/mod.rs", "// use crate::kinds;\nfn f() -> &'static str { \"crate::kinds\" }", 0),
-        ("src/model/mod.rs", "macro_rules! m { () => { $crate::model::Key }; }", 0),
-        ("src/main.rs", "use seedbed::store::Store;", 1),
-        ("src/main.rs", "fn main() { seedbed::cli::run() }", 0),
-        ("src/daemon/run.rs", "use crate::http::router;", 0),
-        ("src/http/mod.rs", "use crate::daemon::run;", 1),
-        ("src/pool/mod.rs", "", 1),
-    ] {
-        assert_eq!(planted(rule, path, text), faults, "{path}: {text}");
-    }
-}
-
-#[test]
 fn a_kind_that_names_another_is_caught() {
     let rule: Rule = kinds_refer_to_each_other_by_key_only;
     let kind = "storage_pool";
     assert!(is_kind_folder(kind) && !is_kind_folder("kind"), "kinds are not told from their helpers");
     for (text, faults) in [
         (format!("use super::super::{kind}::Spec;"), 1),
-        (format!("use crate::kinds::{{Resource, {kind}}};"), 1),
-        (format!("use crate::kinds::{kind}::Spec;"), 1),
+        (format!("use crate::{{Resource, {kind}}};"), 1),
+        (format!("use crate::{kind}::Spec;"), 1),
         ("use super::super::kind::Resource;\nuse super::Spec;".to_owned(), 0),
     ] {
         assert_eq!(planted(rule, "src/kinds/planted/node.rs", &text), faults, "{text}");
     }
-    assert_eq!(planted(rule, &format!("src/kinds/{kind}/node.rs"), &format!("use crate::kinds::{kind}::Spec;")), 0);
+    assert_eq!(planted(rule, &format!("src/kinds/{kind}/node.rs"), &format!("use crate::{kind}::Spec;")), 0);
 }
 
 #[test]
@@ -755,12 +632,9 @@ fn other_violations_are_caught() {
         (lints_are_expected_never_allowed, "#[allow(dead_code)]\nfn f() {}", 1),
         (lints_are_expected_never_allowed, "#![allow(dead_code)]", 1),
         (lints_are_expected_never_allowed, "#[expect(dead_code, reason = \"planted\")]\nfn f() {}", 0),
-        (crates_stay_where_the_table_confines_them, "use rusqlite::Connection;", 1),
-        (crates_stay_where_the_table_confines_them, "fn f(x: &axum::Router) {}", 1),
     ];
     for (rule, text, faults) in cases {
         assert_eq!(planted(*rule, "src/model/planted.rs", text), *faults, "{text}");
     }
-    assert_eq!(planted(unsafe_code_stays_in_the_linux_host, "src/host/linux/mount.rs", "unsafe fn f() {}"), 0);
-    assert_eq!(planted(crates_stay_where_the_table_confines_them, "src/store/log.rs", "use rusqlite::Row;"), 0);
+    assert_eq!(planted(unsafe_code_stays_in_the_linux_host, "src/linux/mount.rs", "unsafe fn f() {}"), 0);
 }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::{AuditCheck, AuditEntry, AuditedChange, ChainedEntry, MemberName, Origin, Revision, Timestamp};
+use seedbed_model::{AuditCheck, AuditEntry, AuditedChange, ChainedEntry, MemberName, Origin, Revision, Timestamp};
 
 /// One entry of `GET /1.0/seedbed/audit`, which lists the newest first.
 ///

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::envelope::null_as_default;
-use crate::model::{Config, MemberCondition, Secret};
+use seedbed_model::{Config, MemberCondition, Secret};
 
 /// `GET /1.0/cluster`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Desired, Generation, Key, MemberName, Revision, Timestamp};
+use seedbed_model::{Desired, Generation, Key, MemberName, Revision, Timestamp};
 
 /// The version of the report's JSON. The first number grows with incompatible changes.
 pub const DRIFT_FORMAT: &str = "1.0";

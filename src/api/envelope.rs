@@ -1,9 +1,12 @@
 //! LXD's envelope of responses.
 
+use axum_core::response::{IntoResponse, Response};
+use http::StatusCode;
+use http::header::CONTENT_TYPE;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::model::Finding;
+use seedbed_model::Finding;
 
 /// The body of every response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -151,5 +154,13 @@ impl ApiError {
             error: self.message.clone(),
             metadata: (!self.findings.is_empty()).then(|| serde_json::json!({ "findings": self.findings })),
         }
+    }
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        let status = StatusCode::from_u16(self.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+        let body = serde_json::to_vec(&self.envelope()).unwrap_or_default();
+        (status, [(CONTENT_TYPE, "application/json")], body).into_response()
     }
 }

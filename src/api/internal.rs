@@ -56,7 +56,8 @@ pub const AUDIT: &str = "/internal/audit";
 /// The containers that exist on a member.
 pub const INSTANCES: &str = "/internal/instances";
 /// How much the instances and volumes of a member hold.
-pub(crate) const SIZES: &str = "/internal/sizes";
+#[doc(hidden)]
+pub const SIZES: &str = "/internal/sizes";
 /// The files of images on a member. A fingerprint follows, and one of its files.
 pub const IMAGES: &str = "/internal/images";
 /// A volume of a member, as a stream for another one.

@@ -2,9 +2,9 @@
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::model::MemberName;
+use seedbed_model::MemberName;
 
-/// The header that marks a response from an outdated replica. Its value is an [`Outdated`](crate::model::Outdated) as
+/// The header that marks a response from an outdated replica. Its value is an [`Outdated`](seedbed_model::Outdated) as
 /// JSON.
 pub const OUTDATED: &str = "x-seedbed-outdated";
 /// The header that marks a read which no leader has confirmed in time. It may lack an acknowledged write.

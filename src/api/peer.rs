@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Desired, MemberId, MemberName, Object, Secret};
+use seedbed_model::{Desired, MemberId, MemberName, Object, Secret};
 
 /// The server name (SNI) that makes a member present its own certificate. With any other name it presents the shared
 /// one.

@@ -15,15 +15,15 @@ use super::exit::Exit;
 use super::remote::RemoteArgs;
 use super::sandbox;
 use super::screen::{ColourChoice, Format, ListOptions, with_list_options};
-use crate::kinds::storage_pool::StoragePool;
-use crate::kinds::{Kind, Resource as _};
-use crate::service::maintenance::release::FULL_VERSION;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::{Kind, Resource as _};
+use seedbed_model::program::full_version;
 
 const PROGRAM: &str = "seedbed";
 
 /// Keeps a cluster of container hosts in the state that a YAML file describes.
 #[derive(Parser, Debug)]
-#[command(name = PROGRAM, version = FULL_VERSION.as_str(), arg_required_else_help = true, max_term_width = 110, after_help = exit_codes())]
+#[command(name = PROGRAM, version = full_version(), arg_required_else_help = true, max_term_width = 110, after_help = exit_codes())]
 pub struct Cli {
     /// Options of every command.
     #[command(flatten)]

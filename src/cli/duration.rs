@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::model::read_duration;
+use seedbed_model::read_duration;
 
 /// Reads a duration.
 ///

@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::exit::Exit;
 use super::screen::Palette;
-use crate::model::with_causes;
+use seedbed_model::with_causes;
 
 /// Why a command failed.
 #[derive(Debug)]

@@ -11,8 +11,8 @@ use super::session::{Session, failure};
 use super::status_view::{Row, StatusView};
 use super::terminal;
 use super::time_left::StepTimer;
-use crate::client::Waited;
-use crate::model::{Key, Revision};
+use seedbed_client::Waited;
+use seedbed_model::{Key, Revision};
 
 /// Time limit of one long poll.
 const POLL_LIMIT: Duration = Duration::from_millis(500);

@@ -4,9 +4,9 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::layers::LayerArgs;
 use super::screen::{Palette, Screen};
-use crate::manifest::{self, Dialect, Layers, Loaded, Options, Source, Sources, Variables};
-pub use crate::model::plural;
-use crate::model::{Finding, Severity, Timestamp};
+use seedbed_manifest::{self as manifest, Dialect, Layers, Loaded, Options, Source, Sources, Variables};
+pub use seedbed_model::plural;
+use seedbed_model::{Finding, Severity, Timestamp};
 
 /// Manifests that were read, and what they declare.
 #[derive(Debug)]

@@ -7,11 +7,11 @@ use serde_json::Value;
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{Session, failure};
-use crate::api::{InstanceSource, Operation, OperationStatus, SourceType, paths};
-use crate::client::BufferedResponse;
-use crate::host::RemoteImage;
-use crate::kinds::Resource as _;
-use crate::kinds::project::Project;
+use seedbed_api::{InstanceSource, Operation, OperationStatus, SourceType, paths};
+use seedbed_client::BufferedResponse;
+use seedbed_host::RemoteImage;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::project::Project;
 
 /// The project of an instance.
 #[derive(Args, Clone, Debug, Default)]
@@ -24,7 +24,7 @@ pub struct InProject {
 impl InProject {
     /// The same option for the end of a hint.
     pub fn option(&self) -> String {
-        self.project.as_deref().map(|project| crate::model::ProjectName::from(project).option()).unwrap_or_default()
+        self.project.as_deref().map(|project| seedbed_model::ProjectName::from(project).option()).unwrap_or_default()
     }
 
     /// The path of all instances, with further parts of the query.

@@ -7,7 +7,7 @@ use clap::Args;
 use super::dotenv;
 use super::exit::Exit;
 use super::failure::Failure;
-use crate::manifest::{self, Variables};
+use seedbed_manifest::{self as manifest, Variables};
 
 /// The limit for a file of variables.
 const VARS_BYTES_MAX: u64 = 16 << 20;

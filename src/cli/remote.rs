@@ -6,8 +6,8 @@ use clap::Args;
 
 use super::exit::Exit;
 use super::failure::Failure;
-use crate::client::{Client, ClientError, Identity};
-use crate::model::split_address;
+use seedbed_client::{Client, ClientError, Identity};
+use seedbed_model::split_address;
 
 /// The options that name another machine, and the certificates of both sides.
 #[derive(Args, Clone, Debug, Default)]

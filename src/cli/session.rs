@@ -12,10 +12,10 @@ use super::failure::Failure;
 use super::remote::RemoteArgs;
 use super::screen::Screen;
 use super::status_view::{DisplayTime, Skew, spoken};
-use crate::api::{ClusterTime, paths};
-use crate::client::{BufferedResponse, Client, ClientError};
-use crate::manifest::{self, Source};
-use crate::model::{Outdated, StaleReason};
+use seedbed_api::{ClusterTime, paths};
+use seedbed_client::{BufferedResponse, Client, ClientError};
+use seedbed_manifest::{self as manifest, Source};
+use seedbed_model::{Outdated, StaleReason};
 
 /// An election or a restart is over by then.
 const RECOVERY_HINT_AFTER_MS: u64 = 60_000;

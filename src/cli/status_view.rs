@@ -1,8 +1,9 @@
-//! The status on a terminal. Its facts are those of [`crate::status`].
+//! The status on a terminal. Its facts are those of [`seedbed_status`].
 
 mod render;
 
-pub use crate::status::{DisplayTime, Row, Skew, State, StatusNotice, StatusView, rfc3339, spoken};
+pub use render::RenderStatus;
+pub use seedbed_status::{DisplayTime, Row, Skew, State, StatusNotice, StatusView, rfc3339, spoken};
 
 #[cfg(test)]
 mod tests;

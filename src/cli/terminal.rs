@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 
 use super::failure::Failure;
 use super::session::{Session, failure};
-use crate::api::{ControlMessage, Operation, Socket, SocketMessage, WindowSize, paths};
+use seedbed_api::{ControlMessage, Operation, Socket, SocketMessage, WindowSize, paths};
 
 /// The most that is read at once.
 const CHUNK_BYTES: usize = 32 << 10;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::status_view::spoken;
-use crate::api::RunningStep;
-use crate::model::{Key, MemberName, millis};
+use seedbed_api::RunningStep;
+use seedbed_model::{Key, MemberName, millis};
 
 /// A speed that was measured for a shorter time is mostly noise.
 const MEASURED_MIN: Duration = Duration::from_secs(1);

@@ -50,7 +50,7 @@ mod tests {
     use tokio::io::AsyncReadExt as _;
 
     use super::*;
-    use crate::client::reader_body;
+    use crate::reader_body;
 
     #[tokio::test]
     async fn what_is_sent_is_read_and_a_body_that_breaks_off_is_an_error() {

@@ -6,12 +6,12 @@ use hyper::Method;
 use serde::de::DeserializeOwned;
 
 use super::{Client, ClientError};
-use crate::api::paths;
-use crate::api::{
+use seedbed_api::paths;
+use seedbed_api::{
     ApplyReply, ApplyRequest, Cluster, ClusterMember, InitReply, InitRequest, ObjectsReply, Operation, OperationStatus,
     PlanRequest, RunningStep, ServerInfo,
 };
-use crate::model::{Key, MemberName, Revision};
+use seedbed_model::{Key, MemberName, Revision};
 
 /// The largest number of keys in a URL. More are sent in a body.
 const LINE_KEYS_MAX: usize = 40;

@@ -26,7 +26,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
 use super::error::ClientError;
-use crate::api::Envelope;
+use seedbed_api::Envelope;
 
 /// The body of a request.
 pub type Body = UnsyncBoxBody<Bytes, io::Error>;

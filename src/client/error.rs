@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::model::Finding;
+use seedbed_model::Finding;
 
 /// A failed call.
 #[derive(Debug, thiserror::Error)]

@@ -26,7 +26,7 @@ use tokio_rustls::TlsConnector;
 
 use super::connection::{Body, body};
 use super::proxy::{Duplex, ForwardProxy, ProxyConnection};
-use crate::model::Config;
+use seedbed_model::Config;
 
 /// The files with the system's trusted authorities on different distributions. The first existing one is used.
 const AUTHORITIES: [&str; 4] = [
@@ -112,7 +112,8 @@ impl ExternalServer {
     }
 
     /// The same, through the proxy of a server configuration. An error comes with the server's `Retry-After`.
-    pub(crate) async fn attempt(
+    #[doc(hidden)]
+    pub async fn attempt(
         &self,
         settings: &Config,
         headers: &[(&'static str, String)],

@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 
 use super::connection::body;
 use super::no_proxy::is_direct;
-use crate::model::Config;
+use seedbed_model::Config;
 
 /// A connection.
 pub trait Duplex: AsyncRead + AsyncWrite + Unpin + Send + 'static {}

@@ -14,8 +14,8 @@ use tokio_rustls::TlsConnector;
 
 use super::connection::dial;
 use super::error::ClientError;
-use crate::api::MEMBER_NAME;
-use crate::model::split_address;
+use seedbed_api::MEMBER_NAME;
+use seedbed_model::split_address;
 
 /// A client certificate with its private key.
 #[derive(Clone)]
@@ -56,7 +56,7 @@ pub async fn fetch_certificate(address: &str) -> Result<String, ClientError> {
 }
 
 /// The same for the certificate that a member of a cluster has for itself, its `server.crt`.
-pub(crate) async fn fetch_member_certificate(address: &str) -> Result<String, ClientError> {
+pub async fn fetch_member_certificate(address: &str) -> Result<String, ClientError> {
     fetch_as(address, member_name()).await
 }
 

@@ -6,8 +6,8 @@ use rcgen::{
 };
 
 use super::error::DaemonError;
-use crate::model::Secret;
-use crate::service::Pair;
+use seedbed_model::Secret;
+use seedbed_service::Pair;
 
 /// A new certificate for this machine. It identifies the machine to clients while it is standalone, and always to other
 /// members. It contains host names, although members compare only the whole certificate.

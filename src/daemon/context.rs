@@ -11,11 +11,11 @@ use super::peer_runtime::PeerRuntime;
 use super::ports::Ports;
 use super::sources::Loader;
 use super::state_dir::{DatabaseOwner, StateDir};
-use crate::api::ApiError;
-use crate::kinds::member::id_of;
-use crate::model::{Config, Key, MemberId, MemberName, Object, with_causes};
-use crate::service::{LocalMember, Pair, Release, Server};
-use crate::store::{BlockingIo, Peer, Store, StoreError, StoreOptions, Timing, Transport};
+use seedbed_api::ApiError;
+use seedbed_kinds::member::id_of;
+use seedbed_model::{Config, Key, MemberId, MemberName, Object, with_causes};
+use seedbed_service::{LocalMember, Pair, Release, Server};
+use seedbed_store::{BlockingIo, Peer, Store, StoreError, StoreOptions, Timing, Transport};
 
 /// The parts of the daemon that outlive its store.
 pub struct DaemonContext {
@@ -39,7 +39,7 @@ pub struct DaemonContext {
 
 impl DaemonContext {
     /// Opens the database, or creates it, and returns the identity of this member.
-    pub async fn open_place(&self, server: &Pair, clock: &dyn crate::host::Clock) -> Result<LocalMember, DaemonError> {
+    pub async fn open_place(&self, server: &Pair, clock: &dyn seedbed_host::Clock) -> Result<LocalMember, DaemonError> {
         let database = self.dir.database();
         let owner = match self.dir.owner(&database)? {
             Some(owner) => owner,

@@ -3,9 +3,9 @@
 use std::io;
 use std::path::PathBuf;
 
-use crate::api::ApiError;
-use crate::client::ClientError;
-use crate::store::StoreError;
+use seedbed_api::ApiError;
+use seedbed_client::ClientError;
+use seedbed_store::StoreError;
 
 /// A failure of the daemon as a whole.
 #[derive(Debug, thiserror::Error)]

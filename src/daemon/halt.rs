@@ -4,14 +4,14 @@ use std::path::Path;
 
 use super::error::DaemonError;
 use super::state_dir;
-use crate::host::linux;
-use crate::service::machine::failed;
+use seedbed_linux as linux;
+use seedbed_service::machine::failed;
 
 /// Stops the containers of a state directory in order. The database is not opened, so this works without a quorum.
 ///
 /// # Errors
 /// When a daemon runs, which would take the containers for halted by themselves, and when a container does not end.
-pub(crate) async fn stop_containers(state_dir: &Path) -> Result<(), DaemonError> {
+pub async fn stop_containers(state_dir: &Path) -> Result<(), DaemonError> {
     let _no_daemon_starts = state_dir::lock(state_dir)?;
     linux::stop_containers(state_dir).await.map_err(|error| DaemonError::Api(failed(error)))
 }

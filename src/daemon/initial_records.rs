@@ -6,16 +6,16 @@ use serde_json::json;
 
 use super::error::DaemonError;
 use super::machine;
-use crate::kinds::member::Member;
-use crate::kinds::profile::{Profile, ProfileSpec};
-use crate::kinds::project::{Project, ProjectSpec};
-use crate::kinds::{self, Resource as _};
-use crate::model::{
+use seedbed_kinds::member::Member;
+use seedbed_kinds::profile::{Profile, ProfileSpec};
+use seedbed_kinds::project::{Project, ProjectSpec};
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{
     Change, Command, Config, Expect, Key, MemberId, MemberName, PlacementPolicy, ProjectName, Put, Spec, Stage,
     Timestamp, Write,
 };
-use crate::service::{CLUSTER_CERTIFICATE, CLUSTER_ID, EXTENSIONS, Pair, Release};
-use crate::store::{Store, StoreError};
+use seedbed_service::{CLUSTER_CERTIFICATE, CLUSTER_ID, EXTENSIONS, Pair, Release};
+use seedbed_store::{Store, StoreError};
 
 /// Writes the initial records, unless they exist.
 ///

@@ -12,11 +12,11 @@ use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
 
 use super::tls;
-use crate::api::ApiError;
-use crate::client::detect_dead_peer;
-use crate::http::serve_tls;
-use crate::model::split_address;
-use crate::service::Server;
+use seedbed_api::ApiError;
+use seedbed_client::detect_dead_peer;
+use seedbed_http::serve_tls;
+use seedbed_model::split_address;
+use seedbed_service::Server;
 
 const DEFAULT_PORT: u16 = 8443;
 const DEFAULT_METRICS_PORT: u16 = 9100;

@@ -8,16 +8,16 @@ use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use super::removal_check;
-use crate::api::{ApiError, internal};
-use crate::kinds::member::id_of;
-use crate::model::{
+use seedbed_api::{ApiError, internal};
+use seedbed_kinds::member::id_of;
+use seedbed_model::{
     Config, Key, LivenessReport, LogFault, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX,
     StaleReason, millis,
 };
-use crate::reconcile::MemberSet;
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::{Channel, HeardReport, LocalMember, Server};
-use crate::store::{Freshness, Leadership, PeerStatus, StoreError};
+use seedbed_reconcile::MemberSet;
+use seedbed_service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_service::{Channel, HeardReport, LocalMember, Server};
+use seedbed_store::{Freshness, Leadership, PeerStatus, StoreError};
 
 /// How often the leader checks the acknowledgements.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -251,8 +251,8 @@ pub async fn fetch_report(server: &Server, leader: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::Level;
-    use crate::store::{Peer, Role};
+    use seedbed_model::Level;
+    use seedbed_store::{Peer, Role};
 
     #[test]
     fn a_new_leader_goes_on_reporting_disks_that_were_put_back() {

@@ -15,19 +15,19 @@ use super::renew::RecordRenewal;
 use super::shared_certificate::CertificateFollower;
 use super::sources::{Loader, SourceLoop};
 use super::webhooks::WebhookLoop;
-use crate::host::Clock;
-use crate::model::MemberName;
-use crate::reconcile::{Activity, run_leader, run_member};
-use crate::service::background::{LoopContext, LoopDriver};
-use crate::service::follow_ups::FollowUpLoop;
-use crate::service::health::monitor::HealthMonitor;
-use crate::service::instances::ephemeral::EphemeralCleanup;
-use crate::service::maintenance::evacuator::Evacuator;
-use crate::service::roles::shutdown::StartAnnouncement;
-use crate::service::snapshots::expiry::SnapshotExpiry;
-use crate::service::snapshots::schedule::ScheduledSnapshots;
-use crate::service::transfer::cleanup::BackupCleanup;
-use crate::service::{LocalMember, Server, SystemRng};
+use seedbed_host::Clock;
+use seedbed_model::MemberName;
+use seedbed_reconcile::{Activity, run_leader, run_member};
+use seedbed_service::background::{LoopContext, LoopDriver};
+use seedbed_service::follow_ups::FollowUpLoop;
+use seedbed_service::health::monitor::HealthMonitor;
+use seedbed_service::instances::ephemeral::EphemeralCleanup;
+use seedbed_service::maintenance::evacuator::Evacuator;
+use seedbed_service::roles::shutdown::StartAnnouncement;
+use seedbed_service::snapshots::expiry::SnapshotExpiry;
+use seedbed_service::snapshots::schedule::ScheduledSnapshots;
+use seedbed_service::transfer::cleanup::BackupCleanup;
+use seedbed_service::{LocalMember, Server, SystemRng};
 
 /// The running loops of one store.
 pub struct Loops {

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::api::Environment;
+use seedbed_api::Environment;
 
 /// The host name, changed to a valid member name.
 pub fn hostname() -> String {
@@ -35,7 +35,7 @@ pub fn environment() -> Environment {
         // Each member subscribes to the events of every other one.
         server_event_mode: "full-mesh".to_owned(),
         server_pid: std::process::id(),
-        server_version: crate::service::Release::running().version.clone(),
+        server_version: seedbed_service::Release::running().version.clone(),
         ..Environment::default()
     }
 }

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use crate::service::{Failpoints, TraceExporter};
-use crate::store::Timing;
+use seedbed_service::{Failpoints, TraceExporter};
+use seedbed_store::Timing;
 
 /// The options of the command line.
 #[derive(Clone, Debug)]

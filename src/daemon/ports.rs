@@ -7,10 +7,10 @@ use axum::Router;
 use tokio::sync::Mutex;
 
 use super::listen::{Port, with_metrics_port};
-use crate::api::ApiError;
-use crate::http::metrics_router;
-use crate::model::{Config, address_covers};
-use crate::service::{CLUSTER_ADDRESS, HTTPS_ADDRESS, METRICS_ADDRESS, Server};
+use seedbed_api::ApiError;
+use seedbed_http::metrics_router;
+use seedbed_model::{Config, address_covers};
+use seedbed_service::{CLUSTER_ADDRESS, HTTPS_ADDRESS, METRICS_ADDRESS, Server};
 
 /// The ports of one daemon.
 pub struct Ports {

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::{MembershipStatus, internal};
-use crate::kinds::member::id_of;
-use crate::model::Key;
-use crate::service::{Channel, LeaveReason, LocalMember, Server};
+use seedbed_api::{MembershipStatus, internal};
+use seedbed_kinds::member::id_of;
+use seedbed_model::Key;
+use seedbed_service::{Channel, LeaveReason, LocalMember, Server};
 
 /// The silence of the leader after which the check begins. Elections take less time.
 const LEADER_SILENCE_MIN: Duration = Duration::from_secs(3);

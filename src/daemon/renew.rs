@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::api::ApiError;
-use crate::kinds::member::id_of;
-use crate::model::{Key, Object, Phase, Revision, Spec};
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::objects::records;
-use crate::service::{EXTENSIONS, LocalMember, Release, Server, commit_once};
+use seedbed_api::ApiError;
+use seedbed_kinds::member::id_of;
+use seedbed_model::{Key, Object, Phase, Revision, Spec};
+use seedbed_service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_service::objects::records;
+use seedbed_service::{EXTENSIONS, LocalMember, Release, Server, commit_once};
 
 /// The pause before a retry. A cluster without a leader accepts no write, so there is no hurry.
 const AGAIN: Duration = Duration::from_secs(5);
@@ -78,9 +78,9 @@ async fn renewed(server: &Server, record: &Object) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::Spec;
+    use seedbed_model::Spec;
 
-    const SCHEMA: u64 = crate::model::Level::NEWEST.0;
+    const SCHEMA: u64 = seedbed_model::Level::NEWEST.0;
 
     #[test]
     fn a_record_of_another_version_or_level_or_without_its_extensions_is_not_current() {

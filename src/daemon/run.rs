@@ -23,20 +23,20 @@ use super::sources::Loader;
 use super::state_dir::StateDir;
 use super::transport::HttpsTransport;
 use super::{certificate, initial_records, machine, notify, recovery};
-use crate::host::fake::FakeHost;
-use crate::host::linux::{self, SystemClock, limits};
-use crate::host::{ClusterClock, Host, Locks};
-use crate::http::{router, serve_guests, serve_unix};
-use crate::model::AttemptMetrics;
-use crate::service::access::password::Passwords;
-use crate::service::recovery::kept_snapshots::KeptSnapshots;
-use crate::service::roles::shutdown::announce_stop;
-use crate::service::transfer::peers::MemberVolumes;
-use crate::service::{
+use seedbed_fake::FakeHost;
+use seedbed_host::{ClusterClock, Host, Locks};
+use seedbed_http::{router, serve_guests, serve_unix};
+use seedbed_linux::{self as linux, SystemClock, limits};
+use seedbed_model::AttemptMetrics;
+use seedbed_service::access::password::Passwords;
+use seedbed_service::recovery::kept_snapshots::KeptSnapshots;
+use seedbed_service::roles::shutdown::announce_stop;
+use seedbed_service::transfer::peers::MemberVolumes;
+use seedbed_service::{
     Bodies, ConnectionLimits, Credentials, Events, Operations, Peers, Recordings, Replica, Server, Strangers, Trust,
     configuration, listen_keys, step_down,
 };
-use crate::store::{StoreError, reserve};
+use seedbed_store::{StoreError, reserve};
 
 /// The time limit for the transfer of leadership and vote: it must not delay a machine that shuts down.
 const HANDOVER_LIMIT: Duration = Duration::from_secs(4);

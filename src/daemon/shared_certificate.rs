@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::api::ApiError;
-use crate::model::Key;
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::{LocalMember, Server, follow_shared_certificate, renew_shared_certificate};
-use crate::store::TopicSubscription;
+use seedbed_api::ApiError;
+use seedbed_model::Key;
+use seedbed_service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_service::{LocalMember, Server, follow_shared_certificate, renew_shared_certificate};
+use seedbed_store::TopicSubscription;
 
 /// The pause before a retry: the member that has the certificate may still be starting.
 const AGAIN: Duration = Duration::from_millis(500);

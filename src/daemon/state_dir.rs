@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::durable::{self, read};
 use super::error::DaemonError;
 use super::format_0::{self, OldDatabase};
-use crate::model::{Config, MemberId, MemberName, Secret};
-use crate::service::Pair;
-use crate::store::DirLock;
+use seedbed_model::{Config, MemberId, MemberName, Secret};
+use seedbed_service::Pair;
+use seedbed_store::DirLock;
 
 /// The directory of one daemon, locked until the daemon has stopped.
 #[derive(Debug)]

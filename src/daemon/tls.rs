@@ -12,8 +12,8 @@ use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, ServerConfig, SignatureScheme};
 
 use super::error::DaemonError;
-use crate::api::MEMBER_NAME;
-use crate::service::{Credentials, Pair};
+use seedbed_api::MEMBER_NAME;
+use seedbed_service::{Credentials, Pair};
 
 /// The TLS configuration of this daemon, which always uses the current certificate of its credentials.
 ///

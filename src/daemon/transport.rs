@@ -9,11 +9,11 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 
-use crate::api::internal;
-use crate::client::{Body, BufferedResponse, ClientError, body, reader_body};
-use crate::http::{SNAPSHOT, TO, TO_CONVERTED};
-use crate::service::{Channel, Peers};
-use crate::store::{BoxFuture, Peer, Rpc, Transport, TransportError};
+use seedbed_api::internal;
+use seedbed_client::{Body, BufferedResponse, ClientError, body, reader_body};
+use seedbed_http::{SNAPSHOT, TO, TO_CONVERTED};
+use seedbed_service::{Channel, Peers};
+use seedbed_store::{BoxFuture, Peer, Rpc, Transport, TransportError};
 
 /// An exchange goes on for so long when its caller has given up, so that the next call finds an open connection. On a
 /// slow link or a busy machine, the time of one heartbeat or vote is never enough for TCP, TLS and the request.

@@ -1,6 +1,6 @@
 //! Time as an argument: the simulator runs production code with a clock of its own.
 
-use crate::model::Timestamp;
+use seedbed_model::Timestamp;
 
 /// A clock that tells the time of day.
 pub trait Clock: Send + Sync {

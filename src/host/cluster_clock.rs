@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::Clock;
-use crate::model::Timestamp;
+use seedbed_model::Timestamp;
 
 /// The leader's clock as this member knows it. A member that leads, or has not heard from a leader, uses its own clock.
 /// The others use the last timestamp of the leader, plus the time since it came.
@@ -47,26 +47,5 @@ impl Clock for ClusterClock {
             Some((then, reported)) => reported.after(then.elapsed()),
             None => self.own.now(),
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::fake::FakeClock;
-    use super::*;
-
-    #[test]
-    fn followers_use_the_leaders_time_and_leaders_their_own() {
-        let own = Arc::new(FakeClock::default());
-        let clock = ClusterClock::new(Arc::clone(&own) as Arc<dyn Clock>);
-        own.set(Timestamp(1_000));
-        assert_eq!(clock.now(), Timestamp(1_000), "no leader has sent its time yet");
-        clock.follow(Timestamp(7_200_000));
-        own.set(Timestamp(5));
-        assert!((7_200_000..7_260_000).contains(&clock.now().0), "the own clock does not matter");
-        let own_time = clock.own(Timestamp(clock.now().0 + 60_000)).0;
-        assert!((60_000..=60_005).contains(&own_time), "{own_time}");
-        clock.lead();
-        assert_eq!(clock.now(), Timestamp(5));
     }
 }

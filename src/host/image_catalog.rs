@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{HostError, HostFuture, NoSource, StepContext};
-use crate::model::Key;
+use seedbed_model::Key;
 
 /// The servers that have a name, as in LXD's client.
 const REMOTES: [(&str, &str); 5] = [

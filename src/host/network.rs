@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::cidr::{Cidr, Family};
 use super::link::{Lease, Link, Mac, Reservation};
 use super::{Disturbance, HostFuture, RejectedSetting};
-use crate::model::Revision;
+use seedbed_model::Revision;
 
 /// The networks of one machine.
 pub trait HostNetwork: Send + Sync {

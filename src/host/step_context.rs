@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::model::Key;
+use seedbed_model::Key;
 
 /// The shortest time between two progress reports of a step. The first and the last one are always passed on.
 const REPORT_INTERVAL: Duration = Duration::from_millis(200);

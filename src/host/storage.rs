@@ -6,7 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::{Disturbance, HostError, HostFuture};
-use crate::model::{ByteSize, Config, Revision, read_bool};
+use seedbed_model::{ByteSize, Config, Revision, read_bool};
 
 /// The storage pools of one machine.
 pub trait Storage: Send + Sync {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::transfer::{StreamFormat, VolumeExport, VolumeImport};
 use super::{ByteStream, Fingerprint, HostError, HostFuture, StepContext};
-use crate::model::{ByteSize, Revision};
+use seedbed_model::{ByteSize, Revision};
 
 /// The volumes of one machine.
 pub trait Volumes: Send + Sync {

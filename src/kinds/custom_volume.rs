@@ -1,8 +1,8 @@
 //! How custom volumes are named: in keys, in devices and on their machines. It stands outside of the kind's folder, because
 //! devices and instances name volumes, too, and no kind may import another.
 
-use crate::host::{VolumeId, VolumeKind};
-use crate::model::{Key, ProjectName};
+use seedbed_host::{VolumeId, VolumeKind};
+use seedbed_model::{Key, ProjectName};
 
 /// The kind of custom volumes in keys.
 pub const KIND: &str = "storage-volume";
@@ -49,7 +49,7 @@ impl<'a> VolumeName<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::Config;
+    use seedbed_model::Config;
 
     #[test]
     fn a_volume_has_one_name_for_each_place() {

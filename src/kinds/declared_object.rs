@@ -3,8 +3,8 @@
 
 use super::registry::Spot;
 use super::tables::dialect::Product;
-use crate::host::{Cidr, Family};
-use crate::model::{Key, Place, Spec};
+use seedbed_host::{Cidr, Family};
+use seedbed_model::{Key, Place, Spec};
 
 /// An object in a set of manifests, as the rules of its kind see it.
 pub trait DeclaredObject {

@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::custom_volume;
-use crate::model::{Key, Spec};
+use seedbed_model::{Key, Spec};
 
 /// The earlier name of the object.
 pub const RENAMED_FROM: &str = "renamed_from";

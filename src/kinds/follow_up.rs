@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::model::{Key, Revision, Spec};
+use seedbed_model::{Key, Revision, Spec};
 
 /// The field of the spec.
 pub const FOLLOW_UP: &str = "follow_up";

@@ -13,7 +13,7 @@ use super::server::TRUST_PASSWORD;
 use super::source::SourceStatus;
 use super::token::Token;
 use super::{Resource as _, references};
-use crate::model::{Change, Command, Expect, Key, Management, Object, Revision, Spec, format_0};
+use seedbed_model::{Change, Command, Expect, Key, Management, Object, Revision, Spec, format_0};
 
 /// What the conversion needs from outside the database. It must be the same on all members.
 pub struct SpecConversion {

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::registry::{UnknownFields, lenient};
-use crate::host::{
+use seedbed_host::{
     ExpectedImage, Fingerprint, FingerprintError, HostError, ImageDeclaration, ImageFile, RemoteImage, RemoteImageError,
 };
-use crate::model::{Key, Object, Phase, ProjectName, Timestamp};
+use seedbed_model::{Key, Object, Phase, ProjectName, Timestamp};
 
 /// So many digits of a fingerprint may stand for an image where its alias may stand, too. Fewer may be a misspelt alias.
 pub const PREFIX_MIN: usize = 12;
@@ -243,7 +243,7 @@ pub fn example() -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Key, Spec};
+    use seedbed_model::{Key, Spec};
 
     fn image(project: &str, digits: &str, alias: &str) -> Object {
         let name = format!("{digits:0<64}");

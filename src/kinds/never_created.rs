@@ -1,6 +1,6 @@
 //! Lets an instance or a volume be deleted that its member never created because its pool cannot be used.
 
-use crate::host::{DesiredVolume, Host, HostError, Lasting, ObservedVolume};
+use seedbed_host::{DesiredVolume, Host, HostError, Lasting, ObservedVolume};
 
 /// Observes a volume. One that `is_new`, and so holds nobody's data, counts as absent in a pool that cannot be used: an
 /// attempt to create it reports the pool's error, and a deletion does not wait for the pool.

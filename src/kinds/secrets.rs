@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 use super::directives::SECRETS;
-use crate::model::{SecretReference, Spec};
+use seedbed_model::{SecretReference, Spec};
 
 const CONFIG: &str = "config";
 const DEVICES: &str = "devices";

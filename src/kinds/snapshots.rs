@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::registry::Notice;
-use crate::host::{HostError, ObservedVolume, VolumeStep};
-use crate::model::{Condition, Revision, Spec, Timestamp};
+use seedbed_host::{HostError, ObservedVolume, VolumeStep};
+use seedbed_model::{Condition, Revision, Spec, Timestamp};
 
 /// A spec of any kind that has snapshots.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::registry::Problem;
-use crate::kinds::tables::capability::{self, Support};
-use crate::model::{Config, MemberName};
+use crate::tables::capability::{self, Support};
+use seedbed_model::{Config, MemberName};
 
 /// A configuration map in the table of capabilities, and its entities in the key table.
 pub type ConfigMap<'a> = (&'a str, &'a [&'a str]);

@@ -1,7 +1,7 @@
 //! The programs that a set of manifests is written for.
 
-use crate::kinds::tables::capability;
-use crate::kinds::tables::dialect::Product;
+use seedbed_kinds::tables::capability;
+use seedbed_kinds::tables::dialect::Product;
 
 /// The rule for sections that this version does not apply.
 const NOT_APPLIED: &str = "SB112";
@@ -25,7 +25,8 @@ impl Dialect {
     }
 
     /// Whether a rule is about what Seedbed cannot host.
-    pub(crate) fn is_about_seedbed(code: &str) -> bool {
+    #[doc(hidden)]
+    pub fn is_about_seedbed(code: &str) -> bool {
         code == NOT_APPLIED || capability::is_about_seedbed(code)
     }
 }

@@ -13,7 +13,7 @@ use super::loaded::InputLimits;
 use super::regular::{open_regular, open_regular_below, stray};
 use super::source::Source;
 use super::yaml::encoding::decode;
-use crate::model::{Finding, Place};
+use seedbed_model::{Finding, Place};
 
 /// The texts that were read, and the findings about the others.
 #[derive(Clone, Debug, Default)]

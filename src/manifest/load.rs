@@ -22,7 +22,7 @@ use super::source::{Layers, Source, batches};
 use super::yaml::dom::Document;
 use super::yaml::parse::{Parsed, parse};
 use super::yaml::substitute::{Variables, substitute, unsubstituted};
-use crate::model::Finding;
+use seedbed_model::Finding;
 
 /// Sections that affect the whole set. They are kept over all batches.
 const GLOBAL_SECTIONS: [&str; 2] = ["cluster", "config"];

@@ -3,7 +3,7 @@
 use super::dialect::Dialect;
 use super::lint::suppress::SuppressedFinding;
 use super::set::cluster::DeclaredCluster;
-use crate::model::{Desired, Finding, Timestamp};
+use seedbed_model::{Desired, Finding, Timestamp};
 
 /// The result of loading a set of sources.
 #[derive(Clone, Debug, Default)]

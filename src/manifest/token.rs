@@ -6,8 +6,8 @@ use serde::Deserialize;
 
 use super::lint::placeholder::is_placeholder;
 use super::set::cluster::ClusterNode;
-use crate::kinds::token::admits;
-use crate::model::{Finding, Secret, Timestamp};
+use seedbed_kinds::token::admits;
+use seedbed_model::{Finding, Secret, Timestamp};
 
 /// The content of a token, as LXD, Incus and Seedbed write it.
 #[derive(Deserialize)]

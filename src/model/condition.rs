@@ -46,7 +46,8 @@ impl Condition {
     /// The reason of an instance with keys that do nothing.
     pub const KEYS_IGNORED: &str = "KeysIgnored";
     /// The reason of a network whose traffic the firewall of another program drops.
-    pub(crate) const FIREWALL_DROPS: &str = "FirewallDrops";
+    #[doc(hidden)]
+    pub const FIREWALL_DROPS: &str = "FirewallDrops";
     /// The reason of an instance that has lost a snapshot.
     pub const SNAPSHOT_LOST: &str = "SnapshotLost";
 

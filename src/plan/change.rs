@@ -3,10 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::kinds::directives::{REBUILD, RENAMED_FROM};
-use crate::kinds::instance::{PowerState, power};
-use crate::kinds::{self, variant};
-use crate::model::{Change, Generation, Key, MemberName, Object, Phase, Place, Put, Stage};
+use seedbed_kinds::directives::{REBUILD, RENAMED_FROM};
+use seedbed_kinds::instance::{PowerState, power};
+use seedbed_kinds::{self as kinds, variant};
+use seedbed_model::{Change, Generation, Key, MemberName, Object, Phase, Place, Put, Stage};
 
 /// The planned change of one object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -121,17 +121,20 @@ impl PlannedChange {
     }
 
     /// The key of the object whose place this one takes, when it is renamed or a volume is moved.
-    pub(crate) fn earlier_key(&self) -> Option<Key> {
+    #[doc(hidden)]
+    pub fn earlier_key(&self) -> Option<Key> {
         self.fields.iter().find(|field| field.path == RENAMED_FROM)?.after.as_ref()?.parse().ok()
     }
 
     /// The key under which the object is stored before the change.
-    pub(crate) fn stored_key(&self) -> Key {
+    #[doc(hidden)]
+    pub fn stored_key(&self) -> Key {
         self.earlier_key().unwrap_or_else(|| self.key.clone())
     }
 
     /// Whether the root of an instance is replaced.
-    pub(crate) fn is_rebuild(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_rebuild(&self) -> bool {
         let is_named = |field: &FieldChange| field.path == REBUILD && field.after.is_some();
         self.action == Action::Update && self.fields.iter().any(is_named)
     }
@@ -211,7 +214,8 @@ impl FieldChange {
     }
 
     /// Whether the values are left out, because they are secret.
-    pub(crate) fn is_masked(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_masked(&self) -> bool {
         self.secret && self.before.is_none() && self.after.is_none()
     }
 }

@@ -23,10 +23,10 @@ use super::rules::prune::{Pruned, prune};
 use super::rules::references;
 use super::secrets;
 use super::succession::{Completed, Successions};
-use crate::kinds::hold::Hold;
-use crate::kinds::source::SourceKind;
-use crate::kinds::{self, Resource as _, Rng, variant};
-use crate::model::{Change, ClusterState, Declared, Desired, Expect, Finding, Key, PlacementPolicy, Severity};
+use seedbed_kinds::hold::Hold;
+use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::{self as kinds, Resource as _, Rng, variant};
+use seedbed_model::{Change, ClusterState, Declared, Desired, Expect, Finding, Key, PlacementPolicy, Severity};
 
 /// Computes the changes that turn `state` into `desired`.
 ///

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::report::OfflineMember;
-use crate::kinds::hold::HoldSpec;
-use crate::model::{ClusterState, Declared, Key, Liveness, MemberName, Revision, SyncPolicy};
+use seedbed_kinds::hold::HoldSpec;
+use seedbed_model::{ClusterState, Declared, Key, Liveness, MemberName, Revision, SyncPolicy};
 
 /// The input of a plan in addition to the desired and the stored state.
 #[derive(Clone, Copy, Debug)]

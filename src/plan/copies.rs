@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::scheduler::{Load, Request, SchedulerInput, candidates, choose};
-use crate::kinds::Requirements;
-use crate::model::{
+use seedbed_kinds::Requirements;
+use seedbed_model::{
     Assignment, ClusterState, Condition, Config, Generation, Key, Liveness, MemberName, Object, Placement,
     PlacementPhase, PlacementPolicy, Timestamp,
 };
@@ -51,7 +51,7 @@ pub fn further_copies(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{LastSeen, Phase};
+    use seedbed_model::{LastSeen, Phase};
 
     fn member(name: &str) -> Object {
         Object { phase: Phase::Created, ..Object::blank(Key::member(&name.into())) }

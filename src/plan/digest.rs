@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use super::change::{FieldChange, PlannedChange};
 use super::report::Plan;
 use super::rollout::planned_waves::PlannedWaves;
-use crate::model::MemberName;
+use seedbed_model::MemberName;
 
 impl Plan {
     /// The digest of the plan's effects: the same objects at the same generations, changed in the same way, immediately

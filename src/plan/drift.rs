@@ -9,9 +9,9 @@ use super::context::Context;
 use super::diff::implied::stored_features;
 use super::diff::merge::is_of_members;
 use super::diff::placement::DeclaredConfigs;
-use crate::kinds::follow_up::FollowUp;
-use crate::kinds::{Rng, effective_key};
-use crate::model::{ClusterState, Declared, Desired, Key, Object, Phase, Policy};
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::{Rng, effective_key};
+use seedbed_model::{ClusterState, Declared, Desired, Key, Object, Phase, Policy};
 
 /// The changes that restore the last applied declarations of these objects; their `before` is the current value.
 /// Undeclared objects have no drift, and neither have objects that are being removed.

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use super::diff::merge::is_unset;
 use super::diff::placement::DeclaredConfigs;
-use crate::kinds::follow_up::FollowUp;
-use crate::kinds::instance::without_image_keys;
-use crate::kinds::{self, Export as Exported, Kind, directives, secrets};
-use crate::model::{
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::instance::without_image_keys;
+use seedbed_kinds::{self as kinds, Export as Exported, Kind, directives, secrets};
+use seedbed_model::{
     ApplyMode, ClusterState, Config, Declared, Desired, Generation, Key, Management, MemberName, Object, Phase,
     Placement, PlacementPolicy, Policy, Spec,
 };

@@ -3,7 +3,7 @@
 use super::impact::consequence::ConsequenceKind;
 use super::report::Plan;
 use super::rules::ownership::HELD;
-use crate::kinds::directives;
+use seedbed_kinds::directives;
 
 impl Plan {
     /// The changes in one sentence: `5 to create, 1 to change, nothing to delete`.

@@ -10,10 +10,10 @@ use super::change::FieldChange;
 use super::context::Mode;
 use super::diff::fields;
 use super::diff::placement::DeclaredConfigs;
-use crate::kinds::records::vacancy::Vacancy;
-use crate::kinds::server::TRUST_PASSWORD;
-use crate::kinds::{self, effective_key};
-use crate::model::{
+use seedbed_kinds::records::vacancy::Vacancy;
+use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_kinds::{self as kinds, effective_key};
+use seedbed_model::{
     Change, ClusterState, Config, Declared, Desired, Expect, Finding, Key, MemberName, Object, Phase, Place,
     PlacementPolicy, Put, Severity, Spec, Stage,
 };

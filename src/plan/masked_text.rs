@@ -2,7 +2,7 @@
 
 use similar::{ChangeTag, TextDiff};
 
-use crate::kinds::tables::key_table::SECRET_WORDS;
+use seedbed_kinds::tables::key_table::SECRET_WORDS;
 
 /// Larger values are not compared, because the time for that grows with the square of their lines.
 pub const COMPARED_LINES_MAX: usize = 5_000;

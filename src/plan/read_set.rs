@@ -16,18 +16,16 @@ use super::rules::prune;
 use super::rules::references::{self, add_object, add_references};
 use super::scheduler;
 use super::succession;
-use crate::kinds::hold::{self, Hold};
-use crate::kinds::instance::InstanceSpec;
-use crate::kinds::project::Project;
-use crate::kinds::records::maintenance::Evacuation;
-use crate::kinds::source::SourceKind;
-use crate::kinds::{self, Kind, Resource as _, Scope, Strength, effective_key};
-use crate::model::{
+use seedbed_kinds::hold::{self, Hold};
+use seedbed_kinds::instance::InstanceSpec;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::{self as kinds, Kind, Resource as _, Scope, Strength, effective_key};
+use seedbed_model::{
     Config, Declared, Desired, Key, KindName, Object, PartialState, PlacementPolicy, ProjectName, ReadSet, Spec,
     SyncPolicy,
 };
-
-old_names!(read_set);
 
 /// The read set of [`plan`](super::plan).
 pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &PartialState) -> ReadSet {

@@ -11,10 +11,10 @@ use super::rollout::planned_waves::PlannedWaves;
 use super::rules::ownership::HELD;
 use super::rules::prune::NOT_PRUNED;
 use super::text_diff::{self, value};
-use crate::kinds::instance::IMAGE_KEYS;
-use crate::kinds::project::Project;
-use crate::kinds::{self, Resource as _, directives};
-use crate::model::{Key, PlacementPolicy};
+use seedbed_kinds::instance::IMAGE_KEYS;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::{self as kinds, Resource as _, directives};
+use seedbed_model::{Key, PlacementPolicy};
 
 /// Options of the rendering.
 pub struct RenderOptions<'a> {
@@ -116,7 +116,8 @@ impl FieldChange {
     }
 
     /// Whether the field is part of a request to a member, such as how to stop. No manifest declares it.
-    pub(crate) fn is_request(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_request(&self) -> bool {
         matches!(self.path.split('.').next(), Some("stop" | "transfer" | "origin"))
     }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::change::{Action, PlannedChange};
 use super::impact::consequence::Consequence;
 use super::rollout::planned_waves::PlannedWaves;
-use crate::model::{Change, Command, Expect, Finding, Key, MemberName, Revision, Timestamp, Write};
+use seedbed_model::{Change, Command, Expect, Finding, Key, MemberName, Revision, Timestamp, Write};
 
 /// The version of the plan's JSON format. The major number grows with incompatible changes.
 pub const FORMAT_VERSION: &str = "1.2";

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use super::diff::placement::DeclaredConfigs;
 use super::impact::liveness::offline;
-use crate::kinds;
-use crate::model::{
+use seedbed_kinds as kinds;
+use seedbed_model::{
     Change, ClusterState, Config, Expect, Key, Liveness, MemberName, Object, Phase, PlacementPolicy, Put, Stage,
     Timestamp, Write,
 };

@@ -1,7 +1,7 @@
 //! Takes a plan apart for storage, and restores it.
 
 use super::report::{Plan, PlannedWrite};
-use crate::model::{Change, ClusterState, Expect};
+use seedbed_model::{Change, ClusterState, Expect};
 
 impl Plan {
     /// The preconditions and changes of the plan's write. They contain values, secrets included.
@@ -10,7 +10,8 @@ impl Plan {
     }
 
     /// Puts the secret values of instances and profiles into the changes. `state` is what the plan was computed from.
-    pub(crate) fn reveal(&mut self, state: &ClusterState) {
+    #[doc(hidden)]
+    pub fn reveal(&mut self, state: &ClusterState) {
         for change in &self.planned_write.changes {
             let Change::Put(put) = change else { continue };
             let Some(planned) = self.changes.iter_mut().find(|planned| planned.key == put.key) else { continue };

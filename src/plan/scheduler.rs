@@ -6,11 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::cluster_group::{ClusterGroup, naming};
-use crate::kinds::member::{Member, Scheduling};
-use crate::kinds::records::maintenance::Evacuation;
-use crate::kinds::{Requirements, Resource as _};
-use crate::model::{Assignment, ClusterState, Key, KindName, Liveness, MemberName, Object, PlacementPolicy, ReadSet};
+use seedbed_kinds::cluster_group::{ClusterGroup, naming};
+use seedbed_kinds::member::{Member, Scheduling};
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_kinds::{Requirements, Resource as _};
+use seedbed_model::{Assignment, ClusterState, Key, KindName, Liveness, MemberName, Object, PlacementPolicy, ReadSet};
 
 /// The cluster that objects are placed in.
 #[derive(Clone, Copy)]
@@ -76,7 +76,7 @@ impl Load {
 pub fn candidates(kind: &KindName, cluster: SchedulerInput<'_>, load: &Load) -> Vec<PlacementCandidate> {
     let stored = stored_load(kind, cluster.state);
     let groups: Vec<&Object> = cluster.state.of_kind(ClusterGroup::KIND).collect();
-    let moves = crate::kinds::find(kind.as_str()).is_some_and(|kind| kind.placement_policy() == PlacementPolicy::One);
+    let moves = seedbed_kinds::find(kind.as_str()).is_some_and(|kind| kind.placement_policy() == PlacementPolicy::One);
     let candidate = |name: &MemberName| {
         let record = cluster.state.get(&Key::member(name)).and_then(|record| record.spec.read::<Member>().ok());
         let record = record.unwrap_or_default();
@@ -202,7 +202,7 @@ fn list(members: &BTreeSet<MemberName>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Condition, Config, Generation, Placement, PlacementPhase, Timestamp};
+    use seedbed_model::{Condition, Config, Generation, Placement, PlacementPhase, Timestamp};
 
     fn candidate(name: &str, load: usize) -> PlacementCandidate {
         PlacementCandidate {

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use super::change::{FieldChange, PlannedChange};
 use super::masked_text::MASK;
-use crate::kinds::directives::{self, SECRETS};
-use crate::kinds::secrets::{keep_stored, marked, paths, take};
-use crate::model::{ClusterState, Declared, Finding, Key, Object, Spec};
+use seedbed_kinds::directives::{self, SECRETS};
+use seedbed_kinds::secrets::{keep_stored, marked, paths, take};
+use seedbed_model::{ClusterState, Declared, Finding, Key, Object, Spec};
 
 /// A shorter value is only masked between quotes, because it may be part of any word.
 const UNQUOTED_BYTES_MIN: usize = 8;

@@ -11,12 +11,12 @@ use super::diff::implied::{expand, features, implied};
 use super::read_set;
 use super::report::Plan;
 use super::rules::references;
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::directives::RENAMED_FROM;
-use crate::kinds::project::Project;
-use crate::kinds::tables::key_table;
-use crate::kinds::{Resource as _, Strength, effective_key};
-use crate::model::{
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::directives::RENAMED_FROM;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::tables::key_table;
+use seedbed_kinds::{Resource as _, Strength, effective_key};
+use seedbed_model::{
     ApplyMode, ClusterState, Declared, Desired, Finding, Key, PartialState, Policy, ReadSet, Selection, SyncPolicy,
     format_0,
 };

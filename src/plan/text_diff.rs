@@ -62,7 +62,7 @@ pub fn value(path: &str, text: Option<&str>) -> String {
     }
     let text = &if is_user_data(path) && !text.contains(MASK) { masked(&[text]).concat() } else { text.clone() };
     // As in the lists of images.
-    if path == crate::kinds::directives::IMAGE && crate::kinds::instance::is_fingerprint(text) {
+    if path == seedbed_kinds::directives::IMAGE && seedbed_kinds::instance::is_fingerprint(text) {
         return text[..12].to_owned();
     }
     if text.chars().count() <= CHARACTERS_MAX {

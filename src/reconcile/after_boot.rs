@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::task::{Left, Task};
-use crate::host::Containers;
-use crate::model::{Key, Object};
+use seedbed_host::Containers;
+use seedbed_model::{Key, Object};
 
 /// Tracks the objects that have not been in their desired state since the machine booted.
 pub(super) struct AfterBoot {

@@ -1,9 +1,9 @@
 //! One attempt to reconcile one object: the kind observes the host, decides and acts. This file decides nothing.
 
 use super::task::{Actor, Task};
-use crate::host::{Host, HostError, StepContext};
-use crate::kinds::{ActOutcome, Intent};
-use crate::model::Config;
+use seedbed_host::{Host, HostError, StepContext};
+use seedbed_kinds::{ActOutcome, Intent};
+use seedbed_model::Config;
 
 /// A finished attempt.
 pub(super) struct FinishedAttempt {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::status_update::StatusUpdate;
 use super::task::{Task, TaskVersion};
 use super::work_queue::{Gates, Trigger};
-use crate::model::{Key, MemberName, Object, PlacementReport, Timestamp};
+use seedbed_model::{Key, MemberName, Object, PlacementReport, Timestamp};
 
 /// A report that was sent, but does not show in the state, is sent again after this time.
 const RESEND_MS: u64 = 5_000;

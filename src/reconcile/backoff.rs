@@ -1,8 +1,8 @@
 //! The backoff before the next attempt: it grows with each failure, and is random, so that members do not retry in
 //! step.
 
-use crate::host::Lasting;
-use crate::kinds::Rng;
+use seedbed_host::Lasting;
+use seedbed_kinds::Rng;
 
 /// The shortest and the longest wait after a failure that may pass.
 const PASSING_MS: (u64, u64) = (250, 30_000);
@@ -46,7 +46,7 @@ pub(super) fn within(wait_ms: u64) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kinds::registry::fixed_rng::{Highest, Lowest};
+    use seedbed_kinds::registry::fixed_rng::{Highest, Lowest};
 
     fn waits(rng: &mut dyn Rng, lasting: Lasting) -> Vec<u64> {
         let next = |last: &Option<u64>, rng: &mut dyn Rng| Some(wait_ms(*last, lasting, rng));

@@ -14,16 +14,16 @@ use tokio::time::{Instant, sleep};
 use super::countdown::Countdown;
 use super::leader_duty::{log_failure, server_config};
 use super::member_status::MemberSet;
-use crate::host::Clock;
-use crate::kinds::Rng;
-use crate::kinds::records::confirmation::{
+use seedbed_host::Clock;
+use seedbed_kinds::Rng;
+use seedbed_kinds::records::confirmation::{
     AppliedObjects, CLUSTER, IncompleteRollback, PendingConfirmation, RemainingChange,
 };
-use crate::kinds::records::history::{ApplyRecord, PriorObjects};
-use crate::model::{Change, Command, Expect, Key, Liveness, MemberName, Object, Reply, Timestamp, Write};
-use crate::plan::lxd::Stamp;
-use crate::plan::{Context, Mode, PriorState, Rollback, of_revert, read_set, roll_back};
-use crate::store::{Leadership, Store, StoreError};
+use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
+use seedbed_model::{Change, Command, Expect, Key, Liveness, MemberName, Object, Reply, Timestamp, Write};
+use seedbed_plan::lxd::Stamp;
+use seedbed_plan::{Context, Mode, PriorState, Rollback, of_revert, read_set, roll_back};
+use seedbed_store::{Leadership, Store, StoreError};
 
 /// How often the leader checks after a failure, and when no apply waits.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

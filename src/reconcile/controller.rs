@@ -22,11 +22,11 @@ use super::lister::Lister;
 use super::status_update::StatusUpdate;
 use super::task::{Decider, Registry, Task, TaskVersion, put_in_start_order};
 use super::work_queue::{Trigger, WorkQueue};
-use crate::host::{Host, StepContext, StepsUnderWay};
-use crate::kinds::{self, ActOutcome, Rng};
-use crate::model::{AttemptMetrics, AttemptResult, Key, KindName, MemberName, Object, PlacementReport, Timestamp};
-use crate::plan::RolloutProgress;
-use crate::store::StoreError;
+use seedbed_host::{Host, StepContext, StepsUnderWay};
+use seedbed_kinds::{self as kinds, ActOutcome, Rng};
+use seedbed_model::{AttemptMetrics, AttemptResult, Key, KindName, MemberName, Object, PlacementReport, Timestamp};
+use seedbed_plan::RolloutProgress;
+use seedbed_store::StoreError;
 
 /// Reconciles the objects of one member.
 pub struct Controller {

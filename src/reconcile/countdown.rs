@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::kinds::records::confirmation::PendingConfirmation;
-use crate::model::{Revision, Timestamp};
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_model::{Revision, Timestamp};
 
 /// The time that is left. Every member measures it from the moment at which the apply reached it, so that neither a new
 /// leader nor a wrong or changed clock makes it longer or shorter.

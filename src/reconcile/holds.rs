@@ -1,9 +1,9 @@
 //! Holds that ended long ago: the leader removes their records, or the list would grow without bound.
 
-use crate::kinds::Resource as _;
-use crate::kinds::hold::{Hold, outdated};
-use crate::model::{Change, Command, Expect, Timestamp, Write};
-use crate::store::{Store, StoreError};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::hold::{Hold, outdated};
+use seedbed_model::{Change, Command, Expect, Timestamp, Write};
+use seedbed_store::{Store, StoreError};
 
 /// Removes them, all in one entry. If one of them was renewed meanwhile, the entry is refused, and the next round tries
 /// again.

@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::lister::Lister;
-use crate::kinds::{ContentInput, Inputs};
-use crate::model::{Key, KindName, MemberName};
-use crate::store::StoreError;
+use seedbed_kinds::{ContentInput, Inputs};
+use seedbed_model::{Key, KindName, MemberName};
+use seedbed_store::StoreError;
 
 /// The inputs of each object at its last attempt, by their digests.
 #[derive(Debug, Default)]

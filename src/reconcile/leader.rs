@@ -14,12 +14,12 @@ use super::leader_duty::{log_failure, server_config};
 use super::levels::Levels;
 use super::member_status::MemberSet;
 use super::pending_joins::{self, PendingJoins};
-use crate::host::Clock;
-use crate::kinds::Rng;
-use crate::model::{Command, Reply};
-use crate::plan::roles::{RoleLimits, better_leader, voters};
-use crate::plan::{read_set, resume_pending};
-use crate::store::{Leadership, Store, StoreError};
+use seedbed_host::Clock;
+use seedbed_kinds::Rng;
+use seedbed_model::{Command, Reply};
+use seedbed_plan::roles::{RoleLimits, better_leader, voters};
+use seedbed_plan::{read_set, resume_pending};
+use seedbed_store::{Leadership, Store, StoreError};
 
 /// How often the leader checks whether members answer.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

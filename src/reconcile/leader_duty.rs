@@ -1,7 +1,7 @@
 //! What the duties of the leader have in common.
 
-use crate::model::{Config, Key};
-use crate::store::{Store, StoreError};
+use seedbed_model::{Config, Key};
+use seedbed_store::{Store, StoreError};
 
 /// Logs why a duty could not be done. The next look tries it again.
 pub(super) fn log_failure(duty: &str, done: Result<(), StoreError>) {

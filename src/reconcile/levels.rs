@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 
 use super::leader_duty::server_config;
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::Finalization;
-use crate::model::{Key, Level, MemberId, Object, Phase, Revision};
-use crate::store::{Store, StoreError};
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::Finalization;
+use seedbed_model::{Key, Level, MemberId, Object, Phase, Revision};
+use seedbed_store::{Store, StoreError};
 
 /// The levels in the members' records. The records are only read again when one of them has changed.
 #[derive(Debug, Default)]

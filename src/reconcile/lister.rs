@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::kinds;
-use crate::model::{ClusterState, Key, MemberName, Object, PlacementPolicy, ReadSet, Revision};
-use crate::store::{Store, StoreError, needs_action};
+use seedbed_kinds as kinds;
+use seedbed_model::{ClusterState, Key, MemberName, Object, PlacementPolicy, ReadSet, Revision};
+use seedbed_store::{Store, StoreError, needs_action};
 
 /// The state as a member has applied it.
 pub trait Lister {

@@ -13,10 +13,10 @@ use super::backoff::store_wait_ms;
 use super::controller::Controller;
 use super::reporter::{self, COALESCE, ReportBatch};
 use super::work_queue::Trigger;
-use crate::host::{Clock, Host, StepsUnderWay};
-use crate::kinds::{self, Resource as _, Rng, SeededRng};
-use crate::model::{AttemptMetrics, KindName, MemberName};
-use crate::store::{Store, StoreError, TopicSubscription};
+use seedbed_host::{Clock, Host, StepsUnderWay};
+use seedbed_kinds::{self as kinds, Resource as _, Rng, SeededRng};
+use seedbed_model::{AttemptMetrics, KindName, MemberName};
+use seedbed_store::{Store, StoreError, TopicSubscription};
 
 /// How often everything on the host is checked without an event: not every change on a host causes one. Losses do.
 const RESYNC_EVERY: Duration = Duration::from_secs(60);

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::Evacuation;
-use crate::kinds::server::offline_threshold_ms;
-use crate::model::{
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_kinds::server::offline_threshold_ms;
+use seedbed_model::{
     Config, Key, LastSeen, Liveness, MemberId, MemberLiveness, MemberName, Object, Phase, SILENT_MS_MAX, Timestamp,
     millis,
 };
-use crate::plan::roles::Candidate;
-use crate::store::{Leadership, PeerStatus, Role, Store, StoreError};
+use seedbed_plan::roles::Candidate;
+use seedbed_store::{Leadership, PeerStatus, Role, Store, StoreError};
 
 /// All members, and which of them vote.
 pub struct MemberSet {

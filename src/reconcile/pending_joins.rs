@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::kinds::member::id_of;
-use crate::model::{Change, Command, Expect, Key, MemberId, Object, Phase, Timestamp, Write};
-use crate::store::{Role, Store, StoreError};
+use seedbed_kinds::member::id_of;
+use seedbed_model::{Change, Command, Expect, Key, MemberId, Object, Phase, Timestamp, Write};
+use seedbed_store::{Role, Store, StoreError};
 
 /// The time after which a join has failed: a joiner commits within some 50 s, or gives up.
 pub(super) const JOIN_TIMEOUT: Duration = Duration::from_secs(60);

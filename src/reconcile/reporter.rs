@@ -9,10 +9,10 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::backoff::store_wait_ms;
-use crate::host::Clock;
-use crate::kinds::Rng;
-use crate::model::{Command, Key, PlacementReport, Report};
-use crate::store::Store;
+use seedbed_host::Clock;
+use seedbed_kinds::Rng;
+use seedbed_model::{Command, Key, PlacementReport, Report};
+use seedbed_store::Store;
 
 /// How long a report may wait for others to share its entry.
 pub(super) const COALESCE: Duration = Duration::from_millis(50);
@@ -100,7 +100,7 @@ async fn gather(unsent: &mut UnsentReports, batches: &mut mpsc::UnboundedReceive
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Condition, Generation, PlacementPhase, Revision, Timestamp};
+    use seedbed_model::{Condition, Generation, PlacementPhase, Revision, Timestamp};
 
     fn report(name: &str, generation: u64) -> PlacementReport {
         PlacementReport {

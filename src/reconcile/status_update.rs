@@ -2,9 +2,9 @@
 
 use super::backoff;
 use super::task::{Left, Task};
-use crate::host::{HostError, Lasting};
-use crate::kinds::Notice;
-use crate::model::{
+use seedbed_host::{HostError, Lasting};
+use seedbed_kinds::Notice;
+use seedbed_model::{
     Condition, ConditionState, Config, MemberName, Object, Placement, PlacementPhase, PlacementReport, Timestamp,
 };
 

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::lister::Lister;
 use super::work_queue::{Gates, Trigger};
-use crate::kinds::{self, AnyActuator, Inputs, Intent, Kind, Local, Need, StartOrder, Work};
-use crate::model::{
+use seedbed_kinds::{self as kinds, AnyActuator, Inputs, Intent, Kind, Local, Need, StartOrder, Work};
+use seedbed_model::{
     Assignment, Generation, Heal, KeptContent, Key, MemberName, Object, Phase, Placement, PlacementPolicy, Revision,
     Spec,
 };
-use crate::plan::{RolloutProgress, may_act};
-use crate::store::StoreError;
+use seedbed_plan::{RolloutProgress, may_act};
+use seedbed_store::StoreError;
 
 /// Finds a kind by its name: the registry, or that of a test.
 pub(super) type Registry = fn(&str) -> Option<&'static dyn Kind>;

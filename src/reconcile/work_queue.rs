@@ -7,8 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::Intent;
-use crate::model::{Key, KindName};
+use seedbed_kinds::Intent;
+use seedbed_model::{Key, KindName};
 
 /// Objects, each with its task.
 pub(super) struct WorkQueue<T> {

@@ -8,8 +8,8 @@ use tokio::time::{Instant, sleep};
 use super::error::store_failed;
 use super::peers::fanout;
 use super::server::Server;
-use crate::api::{ApiError, AuditOfMember, AuditVerdict, internal};
-use crate::model::{AuditCheck, MemberName, Revision};
+use seedbed_api::{ApiError, AuditOfMember, AuditVerdict, internal};
+use seedbed_model::{AuditCheck, MemberName, Revision};
 
 /// The limit for one member. A chain of tens of thousands of entries takes a fraction of it.
 const LIMIT: Duration = Duration::from_secs(20);

@@ -2,7 +2,7 @@
 
 use tokio::sync::Semaphore;
 
-pub use crate::store::block_in_place;
+pub use seedbed_store::block_in_place;
 
 /// The number of concurrent plans. Each takes a core, and memory for all objects that it reads.
 static PLANS: Semaphore = Semaphore::const_new(2);

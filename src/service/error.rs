@@ -1,8 +1,8 @@
 //! Failures of the store as errors of the API.
 
-use crate::api::ApiError;
-use crate::model::with_causes;
-use crate::store::StoreError;
+use seedbed_api::ApiError;
+use seedbed_model::with_causes;
+use seedbed_store::StoreError;
 
 /// The API error for a failure of the store: 503 when it may pass by itself, 500 when somebody has to act.
 pub fn store_failed(error: StoreError) -> ApiError {

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::api::{Event, EventPosition, MemberEvent};
+use seedbed_api::{Event, EventPosition, MemberEvent};
 
 /// The number of events that are kept. A member that was cut off for longer misses the oldest ones.
 const KEPT_MAX: usize = 1024;

@@ -8,8 +8,8 @@ use serde_json::json;
 use tokio::sync::{broadcast, watch};
 
 use super::event_backlog::EventBacklog;
-use crate::api::{Event, Operation};
-use crate::model::{ProjectName, Revision, Timestamp};
+use seedbed_api::{Event, Operation};
+use seedbed_model::{ProjectName, Revision, Timestamp};
 
 /// The number of events that are kept for a slow subscriber. It misses older ones.
 const BACKLOG: usize = 1024;

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use crate::api;
-use crate::kinds::tables::extension;
+use seedbed_api as api;
+use seedbed_kinds::tables::extension;
 
 /// Extensions with features besides configuration keys that this server does not have.
 const UNSERVED: [&str; 7] = [
@@ -194,9 +194,9 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ("instances", "src/daemon/tests/instances.rs", "an_instance_is_made_changed_and_deleted_through_any_member"),
     ("metrics", "src/daemon/tests/lxd_api.rs", "a_member_listens_for_its_cluster_and_for_metrics_where_it_says"),
     ("network", "src/daemon/tests/extensions.rs", "pools_and_networks_of_every_member_are_looked_at_through_any"),
-    ("network_dhcp_expiry", "src/host/linux/network/arguments.rs", "every_setting_has_its_argument"),
-    ("network_dhcp_gateway", "src/host/linux/network/arguments.rs", "every_setting_has_its_argument"),
-    ("network_dns_search", "src/host/linux/network/arguments.rs", "every_setting_has_its_argument"),
+    ("network_dhcp_expiry", "src/linux/network/arguments.rs", "every_setting_has_its_argument"),
+    ("network_dhcp_gateway", "src/linux/network/arguments.rs", "every_setting_has_its_argument"),
+    ("network_dns_search", "src/linux/network/arguments.rs", "every_setting_has_its_argument"),
     ("network_firewall_filtering", "src/kinds/network/tests/desired_bridges.rs", "switches_take_parts_away"),
     ("network_hwaddr", "src/kinds/network/real_tests/mod.rs", "a_bridge_is_made_adopted_changed_and_removed"),
     ("network_leases", "src/kinds/network/real_tests/servers.rs", "clients_get_addresses_and_leases_are_listed"),
@@ -259,21 +259,17 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "proxies_lead_tcp_udp_and_unix_sockets_into_a_container_and_out_of_it",
     ),
     ("resources", "src/daemon/tests/extensions.rs", "the_hardware_and_the_load_of_every_member_are_shown_through_any"),
-    ("resources_cpu_core_die", "src/host/linux/hardware/tests.rs", "processors_are_told_by_socket_core_and_thread"),
-    ("resources_cpu_socket", "src/host/linux/hardware/tests.rs", "processors_are_told_by_socket_core_and_thread"),
-    ("resources_cpu_threads_numa", "src/host/linux/hardware/tests.rs", "processors_are_told_by_socket_core_and_thread"),
-    ("resources_disk_address", "src/host/linux/hardware/tests.rs", "disks_have_their_partitions_names_and_addresses"),
-    ("resources_disk_id", "src/host/linux/hardware/tests.rs", "disks_have_their_partitions_names_and_addresses"),
-    ("resources_disk_sata", "src/host/linux/hardware/tests.rs", "disks_have_their_partitions_names_and_addresses"),
-    ("resources_gpu", "src/host/linux/hardware/tests.rs", "graphics_cards_have_their_device_files_and_numa_nodes"),
-    (
-        "resources_network_usb",
-        "src/host/linux/hardware/tests.rs",
-        "network_cards_have_their_ports_and_virtual_functions",
-    ),
-    ("resources_numa", "src/host/linux/hardware/tests.rs", "graphics_cards_have_their_device_files_and_numa_nodes"),
-    ("resources_system", "src/host/linux/hardware/tests.rs", "the_machine_is_described_by_its_firmware"),
-    ("resources_v2", "src/host/linux/hardware/tests.rs", "memory_is_told_in_all_and_by_node"),
+    ("resources_cpu_core_die", "src/linux/hardware/tests.rs", "processors_are_told_by_socket_core_and_thread"),
+    ("resources_cpu_socket", "src/linux/hardware/tests.rs", "processors_are_told_by_socket_core_and_thread"),
+    ("resources_cpu_threads_numa", "src/linux/hardware/tests.rs", "processors_are_told_by_socket_core_and_thread"),
+    ("resources_disk_address", "src/linux/hardware/tests.rs", "disks_have_their_partitions_names_and_addresses"),
+    ("resources_disk_id", "src/linux/hardware/tests.rs", "disks_have_their_partitions_names_and_addresses"),
+    ("resources_disk_sata", "src/linux/hardware/tests.rs", "disks_have_their_partitions_names_and_addresses"),
+    ("resources_gpu", "src/linux/hardware/tests.rs", "graphics_cards_have_their_device_files_and_numa_nodes"),
+    ("resources_network_usb", "src/linux/hardware/tests.rs", "network_cards_have_their_ports_and_virtual_functions"),
+    ("resources_numa", "src/linux/hardware/tests.rs", "graphics_cards_have_their_device_files_and_numa_nodes"),
+    ("resources_system", "src/linux/hardware/tests.rs", "the_machine_is_described_by_its_firmware"),
+    ("resources_v2", "src/linux/hardware/tests.rs", "memory_is_told_in_all_and_by_node"),
     ("restrict_devlxd", "tests/cluster/containers/guest_api.rs", "the_socket_follows_its_key_and_outlasts_the_daemon"),
     (
         "snapshot_expiry_creation",
@@ -314,14 +310,10 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ),
     (
         "storage_lvm_thinpool_rename",
-        "src/host/linux/storage/tests.rs",
+        "src/linux/storage/tests.rs",
         "lvm_makes_a_volume_group_with_a_thin_pool_in_a_loop_file",
     ),
-    (
-        "storage_lvm_use_thinpool",
-        "src/host/linux/storage/tests.rs",
-        "lvm_takes_an_empty_volume_group_and_gives_it_back",
-    ),
+    ("storage_lvm_use_thinpool", "src/linux/storage/tests.rs", "lvm_takes_an_empty_volume_group_and_gives_it_back"),
     (
         "storage_volume_api_filtering",
         "src/daemon/tests/volumes.rs",
@@ -368,7 +360,6 @@ pub static EXTENSIONS: LazyLock<Extensions> = LazyLock::new(|| {
 #[cfg(test)]
 mod tests {
     use std::fs;
-    use std::path::Path;
 
     use super::*;
 
@@ -380,7 +371,7 @@ mod tests {
         assert!(SHOWN.is_sorted_by_key(|(name, ..)| name), "in the order of their names");
         for (name, file, test) in SHOWN {
             assert!(LXD.lines().any(|known| known == *name), "{name} is no extension of LXD 5.0.2");
-            let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(file)).expect(file);
+            let text = fs::read_to_string(seedbed_test_support::repository_file(file)).expect(file);
             let begins = text.find(&format!("fn {test}()")).unwrap_or_else(|| panic!("{name}: no {test} in {file}"));
             let before = text[..begins].trim_end().trim_end_matches("async").trim_end();
             assert!(before.ends_with(']') && before.rfind("test").is_some(), "{test} in {file} is no test");

@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::host::AfterStep;
+use seedbed_host::AfterStep;
 
 /// A point of a join, a removal, a restore, a renumbering, or of the work on an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

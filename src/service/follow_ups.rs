@@ -1,4 +1,4 @@
-//! The loop that carries out the [follow-ups](crate::kinds::follow_up) of this member's objects: it begins and ends the turns
+//! The loop that carries out the [follow-ups](seedbed_kinds::follow_up) of this member's objects: it begins and ends the turns
 //! of instances, and deletes a moved volume once its copy is whole.
 
 use std::collections::BTreeMap;
@@ -11,16 +11,16 @@ use super::objects::change;
 use super::objects::path::ObjectPath;
 use super::replica::LocalMember;
 use super::server::Server;
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::follow_up::FollowUp;
-use crate::kinds::instance::{Instance, has_address, machine_name};
-use crate::kinds::storage_volume::StorageVolume;
-use crate::model::{Expect, Key, Object, PartialState, Phase, Revision};
-use crate::plan::lxd::{self, ApiRequest};
-use crate::plan::{read_set, turns};
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::store::TopicSubscription;
+use crate::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::instance::{Instance, has_address, machine_name};
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_model::{Expect, Key, Object, PartialState, Phase, Revision};
+use seedbed_plan::lxd::{self, ApiRequest};
+use seedbed_plan::{read_set, turns};
+use seedbed_store::TopicSubscription;
 
 /// The pause after a step that has failed.
 const AGAIN: Duration = Duration::from_secs(2);

@@ -9,10 +9,10 @@ use super::access::trust::CLUSTER_CERTIFICATE;
 use super::events::rfc3339;
 use super::objects::address::address;
 use super::peers::request_origin;
-use crate::api::{Event, Lifecycle, Requestor, paths};
-use crate::kinds;
-use crate::kinds::records::history::ApplyRecord;
-use crate::model::{AuditEntry, AuditedAction, AuditedChange, Key, MemberName, Origin, Timestamp, is_sha256_hex};
+use seedbed_api::{Event, Lifecycle, Requestor, paths};
+use seedbed_kinds as kinds;
+use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_model::{AuditEntry, AuditedAction, AuditedChange, Key, MemberName, Origin, Timestamp, is_sha256_hex};
 
 /// The events of one entry of the audit log, in its order. `here` is the member that publishes them.
 pub fn events(entry: &AuditEntry, here: &MemberName) -> Vec<Event> {

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::error::store_failed;
-use crate::api::ApiError;
-use crate::host::{Host, HostError};
-use crate::kinds::Kind;
-use crate::model::{Key, Object};
-use crate::store::Store;
+use seedbed_api::ApiError;
+use seedbed_host::{Host, HostError};
+use seedbed_kinds::Kind;
+use seedbed_model::{Key, Object};
+use seedbed_store::Store;
 
 /// The longest name of a network interface in bytes.
 pub const INTERFACE_BYTES_MAX: usize = 15;
@@ -19,7 +19,7 @@ pub fn stored(store: &Store, key: &Key, missing: &str) -> Result<Object, ApiErro
 }
 
 /// The objects of a kind on this host that Seedbed does not manage, by name: see
-/// [`Actuator::unmanaged`](crate::kinds::Actuator::unmanaged).
+/// [`Actuator::unmanaged`](seedbed_kinds::Actuator::unmanaged).
 ///
 /// # Errors
 /// When the host cannot be inspected.

@@ -10,10 +10,10 @@ use super::access::signature::hmac;
 use super::cluster::configuration::configuration;
 use super::events::rfc3339;
 use super::server::Server;
-use crate::api::ApiError;
-use crate::client::ExternalServer;
-use crate::kinds::webhook::EventKind;
-use crate::model::Timestamp;
+use seedbed_api::ApiError;
+use seedbed_client::ExternalServer;
+use seedbed_kinds::webhook::EventKind;
+use seedbed_model::Timestamp;
 
 /// The version of the message format. It grows when a field changes its meaning or is removed.
 const VERSION: u64 = 1;
@@ -45,7 +45,8 @@ impl WebhookMessage {
     }
 
     /// The same. An error comes with what the receiver has said of further attempts.
-    pub(crate) async fn attempt(
+    #[doc(hidden)]
+    pub async fn attempt(
         &self,
         server: &Server,
         to: &ExternalServer,
@@ -60,7 +61,7 @@ impl WebhookMessage {
         let settings = configuration(&server.replica, &server.replica.node().name);
         let settings = settings.map_err(|error| (error.message, NextAttempt::Usual))?;
         to.attempt(&settings, &headers, &text, LIMIT).await.map_err(|(error, wait)| match error {
-            crate::client::ExternalServerError::Refused { status: hyper::StatusCode::GONE, .. } => {
+            seedbed_client::ExternalServerError::Refused { status: hyper::StatusCode::GONE, .. } => {
                 (format!("{error}: nothing is sent until the webhook is changed"), NextAttempt::Never)
             }
             _ => (error.to_string(), wait.map_or(NextAttempt::Usual, NextAttempt::After)),
@@ -86,7 +87,7 @@ impl WebhookMessage {
 
 /// What a receiver has said of further attempts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum NextAttempt {
+pub enum NextAttempt {
     /// Nothing.
     Usual,
     /// `Retry-After`.

@@ -6,11 +6,11 @@ use super::error::store_failed;
 use super::objects::records;
 use super::replica::Replica;
 use super::server::Server;
-use crate::api::{ApiError, ManageRequest};
-use crate::kinds::source::SourceKind;
-use crate::kinds::{self, Resource as _};
-use crate::model::{Change, Expect, Key, Management, Object, Phase};
-use crate::plan;
+use seedbed_api::{ApiError, ManageRequest};
+use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{Change, Expect, Key, Management, Object, Phase};
+use seedbed_plan as plan;
 
 /// The precondition that the new owner, a source, still exists.
 pub fn expected_source(replica: &Replica, request: &ManageRequest) -> Result<Vec<Expect>, ApiError> {

@@ -8,10 +8,10 @@ use tokio::sync::watch;
 
 use super::background::status::LoopStatuses;
 use super::error::store_failed;
-use crate::api::ApiError;
-use crate::host::{Clock, ClusterClock};
-use crate::model::{Key, LivenessReport, MemberId, MemberName, Object, Phase, Timestamp};
-use crate::store::Store;
+use seedbed_api::ApiError;
+use seedbed_host::{Clock, ClusterClock};
+use seedbed_model::{Key, LivenessReport, MemberId, MemberName, Object, Phase, Timestamp};
+use seedbed_store::Store;
 
 /// The field of the member list's record that holds the id of the cluster.
 pub const CLUSTER_ID: &str = "id";
@@ -53,7 +53,8 @@ pub struct Replica {
     /// The clock of this machine.
     machine_clock: Arc<dyn Clock>,
     /// The status of the loops that work on it.
-    pub(crate) loops: LoopStatuses,
+    #[doc(hidden)]
+    pub loops: LoopStatuses,
 }
 
 impl Replica {

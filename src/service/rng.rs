@@ -1,6 +1,6 @@
 //! The random number generator of the operating system.
 
-use crate::kinds::Rng;
+use seedbed_kinds::Rng;
 
 /// The system's random number generator.
 pub struct SystemRng;

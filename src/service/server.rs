@@ -24,9 +24,9 @@ use super::projects::admission::ProjectAdmission;
 use super::recovery::control::RecoveryControl;
 use super::replica::{LocalMember, Replica};
 use super::telemetry::traces::TraceExporter;
-use crate::api::Environment;
-use crate::host::{Host, Locks, StepsUnderWay};
-use crate::model::AttemptMetrics;
+use seedbed_api::Environment;
+use seedbed_host::{Host, Locks, StepsUnderWay};
+use seedbed_model::AttemptMetrics;
 
 /// The shared state of all request handlers.
 pub struct Server {

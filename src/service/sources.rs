@@ -16,11 +16,11 @@ use super::push_hook;
 use super::replica::Replica;
 use super::server::Server;
 use super::wire::parse;
-use crate::api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, paths};
-use crate::kinds::source::access::HOOK_SECRET;
-use crate::kinds::source::{SourceKind, SourceSpec, SourceStatus};
-use crate::model::{MemberName, Object, ProjectName, Timestamp};
-use crate::store::Store;
+use seedbed_api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, paths};
+use seedbed_kinds::source::access::HOOK_SECRET;
+use seedbed_kinds::source::{SourceKind, SourceSpec, SourceStatus};
+use seedbed_model::{MemberName, Object, ProjectName, Timestamp};
+use seedbed_store::Store;
 
 pub fn find(store: &Store, name: &str) -> Result<Object, ApiError> {
     ObjectPath::new(&SourceKind, ProjectName::default(), name).object(store)
@@ -113,12 +113,7 @@ pub async fn request_sync(server: &Server, caller: &Caller, name: &str) -> Resul
 ///
 /// # Errors
 /// 403 without a proof of the secret, whether or not the source exists; 429 after too many of these.
-pub(crate) async fn pushed(
-    server: &Server,
-    name: &str,
-    headers: &hyper::HeaderMap,
-    body: &[u8],
-) -> Result<(), ApiError> {
+pub async fn pushed(server: &Server, name: &str, headers: &hyper::HeaderMap, body: &[u8]) -> Result<(), ApiError> {
     server.strangers.count_attempt()?;
     let config = find(&server.replica.store(), name).map(|source| source.spec.config()).unwrap_or_default();
     if !config.value(HOOK_SECRET).is_some_and(|secret| push_hook::is_proven(secret, headers, body)) {

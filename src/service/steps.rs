@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::peers::fanout;
 use super::server::Server;
-use crate::api::{ApiError, RunningStep, paths};
+use seedbed_api::{ApiError, RunningStep, paths};
 
 /// The time limit for the response of another member. The steps of a slower one are left out.
 const LIMIT: Duration = Duration::from_secs(1);

@@ -13,10 +13,10 @@ use super::objects::address::address;
 use super::objects::records;
 use super::replica::Replica;
 use super::server::Server;
-use crate::api::{ApiError, Warning, WarningPut, WarningStatus};
-use crate::kinds::records::warning_marks::{WarningMark, WarningMarks};
-use crate::kinds::{self, Scope};
-use crate::model::{Condition, ConditionState, Expect, MemberName, Object, ReadSet, Timestamp};
+use seedbed_api::{ApiError, Warning, WarningPut, WarningStatus};
+use seedbed_kinds::records::warning_marks::{WarningMark, WarningMarks};
+use seedbed_kinds::{self as kinds, Scope};
+use seedbed_model::{Condition, ConditionState, Expect, MemberName, Object, ReadSet, Timestamp};
 
 /// The warnings at one moment.
 pub struct Warnings {

@@ -5,10 +5,10 @@ use super::error::store_failed;
 use super::objects::path::ObjectPath;
 use super::objects::records;
 use super::server::Server;
-use crate::api::ApiError;
-use crate::kinds::webhook::{Webhook, WebhookStatus};
-use crate::model::{Expect, Object, ProjectName, Revision, Version};
-use crate::store::Store;
+use seedbed_api::ApiError;
+use seedbed_kinds::webhook::{Webhook, WebhookStatus};
+use seedbed_model::{Expect, Object, ProjectName, Revision, Version};
+use seedbed_store::Store;
 
 pub fn find(store: &Store, name: &str) -> Result<Object, ApiError> {
     ObjectPath::new(&Webhook, ProjectName::default(), name).object(store)

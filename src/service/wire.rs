@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 
-use crate::api::ApiError;
+use seedbed_api::ApiError;
 
 /// Refuses the request when it carries `If-Match` and the object has changed since it was read.
 pub fn check_match(headers: &HeaderMap, editable: &impl Serialize) -> Result<(), ApiError> {

@@ -1,6 +1,6 @@
 //! The status of one object on one member.
 
-use crate::model::{ConditionState, MemberName, Object, Phase, PlacementPhase, Timestamp};
+use seedbed_model::{ConditionState, MemberName, Object, Phase, PlacementPhase, Timestamp};
 
 /// The status of one object on one member.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Cell, DisplayTime, Row, State, StatusView};
-use crate::model::{Condition, MemberName, Phase, Revision, plural};
+use seedbed_model::{Condition, MemberName, Phase, Revision, plural};
 
 impl StatusView {
     /// `5 objects: 4 converged, 1 waits · 3 members, 1 offline · revision 12`.
@@ -143,7 +143,8 @@ fn complaint(row: &Row, member: &MemberName, cell: &Cell) -> Vec<String> {
 
 impl Cell {
     /// What a firewall drops of a network's traffic, and the commands that open it.
-    pub(crate) fn firewall(&self) -> Option<(&str, Vec<&str>)> {
+    #[doc(hidden)]
+    pub fn firewall(&self) -> Option<(&str, Vec<&str>)> {
         let parts = self.message.split_once("; to open it: ").filter(|_| self.reason == Condition::FIREWALL_DROPS);
         parts.map(|(message, commands)| (message, commands.split(" && ").collect()))
     }

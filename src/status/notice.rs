@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 
 use super::DisplayTime;
 use super::time::rfc3339;
-use crate::kinds::Resource as _;
-use crate::kinds::hold::{self, HoldSpec};
-use crate::kinds::records::confirmation::{IncompleteRollback, PendingConfirmation, RemainingChange};
-use crate::kinds::source::{SourceKind, SourceState, SourceStatus};
-use crate::kinds::webhook::WebhookStatus;
-use crate::model::{Key, LastSeen, MemberName, Object, Phase, Timestamp};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::hold::{self, HoldSpec};
+use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation, RemainingChange};
+use seedbed_kinds::source::{SourceKind, SourceState, SourceStatus};
+use seedbed_kinds::webhook::WebhookStatus;
+use seedbed_model::{Key, LastSeen, MemberName, Object, Phase, Timestamp};
 
 /// A notice.
 #[derive(Clone, Debug)]
@@ -48,7 +48,8 @@ pub enum StatusNotice {
 
 impl StatusNotice {
     /// Whether it is about a source that cannot apply its manifests.
-    pub(crate) fn is_stalled_source(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_stalled_source(&self) -> bool {
         matches!(self, Self::Source { status, .. } if status.state == SourceState::Stalled)
     }
 

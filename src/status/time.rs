@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::tz::TimeZone;
 
-use crate::model::Timestamp;
+use seedbed_model::Timestamp;
 
 /// Smaller differences between two clocks are ignored. In milliseconds.
 const SKEW_MS_MIN: u64 = 1_000;

@@ -1,7 +1,7 @@
 //! What is said of the members during an upgrade.
 
-use crate::api::maintenance::{MemberRelease, UpgradeStatus};
-use crate::model::Level;
+use seedbed_api::maintenance::{MemberRelease, UpgradeStatus};
+use seedbed_model::Level;
 
 /// Orders releases: a pre-release comes before its version.
 pub fn rank(member: &MemberRelease) -> (Level, Vec<u64>, bool) {

@@ -4,13 +4,13 @@ use serde_json::{Map, Value, json};
 
 use super::time::rfc3339;
 use super::{Cell, DisplayTime, Row, StatusNotice, StatusView, WaveProgress};
-use crate::api::RunningStep;
-use crate::model::Outdated;
+use seedbed_api::RunningStep;
+use seedbed_model::Outdated;
 
 impl StatusView {
     /// The status as JSON at a moment.
     pub fn json(&self, display_time: &DisplayTime) -> Value {
-        let member = |name: &crate::model::MemberName| {
+        let member = |name: &seedbed_model::MemberName| {
             let silent_since = self.silent.get(name).map(|heard| rfc3339(*heard));
             let is_known = self.outdated.as_ref().is_none_or(|outdated| outdated.member == *name);
             let reachable = is_known.then_some(silent_since.is_none());

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
-use crate::model::{Level, MemberId};
+use seedbed_model::{Level, MemberId};
 
 /// A failure of the store.
 #[derive(Debug, thiserror::Error)]

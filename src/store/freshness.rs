@@ -12,7 +12,7 @@ use super::error::StoreError;
 use super::inner::Inner;
 use super::leader_contact::ContactTimes;
 use super::raft::types::Config;
-use crate::model::{SILENT_MS_MAX, StaleReason};
+use seedbed_model::{SILENT_MS_MAX, StaleReason};
 
 /// How old a member's copy of the state is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,8 +96,8 @@ fn acknowledged(metrics: &RaftMetrics<Config>) -> Option<Instant> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::raft::codec::log_id;
-    use crate::store::raft::types::Vote;
+    use crate::raft::codec::log_id;
+    use crate::raft::types::Vote;
 
     #[test]
     fn a_leader_knows_what_is_committed_once_that_is_its_own() {

@@ -31,7 +31,7 @@ use super::raft::transport::{Rpc, Transport};
 use super::raft::types::node;
 use super::raft::{config, members, metrics, rpc_server};
 use super::{disk, read_index, submit, tasks};
-use crate::model::{
+use seedbed_model::{
     AuditCheck, ChainedEntry, ClusterState, Command, Key, KindName, Level, MemberId, MemberName, Object, PartialState,
     ProjectName, ReadSet, Reply, Revision, millis,
 };
@@ -148,7 +148,7 @@ impl Store {
 
     /// Appends a command to the log through the leader, and returns once this member has applied it.
     ///
-    /// A [`Write`](crate::model::Write) is applied once, however often it is submitted: its `request` marks retries.
+    /// A [`Write`](seedbed_model::Write) is applied once, however often it is submitted: its `request` marks retries.
     ///
     /// # Errors
     /// After [`StoreError::Unknown`] the command may have been applied; after any other error it was not. A failed

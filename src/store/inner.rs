@@ -23,7 +23,7 @@ use super::raft::stopping::StoppingMembers;
 use super::raft::transport::TransportError;
 use super::raft::types::{Config, Proposal, common_level};
 use super::raft::wire::ProposalOutcome;
-use crate::model::{Level, millis};
+use seedbed_model::{Level, millis};
 
 /// openraft with this state machine.
 pub(super) type Raft = openraft::Raft<Config, StateMachine>;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::blocking::BlockingIo;
-use crate::model::{Level, MemberId};
+use seedbed_model::{Level, MemberId};
 
 /// The directory, the identity and the timing of one member's store.
 #[derive(Clone, Debug)]

@@ -12,7 +12,7 @@ use super::freshness::no_leader;
 use super::inner::{Inner, Owner};
 use super::raft::transport::Rpc;
 use super::raft::wire::{self, ReadIndex};
-use crate::model::Revision;
+use seedbed_model::Revision;
 
 const PAUSE: Duration = Duration::from_millis(20);
 /// How long one round waits for the leader.

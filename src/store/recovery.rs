@@ -13,7 +13,7 @@ use super::raft::codec;
 use super::raft::epoch::Epoch;
 use super::raft::types::{LogId, Node, StoredMembership, common_level, node};
 use super::{disk, log, machine};
-use crate::model::{ClusterState, Level, MemberId, Term, Timestamp, Write};
+use seedbed_model::{ClusterState, Level, MemberId, Term, Timestamp, Write};
 
 /// A checked copy of the state in a directory of its own. All methods wait for the disk.
 pub struct DatabaseCopy {

@@ -15,7 +15,7 @@ use super::raft::codec;
 use super::raft::transport::{Rpc, TransportError};
 use super::raft::types::Proposal;
 use super::raft::wire::{self, ProposalOutcome};
-use crate::model::{Command, Reply, millis};
+use seedbed_model::{Command, Reply, millis};
 
 /// The most commands in one call to the leader.
 const BATCH_MAX: usize = 256;

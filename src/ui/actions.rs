@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use super::links;
 use super::parts::{text, timestamp};
 use super::visit::Visit;
-use crate::api::paths::{self, escape};
-use crate::api::{ApiError, ConfirmState, DriftResolution};
-use crate::kinds::hold::{self, HoldSpec};
-use crate::model::{Generation, Key, Timestamp, read_duration};
+use seedbed_api::paths::{self, escape};
+use seedbed_api::{ApiError, ConfirmState, DriftResolution};
+use seedbed_kinds::hold::{self, HoldSpec};
+use seedbed_model::{Generation, Key, Timestamp, read_duration};
 
 /// Each action, the section that is shown after it, and what is said there.
 const OUTCOMES: [(&str, &str, &str); 12] = [

@@ -1,11 +1,11 @@
 //! What the page needs of the daemon.
 
 use futures_util::future::BoxFuture;
-use hyper::Method;
+use http::Method;
 use serde_json::Value;
 
-use crate::api::{ApiError, ObjectsReply};
-use crate::model::Key;
+use seedbed_api::{ApiError, ObjectsReply};
+use seedbed_model::Key;
 
 /// The API, with the permissions of one visitor.
 pub trait Backend: Send + Sync {

@@ -8,7 +8,7 @@ use super::budget::{ROWS_MAX, clipped};
 use super::links;
 use super::parts::{heading, who};
 use super::visit::Visit;
-use crate::api::ApiError;
+use seedbed_api::ApiError;
 
 /// The sections: path, name, and whether restricted visitors have it.
 const SECTIONS: [(&str, &str, bool); 8] = [

@@ -1,6 +1,6 @@
 //! The addresses of pages.
 
-use crate::api::paths::escape;
+use seedbed_api::paths::escape;
 
 /// The overview, below which all other pages are.
 pub const HOME: &str = "/ui";

@@ -5,9 +5,9 @@ use serde_json::Value;
 
 use super::links;
 use super::visit::Visit;
-use crate::kinds::records::saved_plan::SavedPlan;
-use crate::model::{Timestamp, is_sha256_hex};
-use crate::status::{DisplayTime, rfc3339};
+use seedbed_kinds::records::saved_plan::SavedPlan;
+use seedbed_model::{Timestamp, is_sha256_hex};
+use seedbed_status::{DisplayTime, rfc3339};
 
 /// How bad a state is, the worst first. Each has a colour and a shape of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
-use hyper::Method;
+use http::Method;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::backend::Backend;
-use crate::api::ApiError;
-use crate::model::{MemberName, Outdated};
-use crate::status::DisplayTime;
+use seedbed_api::ApiError;
+use seedbed_model::{MemberName, Outdated};
+use seedbed_status::DisplayTime;
 
 /// Who asks which member for what.
 pub struct Visit {

@@ -97,7 +97,7 @@ fn leaves(tree: &syn::UseTree, path: &mut Vec<String>, found: &mut dyn FnMut(&[S
 
 fn absolute(path: &[String], module: &[String]) -> Vec<String> {
     match path.first().map(String::as_str) {
-        Some("crate") => path[1..].to_vec(),
+        Some("crate") => module.iter().take(1).chain(&path[1..]).cloned().collect(),
         Some("self") => [module, &path[1..]].concat(),
         Some("super") => absolute_above(path, module),
         _ => [module, path].concat(),

@@ -21,10 +21,10 @@ fn can_commit(path: &[String]) -> bool {
 #[test]
 fn a_route_that_commits_is_caught() {
     for (text, count) in [
-        ("use crate::service::commit::{commit_changes, submit};", 2),
-        ("use crate::service::commit;", 1),
-        ("fn f() { crate::service::commit_once(); }", 1),
-        ("use crate::service::commit::host_check::check_here;", 0),
+        ("use seedbed_service::commit::{commit_changes, submit};", 2),
+        ("use seedbed_service::commit;", 1),
+        ("fn f() { seedbed_service::commit_once(); }", 1),
+        ("use seedbed_service::commit::host_check::check_here;", 0),
     ] {
         assert_eq!(planted(http_commits_nothing, "src/http/lxd/root.rs", text), count, "{text}");
         assert_eq!(planted(http_commits_nothing, "src/service/sources.rs", text), 0, "{text}");

@@ -1,8 +1,8 @@
-//! The tour in `src/lib.rs` agrees with the folders of `src` and with the imports that these tests allow.
+//! The tour in `src/lib.rs` agrees with the crates of the workspace and with their manifests.
 
 use std::fs;
 
-use super::{ALL_BELOW, LAYERS, root};
+use super::{crates, root};
 
 /// The cells of the table under a heading of the tour, without the table's head.
 fn table(heading: &str) -> Vec<Vec<String>> {
@@ -13,19 +13,17 @@ fn table(heading: &str) -> Vec<Vec<String>> {
 }
 
 #[test]
-fn the_tour_has_every_layer_with_its_imports() {
-    let rows = table("The layers");
-    let shown: Vec<_> = rows.iter().map(|row| (row[0].trim_matches(['[', '`', ']']), row[2].clone())).collect();
-    let in_words = |imports: &[&str]| match imports {
-        [] => "nothing".to_owned(),
-        ALL_BELOW => "all above".to_owned(),
-        named => named.join(", "),
-    };
-    let layers = LAYERS.iter().filter(|(layer, _)| *layer != "main");
-    let allowed: Vec<_> = layers.map(|(layer, imports)| (*layer, in_words(imports))).collect();
-    assert_eq!(shown, allowed);
-    for (layer, _) in allowed {
-        assert!(root().join("src").join(layer).is_dir(), "the layer `{layer}` has no folder");
+fn the_tour_has_every_crate_below_those_that_it_uses() {
+    let rows = table("The crates");
+    let listed: Vec<&str> = rows.iter().map(|row| row[0].trim_matches('`')).collect();
+    let crates = crates::dependencies();
+    let mut sorted = listed.clone();
+    sorted.sort_unstable();
+    assert_eq!(sorted, crates.keys().collect::<Vec<_>>());
+    for (place, name) in listed.iter().enumerate() {
+        let used = crates[*name].iter().filter_map(|package| package.strip_prefix("seedbed-"));
+        let later: Vec<&str> = used.filter(|used| !listed[..place].contains(used)).collect();
+        assert!(later.is_empty(), "`{name}` uses {later:?}, which come later in the tour");
     }
 }
 

@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::book::Page;
 use crate::instances::lacking;
 use crate::lab::can_run;
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 #[test]
 fn the_demo_ends_with_a_container_or_says_what_is_missing() {

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::lab::{Lab, exists, with_three};
 use crate::lxc::{lxc, ok};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 /// What instances need.
 pub const FURNITURE: &str = "

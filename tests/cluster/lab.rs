@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::skip::skip;
 use crate::wire;
+use seedbed_test_support::skip;
 
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_seedbed");
 

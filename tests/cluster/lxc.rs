@@ -21,7 +21,7 @@ pub fn ok(lab: &Lab, node: &Node, line: &str) -> String {
 #[test]
 fn lxds_own_client_manages_a_cluster_through_any_member() {
     if !Path::new("/usr/bin/lxc").exists() {
-        return crate::skip::skip("LXD's client is needed (Debian package lxd-client)");
+        return seedbed_test_support::skip("LXD's client is needed (Debian package lxd-client)");
     }
     with_three(|lab| {
         lab.form();

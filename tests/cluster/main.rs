@@ -36,8 +36,6 @@ mod private_sources;
 mod recovery;
 mod releases;
 mod seed_files;
-#[path = "../../src/host/skip.rs"]
-mod skip;
 mod soak;
 mod source_reader;
 mod sources;

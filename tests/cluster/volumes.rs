@@ -4,7 +4,7 @@
 use crate::instances::{furnish, lacking};
 use crate::lab::{exists, with_three};
 use crate::lxc::{lxc, ok};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 #[test]
 fn lxds_own_client_and_ours_manage_volumes_through_any_member() {

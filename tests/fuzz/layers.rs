@@ -1,19 +1,9 @@
-//! The part of the program that is fuzzed, under its usual name. Of `service`, that is only the reader of streams.
+//! The crates that are fuzzed, under their public paths, and the reader of simplestreams documents.
 
-/// The old names lead into layers that are not here.
-macro_rules! old_names {
-    ($module:ident) => {};
-}
+pub use {
+    seedbed_host as host, seedbed_kinds as kinds, seedbed_manifest as manifest, seedbed_model as model,
+    seedbed_plan as plan,
+};
 
-#[path = "../../src/host/mod.rs"]
-pub mod host;
-#[path = "../../src/kinds/mod.rs"]
-pub mod kinds;
-#[path = "../../src/manifest/mod.rs"]
-pub mod manifest;
-#[path = "../../src/model/mod.rs"]
-pub mod model;
-#[path = "../../src/plan/mod.rs"]
-pub mod plan;
 #[path = "../../src/service/images/simplestreams.rs"]
 pub mod simplestreams;

@@ -222,8 +222,8 @@ const NOT_IN_FILES: [(&str, &str); 45] = [
     // Sets with variables, and secrets that only the machine has.
     ("SB190", "src/manifest"),
     ("SB191", "src/manifest"),
-    ("SB192", "src/watch"),
-    ("SB193", "src/watch"),
+    ("SB192", "src/sync"),
+    ("SB193", "src/sync"),
     ("SB194", "src/kinds/source"),
     ("SB195", "src/kinds"),
     ("SB197", "src/daemon/sources"),

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::{MemberName, Revision, Term};
+use seedbed_model::{MemberName, Revision, Term};
 
 /// How a backup of the database is restored.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

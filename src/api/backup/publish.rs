@@ -3,8 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::api::envelope::null_as_default;
-use crate::api::image::{ImageAlias, ImagePut};
+use crate::envelope::null_as_default;
+use crate::image::{ImageAlias, ImagePut};
 
 /// The body of `POST /1.0/images` for an image of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::{JoinToken, MemberConfigKey};
-use crate::model::{Config, Finding, Key, MemberName, Revision, Spec};
+use seedbed_model::{Config, Finding, Key, MemberName, Revision, Spec};
 
 /// Checks a join without changing anything.
 pub const PREFLIGHT: &str = "/1.0/seedbed/init/preflight";

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::{MemberName, Timestamp};
+use seedbed_model::{MemberName, Timestamp};
 
 /// A part of the log of one member.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

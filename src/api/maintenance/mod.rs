@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Level, MemberName};
+use seedbed_model::{Level, MemberName};
 
 /// `POST /1.0/cluster/members/NAME/state`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

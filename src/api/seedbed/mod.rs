@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::MemberConfigKey;
-use crate::model::{
+use seedbed_model::{
     Config, Desired, Finding, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Revision,
     Secret, Selection, SyncPolicy, Timestamp,
 };

@@ -6,7 +6,7 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
-use crate::model::{Object, PlacementPolicy};
+use seedbed_model::{Object, PlacementPolicy};
 
 #[derive(Serialize)]
 struct WithRollout<'a> {

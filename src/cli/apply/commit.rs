@@ -7,16 +7,17 @@ use serde_json::json;
 use super::invocation::Invocation;
 use super::plan::{plan, text};
 use super::refusal::refused;
-use crate::api::{ApplyReply, ApplyRequest};
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::follow::{Ended, Followed, Goal, follow};
-use crate::cli::input::plural;
-use crate::cli::session::Session;
-use crate::cli::status_view::{DisplayTime, StatusView, rfc3339};
-use crate::model::{Key, Revision, Timestamp, millis};
-use crate::plan::Plan;
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::follow::{Ended, Followed, Goal, follow};
+use crate::input::plural;
+use crate::session::Session;
+use crate::status_view::RenderStatus as _;
+use crate::status_view::{DisplayTime, StatusView, rfc3339};
+use seedbed_api::{ApplyReply, ApplyRequest};
+use seedbed_model::{Key, Revision, Timestamp, millis};
+use seedbed_plan::Plan;
 
 /// The result of an apply.
 #[derive(Debug)]
@@ -118,7 +119,7 @@ pub async fn wait_for(goal: &Goal<'_>, session: &Session) -> Result<Exit, Failur
         .client
         .objects_after(goal.keys, Revision(goal.revision.0.saturating_sub(1)), goal.limit)
         .await
-        .map_err(crate::cli::session::failure)?;
+        .map_err(crate::session::failure)?;
     // Without a revision, what has converged already is not listed.
     let Followed { ended, view, .. } = follow(&Goal { revision: Revision::default(), ..*goal }, session).await?;
     let exit = exit_of(ended);

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::api::PlanRequest;
-use crate::kinds::source::DELETES_MAX;
-use crate::manifest::Source;
-use crate::model::{Canary, Desired, Revision, Selection, SyncPolicy};
+use seedbed_api::PlanRequest;
+use seedbed_kinds::source::DELETES_MAX;
+use seedbed_manifest::Source;
+use seedbed_model::{Canary, Desired, Revision, Selection, SyncPolicy};
 
 /// How manifests are applied.
 #[derive(Args, Clone, Debug, Default)]
@@ -117,7 +117,7 @@ impl Invocation {
 
     /// The path of the request for a plan.
     pub fn plan_path(&self) -> String {
-        format!("{}{}", crate::api::paths::PLAN, if self.shows_secrets { "?secrets=1" } else { "" })
+        format!("{}{}", seedbed_api::paths::PLAN, if self.shows_secrets { "?secrets=1" } else { "" })
     }
 
     /// The request for a plan.

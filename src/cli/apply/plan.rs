@@ -2,12 +2,12 @@
 
 use super::invocation::Invocation;
 use super::refusal::refused;
-use crate::api::ApiError;
-use crate::cli::failure::Failure;
-use crate::cli::screen::{Palette, Screen};
-use crate::cli::session::Session;
-use crate::client::ClientError;
-use crate::plan::{Plan, RenderOptions, Style};
+use crate::failure::Failure;
+use crate::screen::{Palette, Screen};
+use crate::session::Session;
+use seedbed_api::ApiError;
+use seedbed_client::ClientError;
+use seedbed_plan::{Plan, RenderOptions, Style};
 
 /// Plans an apply, and fails if something blocks it.
 ///
@@ -39,7 +39,7 @@ pub fn barred(plan: &Plan, invocation: &Invocation) -> Option<Failure> {
     if plan.barred.is_empty() {
         return None;
     }
-    let ApiError { status, message, findings } = crate::service::barred(plan.barred.clone());
+    let ApiError { status, message, findings } = seedbed_service::barred(plan.barred.clone());
     Some(refused(ClientError::Api { status, message, findings }, &invocation.sources))
 }
 

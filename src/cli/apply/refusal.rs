@@ -1,9 +1,9 @@
 //! Why the cluster refused a plan or an apply, and what to do about it.
 
-use crate::cli::failure::Failure;
-use crate::cli::session::failure_in;
-use crate::client::ClientError;
-use crate::manifest::Source;
+use crate::failure::Failure;
+use crate::session::failure_in;
+use seedbed_client::ClientError;
+use seedbed_manifest::Source;
 
 /// The failure for a refused plan or apply: a stale plan, another apply that waits for its confirmation, or findings.
 pub fn refused(error: ClientError, sources: &[Source]) -> Failure {

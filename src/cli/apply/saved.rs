@@ -14,15 +14,15 @@ use super::commit::Done;
 use super::invocation::Invocation;
 use super::plan::text;
 use super::refusal;
-use crate::api::{ApplyReply, SavePlanRequest, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::follow::{Goal, follow};
-use crate::cli::screen::Table;
-use crate::cli::session::{Session, failure};
-use crate::client::{BufferedResponse, ClientError};
-use crate::model::{Key, millis};
-use crate::plan::Plan;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::follow::{Goal, follow};
+use crate::screen::Table;
+use crate::session::{Session, failure};
+use seedbed_api::{ApplyReply, SavePlanRequest, paths};
+use seedbed_client::{BufferedResponse, ClientError};
+use seedbed_model::{Key, millis};
+use seedbed_plan::Plan;
 
 /// A saved plan, from a file or from the cluster.
 #[derive(Debug)]

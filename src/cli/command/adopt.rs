@@ -3,11 +3,11 @@
 use clap::Args;
 
 use super::protect::manage;
-use crate::api::ManageRequest;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::Session;
-use crate::model::Key;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::Session;
+use seedbed_api::ManageRequest;
+use seedbed_model::Key;
 
 /// The arguments of `seedbed adopt`.
 #[derive(Args, Debug)]

@@ -6,15 +6,15 @@ use std::time::Duration;
 use clap::Args;
 
 use super::confirm;
-use crate::cli::apply::{self, ApplySelection, How, Invocation, saved};
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::input::Input;
-use crate::cli::layers::LayerArgs;
-use crate::cli::session::Session;
-use crate::kinds::records::history::checked_reason;
-use crate::model::Revision;
+use crate::apply::{self, ApplySelection, How, Invocation, saved};
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::input::Input;
+use crate::layers::LayerArgs;
+use crate::session::Session;
+use seedbed_kinds::records::history::checked_reason;
+use seedbed_model::Revision;
 
 /// The arguments of `seedbed apply`.
 #[derive(Args, Debug)]

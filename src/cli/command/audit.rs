@@ -5,14 +5,14 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::Value;
 
-use crate::api::{AuditOfMember, AuditRecord, AuditVerdict, paths};
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Table;
-use crate::cli::session::{Session, failure};
-use crate::cli::status_view::DisplayTime;
-use crate::model::{AuditedChange, Key, is_sha256_hex};
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Table;
+use crate::session::{Session, failure};
+use crate::status_view::DisplayTime;
+use seedbed_api::{AuditOfMember, AuditRecord, AuditVerdict, paths};
+use seedbed_model::{AuditedChange, Key, is_sha256_hex};
 
 /// The arguments of `seedbed audit`.
 #[derive(Args, Debug)]
@@ -175,7 +175,7 @@ fn verdict_text(member: &AuditOfMember) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::AuditedAction;
+    use seedbed_model::AuditedAction;
 
     fn change(did: AuditedAction, key: &str, member: &str, names: &[&str]) -> AuditedChange {
         let names = names.iter().map(|name| (*name).to_owned()).collect();

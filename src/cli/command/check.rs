@@ -4,10 +4,10 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::{Screen, Table};
-use crate::host::linux::{Runner, ToolCommand, Tools, host};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::{Screen, Table};
+use seedbed_linux::{Runner, ToolCommand, Tools, host};
 
 /// A requirement of the daemon.
 pub struct Prerequisite {
@@ -69,7 +69,7 @@ fn show(needs: &[Prerequisite], screen: Screen) -> Result<(), Failure> {
         let (Ok(detail) | Err(detail)) = &need.found;
         json!({ "what": need.what, "vital": need.is_vital, "ok": need.found.is_ok(), "detail": detail })
     };
-    if screen.format == crate::cli::screen::Format::Table {
+    if screen.format == crate::screen::Format::Table {
         return screen.write(&table.aligned(screen.data));
     }
     screen.write_table(&table, &json!(needs.iter().map(value).collect::<Vec<_>>()))
@@ -99,7 +99,7 @@ fn directory(state_dir: &Path) -> Prerequisite {
 async fn pools(state_dir: &Path) -> Vec<Prerequisite> {
     let host = host(state_dir);
     let drivers = host.storage.drivers().await.unwrap_or_default();
-    let need = |driver: crate::host::DriverState| Prerequisite {
+    let need = |driver: seedbed_host::DriverState| Prerequisite {
         what: format!("storage: {}", driver.name),
         is_vital: driver.name == "dir",
         found: driver.missing.map_or(Ok(driver.version), Err),

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use crate::manifest::report::RunDirectories;
+use seedbed_manifest::report::RunDirectories;
 
 /// The variables in which CI servers name the checkout: GitHub and Forgejo, GitLab.
 const ROOT_VARIABLES: [&str; 2] = ["GITHUB_WORKSPACE", "CI_PROJECT_DIR"];

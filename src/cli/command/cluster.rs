@@ -19,13 +19,13 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::cluster_group::{self, GroupVerb};
-use crate::api::{ClusterCertificatePut, ClusterMember, ClusterPut, JoinToken, Operation, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Table;
-use crate::cli::session::{Session, failure};
-use crate::client::Force;
-use crate::model::{MemberName, Secret, printable};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Table;
+use crate::session::{Session, failure};
+use seedbed_api::{ClusterCertificatePut, ClusterMember, ClusterPut, JoinToken, Operation, paths};
+use seedbed_client::Force;
+use seedbed_model::{MemberName, Secret, printable};
 
 /// The arguments of `seedbed cluster`.
 #[derive(Args, Debug)]

@@ -3,10 +3,10 @@
 use clap::{Args, Command};
 use clap_complete::Shell;
 
-use crate::cli::arguments;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Screen;
+use crate::arguments;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Screen;
 
 /// The arguments of `seedbed completions`.
 #[derive(Args, Debug)]

@@ -7,12 +7,12 @@ use serde_json::{Map, Value, json};
 use super::instance_config::{self, DeviceVerb, InstanceConfig};
 use super::noun::pairs;
 use super::trust::{self, TrustArgs};
-use crate::api::paths;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::session::Session;
-use crate::kinds::tables::key_table;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::session::Session;
+use seedbed_api::paths;
+use seedbed_kinds::tables::key_table;
 
 /// The arguments of `seedbed config`.
 #[derive(Args, Debug)]

@@ -10,14 +10,14 @@ use serde_json::json;
 use tokio::sync::mpsc;
 use tokio::time::interval;
 
-use crate::api::{ConfirmState, LeftApply, PendingApply, paths};
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
-use crate::cli::status_view::Skew;
-use crate::kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN};
-use crate::model::{Key, Timestamp};
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use crate::status_view::Skew;
+use seedbed_api::{ConfirmState, LeftApply, PendingApply, paths};
+use seedbed_kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN};
+use seedbed_model::{Key, Timestamp};
 
 /// How long a terminal waits for the end of a rollback. The cluster rolls back without it.
 const ROLLBACK_LIMIT: Duration = Duration::from_secs(30);

@@ -3,12 +3,12 @@
 use clap::Args;
 use hyper::Method;
 
-use crate::api::{InstanceConsolePost, Operation};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::session::{Session, failure};
-use crate::cli::terminal;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::session::{Session, failure};
+use crate::terminal;
+use seedbed_api::{InstanceConsolePost, Operation};
 
 /// The arguments of `seedbed console`.
 #[derive(Args, Debug)]

@@ -4,11 +4,11 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::api::{InstanceSource, SourceType, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::{InProject, operate};
-use crate::cli::session::Session;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::{InProject, operate};
+use crate::session::Session;
+use seedbed_api::{InstanceSource, SourceType, paths};
 
 /// The arguments of `seedbed copy`.
 #[derive(Args, Debug)]

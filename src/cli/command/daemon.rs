@@ -9,15 +9,16 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use super::check;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::Session;
-use crate::daemon::{self, DaemonError, DaemonOptions, Failpoint, Failpoints, HostChoice, SourceReading};
-use crate::model::with_causes;
-use crate::service::Release;
-use crate::service::TraceExporter;
-use crate::service::telemetry::capture::LogCapture;
-use crate::store::Timing;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::log_targets;
+use crate::session::Session;
+use seedbed_daemon::{self as daemon, DaemonError, DaemonOptions, Failpoint, Failpoints, HostChoice, SourceReading};
+use seedbed_model::with_causes;
+use seedbed_service::Release;
+use seedbed_service::TraceExporter;
+use seedbed_service::telemetry::capture::LogCapture;
+use seedbed_store::Timing;
 
 /// The arguments of `seedbed daemon`.
 #[derive(Args, Debug)]
@@ -145,7 +146,7 @@ fn not_root() -> Failure {
 fn log(args: &DaemonArgs) -> Result<(), Failure> {
     // openraft logs each failed attempt to reach a peer, and a clean stop as an error. The daemon logs these events
     // itself, once: a failure of Raft stops the store.
-    let levels = format!("openraft=off,{}", args.log);
+    let levels = format!("openraft=off,{}", log_targets::of_crates(&args.log));
     let filter = EnvFilter::builder().with_default_directive(LevelFilter::INFO.into()).parse(levels);
     let filter = filter.map_err(|cause| {
         Failure::usage(format!("`{}` are no log levels: {cause}", args.log))

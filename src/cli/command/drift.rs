@@ -5,15 +5,15 @@ mod expect;
 
 use clap::Args;
 
-use crate::api::{DriftReport, DriftRequest, DriftResolution, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::input::{Input, plural};
-use crate::cli::screen::{Screen, Table};
-use crate::cli::session::{Session, failure};
-use crate::cli::status_view::DisplayTime;
-use crate::model::Key;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::input::{Input, plural};
+use crate::screen::{Screen, Table};
+use crate::session::{Session, failure};
+use crate::status_view::DisplayTime;
 use expect::Expectations;
+use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
+use seedbed_model::Key;
 
 /// The arguments of `seedbed drift`.
 #[derive(Args, Debug)]
@@ -53,9 +53,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     };
     let desired = match args.paths.as_slice() {
         [] => None,
-        paths => {
-            Some(Input::read_valid(paths, &crate::cli::layers::LayerArgs::default(), session.screen)?.loaded.desired)
-        }
+        paths => Some(Input::read_valid(paths, &crate::layers::LayerArgs::default(), session.screen)?.loaded.desired),
     };
     let request = DriftRequest { desired, source: args.source.clone() };
     let mut report: DriftReport = session.client.post(paths::DRIFT, &request).await.map_err(failure)?;

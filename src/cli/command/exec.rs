@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use clap::Args;
 use serde_json::Value;
 
-use crate::api::{InstanceExecPost, Operation, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::{InProject, outcome};
-use crate::cli::layers::variable;
-use crate::cli::session::{Session, failure};
-use crate::cli::terminal;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::{InProject, outcome};
+use crate::layers::variable;
+use crate::session::{Session, failure};
+use crate::terminal;
+use seedbed_api::{InstanceExecPost, Operation, paths};
 
 /// The arguments of `seedbed exec`.
 #[derive(Args, Debug)]

@@ -6,17 +6,17 @@ use clap::Args;
 use serde_json::json;
 
 use super::noun;
-use crate::api::ObjectsReply;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::input::plural;
-use crate::cli::session::{Session, failure};
-use crate::kinds::tables::key_table;
-use crate::kinds::{self, Kind};
-use crate::kinds::{directives, secrets};
-use crate::manifest::{self, EmitOptions, Options, Source, emit};
-use crate::model::{ClusterState, Key, Object, Phase, PlacementPolicy, printable};
-use crate::plan::{ExportedManifest, export};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::input::plural;
+use crate::session::{Session, failure};
+use seedbed_api::ObjectsReply;
+use seedbed_kinds::tables::key_table;
+use seedbed_kinds::{self as kinds, Kind};
+use seedbed_kinds::{directives, secrets};
+use seedbed_manifest::{self as manifest, EmitOptions, Options, Source, emit};
+use seedbed_model::{ClusterState, Key, Object, Phase, PlacementPolicy, printable};
+use seedbed_plan::{ExportedManifest, export};
 
 /// The arguments of `seedbed export`.
 #[derive(Args, Debug, Default)]

@@ -5,21 +5,21 @@ use clap::Args;
 use super::config::{self, TargetArgs};
 use super::noun::{self, Named, ScopeArgs};
 use super::{cluster, cluster_group, hold, image, trust, webhook};
-use crate::cli::apply::saved;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::session::Session;
-use crate::kinds::certificate::Certificate;
-use crate::kinds::cluster_group::ClusterGroup;
-use crate::kinds::hold::Hold;
-use crate::kinds::image::Image;
-use crate::kinds::member::Members;
-use crate::kinds::server::ServerKind;
-use crate::kinds::tables::key_table;
-use crate::kinds::token::Token;
-use crate::kinds::webhook::Webhook;
-use crate::kinds::{Kind, Resource as _};
+use crate::apply::saved;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::session::Session;
+use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::cluster_group::ClusterGroup;
+use seedbed_kinds::hold::Hold;
+use seedbed_kinds::image::Image;
+use seedbed_kinds::member::Members;
+use seedbed_kinds::server::ServerKind;
+use seedbed_kinds::tables::key_table;
+use seedbed_kinds::token::Token;
+use seedbed_kinds::webhook::Webhook;
+use seedbed_kinds::{Kind, Resource as _};
 
 /// The arguments of `seedbed get`.
 #[derive(Args, Debug)]

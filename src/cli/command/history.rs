@@ -3,14 +3,14 @@
 use clap::{Args, Subcommand};
 use serde_json::Value;
 
-use crate::api::paths;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::{Format, Screen, Table};
-use crate::cli::session::Session;
-use crate::cli::status_view::DisplayTime;
-use crate::model::Timestamp;
-use crate::plan::AppliedChange;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::{Format, Screen, Table};
+use crate::session::Session;
+use crate::status_view::DisplayTime;
+use seedbed_api::paths;
+use seedbed_model::Timestamp;
+use seedbed_plan::AppliedChange;
 
 /// The arguments of `seedbed history`.
 #[derive(Args, Debug)]
@@ -143,7 +143,7 @@ fn objects(apply: &Value) -> String {
     let keys = apply["objects"].as_array().into_iter().flatten();
     let mut named: Vec<String> = keys
         .filter_map(|key| serde_json::from_value(key.clone()).ok())
-        .map(|key: crate::model::Key| key.to_string())
+        .map(|key: seedbed_model::Key| key.to_string())
         .collect();
     let all: u64 =
         apply["counts"].as_object().into_iter().flat_map(|counts| counts.values()).filter_map(Value::as_u64).sum();

@@ -6,15 +6,15 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::api::paths;
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Table;
-use crate::cli::session::Session;
-use crate::cli::status_view::rfc3339;
-use crate::kinds::hold::name_of;
-use crate::model::{Key, Timestamp};
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Table;
+use crate::session::Session;
+use crate::status_view::rfc3339;
+use seedbed_api::paths;
+use seedbed_kinds::hold::name_of;
+use seedbed_model::{Key, Timestamp};
 
 const HOLDS: &str = "/1.0/holds";
 

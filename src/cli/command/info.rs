@@ -6,11 +6,11 @@ use clap::Args;
 use hyper::Method;
 
 use super::list::addresses;
-use crate::api::{Instance, InstanceState};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::session::{Session, failure};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::session::{Session, failure};
+use seedbed_api::{Instance, InstanceState};
 
 /// The arguments of `seedbed info`.
 #[derive(Args, Debug)]

@@ -15,16 +15,16 @@ use std::time::Duration;
 use clap::Args;
 
 use super::export;
-use crate::api::{ClusterSection, DeclaredMember, InitOutcome, InitReply, InitRequest, MemberConfigKey};
-use crate::cli::apply;
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::input::Input;
-use crate::cli::layers::LayerArgs;
-use crate::cli::session::{Session, failure_in};
-use crate::manifest::{self, DeclaredCluster, Source};
-use crate::model::millis;
+use crate::apply;
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::input::Input;
+use crate::layers::LayerArgs;
+use crate::session::{Session, failure_in};
+use seedbed_api::{ClusterSection, DeclaredMember, InitOutcome, InitReply, InitRequest, MemberConfigKey};
+use seedbed_manifest::{self as manifest, DeclaredCluster, Source};
+use seedbed_model::millis;
 
 /// The arguments of `seedbed init`.
 #[derive(Args, Debug)]

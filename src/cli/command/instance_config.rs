@@ -5,13 +5,13 @@ use hyper::Method;
 use serde_json::json;
 
 use super::noun::pairs;
-use crate::api::{Instance, InstancePut};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::screen::Table;
-use crate::cli::session::Session;
-use crate::model::Config;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::screen::Table;
+use crate::session::Session;
+use seedbed_api::{Instance, InstancePut};
+use seedbed_model::Config;
 
 /// The commands of `seedbed config device`.
 #[derive(Subcommand, Debug)]

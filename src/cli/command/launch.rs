@@ -6,13 +6,13 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::api::{Instance, InstanceSource, Operation, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::{InProject, image_source, operate};
-use crate::cli::layers::variable;
-use crate::cli::session::Session;
-use crate::client::ClientError;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::{InProject, image_source, operate};
+use crate::layers::variable;
+use crate::session::Session;
+use seedbed_api::{Instance, InstanceSource, Operation, paths};
+use seedbed_client::ClientError;
 
 /// The arguments of `seedbed launch`.
 #[derive(Args, Debug)]

@@ -2,12 +2,12 @@
 
 use clap::Args;
 
-use crate::api::{Instance, InstanceInterface, InstanceState};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::screen::Table;
-use crate::cli::session::Session;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::screen::Table;
+use crate::session::Session;
+use seedbed_api::{Instance, InstanceInterface, InstanceState};
 
 /// The arguments of `seedbed list`.
 #[derive(Args, Debug)]

@@ -6,14 +6,14 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::json;
 
-use crate::api::{LogLevel, LogRecord, MemberLog, paths};
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::{Format, Screen, Table};
-use crate::cli::session::{Session, failure};
-use crate::cli::status_view::{DisplayTime, Skew, rfc3339};
-use crate::model::{MemberName, Timestamp, printable_json};
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::{Format, Screen, Table};
+use crate::session::{Session, failure};
+use crate::status_view::{DisplayTime, Skew, rfc3339};
+use seedbed_api::{LogLevel, LogRecord, MemberLog, paths};
+use seedbed_model::{MemberName, Timestamp, printable_json};
 
 /// The pause between two questions with `--follow`.
 const INTERVAL: Duration = Duration::from_millis(500);

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use clap_mangen::Man;
 
-use crate::cli::arguments;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Screen;
+use crate::arguments;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Screen;
 
 /// The arguments of `seedbed man`.
 #[derive(Args, Debug)]

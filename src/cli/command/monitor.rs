@@ -4,13 +4,13 @@ use clap::Args;
 use futures_util::StreamExt as _;
 use serde_json::json;
 
-use crate::api::{Event, SocketMessage, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProjects;
-use crate::cli::screen::Format;
-use crate::cli::session::{Session, failure};
-use crate::model::printable_json;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProjects;
+use crate::screen::Format;
+use crate::session::{Session, failure};
+use seedbed_api::{Event, SocketMessage, paths};
+use seedbed_model::printable_json;
 
 /// The arguments of `seedbed monitor`.
 #[derive(Args, Debug)]

@@ -6,12 +6,12 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::api::{Operation, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProjects;
-use crate::cli::screen::Table;
-use crate::cli::session::{Session, failure};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProjects;
+use crate::screen::Table;
+use crate::session::{Session, failure};
+use seedbed_api::{Operation, paths};
 
 /// The arguments of `seedbed operation`.
 #[derive(Args, Debug)]

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::cli::apply::{self, saved};
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::input::Input;
-use crate::cli::layers::LayerArgs;
-use crate::cli::screen::{Format, Table};
-use crate::cli::session::Session;
-use crate::plan::{Action, Plan};
+use crate::apply::{self, saved};
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::input::Input;
+use crate::layers::LayerArgs;
+use crate::screen::{Format, Table};
+use crate::session::Session;
+use seedbed_plan::{Action, Plan};
 
 /// The arguments of `seedbed plan`.
 #[derive(Args, Debug)]

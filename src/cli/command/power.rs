@@ -4,10 +4,10 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::{InProject, operate};
-use crate::cli::session::Session;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::{InProject, operate};
+use crate::session::Session;
 
 /// The arguments of `seedbed start` and `pause`.
 #[derive(Args, Debug)]

@@ -2,11 +2,11 @@
 
 use clap::Args;
 
-use crate::api::{ManageRequest, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::Session;
-use crate::model::Key;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::Session;
+use seedbed_api::{ManageRequest, paths};
+use seedbed_model::Key;
 
 /// The arguments of `seedbed protect`.
 #[derive(Args, Debug)]

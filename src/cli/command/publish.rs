@@ -4,12 +4,12 @@ use clap::Args;
 use hyper::Method;
 use serde_json::json;
 
-use crate::api::{ImageAlias, ImagePut, PublishPost, PublishSource, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::{InProject, operate};
-use crate::cli::layers::variable;
-use crate::cli::session::Session;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::{InProject, operate};
+use crate::layers::variable;
+use crate::session::Session;
+use seedbed_api::{ImageAlias, ImagePut, PublishPost, PublishSource, paths};
 
 /// The arguments of `seedbed publish`.
 #[derive(Args, Debug)]

@@ -2,14 +2,14 @@
 //! source.
 //!
 //! It is not for people: no help, completion or manual names it. It starts before anything else of this program: no
-//! runtime, no threads, no files. `crate::watch::handed` is the protocol of its standard input and output.
+//! runtime, no threads, no files. `seedbed_sync::handed` is the protocol of its standard input and output.
 
 use std::ffi::OsString;
 use std::io;
 
-use crate::cli::exit::Exit;
-use crate::host::linux::{Bounds, confine};
-use crate::watch::child_protocol;
+use crate::exit::Exit;
+use seedbed_linux::{Bounds, confine};
+use seedbed_sync::child_protocol;
 
 /// Its name.
 const NAME: &str = "read-source";

@@ -4,11 +4,11 @@ use clap::Args;
 use hyper::Method;
 use serde_json::json;
 
-use crate::api::InstanceRebuildPost;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::{InProject, image_source, operate};
-use crate::cli::session::Session;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::{InProject, image_source, operate};
+use crate::session::Session;
+use seedbed_api::InstanceRebuildPost;
 
 /// The arguments of `seedbed rebuild`.
 #[derive(Args, Debug)]

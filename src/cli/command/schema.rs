@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::{Format, Screen};
-use crate::manifest;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::{Format, Screen};
+use seedbed_manifest as manifest;
 
 /// The arguments of `seedbed schema`.
 #[derive(Args, Debug)]

@@ -7,11 +7,11 @@ use hyper::Method;
 use serde_json::Value;
 
 use super::waitready::POLL_INTERVAL;
-use crate::api::internal;
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, socket};
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, socket};
+use seedbed_api::internal;
 
 /// The arguments of `seedbed shutdown`.
 #[derive(Args, Debug)]

@@ -5,11 +5,11 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::database::restore::DatabaseRestore;
-use crate::api::paths;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::{InProject, operate};
-use crate::cli::session::Session;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::{InProject, operate};
+use crate::session::Session;
+use seedbed_api::paths;
 
 /// The arguments of `seedbed snapshot`.
 #[derive(Args, Debug)]

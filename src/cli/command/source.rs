@@ -11,19 +11,19 @@ use hyper::Method;
 use serde_json::{Map, Value, json};
 
 use self::access::RepositoryAccess;
-use crate::api::paths;
-use crate::cli::apply;
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::follow::Goal;
-use crate::cli::layers::variable;
-use crate::cli::session::{Session, failure};
-use crate::kinds::Resource as _;
-use crate::kinds::profile::is_heritable;
-use crate::kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
-use crate::model::{ClusterState, Key, Object};
-use crate::plan::users;
+use crate::apply;
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::follow::Goal;
+use crate::layers::variable;
+use crate::session::{Session, failure};
+use seedbed_api::paths;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::profile::is_heritable;
+use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
+use seedbed_model::{ClusterState, Key, Object};
+use seedbed_plan::users;
 
 const SOURCES: &str = "/1.0/sources";
 

@@ -7,14 +7,14 @@ use hyper::{Method, Request};
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
 
-use crate::api::paths;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::screen::Table;
-use crate::cli::session::{Session, failure};
-use crate::client::{self, BodyReader};
-use crate::host::ImageMetadata;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::screen::Table;
+use crate::session::{Session, failure};
+use seedbed_api::paths;
+use seedbed_client::{self as client, BodyReader};
+use seedbed_host::ImageMetadata;
 
 const BELOW: &str = "/metadata/templates";
 

@@ -3,10 +3,10 @@
 use clap::Args;
 use serde_json::{Value, json};
 
-use crate::api::{UiLink, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use seedbed_api::{UiLink, paths};
 
 /// The arguments of `seedbed ui`.
 #[derive(Args, Debug)]

@@ -4,11 +4,11 @@ use clap::Args;
 use hyper::Method;
 use serde_json::json;
 
-use crate::api::{UndeleteRequest, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::Session;
-use crate::model::Key;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::Session;
+use seedbed_api::{UndeleteRequest, paths};
+use seedbed_model::Key;
 
 /// The arguments of `seedbed undelete`.
 #[derive(Args, Debug)]

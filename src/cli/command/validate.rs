@@ -10,18 +10,18 @@ use clap::{Args, ValueEnum};
 
 use super::against::Against;
 use super::checkout;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::input::{Input, count, nothing, plural};
-use crate::cli::layers::LayerArgs;
-use crate::cli::parallel;
-use crate::cli::screen::{Palette, Screen};
-use crate::cli::session::Session;
-use crate::cli::total::{LeftOut, Total, trimmed};
-use crate::kinds::tables::dialect::Product;
-use crate::manifest::report::{ReportFormat, Run, markdown, report};
-use crate::manifest::{Colour, Dialect, Options, render};
-use crate::model::{Severity, millis, printable_json};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::input::{Input, count, nothing, plural};
+use crate::layers::LayerArgs;
+use crate::parallel;
+use crate::screen::{Palette, Screen};
+use crate::session::Session;
+use crate::total::{LeftOut, Total, trimmed};
+use seedbed_kinds::tables::dialect::Product;
+use seedbed_manifest::report::{ReportFormat, Run, markdown, report};
+use seedbed_manifest::{Colour, Dialect, Options, render};
+use seedbed_model::{Severity, millis, printable_json};
 
 /// The arguments of `seedbed validate`.
 #[derive(Args, Debug)]
@@ -319,8 +319,8 @@ mod tests {
     use clap::FromArgMatches;
 
     use super::*;
-    use crate::manifest::{Counts, Source};
-    use crate::model::Finding;
+    use seedbed_manifest::{Counts, Source};
+    use seedbed_model::Finding;
 
     fn check(findings: &[Finding], files: usize, objects: usize, valid: usize) -> (String, bool, bool) {
         let sources = vec![Source::new("a.yaml", ""); files];

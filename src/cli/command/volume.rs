@@ -9,12 +9,12 @@ use serde_json::{Map, Value, json};
 
 use super::backup::{FromFile, ToFile};
 use super::noun::{change_config, pairs};
-use crate::api::{StorageVolume, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::screen::Table;
-use crate::cli::session::{Session, failure};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::screen::Table;
+use crate::session::{Session, failure};
+use seedbed_api::{StorageVolume, paths};
 
 /// The name of the commands, below that of storage pools.
 pub const NOUN: &str = "volume";

@@ -4,15 +4,15 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 
-use crate::api::ServerInfo;
-use crate::api::paths;
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure, header};
-use crate::cli::status_view::DisplayTime;
-use crate::client::ClientError;
-use crate::model::Outdated;
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, failure, header};
+use crate::status_view::DisplayTime;
+use seedbed_api::ServerInfo;
+use seedbed_api::paths;
+use seedbed_client::ClientError;
+use seedbed_model::Outdated;
 
 /// The arguments of `seedbed waitready`.
 #[derive(Args, Debug)]

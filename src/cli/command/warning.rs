@@ -4,11 +4,11 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::json;
 
-use crate::api::{Warning, WarningPut, WarningStatus, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Table;
-use crate::cli::session::{Session, failure};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Table;
+use crate::session::{Session, failure};
+use seedbed_api::{Warning, WarningPut, WarningStatus, paths};
 
 /// The arguments of `seedbed warning`.
 #[derive(Args, Debug)]

@@ -7,23 +7,23 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::json;
 
-use crate::api::PlanRequest;
-use crate::cli::apply::{self, How, Invocation};
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::follow::Ended;
-use crate::cli::input::{count, plural};
-use crate::cli::layers::LayerArgs;
-use crate::cli::session::{Session, failure_in};
-use crate::cli::status_view::DisplayTime;
-use crate::client::ClientError;
-use crate::manifest::{self, Loaded, Source};
-use crate::model::{Finding, Severity};
-use crate::plan::Plan;
-use crate::watch::child_protocol::LoadedSet;
-use crate::watch::round::{Unfit, prepare, set_name, verdict_of};
-use crate::watch::{Follower, FollowerEvent, Recipe, Roots, Tree, Verdict, WatchTiming, load};
+use crate::apply::{self, How, Invocation};
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::follow::Ended;
+use crate::input::{count, plural};
+use crate::layers::LayerArgs;
+use crate::session::{Session, failure_in};
+use crate::status_view::DisplayTime;
+use seedbed_api::PlanRequest;
+use seedbed_client::ClientError;
+use seedbed_manifest::{self as manifest, Loaded, Source};
+use seedbed_model::{Finding, Severity};
+use seedbed_plan::Plan;
+use seedbed_sync::child_protocol::LoadedSet;
+use seedbed_sync::round::{Unfit, prepare, set_name, verdict_of};
+use seedbed_sync::{Follower, FollowerEvent, Recipe, Roots, Tree, Verdict, WatchTiming, load};
 
 /// The arguments of `seedbed watch`.
 #[derive(Args, Debug)]

@@ -9,13 +9,13 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Map, Value, json};
 
-use crate::api::paths;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::{Format, Table};
-use crate::cli::session::Session;
-use crate::cli::status_view::{DisplayTime, rfc3339};
-use crate::kinds::webhook::{EventKind, SECRET, SECRET_PREFIX, WebhookSpec, WebhookStatus};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::{Format, Table};
+use crate::session::Session;
+use crate::status_view::{DisplayTime, rfc3339};
+use seedbed_api::paths;
+use seedbed_kinds::webhook::{EventKind, SECRET, SECRET_PREFIX, WebhookSpec, WebhookStatus};
 
 const WEBHOOKS: &str = "/1.0/webhooks";
 /// The length of a new secret: the output size of HMAC-SHA256. A longer key would add no strength.

@@ -5,13 +5,13 @@ use std::process::Stdio;
 use std::time::Instant;
 
 use super::member::SandboxMember;
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Screen;
-use crate::host::linux::{Runner as _, ToolCommand, Tools};
-use crate::kinds::Resource as _;
-use crate::kinds::image::Image;
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Screen;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::Image;
+use seedbed_linux::{Runner as _, ToolCommand, Tools};
 
 /// Imports an image on the first member, launches it from there on the second, runs a program in it, and deletes it. What the
 /// machine lacks for that is said, and is no error.

@@ -7,13 +7,13 @@ use serde_json::json;
 
 use super::member::SandboxMember;
 use super::process;
-use crate::api::{ClusterSection, DeclaredMember, InitRequest, Operation, paths};
-use crate::cli::command::cluster;
-use crate::cli::command::waitready;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Screen;
-use crate::cli::session::{Session, failure};
-use crate::model::Secret;
+use crate::command::cluster;
+use crate::command::waitready;
+use crate::failure::Failure;
+use crate::screen::Screen;
+use crate::session::{Session, failure};
+use seedbed_api::{ClusterSection, DeclaredMember, InitRequest, Operation, paths};
+use seedbed_model::Secret;
 
 /// Time limit for a daemon to start. It takes some 50 ms, and longer on a machine that is building.
 const READY_LIMIT: Duration = Duration::from_secs(20);
@@ -69,7 +69,7 @@ impl StartedDaemon {
     }
 
     fn failure_with_log(&self, message: &str) -> Failure {
-        let failure = Failure::new(crate::cli::exit::Exit::Failed, message);
+        let failure = Failure::new(crate::exit::Exit::Failed, message);
         process::log_tail(&self.member).into_iter().fold(failure, Failure::detail)
     }
 

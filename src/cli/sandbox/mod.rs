@@ -21,10 +21,10 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::input::Input;
 use super::screen::Screen;
-use crate::manifest;
 use form::StartedDaemon;
 use member::Isolation;
 use record::SandboxRecord;
+use seedbed_manifest as manifest;
 
 /// The arguments of `seedbed sandbox`.
 #[derive(Args, Debug)]

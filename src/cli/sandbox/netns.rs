@@ -3,8 +3,8 @@
 use std::net::{IpAddr, SocketAddr};
 
 use super::member::SandboxMember;
-use crate::cli::failure::Failure;
-use crate::host::linux::{Runner, ToolCommand, Tools};
+use crate::failure::Failure;
+use seedbed_linux::{Runner, ToolCommand, Tools};
 
 /// Makes all namespaces and links. The machine's own network does not change.
 ///

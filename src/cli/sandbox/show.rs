@@ -6,16 +6,16 @@ use std::time::{Duration, Instant};
 use super::form::StartedDaemon;
 use super::member::Isolation;
 use super::record::SandboxRecord;
-use crate::api::ClusterMember;
-use crate::cli::apply;
-use crate::cli::command::status;
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::input::plural;
-use crate::cli::screen::{Screen, Table};
-use crate::cli::session::{Session, failure};
-use crate::model::Key;
+use crate::apply;
+use crate::command::status;
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::input::plural;
+use crate::screen::{Screen, Table};
+use crate::session::{Session, failure};
+use seedbed_api::ClusterMember;
+use seedbed_model::Key;
 
 /// Time limit until every member is online and has its role in Raft.
 const SETTLE_LIMIT: Duration = Duration::from_secs(5);

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::model::{is_printable, printable_json};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use seedbed_model::{is_printable, printable_json};
 
 /// How data is written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]

@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use anstyle::{AnsiColor, Style};
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
-use crate::model::printable;
+use seedbed_model::printable;
 
 /// Placeholder for the start of an escape sequence until the text is written. Foreign text cannot contain it, because
 /// its number is random in each process.

@@ -1,92 +1,101 @@
 //! Renders the status for people.
 
-use crate::api::RunningStep;
-use crate::cli::screen::{Palette, Table};
-use crate::model::{MemberName, Phase};
-use crate::status::{Cell, DEGRADED, DisplayTime, Row, State, StatusView};
+use crate::screen::{Palette, Table};
+use seedbed_api::RunningStep;
+use seedbed_model::{MemberName, Phase};
+use seedbed_status::{Cell, DEGRADED, DisplayTime, Row, State, StatusView};
 
 /// With more members than this, one column has their number: a row of a hundred words would help nobody.
 const COLUMNS_MAX: usize = 8;
 
-impl StatusView {
+/// The status as text and tables.
+pub trait RenderStatus {
     /// The table, with long steps, problems and notices below it.
-    pub(in crate::cli) fn render(&self, palette: Palette, display_time: &DisplayTime) -> String {
-        above(self.table(palette).aligned(palette), &self.notes(display_time))
-    }
+    fn render(&self, palette: Palette, display_time: &DisplayTime) -> String;
 
     /// The same for a terminal of this width.
-    pub(in crate::cli) fn render_in(&self, palette: Palette, display_time: &DisplayTime, width: usize) -> String {
-        above(self.table_in(palette, width).aligned_in(palette, width), &self.notes(display_time))
-    }
-
-    fn notes(&self, display_time: &DisplayTime) -> Vec<String> {
-        self.steps.iter().map(progress).chain(self.problems(display_time)).collect()
-    }
+    fn render_in(&self, palette: Palette, display_time: &DisplayTime, width: usize) -> String;
 
     /// Problems and notices. Indented lines say what to do about the line above.
-    pub(in crate::cli) fn problems(&self, display_time: &DisplayTime) -> Vec<String> {
+    fn problems(&self, display_time: &DisplayTime) -> Vec<String>;
+
+    /// The table for a terminal of this width: members share one column if theirs do not fit.
+    fn table_in(&self, palette: Palette, width: usize) -> Table;
+
+    /// One row for each object, one column for each member.
+    fn table(&self, palette: Palette) -> Table;
+}
+
+impl RenderStatus for StatusView {
+    fn render(&self, palette: Palette, display_time: &DisplayTime) -> String {
+        above(self.table(palette).aligned(palette), &notes(self, display_time))
+    }
+
+    fn render_in(&self, palette: Palette, display_time: &DisplayTime, width: usize) -> String {
+        above(self.table_in(palette, width).aligned_in(palette, width), &notes(self, display_time))
+    }
+
+    fn problems(&self, display_time: &DisplayTime) -> Vec<String> {
         let mut lines = self.faults(display_time);
         lines.extend(self.notices_at(display_time).flat_map(|notice| notice.lines(display_time)));
         lines
     }
 
-    /// The table for a terminal of this width: members share one column if theirs do not fit.
-    pub(in crate::cli) fn table_in(&self, palette: Palette, width: usize) -> Table {
+    fn table_in(&self, palette: Palette, width: usize) -> Table {
         let table = self.table(palette);
-        if table.fits(width) || self.members.len() == 1 { table } else { self.layout(palette, false) }
+        if table.fits(width) || self.members.len() == 1 { table } else { layout(self, palette, false) }
     }
 
-    /// One row for each object, one column for each member.
-    pub(in crate::cli) fn table(&self, palette: Palette) -> Table {
-        self.layout(palette, self.members.len() <= COLUMNS_MAX)
-    }
-
-    fn layout(&self, palette: Palette, is_wide: bool) -> Table {
-        let names = self.members.iter().map(|member| member.as_str().to_uppercase());
-        let headers = ["OBJECT".to_owned(), "STATUS".to_owned()].into_iter();
-        let mut table =
-            if is_wide { Table::new(headers.chain(names)) } else { Table::new(headers.chain(["MEMBERS".to_owned()])) };
-        for row in &self.rows {
-            let mut cells = vec![row.key.to_string(), paint_phase(row, palette)];
-            if is_wide {
-                cells.extend(self.members.iter().map(|member| row.word(member, palette)));
-            } else {
-                cells.push(row.share());
-            }
-            table.push(cells);
-        }
-        table
+    fn table(&self, palette: Palette) -> Table {
+        layout(self, palette, self.members.len() <= COLUMNS_MAX)
     }
 }
 
-impl Row {
-    fn word(&self, member: &MemberName, palette: Palette) -> String {
-        match self.cells.get(member) {
-            Some(Cell { state, .. }) => state.painted(palette),
-            None if self.is_record => String::new(),
-            None => palette.dim("-"),
-        }
-    }
+fn notes(view: &StatusView, display_time: &DisplayTime) -> Vec<String> {
+    view.steps.iter().map(progress).chain(view.problems(display_time)).collect()
+}
 
-    fn share(&self) -> String {
-        if self.is_record {
-            return String::new();
+fn layout(view: &StatusView, palette: Palette, is_wide: bool) -> Table {
+    let names = view.members.iter().map(|member| member.as_str().to_uppercase());
+    let headers = ["OBJECT".to_owned(), "STATUS".to_owned()].into_iter();
+    let mut table =
+        if is_wide { Table::new(headers.chain(names)) } else { Table::new(headers.chain(["MEMBERS".to_owned()])) };
+    for row in &view.rows {
+        let mut cells = vec![row.key.to_string(), paint_phase(row, palette)];
+        if is_wide {
+            cells.extend(view.members.iter().map(|member| word(row, member, palette)));
+        } else {
+            cells.push(share(row));
         }
-        let ready = self.cells.values().filter(|cell| cell.state == State::Ready).count();
-        format!("{ready}/{} ready", self.cells.len())
+        table.push(cells);
+    }
+    table
+}
+
+fn word(row: &Row, member: &MemberName, palette: Palette) -> String {
+    match row.cells.get(member) {
+        Some(Cell { state, .. }) => paint_state(*state, palette),
+        None if row.is_record => String::new(),
+        None => palette.dim("-"),
     }
 }
 
-impl State {
-    fn painted(self, palette: Palette) -> String {
-        let word = self.word();
-        match self {
-            Self::Ready => palette.good(word),
-            Self::Defined | Self::Waiting | Self::Reconciling => palette.busy(word),
-            Self::Drifted | Self::Stopped => palette.warning(word),
-            Self::Stalled | Self::Offline => palette.error(word),
-            Self::Unknown => palette.dim(word),
-        }
+fn share(row: &Row) -> String {
+    if row.is_record {
+        return String::new();
+    }
+    let ready = row.cells.values().filter(|cell| cell.state == State::Ready).count();
+    format!("{ready}/{} ready", row.cells.len())
+}
+
+fn paint_state(state: State, palette: Palette) -> String {
+    let word = state.word();
+    match state {
+        State::Ready => palette.good(word),
+        State::Defined | State::Waiting | State::Reconciling => palette.busy(word),
+        State::Drifted | State::Stopped => palette.warning(word),
+        State::Stalled | State::Offline => palette.error(word),
+        State::Unknown => palette.dim(word),
     }
 }
 

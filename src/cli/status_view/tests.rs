@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::*;
-use crate::api::{ObjectsReply, RunningStep};
-use crate::cli::screen::Palette;
-use crate::kinds::records::confirmation::PendingConfirmation;
-use crate::model;
-use crate::model::{
+use crate::screen::Palette;
+use seedbed_api::{ObjectsReply, RunningStep};
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_model as model;
+use seedbed_model::{
     Assignment, Condition, ConditionState, Config, Generation, Key, LastSeen, MemberName, Object, Phase, Placement,
     PlacementPhase, PlacementPolicy, Revision, Spec, Timestamp,
 };
@@ -50,7 +50,7 @@ fn reply(objects: Vec<Object>, silent: &[&str]) -> ObjectsReply {
         (name.into(), LastSeen { heard: Timestamp(NOW.0 - if reachable { 500 } else { 38_000 }), reachable })
     };
     let liveness: BTreeMap<_, _> = ["node1", "node2", "node3"].map(seen).into();
-    let offline = silent.iter().map(|name| crate::model::MemberName::from(*name)).collect();
+    let offline = silent.iter().map(|name| seedbed_model::MemberName::from(*name)).collect();
     ObjectsReply { revision: Revision(12), objects, liveness, offline, ..ObjectsReply::default() }
 }
 
@@ -346,7 +346,7 @@ fn outdated_data_is_shown_as_outdated() {
     let json = view.json(&display_time);
     assert_eq!((json["converged"].as_bool(), json["outdated"]["lack"].as_str()), (Some(false), Some("leader")));
     assert_eq!((&json["members"][0]["reachable"], &json["members"][2]["reachable"]), (&Value::Null, &true.into()));
-    let header = crate::cli::session::header(view.outdated.as_ref().expect("it is old"), &display_time);
+    let header = crate::session::header(view.outdated.as_ref().expect("it is old"), &display_time);
     insta::assert_snapshot!(header, @r"
     ! node3 has heard no leader, for 67 s: what follows is as of 22:12:13.
       Nothing can be changed now: 2 of the voters must be up and reach each other: node1, node2, node3.

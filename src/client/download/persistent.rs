@@ -13,7 +13,7 @@ use super::DownloadError::{self, Refused};
 use super::cache::{CACHE, FetchedDocument};
 use super::retries::{ATTEMPTS_MAX, Retries};
 use super::{BodyReader, Downloader, Failure};
-use crate::model::ByteSize;
+use seedbed_model::ByteSize;
 
 const DOCUMENT_BYTES_MAX: u64 = 64 << 20;
 const DOCUMENT_TIME_MAX: Duration = Duration::from_secs(300);
@@ -26,7 +26,8 @@ const RATE_MIN: u64 = 16 << 10;
 
 impl Downloader {
     /// What `read` makes of a document. It is fetched compressed, and not at all when the cache has it unchanged.
-    pub(crate) async fn document<T, F: Future<Output = Result<T, String>>>(
+    #[doc(hidden)]
+    pub async fn document<T, F: Future<Output = Result<T, String>>>(
         &self,
         url: &str,
         read: impl FnOnce(Vec<u8>) -> F,
@@ -71,14 +72,15 @@ impl Downloader {
     }
 
     /// The first `size` bytes of a file, at a server that has answered before.
-    pub(crate) fn file(&self, url: String, size: u64) -> FileDownload<'_> {
+    #[doc(hidden)]
+    pub fn file(&self, url: String, size: u64) -> FileDownload<'_> {
         let (chunk, begun, retries) = (vec![0; CHUNK_BYTES], Instant::now(), Retries::of_reachable());
         FileDownload { downloader: self, url, size, done: 0, open: None, chunk, begun, retries }
     }
 }
 
 /// A file on its way.
-pub(crate) struct FileDownload<'a> {
+pub struct FileDownload<'a> {
     downloader: &'a Downloader,
     url: String,
     size: u64,
@@ -99,7 +101,7 @@ struct Connection {
 
 impl FileDownload<'_> {
     /// The next bytes; `None` at the end.
-    pub(crate) async fn next_chunk(&mut self) -> Result<Option<&[u8]>, DownloadError> {
+    pub async fn next_chunk(&mut self) -> Result<Option<&[u8]>, DownloadError> {
         while self.done < self.size {
             if self.begun.elapsed() > GRACE + Duration::from_secs(self.done / RATE_MIN) {
                 return Err(Refused(format!("{} arrives at less than {} a second", self.url, ByteSize(RATE_MIN))));

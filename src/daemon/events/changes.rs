@@ -2,11 +2,11 @@
 
 use tokio::sync::watch;
 
-use crate::api::ApiError;
-use crate::model::{MemberName, Revision};
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::{Server, lifecycle_events, store_failed};
-use crate::store::{Store, StoreError};
+use seedbed_api::ApiError;
+use seedbed_model::{MemberName, Revision};
+use seedbed_service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_service::{Server, lifecycle_events, store_failed};
+use seedbed_store::{Store, StoreError};
 
 /// The most entries of the audit log that are read at once.
 const BATCH: usize = 500;

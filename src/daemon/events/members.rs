@@ -9,10 +9,10 @@ use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep};
 
-use crate::api::{ApiError, EventPosition, MemberEvent, Socket, SocketMessage, internal};
-use crate::model::millis;
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::{Channel, Server, unreachable};
+use seedbed_api::{ApiError, EventPosition, MemberEvent, Socket, SocketMessage, internal};
+use seedbed_model::millis;
+use seedbed_service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_service::{Channel, Server, unreachable};
 
 /// The pause before a new connection to a member that has closed it, or could not be reached.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -1,13 +1,13 @@
 //! Applies the objects of a preseed without a cluster section, or of one whose cluster exists already.
 
-use crate::service;
+use seedbed_service as service;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::ApiError;
-use crate::model::{Desired, Revision, SyncPolicy};
-use crate::plan::Mode;
-use crate::service::{ApplyOptions, PlanOptions, Server};
+use seedbed_api::ApiError;
+use seedbed_model::{Desired, Revision, SyncPolicy};
+use seedbed_plan::Mode;
+use seedbed_service::{ApplyOptions, PlanOptions, Server};
 
 /// How long an init waits for all members by default.
 const WAIT_MS: u64 = 60_000;

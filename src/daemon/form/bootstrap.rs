@@ -1,23 +1,23 @@
 //! Bootstraps a cluster of this member: one entry names it, enables clustering and contains every declared object.
 
-use crate::service;
+use seedbed_service as service;
 use std::sync::Arc;
 
 use super::super::state_dir::DatabaseOwner;
 use super::apply::limit;
 use super::failed;
 use super::part::MemberFormation;
-use crate::api::{ApiError, InitOutcome, InitReply};
-use crate::daemon::context::DaemonContext;
-use crate::daemon::initial_records::{self, Clustering};
-use crate::kinds::member::Member;
-use crate::model::{
+use crate::context::DaemonContext;
+use crate::initial_records::{self, Clustering};
+use seedbed_api::{ApiError, InitOutcome, InitReply};
+use seedbed_kinds::member::Member;
+use seedbed_model::{
     Change, ClusterState, Command, Config, Desired, Expect, Key, MemberName, Reply, Revision, SyncPolicy, Write,
 };
-use crate::plan::{Context, Mode, Plan, plan};
-use crate::service::objects::records;
-use crate::service::{LocalMember, Pair, Server, SystemRng, store_failed};
-use crate::store::{MemoryState, Peer};
+use seedbed_plan::{Context, Mode, Plan, plan};
+use seedbed_service::objects::records;
+use seedbed_service::{LocalMember, Pair, Server, SystemRng, store_failed};
+use seedbed_store::{MemoryState, Peer};
 
 /// Forms the cluster, or leaves everything as it was.
 pub async fn bootstrap(
@@ -84,7 +84,7 @@ fn naming(
         config: part.declared.config.clone(),
         ..initial_records::member(node.id, server.credentials.server())
     };
-    let (mut expect, mut changes) = crate::plan::membership::rename_in_records(&node.name, &part.name, state);
+    let (mut expect, mut changes) = seedbed_plan::membership::rename_in_records(&node.name, &part.name, state);
     expect.extend([records::unchanged(old), records::unchanged(membership)]);
     if part.name != node.name {
         changes.push(Change::Forget { key: old.key.clone() });

@@ -9,9 +9,9 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::part::{Credential, Endpoints, FormationRequest, List};
-use crate::api::{ApiError, JoinChallenge, internal};
-use crate::client::{Client, Identity, fetch_certificate};
-use crate::model::MemberName;
+use seedbed_api::{ApiError, JoinChallenge, internal};
+use seedbed_client::{Client, Identity, fetch_certificate};
+use seedbed_model::MemberName;
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(2);
 const ANSWER_LIMIT: Duration = Duration::from_secs(3);

@@ -5,7 +5,7 @@
 //! none, and never will be, when the cluster says that the join was undone. Nothing else counts, so nothing has to be
 //! guessed.
 
-use crate::service;
+use seedbed_service as service;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,11 +13,11 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::failed;
 use super::join_journal::Prepared;
-use crate::api::{ApiError, JoinEnd, JoinUndo, internal};
-use crate::daemon::context::DaemonContext;
-use crate::kinds::member::id_of;
-use crate::model::{Key, LivenessReport, Phase, Revision};
-use crate::service::{Channel, Failpoint, HeardReport, LocalMember, Server, store_failed};
+use crate::context::DaemonContext;
+use seedbed_api::{ApiError, JoinEnd, JoinUndo, internal};
+use seedbed_kinds::member::id_of;
+use seedbed_model::{Key, LivenessReport, Phase, Revision};
+use seedbed_service::{Channel, Failpoint, HeardReport, LocalMember, Server, store_failed};
 
 const QUERY_INTERVAL: Duration = Duration::from_millis(500);
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -151,7 +151,7 @@ async fn move_in(daemon: &DaemonContext, server: &Arc<Server>, prepared: &Prepar
     take_certificate(server).await;
     // A replacement has instances at once, and asks only members that it knows to be online for their images.
     if let Some(leader) = leader {
-        crate::daemon::liveness::fetch_report(server, &leader.address).await;
+        crate::liveness::fetch_report(server, &leader.address).await;
     }
     daemon.restart_loops(server).await;
     // A client that learns that this member has joined must find a current state here. For that, the leader's calls

@@ -1,7 +1,7 @@
 //! The joining member's side of a join. The new database is prepared beside the old one, and replaces it only when the
 //! cluster has committed the join. Only the cluster's log entry decides, and nothing on this side does.
 
-use crate::service;
+use seedbed_service as service;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,15 +15,15 @@ use super::join_client::{self, JoinClient};
 use super::join_journal::{Contacts, Prepared};
 use super::part::{Endpoints, MemberFormation};
 use super::{in_doubt, leftovers, preflight};
-use crate::api::joining::{JoinPlacement, JoinPreflight, JoinPreview};
-use crate::api::{ApiError, InitOutcome, InitReply, JoinCommit, JoinEnd, JoinOffer, JoinRequest, JoinUndo, internal};
-use crate::daemon::context::DaemonContext;
-use crate::kinds::server::TRUST_PASSWORD;
-use crate::kinds::{self, Export, records};
-use crate::model::{
+use crate::context::DaemonContext;
+use seedbed_api::joining::{JoinPlacement, JoinPreflight, JoinPreview};
+use seedbed_api::{ApiError, InitOutcome, InitReply, JoinCommit, JoinEnd, JoinOffer, JoinRequest, JoinUndo, internal};
+use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_kinds::{self as kinds, Export, records};
+use seedbed_model::{
     ClusterState, ConditionState, Desired, Finding, Key, MemberName, Object, Phase, PlacementPhase, ReadSet, Revision,
 };
-use crate::service::{Failpoint, Server, store_failed};
+use seedbed_service::{Failpoint, Server, store_failed};
 
 const COMMIT_LIMIT: Duration = Duration::from_secs(50);
 const UNDO_LIMIT: Duration = Duration::from_secs(5);

@@ -1,10 +1,10 @@
 //! Join client: tries each address, verifies the certificate of the cluster, and proves what it was given.
 
-use crate::api::{ApiError, JoinChallenge, JoinHello, JoinOffer, JoinProof, JoinRequest, JoinWelcome, internal};
-use crate::client::{Client, ClientError, Identity, der_of, fetch_certificate, fetch_member_certificate, fingerprint};
-use crate::model::MemberName;
-use crate::service::access::format_0;
-use crate::service::access::password::Passwords;
+use seedbed_api::{ApiError, JoinChallenge, JoinHello, JoinOffer, JoinProof, JoinRequest, JoinWelcome, internal};
+use seedbed_client::{Client, ClientError, Identity, der_of, fetch_certificate, fetch_member_certificate, fingerprint};
+use seedbed_model::MemberName;
+use seedbed_service::access::format_0;
+use seedbed_service::access::password::Passwords;
 
 use super::part::{ClusterIdentity, Credential, Endpoints};
 

@@ -14,11 +14,11 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::api::PeerInfo;
-use crate::daemon::durable;
-use crate::daemon::error::DaemonError;
-use crate::daemon::state_dir::{DatabaseOwner, StateDir};
-use crate::model::{Config, MemberName};
+use crate::durable;
+use crate::error::DaemonError;
+use crate::state_dir::{DatabaseOwner, StateDir};
+use seedbed_api::PeerInfo;
+use seedbed_model::{Config, MemberName};
 
 const PREPARED: &str = "prepared";
 const COMMITTED: &str = "committed";
@@ -108,7 +108,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::model::MemberId;
+    use seedbed_model::MemberId;
 
     const ALONE: u64 = 1;
     const MEMBER: u64 = 7;

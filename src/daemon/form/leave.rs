@@ -6,12 +6,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::{failed, removal_notice};
-use crate::api::ApiError;
-use crate::daemon::context::DaemonContext;
-use crate::host::{ContainerStep, Containers, DesiredContainer, Power};
-use crate::kinds;
-use crate::model::{Config, Key, LivenessReport, Object, PlacementPolicy, ReadSet};
-use crate::service::{HeardReport, LeaveReason, Server, cluster_disabled, store_failed};
+use crate::context::DaemonContext;
+use seedbed_api::ApiError;
+use seedbed_host::{ContainerStep, Containers, DesiredContainer, Power};
+use seedbed_kinds as kinds;
+use seedbed_model::{Config, Key, LivenessReport, Object, PlacementPolicy, ReadSet};
+use seedbed_service::{HeardReport, LeaveReason, Server, cluster_disabled, store_failed};
 
 /// So long the containers of a removed member may take to stop.
 const STOP_MAX: Duration = Duration::from_secs(5);

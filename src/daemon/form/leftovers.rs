@@ -3,10 +3,10 @@
 
 use super::leave::stop_all;
 use super::preflight::{is_pool, local};
-use crate::api::joining::JoinPlacement;
-use crate::host::{ContainerStep, DesiredContainer, Host, HostError};
-use crate::kinds::storage_pool::joining::set_volumes_aside;
-use crate::model::{MemberId, MemberName};
+use seedbed_api::joining::JoinPlacement;
+use seedbed_host::{ContainerStep, DesiredContainer, Host, HostError};
+use seedbed_kinds::storage_pool::joining::set_volumes_aside;
+use seedbed_model::{MemberId, MemberName};
 
 /// Sets all volumes in the cluster's pools aside, and forgets the containers. A joiner has no objects, so all of them
 /// are leftovers. This is done before the join can be committed, and can be repeated.

@@ -2,12 +2,12 @@
 
 use std::sync::{Arc, Weak};
 
-use crate::api::joining::JoinPreflight;
-use crate::api::{ApiError, ClusterPut, InitReply, InitRequest};
-use crate::daemon::context::{DaemonContext, api_error};
-use crate::daemon::{certificate, initial_records, recovery, tls};
-use crate::model::Config;
-use crate::service::{ClusterLifecycle, LeaveReason, LifecycleFuture, Pair, Server};
+use crate::context::{DaemonContext, api_error};
+use crate::{certificate, initial_records, recovery, tls};
+use seedbed_api::joining::JoinPreflight;
+use seedbed_api::{ApiError, ClusterPut, InitReply, InitRequest};
+use seedbed_model::Config;
+use seedbed_service::{ClusterLifecycle, LeaveReason, LifecycleFuture, Pair, Server};
 
 /// The lifecycle of one daemon.
 pub struct DaemonLifecycle {

@@ -20,10 +20,10 @@ mod second_cluster;
 use std::sync::Arc;
 
 use super::context::{DaemonContext, api_error};
-use crate::api::joining::JoinPreflight;
-use crate::api::{ApiError, ClusterPut, ClusterSection, InitOutcome, InitReply, InitRequest};
-use crate::model::{Config, Declared, Desired, Key};
-use crate::service::{self, Server};
+use seedbed_api::joining::JoinPreflight;
+use seedbed_api::{ApiError, ClusterPut, ClusterSection, InitOutcome, InitReply, InitRequest};
+use seedbed_model::{Config, Declared, Desired, Key};
+use seedbed_service::{self as service, Server};
 
 pub use in_doubt::{resume, stand_by, waits_for};
 pub use leave::leave;

@@ -1,11 +1,11 @@
 //! The part of a `cluster` section that concerns the member that reads it.
 
 use super::super::listen::with_port;
-use crate::api::{ApiError, ClusterSection, DeclaredMember, JoinToken, MemberConfigKey};
-use crate::kinds::server::TRUST_PASSWORD;
-use crate::kinds::token::{admits, is_pattern};
-use crate::model::{Desired, Key, MemberName, Secret, is_wildcard, split_address};
-use crate::service::{CLUSTER_ADDRESS, HTTPS_ADDRESS};
+use seedbed_api::{ApiError, ClusterSection, DeclaredMember, JoinToken, MemberConfigKey};
+use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_kinds::token::{admits, is_pattern};
+use seedbed_model::{Desired, Key, MemberName, Secret, is_wildcard, split_address};
+use seedbed_service::{CLUSTER_ADDRESS, HTTPS_ADDRESS};
 
 /// One member's part of a section.
 #[derive(Clone, Debug)]

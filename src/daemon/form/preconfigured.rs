@@ -8,14 +8,14 @@ use serde_json::json;
 
 use super::part::FormationRequest;
 use super::{apply, join, part, preflight};
-use crate::api::{ApiError, ClusterSection};
-use crate::kinds::{self, Scope};
-use crate::model::{Desired, Key};
-use crate::plan;
-use crate::service::access::caller::Caller;
-use crate::service::objects::path::ObjectPath;
-use crate::service::objects::{change, records};
-use crate::service::{Server, store_failed};
+use seedbed_api::{ApiError, ClusterSection};
+use seedbed_kinds::{self as kinds, Scope};
+use seedbed_model::{Desired, Key};
+use seedbed_plan as plan;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::objects::{change, records};
+use seedbed_service::{Server, store_failed};
 
 /// The objects of a standalone server as a join file declares them. `None` when it has none, or when one of them holds
 /// data, as instances, volumes and images do, or a secret.

@@ -1,12 +1,12 @@
 //! The joiner's part of the preflight check: it tries out on its host what it would have to make.
 
-use crate::api::ApiError;
-use crate::api::joining::JoinPlacement;
-use crate::host::{Host, HostError, Lasting};
-use crate::kinds::storage_pool::{StoragePool, joining};
-use crate::kinds::{self, Inputs, Local, Resource};
-use crate::model::{Finding, MemberName, Spec};
-use crate::service::cluster::agreement::{CANNOT_JOIN, DIFFERS};
+use seedbed_api::ApiError;
+use seedbed_api::joining::JoinPlacement;
+use seedbed_host::{Host, HostError, Lasting};
+use seedbed_kinds::storage_pool::{StoragePool, joining};
+use seedbed_kinds::{self as kinds, Inputs, Local, Resource};
+use seedbed_model::{Finding, MemberName, Spec};
+use seedbed_service::cluster::agreement::{CANNOT_JOIN, DIFFERS};
 
 /// The code of what a machine lacks.
 pub const LACKS: &str = "SB141";

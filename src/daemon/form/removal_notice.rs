@@ -1,10 +1,10 @@
 //! The notice that a member was removed by force. It is a file, because it outlives the database.
 
 use super::failed;
-use crate::api::ApiError;
-use crate::daemon::durable;
-use crate::daemon::state_dir::StateDir;
-use crate::model::MemberName;
+use crate::durable;
+use crate::state_dir::StateDir;
+use seedbed_api::ApiError;
+use seedbed_model::MemberName;
 
 const FILE: &str = "removed.txt";
 

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::failed;
-use crate::api::ApiError;
-use crate::daemon::context::{DaemonContext, name_of};
-use crate::service::{LocalMember, Server, store_failed};
+use crate::context::{DaemonContext, name_of};
+use seedbed_api::ApiError;
+use seedbed_service::{LocalMember, Server, store_failed};
 
 /// Takes the name that the store has for this member, and starts the loops again with it.
 pub async fn follow(daemon: &DaemonContext, server: &Arc<Server>) -> Result<(), ApiError> {

@@ -10,10 +10,10 @@ use tokio::time::timeout;
 
 use super::part::MemberFormation;
 use super::removal_notice;
-use crate::api::{ApiError, MEMBER_NAME};
-use crate::daemon::state_dir::StateDir;
-use crate::kinds::tables::value::is_loopback;
-use crate::service::Server;
+use crate::state_dir::StateDir;
+use seedbed_api::{ApiError, MEMBER_NAME};
+use seedbed_kinds::tables::value::is_loopback;
+use seedbed_service::Server;
 
 /// A leader calls several times a second, and a member without one every second.
 const LISTEN_FOR: Duration = Duration::from_millis(1200);

@@ -17,13 +17,13 @@ use serde_json::{Value, json};
 
 use super::durable;
 use super::error::DaemonError;
-use crate::client::fingerprint;
-use crate::kinds::format_0::SpecConversion;
-use crate::model::{MemberId, Spec};
-use crate::service::access::password;
-use crate::service::cluster::listen::{CLUSTER_ADDRESS, HTTPS_ADDRESS};
-use crate::service::{CLUSTER_CERTIFICATE, CLUSTER_ID};
-use crate::store::format_0::{ContentConversion, convert};
+use seedbed_client::fingerprint;
+use seedbed_kinds::format_0::SpecConversion;
+use seedbed_model::{MemberId, Spec};
+use seedbed_service::access::password;
+use seedbed_service::cluster::listen::{CLUSTER_ADDRESS, HTTPS_ADDRESS};
+use seedbed_service::{CLUSTER_CERTIFICATE, CLUSTER_ID};
+use seedbed_store::format_0::{ContentConversion, convert};
 
 const OWNER: &str = "member.json";
 /// The journal of a join whose outcome is not known.

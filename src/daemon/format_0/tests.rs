@@ -6,12 +6,13 @@ use std::fs;
 use tempfile::TempDir;
 
 use super::*;
-use crate::daemon::state_dir::StateDir;
-use crate::model::{ClusterState, Level};
-use crate::store::DatabaseCopy;
+use crate::state_dir::StateDir;
+use seedbed_model::{ClusterState, Level};
+use seedbed_store::DatabaseCopy;
 
 fn unpacked(name: &str) -> TempDir {
-    let archive = format!("{}/tests/fixtures/bc97785/{name}.tar.xz", env!("CARGO_MANIFEST_DIR"));
+    let archive =
+        seedbed_test_support::repository_file(format!("tests/fixtures/bc97785/{name}.tar.xz")).display().to_string();
     let dir = tempfile::tempdir().expect("a directory");
     let mut tar = std::process::Command::new("tar");
     assert!(tar.args(["--no-same-owner", "-xf", &archive, "-C"]).arg(dir.path()).status().expect("tar").success());

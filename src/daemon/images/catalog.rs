@@ -3,15 +3,15 @@
 use std::sync::{Arc, Weak};
 
 use super::BY;
-use crate::api::ApiError;
-use crate::host::{HostError, HostFuture, ImageCatalog, ImageDeclaration, StepContext};
-use crate::model::Key;
-use crate::service::Server;
-use crate::service::images::catalog::{self, Catalog};
-use crate::service::images::expiry::delete_expired;
-use crate::service::images::pull::Pull;
-use crate::service::images::remote::PULLING;
-use crate::service::instances::base_image;
+use seedbed_api::ApiError;
+use seedbed_host::{HostError, HostFuture, ImageCatalog, ImageDeclaration, StepContext};
+use seedbed_model::Key;
+use seedbed_service::Server;
+use seedbed_service::images::catalog::{self, Catalog};
+use seedbed_service::images::expiry::delete_expired;
+use seedbed_service::images::pull::Pull;
+use seedbed_service::images::remote::PULLING;
+use seedbed_service::instances::base_image;
 
 /// The images of the cluster that this member is in.
 pub struct ClusterImages {

@@ -7,13 +7,13 @@ use hyper::Request;
 use hyper::header::RANGE;
 use tokio::time::timeout;
 
-use crate::api::{ApiError, internal};
-use crate::client::{self, BodyReader, Client, ClientError};
-use crate::host::{ByteStream, Fingerprint, HostError, HostFuture, ImageFiles, ImagePart, ImageSource};
-use crate::kinds::Resource as _;
-use crate::kinds::image::Image;
-use crate::model::{Key, MemberName, Object};
-use crate::service::{Channel, Server, store_failed};
+use seedbed_api::{ApiError, internal};
+use seedbed_client::{self as client, BodyReader, Client, ClientError};
+use seedbed_host::{ByteStream, Fingerprint, HostError, HostFuture, ImageFiles, ImagePart, ImageSource};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::Image;
+use seedbed_model::{Key, MemberName, Object};
+use seedbed_service::{Channel, Server, store_failed};
 
 /// The time limit until a member begins to answer.
 const ANSWER_MAX: Duration = Duration::from_secs(5);

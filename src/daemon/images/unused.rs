@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::image::Image;
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::images::files::remove_all_unused;
-use crate::service::recovery::kept_images::kept_images;
-use crate::store::TopicSubscription;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::Image;
+use seedbed_service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_service::images::files::remove_all_unused;
+use seedbed_service::recovery::kept_images::kept_images;
+use seedbed_store::TopicSubscription;
 
 /// The longest wait for a leader. What is removed must not belong to an image that this member has not heard of.
 const CURRENT_MAX: Duration = Duration::from_secs(10);

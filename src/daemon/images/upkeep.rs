@@ -6,17 +6,17 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::BY;
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::image::{Image, ImageSpec};
-use crate::kinds::remote_image::DeclaredImage;
-use crate::model::{Key, Phase, Timestamp};
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::images::pull::Pull;
-use crate::service::images::settings::ImageSettings;
-use crate::service::images::{expiry, replicas};
-use crate::service::{Server, store_failed};
-use crate::store::TopicSubscription;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::{Image, ImageSpec};
+use seedbed_kinds::remote_image::DeclaredImage;
+use seedbed_model::{Key, Phase, Timestamp};
+use seedbed_service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_service::images::pull::Pull;
+use seedbed_service::images::settings::ImageSettings;
+use seedbed_service::images::{expiry, replicas};
+use seedbed_service::{Server, store_failed};
+use seedbed_store::TopicSubscription;
 
 /// How often the leader looks when nothing changes.
 const EVERY: Duration = Duration::from_secs(60);

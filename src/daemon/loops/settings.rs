@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::ApiError;
-use crate::kinds::member::id_of;
-use crate::model::{Generation, Key, Object};
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::{HTTPS_ADDRESS, Server, changes_of_trust, store_failed};
-use crate::store::TopicSubscription;
+use seedbed_api::ApiError;
+use seedbed_kinds::member::id_of;
+use seedbed_model::{Generation, Key, Object};
+use seedbed_service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_service::{HTTPS_ADDRESS, Server, changes_of_trust, store_failed};
+use seedbed_store::TopicSubscription;
 
 /// Writes come in bursts: this daemon reads its configuration once they have settled.
 const SETTLE: Duration = Duration::from_millis(25);

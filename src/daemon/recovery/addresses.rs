@@ -2,17 +2,17 @@
 
 use std::net::{ToSocketAddrs as _, UdpSocket};
 
-use crate::api::ApiError;
-use crate::daemon::context::api_error;
-use crate::daemon::durable;
-use crate::daemon::listen::with_port;
-use crate::daemon::state_dir::StateDir;
-use crate::kinds::tables::value::address_fault;
-use crate::model::{Change, Config, Object, split_address};
-use crate::service::objects::records;
-use crate::service::peers::address_change::AddressChange;
-use crate::service::recovery::rewrite::name_of;
-use crate::service::{CLUSTER_ADDRESS, HTTPS_ADDRESS, Server, listen_keys};
+use crate::context::api_error;
+use crate::durable;
+use crate::listen::with_port;
+use crate::state_dir::StateDir;
+use seedbed_api::ApiError;
+use seedbed_kinds::tables::value::address_fault;
+use seedbed_model::{Change, Config, Object, split_address};
+use seedbed_service::objects::records;
+use seedbed_service::peers::address_change::AddressChange;
+use seedbed_service::recovery::rewrite::name_of;
+use seedbed_service::{CLUSTER_ADDRESS, HTTPS_ADDRESS, Server, listen_keys};
 
 const FILE: &str = "address-changes.json";
 
@@ -140,7 +140,7 @@ pub fn listen_keys_now(server: &Server, own: &Config) -> Config {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::service::METRICS_ADDRESS;
+    use seedbed_service::METRICS_ADDRESS;
 
     #[test]
     fn ports_on_the_old_host_move_along_and_others_stay() {

@@ -9,14 +9,14 @@ use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt as _;
 
 use super::scratch::{Scratch, failed};
-use crate::api::ApiError;
-use crate::daemon::context::api_error;
-use crate::daemon::durable;
-use crate::daemon::state_dir::StateDir;
-use crate::host::ByteStream;
-use crate::model::{MemberName, Revision, Timestamp};
-use crate::service::{Release, rfc3339, store_failed};
-use crate::store::{DatabaseCopy, StoreError};
+use crate::context::api_error;
+use crate::durable;
+use crate::state_dir::StateDir;
+use seedbed_api::ApiError;
+use seedbed_host::ByteStream;
+use seedbed_model::{MemberName, Revision, Timestamp};
+use seedbed_service::{Release, rfc3339, store_failed};
+use seedbed_store::{DatabaseCopy, StoreError};
 
 /// The directory of a member's own backups in its state directory.
 pub const BACKUPS: &str = "database-backups";

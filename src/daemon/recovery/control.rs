@@ -7,15 +7,15 @@ use tokio::sync::watch;
 use super::prepare::{PreparedRecovery, Preparer};
 use super::scratch::{SCRATCH, Scratch, failed};
 use super::{addresses, archive, follow, renumber, schedule, switch};
-use crate::api::{ApiError, RecoveryReport, RestoreOptions};
-use crate::daemon::context::DaemonContext;
-use crate::daemon::durable;
-use crate::daemon::error::DaemonError;
-use crate::host::ByteStream;
-use crate::model::MemberName;
-use crate::service::recovery::control::{RecoveryControl, RunMode};
-use crate::service::{LifecycleFuture, Server, store_failed};
-use crate::store::block_in_place;
+use crate::context::DaemonContext;
+use crate::durable;
+use crate::error::DaemonError;
+use seedbed_api::{ApiError, RecoveryReport, RestoreOptions};
+use seedbed_host::ByteStream;
+use seedbed_model::MemberName;
+use seedbed_service::recovery::control::{RecoveryControl, RunMode};
+use seedbed_service::{LifecycleFuture, Server, store_failed};
+use seedbed_store::block_in_place;
 
 /// What a daemon does before it opens its ports and acts on its host.
 pub async fn begin(daemon: &DaemonContext, server: &Arc<Server>) -> Result<(), DaemonError> {

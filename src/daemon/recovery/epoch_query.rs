@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::api::{EpochStatus, internal, paths};
-use crate::client::Client;
-use crate::model::MemberName;
+use seedbed_api::{EpochStatus, internal, paths};
+use seedbed_client::Client;
+use seedbed_model::MemberName;
 
 /// The answer of one member.
 pub struct EpochReply {

@@ -8,13 +8,13 @@ use tokio::time::timeout;
 use super::archive;
 use super::install::Staged;
 use super::scratch::Scratch;
-use crate::api::{ApiError, paths};
-use crate::client::{BodyReader, Client, body};
-use crate::daemon::state_dir::StateDir;
-use crate::model::MemberName;
-use crate::service::recovery::rewrite::members;
-use crate::service::{Pair, unreachable};
-use crate::store::{DatabaseCopy, block_in_place};
+use crate::state_dir::StateDir;
+use seedbed_api::{ApiError, paths};
+use seedbed_client::{BodyReader, Client, body};
+use seedbed_model::MemberName;
+use seedbed_service::recovery::rewrite::members;
+use seedbed_service::{Pair, unreachable};
+use seedbed_store::{DatabaseCopy, block_in_place};
 
 const FETCH_LIMIT: Duration = Duration::from_secs(300);
 

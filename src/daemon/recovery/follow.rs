@@ -11,14 +11,14 @@ use tokio::time::{sleep, timeout};
 use super::epoch_query::{EpochReply, query_epochs};
 use super::fetch::fetch;
 use super::switch;
-use crate::api::ApiError;
-use crate::client::Client;
-use crate::daemon::context::DaemonContext;
-use crate::kinds::member::id_of;
-use crate::model::{MemberName, Object};
-use crate::service::recovery::rewrite::name_of;
-use crate::service::{Channel, LeaveReason, Server};
-use crate::store::Epoch;
+use crate::context::DaemonContext;
+use seedbed_api::ApiError;
+use seedbed_client::Client;
+use seedbed_kinds::member::id_of;
+use seedbed_model::{MemberName, Object};
+use seedbed_service::recovery::rewrite::name_of;
+use seedbed_service::{Channel, LeaveReason, Server};
+use seedbed_store::Epoch;
 
 /// A member that is switched off delays the start of the others by this time.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);

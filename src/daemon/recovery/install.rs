@@ -2,16 +2,16 @@
 
 use super::archive;
 use super::scratch::Scratch;
-use crate::api::ApiError;
-use crate::daemon::context::api_error;
-use crate::daemon::durable;
-use crate::daemon::error::DaemonError;
-use crate::daemon::state_dir::{DatabaseOwner, StateDir};
-use crate::kinds::member::id_of;
-use crate::model::{Config, Object, Timestamp};
-use crate::service::recovery::rewrite::name_of;
-use crate::service::{Pair, store_failed};
-use crate::store::DatabaseCopy;
+use crate::context::api_error;
+use crate::durable;
+use crate::error::DaemonError;
+use crate::state_dir::{DatabaseOwner, StateDir};
+use seedbed_api::ApiError;
+use seedbed_kinds::member::id_of;
+use seedbed_model::{Config, Object, Timestamp};
+use seedbed_service::recovery::rewrite::name_of;
+use seedbed_service::{Pair, store_failed};
+use seedbed_store::DatabaseCopy;
 
 /// A whole database that is about to replace the present one.
 const NEXT: &str = "database.next";

@@ -1,7 +1,7 @@
 //! Backups and recoveries of the database, and new addresses of members.
 //!
 //! A restore and a recovery from quorum loss are one thing: a member makes a new database of an old state (`prepare`), in
-//! a new [epoch](crate::store::Epoch) in which it votes alone, and puts it in place of its own (`install`). The others
+//! a new [epoch](seedbed_store::Epoch) in which it votes alone, and puts it in place of its own (`install`). The others
 //! find out, and take a copy of it (`follow`). New addresses need no epoch, and lose nothing (`renumber`).
 
 mod addresses;

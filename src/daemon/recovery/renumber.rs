@@ -10,17 +10,17 @@ use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
 use super::{addresses, follow};
-use crate::api::{ApiError, EpochStatus, MemberAddressPut, internal};
-use crate::client::{Client, ClientError};
-use crate::daemon::state_dir::StateDir;
-use crate::kinds::member::id_of;
-use crate::model::{Config, Key, MemberName, Object, address_covers};
-use crate::service::commit::commit_changes;
-use crate::service::objects::records;
-use crate::service::peers::address_change::AddressChange;
-use crate::service::recovery::control::RunMode;
-use crate::service::{CLUSTER_ADDRESS, Failpoint, HTTPS_ADDRESS, Server, configuration, store_failed, unreachable};
-use crate::store::{Peer, Role};
+use crate::state_dir::StateDir;
+use seedbed_api::{ApiError, EpochStatus, MemberAddressPut, internal};
+use seedbed_client::{Client, ClientError};
+use seedbed_kinds::member::id_of;
+use seedbed_model::{Config, Key, MemberName, Object, address_covers};
+use seedbed_service::commit::commit_changes;
+use seedbed_service::objects::records;
+use seedbed_service::peers::address_change::AddressChange;
+use seedbed_service::recovery::control::RunMode;
+use seedbed_service::{CLUSTER_ADDRESS, Failpoint, HTTPS_ADDRESS, Server, configuration, store_failed, unreachable};
+use seedbed_store::{Peer, Role};
 
 const PROBE_LIMIT: Duration = Duration::from_secs(4);
 const NOTIFY_TIMEOUT: Duration = Duration::from_secs(6);

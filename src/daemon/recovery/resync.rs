@@ -5,10 +5,10 @@ use super::epoch_query::EpochReply;
 use super::fetch::fetch;
 use super::prepare::{PreparedRecovery, Preparer};
 use super::scratch::Scratch;
-use crate::api::{ApiError, RecoveryReport};
-use crate::service::recovery::report::divergence;
-use crate::service::recovery::rewrite::members;
-use crate::service::store_failed;
+use seedbed_api::{ApiError, RecoveryReport};
+use seedbed_service::recovery::report::divergence;
+use seedbed_service::recovery::rewrite::members;
+use seedbed_service::store_failed;
 
 impl Preparer<'_> {
     /// Goes on from the database of a member that has a leader, which the report names.

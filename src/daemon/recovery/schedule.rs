@@ -8,14 +8,14 @@ use tokio::time::sleep;
 
 use super::archive::{self, BACKUPS};
 use super::scratch::Scratch;
-use crate::api::ApiError;
-use crate::daemon::context::{DaemonContext, api_error};
-use crate::daemon::durable;
-use crate::daemon::state_dir::StateDir;
-use crate::kinds::tables::cron::Cron;
-use crate::model::{Key, Timestamp};
-use crate::service::{Server, store_failed};
-use crate::store::block_in_place;
+use crate::context::{DaemonContext, api_error};
+use crate::durable;
+use crate::state_dir::StateDir;
+use seedbed_api::ApiError;
+use seedbed_kinds::tables::cron::Cron;
+use seedbed_model::{Key, Timestamp};
+use seedbed_service::{Server, store_failed};
+use seedbed_store::block_in_place;
 
 const SCHEDULE: &str = "backups.database.schedule";
 const KEEP: &str = "backups.database.keep";

@@ -5,10 +5,10 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::api::ApiError;
-use crate::daemon::state_dir::StateDir;
-use crate::service::{Release, store_failed};
-use crate::store::DatabaseCopy;
+use crate::state_dir::StateDir;
+use seedbed_api::ApiError;
+use seedbed_service::{Release, store_failed};
+use seedbed_store::DatabaseCopy;
 
 /// The directory for them in the state directory. A daemon empties it when it starts.
 pub const SCRATCH: &str = "database.scratch";

@@ -10,18 +10,18 @@ use super::archive::{self, BACKUPS, BackupInfo};
 use super::install::Staged;
 use super::prepare::{PreparedRecovery, Preparer, is_clustered};
 use super::scratch::Scratch;
-use crate::api::{ApiError, RestoreOptions};
-use crate::daemon::context::api_error;
-use crate::daemon::error::DaemonError;
-use crate::daemon::state_dir::StateDir;
-use crate::daemon::{certificate, initial_records};
-use crate::host::Clock as _;
-use crate::host::linux::SystemClock;
-use crate::kinds::member::id_of;
-use crate::model::{ClusterState, MemberName, Object};
-use crate::service::recovery::rewrite::{members, name_of};
-use crate::service::{Pair, store_failed};
-use crate::store::{Epoch, Peer};
+use crate::context::api_error;
+use crate::error::DaemonError;
+use crate::state_dir::StateDir;
+use crate::{certificate, initial_records};
+use seedbed_api::{ApiError, RestoreOptions};
+use seedbed_host::Clock as _;
+use seedbed_kinds::member::id_of;
+use seedbed_linux::SystemClock;
+use seedbed_model::{ClusterState, MemberName, Object};
+use seedbed_service::recovery::rewrite::{members, name_of};
+use seedbed_service::{Pair, store_failed};
+use seedbed_store::{Epoch, Peer};
 
 /// The Raft group as one member has it on its disk.
 #[derive(Clone, Debug, Serialize)]

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use super::install::Staged;
-use crate::api::ApiError;
-use crate::daemon::context::{DaemonContext, api_error};
-use crate::model::LivenessReport;
-use crate::service::{Failpoint, HeardReport, Server, configuration};
-use crate::store::block_in_place;
+use crate::context::{DaemonContext, api_error};
+use seedbed_api::ApiError;
+use seedbed_model::LivenessReport;
+use seedbed_service::{Failpoint, HeardReport, Server, configuration};
+use seedbed_store::block_in_place;
 
 /// Stops to answer clients and to act on the host, because the state is about to be replaced.
 pub async fn pause(daemon: &DaemonContext, server: &Server) {

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use crate::daemon::error::DaemonError;
-use crate::model::Level;
-use crate::service::maintenance::release::Release;
+use crate::error::DaemonError;
+use seedbed_model::Level;
+use seedbed_service::maintenance::release::Release;
 
 /// The time limit for the program to name its release.
 const ANSWER_LIMIT: Duration = Duration::from_secs(30);
@@ -49,7 +49,7 @@ async fn release() -> Result<Release, String> {
 /// none is disturbed. Returns only when that fails.
 pub fn execute() -> DaemonError {
     let cause = std::process::Command::new(path()).args(std::env::args_os().skip(1)).exec();
-    DaemonError::Api(crate::api::ApiError::failed(format!(
+    DaemonError::Api(seedbed_api::ApiError::failed(format!(
         "cannot restart as `{}`: {cause}; install it, and start the daemon",
         path().display()
     )))

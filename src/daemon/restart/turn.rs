@@ -5,15 +5,15 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::program;
-use crate::api::ApiError;
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::{Evacuation, RollingRestart, TurnStage};
-use crate::model::Key;
-use crate::plan::maintenance::{RestartStep, Situation, next_restart_step};
-use crate::service::maintenance::release::Release;
-use crate::service::maintenance::situation;
-use crate::service::roles::shutdown::secure_quorum;
-use crate::service::{Server, commit_once};
+use seedbed_api::ApiError;
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::{Evacuation, RollingRestart, TurnStage};
+use seedbed_model::Key;
+use seedbed_plan::maintenance::{RestartStep, Situation, next_restart_step};
+use seedbed_service::maintenance::release::Release;
+use seedbed_service::maintenance::situation;
+use seedbed_service::roles::shutdown::secure_quorum;
+use seedbed_service::{Server, commit_once};
 
 /// How often the member checks whether the others can do without it.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

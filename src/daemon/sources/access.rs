@@ -3,13 +3,13 @@
 use hyper::Uri;
 
 use super::round::environment;
-use crate::client::ForwardProxy;
-use crate::kinds::source::{SourceSpec, access};
-use crate::model::SecretReference;
-use crate::service::Server;
-use crate::service::cluster::configuration::configuration;
-use crate::watch::git::GitAccess;
-use crate::watch::{Exec, Resolver, SecretFiles, SecretNames, fetch_secret};
+use seedbed_client::ForwardProxy;
+use seedbed_kinds::source::{SourceSpec, access};
+use seedbed_model::SecretReference;
+use seedbed_service::Server;
+use seedbed_service::cluster::configuration::configuration;
+use seedbed_sync::git::GitAccess;
+use seedbed_sync::{Exec, Resolver, SecretFiles, SecretNames, fetch_secret};
 
 /// The credentials and the proxy. The token is read anew each time, so that it can be replaced.
 pub async fn of(server: &Server, spec: &SourceSpec) -> Result<GitAccess, String> {

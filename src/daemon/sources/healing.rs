@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::{Key, Object, Revision};
-use crate::plan::Impact;
-use crate::service::{Server, SinceSource, last_of_source, since_source};
+use seedbed_model::{Key, Object, Revision};
+use seedbed_plan::Impact;
+use seedbed_service::{Server, SinceSource, last_of_source, since_source};
 
 /// The result of the last check.
 #[derive(Default)]
@@ -82,7 +82,7 @@ impl Healing {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{Action, PlannedChange};
+    use seedbed_plan::{Action, PlannedChange};
 
     fn since(changes: Vec<PlannedChange>, is_one_gone: bool) -> SinceSource {
         SinceSource { changes, owned: BTreeSet::new(), is_one_gone }

@@ -1,10 +1,10 @@
 //! Parses the manifests of sources in a sandboxed process.
 //!
 //! Everybody who may commit to a source controls its text, and a YAML parser is a large program. So the daemon, which
-//! is root, only finds the files and reads their bytes: regular files below the source, up to a limit (`crate::watch`).
+//! is root, only finds the files and reads their bytes: regular files below the source, up to a limit (`seedbed_sync`).
 //! A child process of the same program parses the text: it gets the bytes, and returns the declared objects. It runs as
 //! a user without rights, opens no file and no socket, starts nothing, has little memory and time, and ends with the
-//! daemon (`crate::host::linux::confine`).
+//! daemon (`seedbed_linux::confine`).
 //!
 //! The alternative is a child that reads the directory itself. That is weaker: the child could not read directories
 //! that belong to root alone, such as those with passwords, and a child that can open files can be made to open others.
@@ -27,10 +27,10 @@ use tokio::time::timeout;
 use super::super::error::DaemonError;
 use super::super::options::SourceReading;
 use super::unread::{Unread, Why};
-use crate::host::linux::{Bounds, User};
-use crate::watch::child_protocol::{Header, LoadedSet, ReplyLine};
-use crate::watch::git::{is_open_to_all, needs_no_files};
-use crate::watch::{RawSource, Recipe, RunAs, Tree, load};
+use seedbed_linux::{Bounds, User};
+use seedbed_sync::child_protocol::{Header, LoadedSet, ReplyLine};
+use seedbed_sync::git::{is_open_to_all, needs_no_files};
+use seedbed_sync::{RawSource, Recipe, RunAs, Tree, load};
 
 /// The running program, even if its file was replaced, and readable for every user.
 const THIS_PROGRAM: &str = "/proc/self/exe";

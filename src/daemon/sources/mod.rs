@@ -18,15 +18,15 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::source::{SourceKind, SourceSpec, SourceStatus};
-use crate::model::{Change, Expect, Generation, Key, Object, Revision};
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::{LocalMember, Server, commit_once, store_failed, typed};
-use crate::store::{StoreError, TopicSubscription};
-use crate::watch::git;
 use reader::Reader;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::source::{SourceKind, SourceSpec, SourceStatus};
+use seedbed_model::{Change, Expect, Generation, Key, Object, Revision};
+use seedbed_service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_service::{LocalMember, Server, commit_once, store_failed, typed};
+use seedbed_store::{StoreError, TopicSubscription};
+use seedbed_sync::git;
 
 pub use loader::Loader;
 

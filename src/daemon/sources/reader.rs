@@ -11,12 +11,12 @@ use super::access;
 use super::healing::{DriftCheck, Healing};
 use super::loader::Loader;
 use super::round::{Round, is_open};
-use crate::kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use crate::model::{Desired, Generation, Heal, Object};
-use crate::service::{Server, last_of_source, set_source_status, source_status};
-use crate::watch::git::{self, Checkout, GitError, GitRemote};
-use crate::watch::round::verdict_of;
-use crate::watch::{Digest, Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
+use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
+use seedbed_model::{Desired, Generation, Heal, Object};
+use seedbed_service::{Server, last_of_source, set_source_status, source_status};
+use seedbed_sync::git::{self, Checkout, GitError, GitRemote};
+use seedbed_sync::round::verdict_of;
+use seedbed_sync::{Digest, Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
 
 /// The pause before a status is written again.
 const RETRY: Duration = Duration::from_secs(1);

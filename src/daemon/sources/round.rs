@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use super::loader::Loader;
 use super::unread::Unread;
-use crate::api::{ApiError, ApplyReply, ApplyRequest};
-use crate::kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use crate::model::{Desired, Finding, Generation, MemberName, Origin, SyncPolicy, Timestamp, plural};
-use crate::plan::{HELD, NOT_PRUNED};
-use crate::service::peers::request_origin;
-use crate::service::plans::adoption::NOT_ADOPTED;
-use crate::service::{Server, hand_over, rfc3339};
-use crate::watch::round::{ReadySet, Unfit, prepare, set_name, verdict_of};
-use crate::watch::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, Tree, Verdict};
+use seedbed_api::{ApiError, ApplyReply, ApplyRequest};
+use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
+use seedbed_model::{Desired, Finding, Generation, MemberName, Origin, SyncPolicy, Timestamp, plural};
+use seedbed_plan::{HELD, NOT_PRUNED};
+use seedbed_service::peers::request_origin;
+use seedbed_service::plans::adoption::NOT_ADOPTED;
+use seedbed_service::{Server, hand_over, rfc3339};
+use seedbed_sync::round::{ReadySet, Unfit, prepare, set_name, verdict_of};
+use seedbed_sync::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, Tree, Verdict};
 
 /// The most findings in a status, which people read.
 const FINDINGS_MAX: usize = 20;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use crate::host::linux::Bounds;
-use crate::model::{Finding, Place};
+use seedbed_linux::Bounds;
+use seedbed_model::{Finding, Place};
 
 /// The exit code of a program that has met a bug.
 const BUG: i32 = 70;

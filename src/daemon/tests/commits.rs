@@ -9,10 +9,10 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::{Machine, three};
-use crate::client::{Client, ClientError};
-use crate::model::Key;
-use crate::plan::membership;
-use crate::service::commit::commit_once;
+use seedbed_client::{Client, ClientError};
+use seedbed_model::Key;
+use seedbed_plan::membership;
+use seedbed_service::commit::commit_once;
 
 async fn tag(client: &Client, path: &str) -> String {
     let shown = client.send(Method::GET, path, Bytes::new()).await.expect("shown");
@@ -92,12 +92,12 @@ async fn patches_of_different_keys_all_stay() {
 /// Cuts off a follower: it hears nothing from the leader until it listens again.
 async fn deaf(machine: &Machine) {
     let server = machine.daemon.server();
-    server.lifecycle.listen(&crate::model::Config::default()).await.expect("a closed port");
+    server.lifecycle.listen(&seedbed_model::Config::default()).await.expect("a closed port");
 }
 
 async fn hear(machine: &Machine) {
     let server = machine.daemon.server();
-    let own = crate::service::configuration(&server.replica, &server.replica.node().name).expect("its keys");
+    let own = seedbed_service::configuration(&server.replica, &server.replica.node().name).expect("its keys");
     server.lifecycle.listen(&own).await.expect("an open port");
 }
 
@@ -191,8 +191,8 @@ async fn a_plan_is_refused_for_its_size_exactly_when_its_apply_is() {
     let machine = Machine::start().await;
     for (mib, fits) in [(3, true), (5, false)] {
         let yaml = format!("profiles: [{{name: p{mib}, config: {{user.a: {}}}}}]", "x".repeat(mib << 20));
-        let desired = crate::manifest::load(&[crate::manifest::Source::new("a", &yaml)], &Default::default()).desired;
-        let planned = machine.client.plan::<Value>(&crate::api::PlanRequest { desired, ..Default::default() }).await;
+        let desired = seedbed_manifest::load(&[seedbed_manifest::Source::new("a", &yaml)], &Default::default()).desired;
+        let planned = machine.client.plan::<Value>(&seedbed_api::PlanRequest { desired, ..Default::default() }).await;
         let applied = machine.client.post::<Value>("/1.0/seedbed/apply", &json!({ "yaml": yaml })).await;
         assert_eq!((planned.is_ok(), applied.is_ok()), (fits, fits), "{mib} MiB");
         assert!(planned.err().is_none_or(|error| format!("{error:?}").contains("holds 8 MiB")));

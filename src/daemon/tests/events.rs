@@ -8,9 +8,9 @@ use serde_json::{Map, Value, json};
 use tokio::time::timeout;
 
 use super::{Machine, three};
-use crate::api::{Event, Lifecycle, Socket, SocketMessage};
-use crate::client::Force;
-use crate::model::MemberName;
+use seedbed_api::{Event, Lifecycle, Socket, SocketMessage};
+use seedbed_client::Force;
+use seedbed_model::MemberName;
 
 async fn listen(machine: &Machine) -> Socket {
     machine.client.websocket("/1.0/events?all-projects=1").await.expect("events")

@@ -69,10 +69,10 @@ async fn the_openapi_document_has_exactly_the_public_routes() {
     // Another name of instances, and the collections that are only there to be empty.
     const LEFT_OUT: [&str; 4] = ["containers", "virtual-machines", "network-acls", "network-zones"];
     let machine = super::Machine::start().await;
-    let router = crate::http::router(machine.daemon.server());
+    let router = seedbed_http::router(machine.daemon.server());
     let send = async |method: &str, path: &str| {
         let request =
-            hyper::Request::builder().method(method).uri(path).extension(crate::service::Caller::Local { uid: 0 });
+            hyper::Request::builder().method(method).uri(path).extension(seedbed_service::Caller::Local { uid: 0 });
         router.clone().oneshot(request.body(axum::body::Body::empty()).expect("a request")).await.expect("a response")
     };
     let parameter = regex::Regex::new(r"\{.*?\}").expect("a pattern");

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use super::{Machine, pool, three};
-use crate::api::InitOutcome;
-use crate::model::Key;
+use seedbed_api::InitOutcome;
+use seedbed_model::Key;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn three_daemons_form_a_cluster_and_a_second_run_writes_nothing() {
     let machines = three().await;
     for machine in &machines {
         machine.wait_online(3).await;
-        let pool: crate::api::StoragePool = machine.client.get("/1.0/storage-pools/default").await.expect("the pool");
+        let pool: seedbed_api::StoragePool = machine.client.get("/1.0/storage-pools/default").await.expect("the pool");
         assert_eq!((pool.status.as_str(), pool.locations.len()), ("Created", 3));
     }
     let before = machines[0].settled_entries().await;
@@ -49,7 +49,7 @@ async fn a_file_that_differs_from_the_cluster_is_refused_with_every_difference()
     desired.objects.insert(Key::new("storage-pool", "other"), pool("dir"));
     let section = second.join_section("node2", &first, "sekret");
     let refused = second.init(desired, section).await.expect_err("refused");
-    let crate::client::ClientError::Api { findings, .. } = refused else { panic!("{refused}") };
+    let seedbed_client::ClientError::Api { findings, .. } = refused else { panic!("{refused}") };
     let told: Vec<&str> = findings.iter().map(|finding| finding.message.as_str()).collect();
     assert_eq!(
         told,
@@ -65,16 +65,16 @@ async fn a_file_that_differs_from_the_cluster_is_refused_with_every_difference()
 async fn an_occupied_port_is_named_and_changes_nothing() {
     let machine = Machine::start().await;
     let _occupied = std::net::TcpListener::bind(&machine.address).expect("the port");
-    let cluster = crate::api::ClusterSection { enabled: true, server_name: "node1".into(), ..Default::default() };
+    let cluster = seedbed_api::ClusterSection { enabled: true, server_name: "node1".into(), ..Default::default() };
     let refused = machine.init(machine.join_desired(), cluster).await.expect_err("refused").to_string();
     assert!(refused.contains(&machine.address), "{refused}");
     assert!(!machine.client.cluster().await.expect("the cluster").enabled);
 }
 
-async fn token_for(machine: &Machine, name: &str) -> crate::model::Secret {
+async fn token_for(machine: &Machine, name: &str) -> seedbed_model::Secret {
     use base64::Engine as _;
     let body = serde_json::json!({ "server_name": name });
-    let operation: crate::api::Operation = machine.client.post("/1.0/cluster/members", &body).await.expect("a token");
+    let operation: seedbed_api::Operation = machine.client.post("/1.0/cluster/members", &body).await.expect("a token");
     let metadata = operation.metadata.expect("the token's parts");
     let text = |key: &str| metadata[key].as_str().expect("text").to_owned();
     let token = serde_json::json!({
@@ -84,7 +84,7 @@ async fn token_for(machine: &Machine, name: &str) -> crate::model::Secret {
         "secret": text("secret"),
         "expires_at": text("expiresAt"),
     });
-    crate::model::Secret::new(base64::engine::general_purpose::STANDARD.encode(token.to_string()))
+    seedbed_model::Secret::new(base64::engine::general_purpose::STANDARD.encode(token.to_string()))
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -92,7 +92,7 @@ async fn a_token_lets_one_member_in_once_and_survives_a_failed_try() {
     let [first, second, third] = [Machine::start().await, Machine::start().await, Machine::start().await];
     first.bootstrap("node1").await;
     let token = token_for(&first, "node2").await;
-    let section = |machine: &Machine| crate::api::ClusterSection {
+    let section = |machine: &Machine| seedbed_api::ClusterSection {
         enabled: true,
         server_address: machine.address.clone(),
         cluster_token: token.clone(),
@@ -113,8 +113,8 @@ async fn a_token_lets_one_member_in_once_and_survives_a_failed_try() {
 async fn a_removed_member_stands_alone_and_can_join_again() {
     let machines = three().await;
     machines[0].wait_online(3).await;
-    let name = crate::model::MemberName::from("node3");
-    machines[1].client.remove_member(&name, crate::client::Force::No).await.expect("removed");
+    let name = seedbed_model::MemberName::from("node3");
+    machines[1].client.remove_member(&name, seedbed_client::Force::No).await.expect("removed");
     machines[0].wait_online(2).await;
     for _ in 0..3600 {
         if machines[2].client.cluster().await.is_ok_and(|cluster| !cluster.enabled) {
@@ -133,14 +133,14 @@ async fn a_removed_member_stands_alone_and_can_join_again() {
 async fn a_removal_is_refused_when_the_member_has_got_a_volume_since_it_was_checked() {
     let machines = three().await;
     machines[0].wait_online(3).await;
-    let (server, name) = (machines[0].daemon.server(), crate::model::MemberName::from("node3"));
+    let (server, name) = (machines[0].daemon.server(), seedbed_model::MemberName::from("node3"));
     let checked = server.replica.member(&name).expect("its record");
     let (path, volume) =
         ("/1.0/storage-pools/default/volumes?target=node3", serde_json::json!({"name": "home", "type": "custom"}));
     machines[0].client.post::<serde_json::Value>(path, &volume).await.expect("a volume");
-    let caller = crate::service::Caller::Member("node1".into());
+    let caller = seedbed_service::Caller::Member("node1".into());
     let refused =
-        crate::service::cluster::removal::forget(server, &caller, &checked).await.expect_err("it is outdated");
+        seedbed_service::cluster::removal::forget(server, &caller, &checked).await.expect_err("it is outdated");
     assert_eq!(refused.status, 409);
     server.replica.member(&name).expect("still a member");
 }
@@ -149,8 +149,8 @@ async fn a_removal_is_refused_when_the_member_has_got_a_volume_since_it_was_chec
 async fn the_leader_can_be_removed_from_itself() {
     let machines = three().await;
     machines[0].wait_online(3).await;
-    let name = crate::model::MemberName::from("node1");
-    machines[0].client.remove_member(&name, crate::client::Force::No).await.expect("removed");
+    let name = seedbed_model::MemberName::from("node1");
+    machines[0].client.remove_member(&name, seedbed_client::Force::No).await.expect("removed");
     machines[1].wait_online(2).await;
 }
 
@@ -169,7 +169,7 @@ async fn lxds_own_requests_bootstrap_and_join() {
             .expect("configured");
     }
     let put = async |machine: &Machine, body: serde_json::Value| {
-        let operation: crate::api::Operation = machine.client.put("/1.0/cluster", &body).await.expect("an operation");
+        let operation: seedbed_api::Operation = machine.client.put("/1.0/cluster", &body).await.expect("an operation");
         machine.client.wait(&format!("/1.0/operations/{}", operation.id)).await.expect("done");
     };
     put(&first, serde_json::json!({"server_name": "node1", "enabled": true, "member_config": null})).await;
@@ -191,9 +191,9 @@ async fn a_client_with_the_password_becomes_trusted() {
     let [first, second] = [Machine::start().await, Machine::start().await];
     first.bootstrap("node1").await;
     let (certificate, key) = (second.file("server.crt"), second.file("server.key"));
-    let identity = crate::client::Identity::from_pem(&certificate, &key).expect("an identity");
+    let identity = seedbed_client::Identity::from_pem(&certificate, &key).expect("an identity");
     let client =
-        crate::client::Client::https(&first.address, &first.file("cluster.crt"), Some(&identity)).expect("a client");
+        seedbed_client::Client::https(&first.address, &first.file("cluster.crt"), Some(&identity)).expect("a client");
     let ask = |password: &str| serde_json::json!({"type": "client", "name": "me", "password": password});
     let refused = client.post::<serde_json::Value>("/1.0/certificates", &ask("guess")).await.expect_err("refused");
     assert_eq!(refused.status(), Some(403));
@@ -207,10 +207,10 @@ async fn a_member_that_was_removed_while_it_was_away_stands_alone_when_it_is_bac
     first.wait_online(3).await;
     let Machine { daemon, dir, client, .. } = third;
     daemon.stop().await;
-    let name = crate::model::MemberName::from("node3");
-    second.client.remove_member(&name, crate::client::Force::Yes).await.expect("removed");
+    let name = seedbed_model::MemberName::from("node3");
+    second.client.remove_member(&name, seedbed_client::Force::Yes).await.expect("removed");
     first.wait_online(2).await;
-    let _daemon = crate::daemon::Daemon::start(super::options(dir.path())).await.expect("a daemon");
+    let _daemon = crate::Daemon::start(super::options(dir.path())).await.expect("a daemon");
     for _ in 0..3600 {
         if client.cluster().await.is_ok_and(|cluster| !cluster.enabled) {
             break;
@@ -255,7 +255,7 @@ async fn a_member_keeps_the_address_that_the_others_know() {
     };
     let refused = patch("cluster.https_address", "127.0.0.1:1").await.expect_err("refused").to_string();
     assert!(refused.contains("cluster.https_address"), "{refused}");
-    let known = crate::client::Client::https(&machine.address, &machine.file("cluster.crt"), None).expect("a client");
+    let known = seedbed_client::Client::https(&machine.address, &machine.file("cluster.crt"), None).expect("a client");
     // It listens for its cluster at the known address, wherever else it listens.
     for elsewhere in [format!("127.0.0.1:{port}"), format!(":{port}")] {
         patch("core.https_address", &elsewhere).await.expect("moved");

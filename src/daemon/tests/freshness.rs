@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use super::{Away, Machine, three};
-use crate::api::paths;
-use crate::client::BufferedResponse;
-use crate::model::{MemberName, Outdated, StaleReason};
+use seedbed_api::paths;
+use seedbed_client::BufferedResponse;
+use seedbed_model::{MemberName, Outdated, StaleReason};
 
 async fn ask(machine: &Machine, path: &str) -> BufferedResponse {
     machine.client.send(hyper::Method::GET, path, bytes::Bytes::new()).await.expect("an answer")

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
 
 use super::{Machine, three};
-use crate::api::{Image, ImageAliasEntry, Operation};
-use crate::client::{BodyReader, ClientError, body, reader_body};
-use crate::host::Fingerprint;
+use seedbed_api::{Image, ImageAliasEntry, Operation};
+use seedbed_client::{BodyReader, ClientError, body, reader_body};
+use seedbed_host::Fingerprint;
 
 /// An image that has nothing in it but this property.
 fn archive(description: &str) -> Vec<u8> {

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use super::lxd_api::status;
 use super::operations::path_of;
 use super::{Machine, three};
-use crate::api::{Operation, Socket, SocketMessage};
-use crate::client::{ClientError, body};
+use seedbed_api::{Operation, Socket, SocketMessage};
+use seedbed_client::{ClientError, body};
 
 const ALL: &str = "/1.0/instances";
 

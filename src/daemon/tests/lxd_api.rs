@@ -5,13 +5,13 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::{Daemon, Machine, config, options, three};
-use crate::api::ClusterSection;
-use crate::client::Client;
-use crate::kinds::token::TokenSpec;
-use crate::model::{Key, MemberName, Secret, Timestamp};
-use crate::service::objects::records;
-use crate::service::{Channel, commit_once};
-use crate::store::Role;
+use seedbed_api::ClusterSection;
+use seedbed_client::Client;
+use seedbed_kinds::token::TokenSpec;
+use seedbed_model::{Key, MemberName, Secret, Timestamp};
+use seedbed_service::objects::records;
+use seedbed_service::{Channel, commit_once};
+use seedbed_store::Role;
 
 pub(super) async fn status(client: &Client, method: Method, path: &str, body: Value) -> (u16, String) {
     let body = if body.is_null() { Bytes::new() } else { Bytes::from(body.to_string()) };

@@ -29,10 +29,10 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 use super::{Daemon, DaemonOptions, Failpoints, HostChoice, SourceReading};
-use crate::api::{ClusterMember, ClusterSection, InitReply, InitRequest};
-use crate::client::{Client, ClientError};
-use crate::model::{Config, Declared, Desired, Key, Secret, Spec};
-use crate::store::Timing;
+use seedbed_api::{ClusterMember, ClusterSection, InitReply, InitRequest};
+use seedbed_client::{Client, ClientError};
+use seedbed_model::{Config, Declared, Desired, Key, Secret, Spec};
+use seedbed_store::Timing;
 
 /// A daemon with its directory.
 struct Machine {

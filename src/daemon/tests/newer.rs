@@ -5,10 +5,10 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::{Machine, declared};
-use crate::api::{ApplyRequest, paths};
-use crate::client::ClientError;
-use crate::model::{Change, Desired, Key, MemberName, Object, Phase, PlacementPolicy, Put, Spec, Stage};
-use crate::service::commit_once;
+use seedbed_api::{ApplyRequest, paths};
+use seedbed_client::ClientError;
+use seedbed_model::{Change, Desired, Key, MemberName, Object, Phase, PlacementPolicy, Put, Spec, Stage};
+use seedbed_service::commit_once;
 
 fn spec(value: Value) -> Spec {
     Spec(value.as_object().cloned().expect("an object"))

@@ -5,10 +5,10 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{Daemon, Machine, options, three};
-use crate::client::{Client, Waited};
-use crate::model::Key;
-use crate::service::objects::records;
-use crate::service::{EXTENSIONS, commit_once};
+use seedbed_client::{Client, Waited};
+use seedbed_model::Key;
+use seedbed_service::objects::records;
+use seedbed_service::{EXTENSIONS, commit_once};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn profiles_are_made_shown_changed_and_deleted_in_lxds_envelope() {
@@ -57,7 +57,7 @@ async fn a_pool_is_defined_on_each_member_and_created_once() {
     assert!(refused.to_string().contains("node3"), "{refused}");
     client.post::<Value>("/1.0/storage-pools?target=node3", &pool).await.expect("defined");
     client.post::<Value>("/1.0/storage-pools", &pool).await.expect("created");
-    let shown: crate::api::StoragePool = client.get("/1.0/storage-pools/data").await.expect("the pool");
+    let shown: seedbed_api::StoragePool = client.get("/1.0/storage-pools/data").await.expect("the pool");
     assert_eq!(shown.status, "Created");
     client.delete::<Value>("/1.0/storage-pools/data").await.expect("deleted");
     assert_eq!(client.get::<Value>("/1.0/storage-pools/data").await.expect_err("gone").status(), Some(404));

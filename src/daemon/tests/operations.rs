@@ -8,9 +8,9 @@ use serde_json::{Map, Value, json};
 
 use super::lxd_api::status;
 use super::{Machine, three};
-use crate::api::{Operation, OperationStatus, SocketMessage};
-use crate::service::operations::Subject;
-use crate::service::operations::handle::Cancel;
+use seedbed_api::{Operation, OperationStatus, SocketMessage};
+use seedbed_service::operations::Subject;
+use seedbed_service::operations::handle::Cancel;
 
 /// An operation that returns what it is sent, as `exec` would, and counts it.
 fn echo(machine: &Machine) -> Operation {

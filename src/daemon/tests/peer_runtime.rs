@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use tokio::runtime::{Builder, Runtime};
 
 use super::{Machine, clustered};
-use crate::store::Timing;
+use seedbed_store::Timing;
 
 const THREADS: usize = 2;
 /// Longer than several elections.

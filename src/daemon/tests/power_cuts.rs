@@ -4,9 +4,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::{Machine, options, three};
-use crate::api::Profile;
-use crate::client::Client;
-use crate::daemon::Daemon;
+use crate::Daemon;
+use seedbed_api::Profile;
+use seedbed_client::Client;
 
 impl Machine {
     /// A clean stop; the directory stays.
@@ -37,7 +37,8 @@ impl Stopped {
 
     /// Simulates a power cut before the commit index was written.
     fn lose_committed(&self) {
-        crate::store::forget_committed(&self.database());
+        let log = rusqlite::Connection::open(self.database().join("raft-log.db")).expect("the log");
+        assert_eq!(log.execute("DELETE FROM meta WHERE name = 'committed'", []).expect("it goes"), 1);
     }
 
     fn database(&self) -> std::path::PathBuf {

@@ -6,13 +6,13 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{Machine, three};
-use crate::api::{JoinEnd, JoinHello, JoinOffer, JoinProof, JoinRequest, JoinUndo, JoinWelcome, internal};
-use crate::client::{Client, ClientError, Force, Identity, fingerprint};
-use crate::daemon::certificate;
-use crate::model::{Desired, Key, MemberName, Secret};
-use crate::service::access::trust::CLUSTER_CERTIFICATE;
-use crate::service::objects::records;
-use crate::service::{EXTENSIONS, commit_once};
+use crate::certificate;
+use seedbed_api::{JoinEnd, JoinHello, JoinOffer, JoinProof, JoinRequest, JoinUndo, JoinWelcome, internal};
+use seedbed_client::{Client, ClientError, Force, Identity, fingerprint};
+use seedbed_model::{Desired, Key, MemberName, Secret};
+use seedbed_service::access::trust::CLUSTER_CERTIFICATE;
+use seedbed_service::objects::records;
+use seedbed_service::{EXTENSIONS, commit_once};
 
 /// A copied certificate and its key.
 type Copied = (String, String);
@@ -49,7 +49,7 @@ async fn assert_is_nobody(pair: &Copied, to: &Machine, what: &str) {
     let encoded: String = own.lines().filter(|line| !line.starts_with("-----")).collect();
     let request = hyper::Request::post("/1.0/certificates")
         .header("x-seedbed-on-behalf-of", "unix:0")
-        .body(crate::client::body(json!({"type": "client", "certificate": encoded}).to_string().into()));
+        .body(seedbed_client::body(json!({"type": "client", "certificate": encoded}).to_string().into()));
     let answer = client.exchange(request.expect("a request")).await.expect("an answer");
     assert_eq!(answer.status.as_u16(), 403, "{what}: on behalf of root");
 }
@@ -170,7 +170,7 @@ async fn a_certificate_whose_key_is_lost_is_replaced_by_one_that_all_have() {
 async fn a_join_that_was_undone_has_given_no_key_and_its_token_is_still_valid() {
     let [first, joiner] = [Machine::start().await, Machine::start().await];
     first.bootstrap("node1").await;
-    let operation: crate::api::Operation =
+    let operation: seedbed_api::Operation =
         first.client.post("/1.0/cluster/members", &json!({"server_name": "node2"})).await.expect("a token");
     let secret = operation.metadata.expect("its parts")["secret"].as_str().expect("a secret").to_owned();
     let client = showing(&copied(&joiner, "server"), &first);
@@ -182,7 +182,7 @@ async fn a_join_that_was_undone_has_given_no_key_and_its_token_is_still_valid() 
         desired: Desired::default(),
         architecture: String::new(),
         version: String::new(),
-        schema: crate::model::Level::NEWEST.0,
+        schema: seedbed_model::Level::NEWEST.0,
         api_extensions: EXTENSIONS.count,
         extensions_digest: EXTENSIONS.digest.clone(),
         failure_domain: String::new(),

@@ -5,11 +5,11 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::Machine;
-use crate::api::{ApplyRequest, PlanRequest, SavePlanRequest};
-use crate::client::{Client, ClientError};
-use crate::manifest::{self, Options, Source};
-use crate::model::Desired;
-use crate::plan::{FieldChange, Plan};
+use seedbed_api::{ApplyRequest, PlanRequest, SavePlanRequest};
+use seedbed_client::{Client, ClientError};
+use seedbed_manifest::{self as manifest, Options, Source};
+use seedbed_model::Desired;
+use seedbed_plan::{FieldChange, Plan};
 
 fn read(text: &str) -> Desired {
     manifest::load(&[Source::new("test", text)], &Options::default()).desired

@@ -6,11 +6,11 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 
 use super::three;
-use crate::api::RunningStep;
-use crate::client::Client;
-use crate::host::StepContext;
-use crate::host::fake::Faults;
-use crate::model::Key;
+use seedbed_api::RunningStep;
+use seedbed_client::Client;
+use seedbed_fake::Faults;
+use seedbed_host::StepContext;
+use seedbed_model::Key;
 
 /// Creates a pool on all members, and returns how long that took.
 async fn make(client: &Client, name: &str) -> Duration {

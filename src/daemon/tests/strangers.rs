@@ -12,13 +12,13 @@ use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 
 use super::Machine;
-use crate::api::{JoinHello, JoinProof, JoinRequest, internal};
-use crate::client::{Body, BufferedResponse, Client, Force, Identity, body, fingerprint};
-use crate::daemon::certificate;
-use crate::http::router;
-use crate::model::{Desired, Key, MemberName, Revision, Secret};
-use crate::service::objects::records;
-use crate::service::{EXTENSIONS, Pair, commit_once};
+use crate::certificate;
+use seedbed_api::{JoinHello, JoinProof, JoinRequest, internal};
+use seedbed_client::{Body, BufferedResponse, Client, Force, Identity, body, fingerprint};
+use seedbed_http::router;
+use seedbed_model::{Desired, Key, MemberName, Revision, Secret};
+use seedbed_service::objects::records;
+use seedbed_service::{EXTENSIONS, Pair, commit_once};
 
 /// The routes that are open to strangers. Each addition needs a reason in the same change.
 const OPEN: [(&str, &str); 10] = [
@@ -80,7 +80,7 @@ fn out_of_time(from: i32, until: i32) -> Pair {
 /// Starts a join with a token, as a release with other API extensions: only the level counts.
 async fn begin_to_join(machine: &Machine, pair: &Pair) {
     let asked = json!({"server_name": "joiner"});
-    let operation: crate::api::Operation = machine.client.post("/1.0/cluster/members", &asked).await.expect("a token");
+    let operation: seedbed_api::Operation = machine.client.post("/1.0/cluster/members", &asked).await.expect("a token");
     let secret = operation.metadata.expect("its parts")["secret"].as_str().expect("a secret").to_owned();
     let proof = JoinProof::Token(Secret::new(secret));
     let request = JoinRequest {
@@ -91,7 +91,7 @@ async fn begin_to_join(machine: &Machine, pair: &Pair) {
         desired: Desired::default(),
         architecture: String::new(),
         version: String::new(),
-        schema: crate::model::Level::NEWEST.0,
+        schema: seedbed_model::Level::NEWEST.0,
         api_extensions: EXTENSIONS.count - 1,
         extensions_digest: "of another release".to_owned(),
         failure_domain: String::new(),

@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 
 use super::{Daemon, Machine, options, own_address, three};
-use crate::client::Client;
+use seedbed_client::Client;
 
 const SECRET: &str = "Tr0ub4dor-and-3-more-words";
 

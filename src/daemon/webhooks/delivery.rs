@@ -10,14 +10,14 @@ use super::SETTLE;
 use super::outbox::{Outbox, record_of};
 use super::retry::{StatusChange, hold_ms, wait_ms};
 use super::watched_status::statuses;
-use crate::api::ApiError;
-use crate::client::ExternalServer;
-use crate::kinds::records::history::ApplyRecord;
-use crate::kinds::webhook::{WebhookSpec, WebhookStatus};
-use crate::model::{ChainedEntry, Generation, Key, Object, Revision, Version, millis};
-use crate::service::message::NextAttempt;
-use crate::service::{LocalMember, Server, SystemRng, set_webhook_status, store_failed, typed};
-use crate::store::StoreError;
+use seedbed_api::ApiError;
+use seedbed_client::ExternalServer;
+use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_kinds::webhook::{WebhookSpec, WebhookStatus};
+use seedbed_model::{ChainedEntry, Generation, Key, Object, Revision, Version, millis};
+use seedbed_service::message::NextAttempt;
+use seedbed_service::{LocalMember, Server, SystemRng, set_webhook_status, store_failed, typed};
+use seedbed_store::StoreError;
 
 /// How often the status of members and sources is checked, because silence causes no entry in the log.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

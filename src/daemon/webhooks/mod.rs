@@ -12,14 +12,14 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::webhook::{Webhook, WebhookStatus};
-use crate::model::{Change, Expect, Object, Revision};
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::{LocalMember, Server, commit_once, store_failed};
-use crate::store::{StoreError, TopicSubscription};
 use delivery::Delivery;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::webhook::{Webhook, WebhookStatus};
+use seedbed_model::{Change, Expect, Object, Revision};
+use seedbed_service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use seedbed_service::{LocalMember, Server, commit_once, store_failed};
+use seedbed_store::{StoreError, TopicSubscription};
 
 /// Writes come in bursts: the webhooks are read once they have settled.
 const SETTLE: Duration = Duration::from_millis(100);

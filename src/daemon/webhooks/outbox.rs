@@ -9,12 +9,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use serde_json::{Value, json};
 
 use super::retry::WAITING_MAX;
-use crate::kinds::records;
-use crate::kinds::records::history::ApplyRecord;
-use crate::kinds::records::saved_plan::SavedPlan;
-use crate::kinds::webhook::{EventKind, WebhookSpec, WebhookStatus};
-use crate::model::{AuditEntry, AuditedAction, AuditedChange, ChainedEntry, Key, Origin, Revision, Timestamp};
-use crate::service::WebhookMessage;
+use seedbed_kinds::records;
+use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_kinds::records::saved_plan::SavedPlan;
+use seedbed_kinds::webhook::{EventKind, WebhookSpec, WebhookStatus};
+use seedbed_model::{AuditEntry, AuditedAction, AuditedChange, ChainedEntry, Key, Origin, Revision, Timestamp};
+use seedbed_service::WebhookMessage;
 
 /// The most objects that a message names. It counts them all.
 const NAMED_MAX: usize = 20;

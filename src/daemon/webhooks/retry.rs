@@ -1,6 +1,6 @@
 //! The limits of webhooks, as pure functions: the backoff after failures, and how often the progress is stored.
 
-use crate::kinds::Rng;
+use seedbed_kinds::Rng;
 
 /// The wait after the first failure, which each further one doubles.
 const RETRY_MS: u64 = 500;
@@ -46,7 +46,7 @@ pub fn hold_ms(status_change: StatusChange, written_ms: Option<u64>) -> Option<u
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kinds::registry::fixed_rng::{Highest, Lowest};
+    use seedbed_kinds::registry::fixed_rng::{Highest, Lowest};
 
     #[test]
     fn waits_double_up_to_a_bound_and_half_of_each_is_by_chance() {

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::outbox::WatchedStatus;
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::source::{self, SourceKind, SourceStatus};
-use crate::kinds::webhook::EventKind;
-use crate::model::{LastSeen, MemberName, Object, Timestamp};
-use crate::service::{LocalMember, Server, offline_after_ms, rfc3339, store_failed, typed};
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::source::{self, SourceKind, SourceStatus};
+use seedbed_kinds::webhook::EventKind;
+use seedbed_model::{LastSeen, MemberName, Object, Timestamp};
+use seedbed_service::{LocalMember, Server, offline_after_ms, rfc3339, store_failed, typed};
 
 /// The status of all members and sources.
 pub fn statuses(server: &Server, node: &LocalMember) -> Result<Vec<WatchedStatus>, ApiError> {
@@ -67,7 +67,7 @@ fn source_status(source: &Object, status: &SourceStatus) -> WatchedStatus {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Generation, Key, Phase, Revision};
+    use seedbed_model::{Generation, Key, Phase, Revision};
 
     fn object(key: Key) -> Object {
         Object { uid: Revision(9), generation: Generation(1), phase: Phase::Created, ..Object::blank(key) }

@@ -4,7 +4,7 @@ use std::io::Read;
 use std::path::Path;
 
 use super::{ArchiveError, Entries, EntryKind};
-use crate::host::ImageMetadata;
+use crate::ImageMetadata;
 
 const FILE: &str = "metadata.yaml";
 const SIZE_MAX: u64 = 1 << 20;

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::id_range::IdRange;
 use super::limits::Limits;
 use super::proxy::Proxy;
-use crate::host::{Mac, VolumeId, VolumeKind};
-use crate::model::Revision;
+use crate::{Mac, VolumeId, VolumeKind};
+use seedbed_model::Revision;
 
 /// A container as one member is to have it, with every choice made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -197,7 +197,8 @@ impl DesiredContainer {
     }
 
     /// Whether a volume is its root or one of its disks.
-    pub(crate) fn has_volume(&self, volume: &VolumeId) -> bool {
+    #[doc(hidden)]
+    pub fn has_volume(&self, volume: &VolumeId) -> bool {
         let is_it = |disk: &Disk| matches!(&disk.source, DiskSource::Volume(id) if id == volume);
         self.root == *volume || self.devices.values().any(|device| matches!(device, Device::Disk(disk) if is_it(disk)))
     }

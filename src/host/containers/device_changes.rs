@@ -34,7 +34,7 @@ impl<'a> DeviceChanges<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::{Disk, DiskSource};
+    use crate::{Disk, DiskSource};
 
     fn disks(all: &[(&str, &str)]) -> BTreeMap<String, Device> {
         let disk = |path: &str| {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use tokio::io::AsyncWrite;
 
-use crate::host::{ByteStream, HostError, HostFuture};
+use crate::{ByteStream, HostError, HostFuture};
 
 /// A program to run in a container.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Single files of a container, as clients pull and push them.
 
-use crate::host::ByteStream;
+use crate::ByteStream;
 
 /// What a file belongs to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

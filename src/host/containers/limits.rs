@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::{ByteSize, ByteSizeError};
+use seedbed_model::{ByteSize, ByteSizeError};
 
 /// The limits of a container. What is `None` has none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -28,7 +28,8 @@ pub use observed::{
 };
 pub use proxy::{Account, Proxy, ProxyMode};
 pub use proxy_address::{NoProxyAddress, Protocol, ProxyAddress, ProxySocket};
-pub(crate) use settings::{GuestData, GuestSocket, HaltPolicy, LiveSettings};
+#[doc(hidden)]
+pub use settings::{GuestData, GuestSocket, HaltPolicy, LiveSettings};
 
 /// The containers of one machine. Their roots are [volumes](super::Volumes), which are made before and removed after them.
 ///

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::id_range::IdRange;
-use crate::host::{HostError, Link, VolumeId};
-use crate::model::Revision;
+use crate::{HostError, Link, VolumeId};
+use seedbed_model::Revision;
 
 /// What runs containers on a machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use tokio::net::UnixListener;
 use tokio::sync::watch;
 
-use crate::model::Config;
+use seedbed_model::Config;
 
 /// The settings of one container. The machine records them, so that they are available without the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

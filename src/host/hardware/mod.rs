@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::HostFuture;
-use crate::model::DiskSpace;
+use seedbed_model::DiskSpace;
 
 pub use cards::{Card, Cards, DrmDevice, Gpu, NetworkCard, NetworkPort, NvidiaDevice, PciDevice, VirtualFunctions};
 pub use disks::{Disks, Partition, PhysicalDisk};

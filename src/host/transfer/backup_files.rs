@@ -9,8 +9,8 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 
 use super::bad_archive;
-use crate::host::archive::{self, ArchiveError, EntryKind};
-use crate::host::{ByteStream, Host, HostError};
+use crate::archive::{self, ArchiveError, EntryKind};
+use crate::{ByteStream, Host, HostError};
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// After this pause whoever sends a file counts as gone.

@@ -7,9 +7,11 @@ mod stream;
 mod types;
 
 pub use backup_files::BackupFiles;
-pub(crate) use stream::send_to_member;
+#[doc(hidden)]
+pub use stream::send_to_member;
 pub use stream::{receive_volume, send_volume};
-pub(crate) use types::TransferRequest;
+#[doc(hidden)]
+pub use types::TransferRequest;
 pub use types::{
     RemoteVolume, StreamFormat, Transfer, VolumeExport, VolumeImport, VolumePart, VolumePeers, bad_archive,
 };

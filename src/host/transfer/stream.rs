@@ -9,9 +9,9 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::time::timeout;
 
 use super::{BackupFiles, RemoteVolume, StreamFormat, Transfer, VolumeExport, VolumeImport, VolumePart};
-use crate::host::archive::Section;
-use crate::host::{ByteStream, DesiredVolume, Host, HostError, StepContext};
-use crate::model::{Key, Revision};
+use crate::archive::Section;
+use crate::{ByteStream, DesiredVolume, Host, HostError, StepContext};
+use seedbed_model::{Key, Revision};
 
 const VOLUME: &str = "volume";
 const HEAD_BYTES_MAX: u64 = 1 << 20;
@@ -35,7 +35,7 @@ pub async fn send_volume(host: &Host, volume: &DesiredVolume, part: VolumePart) 
 }
 
 /// [`send_volume`] for a member that `accepts` a format. With `may_run`, a container may run with the volume.
-pub(crate) async fn send_to_member(
+pub async fn send_to_member(
     host: &Host,
     volume: &DesiredVolume,
     part: VolumePart,

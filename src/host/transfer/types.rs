@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::host::archive::{Compressor, Section};
-use crate::host::{ByteStream, HostError, HostFuture, ImageMetadata, NoSource};
-use crate::model::{Key, Revision};
+use crate::archive::{Compressor, Section};
+use crate::{ByteStream, HostError, HostFuture, ImageMetadata, NoSource};
+use seedbed_model::{Key, Revision};
 
 /// Where the files of a volume come from when they are not on its machine. Such a volume is never made in another way.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,7 +53,6 @@ pub enum VolumePart {
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum StreamFormat {
     /// Streams of `zfs send`.
     Zfs,
@@ -65,7 +64,7 @@ pub enum StreamFormat {
 
 /// The request of a member for a volume of another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct TransferRequest {
+pub struct TransferRequest {
     /// The volume.
     #[serde(flatten)]
     pub volume: RemoteVolume,
@@ -113,7 +112,7 @@ pub struct VolumeExport {
 pub struct VolumeImport {
     /// What it must have: the volume once, and any snapshots.
     pub sections: Vec<Section>,
-    /// See [`ObservedVolume::fulfilled`](crate::host::ObservedVolume::fulfilled).
+    /// See [`ObservedVolume::fulfilled`](crate::ObservedVolume::fulfilled).
     pub fulfilled: Revision,
     /// How large it may be when it is unpacked.
     pub bytes_max: u64,

@@ -15,9 +15,9 @@ use tokio::sync::watch;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 
 use super::{Guest, REQUEST_BYTES_MAX, error};
-use crate::api::{Event, Socket, SocketMessage};
-use crate::host::GuestData;
-use crate::http::server::websocket::accept;
+use crate::server::websocket::accept;
+use seedbed_api::{Event, Socket, SocketMessage};
+use seedbed_host::GuestData;
 
 const CONFIG: &str = "config";
 const DEVICE: &str = "device";

@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::server::serve::{pause, stopped};
-use crate::host::{GuestData, GuestSocket};
+use seedbed_host::{GuestData, GuestSocket};
 
 /// The open connections of one container. Further ones wait.
 const CONNECTIONS_MAX: usize = 32;
@@ -48,7 +48,7 @@ impl Guest {
 }
 
 /// Serves the sockets of all containers until `stop` turns true.
-pub(crate) async fn serve_guests(mut sockets: mpsc::UnboundedReceiver<GuestSocket>, mut stop: watch::Receiver<bool>) {
+pub async fn serve_guests(mut sockets: mpsc::UnboundedReceiver<GuestSocket>, mut stop: watch::Receiver<bool>) {
     let mut served = JoinSet::new();
     loop {
         tokio::select! {

@@ -11,7 +11,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::json;
 
 use super::{Guest, error, events};
-use crate::host::GuestData;
+use seedbed_host::GuestData;
 
 const CONFIG: &str = "/1.0/config/";
 

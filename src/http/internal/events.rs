@@ -7,10 +7,10 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use futures_util::{SinkExt as _, StreamExt as _};
 
-use crate::api::{ApiError, EventPosition, Socket, SocketMessage};
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::websocket::accept;
-use crate::service::event_backlog::EventBacklog;
+use crate::server::requests::CollectionRequest;
+use crate::server::websocket::accept;
+use seedbed_api::{ApiError, EventPosition, Socket, SocketMessage};
+use seedbed_service::event_backlog::EventBacklog;
 
 /// `GET /internal/events?waited_ms=N[&run=R&number=N]`: a websocket. `run` and `number` are the position of the last
 /// event that the other member has received; without one, `waited_ms` is how long it has tried to connect.

@@ -7,12 +7,12 @@ use axum::extract::State;
 use axum::routing::post;
 use axum::{Extension, Router};
 
-use crate::api::internal;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::service::access::caller::Caller;
-use crate::service::commit::host_check::{ProposedObject, check_here};
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::internal;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::commit::host_check::{ProposedObject, check_here};
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// The route.
 pub fn routes() -> Router<Arc<Server>> {

@@ -10,13 +10,13 @@ use axum::response::Response;
 use axum::routing::get;
 use axum::{Extension, Router};
 
-use crate::api::{ApiError, internal};
-use crate::host::{Fingerprint, ImageFiles, ImagePart};
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::http::server::streaming::body_of;
-use crate::service::access::caller::Caller;
-use crate::service::machine::failed;
-use crate::service::server::Server;
+use crate::server::response::{ApiResponse, ApiResult};
+use crate::server::streaming::body_of;
+use seedbed_api::{ApiError, internal};
+use seedbed_host::{Fingerprint, ImageFiles, ImagePart};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::machine::failed;
+use seedbed_service::server::Server;
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {

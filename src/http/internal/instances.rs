@@ -7,13 +7,13 @@ use axum::extract::State;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 
-use crate::api::internal;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::service::instances::runtime::{self, Detail};
-use crate::service::plans::sizes::measure_here;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::internal;
+use seedbed_service::instances::runtime::{self, Detail};
+use seedbed_service::plans::sizes::measure_here;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {
@@ -30,6 +30,6 @@ async fn containers((State(server), Extension(caller), query): CollectionRequest
 /// `POST /internal/sizes`: the bytes of the instances and volumes with these keys.
 async fn sizes((State(server), Extension(caller), _): CollectionRequest, body: Bytes) -> ApiResult {
     caller.member()?;
-    let keys: Vec<crate::model::Key> = parse(&body)?;
+    let keys: Vec<seedbed_model::Key> = parse(&body)?;
     ApiResponse::of(&measure_here(&server, &keys).await)
 }

@@ -9,23 +9,23 @@ use axum::extract::State;
 use axum::http::Method;
 use axum::response::{IntoResponse, Response};
 
-use crate::api::{
+use crate::server::response::{ApiResponse, ApiResult, relayed};
+use seedbed_api::{
     ApiError, JoinChallenge, JoinCommit, JoinHello, JoinProof, JoinRequest, JoinUndo, JoinWelcome, internal,
 };
-use crate::client::fingerprint;
-use crate::http::server::response::{ApiResponse, ApiResult, relayed};
-use crate::model::{MemberId, Object, Secret};
-use crate::service::access::caller::Caller;
-use crate::service::access::password;
-use crate::service::cluster::join::{
+use seedbed_client::fingerprint;
+use seedbed_model::{MemberId, Object, Secret};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::access::password;
+use seedbed_service::cluster::join::{
     Authorized, add_pending_member, authorize, check_proof, follow_and_commit, joiner_fingerprint, member_fingerprint,
     offer_of, remove_earlier, stored_password, undo_failed_join, undo_unless_committed,
 };
-use crate::service::cluster::{admission, agreement, joining};
-use crate::service::failpoints::Failpoint;
-use crate::service::peers::forward;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use seedbed_service::cluster::{admission, agreement, joining};
+use seedbed_service::failpoints::Failpoint;
+use seedbed_service::peers::forward;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// `GET /internal/cluster/challenge`: the parameters for a proof. They are public.
 pub async fn challenge(State(server): State<Arc<Server>>) -> ApiResult {

@@ -7,17 +7,17 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use tokio::time::timeout;
 
-use crate::api::{ApiError, MembershipStatus, Reset};
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::member::id_of;
-use crate::model::{Key, LivenessReport, MemberId};
-use crate::service::access::caller::Caller;
-use crate::service::cluster::departure::{CURRENT_LIMIT, take_down};
-use crate::service::cluster::lifecycle::LeaveReason;
-use crate::service::error::store_failed;
-use crate::service::health::sample::measure;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, MembershipStatus, Reset};
+use seedbed_kinds::member::id_of;
+use seedbed_model::{Key, LivenessReport, MemberId};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::cluster::departure::{CURRENT_LIMIT, take_down};
+use seedbed_service::cluster::lifecycle::LeaveReason;
+use seedbed_service::error::store_failed;
+use seedbed_service::health::sample::measure;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// `PUT /internal/liveness`: the liveness report of the leader.
 pub async fn set_liveness(

@@ -12,21 +12,21 @@ use base64::engine::general_purpose::STANDARD;
 use futures_util::StreamExt as _;
 use tokio::io::AsyncWriteExt as _;
 
-use crate::api::ApiError;
-use crate::http::server::streaming::StreamedBody;
-use crate::model::MemberId;
-use crate::service::access::caller::Caller;
-use crate::service::access::format_0::Format0Caller;
-use crate::service::error::store_failed;
-use crate::service::replica::LocalMember;
-use crate::service::server::Server;
-use crate::store::Rpc;
+use crate::server::streaming::StreamedBody;
+use seedbed_api::ApiError;
+use seedbed_model::MemberId;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::access::format_0::Format0Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::replica::LocalMember;
+use seedbed_service::server::Server;
+use seedbed_store::Rpc;
 
 /// The header with the id of the receiving member. It detects that an address belongs to another member now.
 pub const TO: &str = "x-seedbed-to";
 /// Replaces [`TO`] in calls to the founder of a converted cluster. TLS cannot tell whether that member still runs
 /// bc97785, which must store no entry of today. It does not know this header, and refuses the call.
-pub(crate) const TO_CONVERTED: &str = "x-seedbed-to-converted";
+pub const TO_CONVERTED: &str = "x-seedbed-to-converted";
 /// The header with the metadata of a snapshot in base64.
 pub const SNAPSHOT: &str = "x-seedbed-snapshot";
 

@@ -6,18 +6,18 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
 
-use crate::api::ApiError;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::member::id_of;
-use crate::model::MemberId;
-use crate::service::access::caller::Caller;
-use crate::service::cluster::member_records::MemberRecords;
-use crate::service::error::store_failed;
-use crate::service::roles::assignment::RoleAssignment;
-use crate::service::roles::shutdown::secure_quorum;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::ApiError;
+use seedbed_kinds::member::id_of;
+use seedbed_model::MemberId;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::cluster::member_records::MemberRecords;
+use seedbed_service::error::store_failed;
+use seedbed_service::roles::assignment::RoleAssignment;
+use seedbed_service::roles::shutdown::secure_quorum;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// `PUT /internal/shutdown[?force=1]`: stops this daemon. Only a local caller could start it again.
 pub async fn shutdown((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {

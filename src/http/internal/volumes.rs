@@ -8,12 +8,12 @@ use axum::response::Response;
 use axum::routing::post;
 use axum::{Extension, Router};
 
-use crate::api::{ApiError, internal};
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::streaming::body_of;
-use crate::service::server::Server;
-use crate::service::transfer::peers;
-use crate::service::wire::parse;
+use crate::server::requests::CollectionRequest;
+use crate::server::streaming::body_of;
+use seedbed_api::{ApiError, internal};
+use seedbed_service::server::Server;
+use seedbed_service::transfer::peers;
+use seedbed_service::wire::parse;
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {

@@ -7,11 +7,11 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method};
 
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::service::access::caller::Caller;
-use crate::service::access::certificate_changes;
-use crate::service::server::Server;
-use crate::service::wire::{check_match, parse, patched};
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::access::certificate_changes;
+use seedbed_service::server::Server;
+use seedbed_service::wire::{check_match, parse, patched};
 
 /// `PUT` and `PATCH /1.0/certificates/FINGERPRINT`: only administrators get here.
 pub async fn replace(

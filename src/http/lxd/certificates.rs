@@ -6,14 +6,14 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 
-use crate::api::CertificateAdd;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult, url};
-use crate::service::access::caller::Caller;
-use crate::service::access::certificates::{COLLECTION, find, to_api, visible};
-use crate::service::access::{certificate_changes, client_tokens};
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult, url};
+use seedbed_api::CertificateAdd;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::access::certificates::{COLLECTION, find, to_api, visible};
+use seedbed_service::access::{certificate_changes, client_tokens};
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// `GET /1.0/certificates`.
 pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {

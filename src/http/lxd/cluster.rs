@@ -9,14 +9,14 @@ use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value};
 
-use crate::api::{ApiError, Cluster, ClusterPut};
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::service::access::caller::Caller;
-use crate::service::cluster::lifecycle::LeaveReason;
-use crate::service::cluster::membership::{check, member_config};
-use crate::service::operations::Subject;
-use crate::service::server::Server;
-use crate::service::wire::{check_match, parse};
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, Cluster, ClusterPut};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::cluster::lifecycle::LeaveReason;
+use seedbed_service::cluster::membership::{check, member_config};
+use seedbed_service::operations::Subject;
+use seedbed_service::server::Server;
+use seedbed_service::wire::{check_match, parse};
 
 /// `GET /1.0/cluster`.
 pub async fn show(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {

@@ -7,14 +7,14 @@ use axum::body::Bytes;
 use axum::extract::State;
 use serde_json::json;
 
-use crate::api::{ApiError, ClusterCertificatePut, SharedPair};
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::model::{MemberName, Object};
-use crate::service::access::caller::Caller;
-use crate::service::cluster::certificate_update::update;
-use crate::service::cluster::shared_certificate::{fingerprint_of, requested_pair, wanted};
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, ClusterCertificatePut, SharedPair};
+use seedbed_model::{MemberName, Object};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::cluster::certificate_update::update;
+use seedbed_service::cluster::shared_certificate::{fingerprint_of, requested_pair, wanted};
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// `PUT /1.0/cluster/certificate`: replaces the shared certificate with the given one or a new one.
 pub async fn replace(

@@ -8,14 +8,14 @@ use axum::http::{HeaderMap, Method};
 use axum::routing::get;
 use axum::{Extension, Router};
 
-use crate::api::{ClusterGroup, paths};
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult, url};
-use crate::service::access::caller::Caller;
-use crate::service::cluster::group_changes;
-use crate::service::cluster::groups::{COLLECTION, Groups};
-use crate::service::server::Server;
-use crate::service::wire::{check_match, parse, patched};
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult, url};
+use seedbed_api::{ClusterGroup, paths};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::cluster::group_changes;
+use seedbed_service::cluster::groups::{COLLECTION, Groups};
+use seedbed_service::server::Server;
+use seedbed_service::wire::{check_match, parse, patched};
 
 /// The routes of the groups.
 pub fn routes() -> Router<Arc<Server>> {

@@ -7,14 +7,14 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use serde_json::Value;
 
-use crate::api::ApiError;
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::{self, Kind, Provenance};
-use crate::service::access::caller::Caller;
-use crate::service::objects::path::ObjectPath;
-use crate::service::projects::visibility::require_visible;
-use crate::service::server::Server;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::ApiError;
+use seedbed_kinds::{self as kinds, Kind, Provenance};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::projects::visibility::require_visible;
+use seedbed_service::server::Server;
 
 /// The collections, each with the name of its objects.
 const COLLECTIONS: [(&str, &str); 3] =

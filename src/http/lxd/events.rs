@@ -7,13 +7,13 @@ use axum::response::Response;
 use futures_util::{SinkExt as _, StreamExt as _};
 use tokio::sync::broadcast;
 
-use crate::api::{ApiError, Event, Socket, SocketMessage};
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::websocket::accept;
-use crate::model::ProjectName;
-use crate::service::access::permission::Permission;
-use crate::service::access::scope::AccessScope;
+use crate::server::query::RequestQuery;
+use crate::server::requests::CollectionRequest;
+use crate::server::websocket::accept;
+use seedbed_api::{ApiError, Event, Socket, SocketMessage};
+use seedbed_model::ProjectName;
+use seedbed_service::access::permission::Permission;
+use seedbed_service::access::scope::AccessScope;
 
 /// The filter of a subscription.
 struct Wanted {

@@ -7,20 +7,20 @@ use axum::extract::{Path, Request, State};
 use axum::response::{IntoResponse as _, Response};
 use serde_json::{Value, json};
 
-use crate::api::ApiError;
-use crate::host::{DesiredPool, Link};
-use crate::http::server::forwarding;
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::network::Network;
-use crate::kinds::storage_pool::StoragePool;
-use crate::kinds::{Kind, Provenance};
-use crate::model::Object;
-use crate::service::error::store_failed;
-use crate::service::machine::{INTERFACE_BYTES_MAX, failed};
-use crate::service::objects::path::ObjectPath;
-use crate::service::projects::visibility::require_visible;
-use crate::service::server::Server;
+use crate::server::forwarding;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::ApiError;
+use seedbed_host::{DesiredPool, Link};
+use seedbed_kinds::network::Network;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::{Kind, Provenance};
+use seedbed_model::Object;
+use seedbed_service::error::store_failed;
+use seedbed_service::machine::{INTERFACE_BYTES_MAX, failed};
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::projects::visibility::require_visible;
+use seedbed_service::server::Server;
 
 /// `GET /1.0/storage-pools/X/resources`.
 pub async fn resources(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
@@ -81,7 +81,7 @@ async fn leased(server: Arc<Server>, path: ObjectPath) -> ApiResult {
     let name = path.object(&server.replica.store())?.key.name;
     let me = server.replica.node().name.clone();
     let found = server.host.network.leases(&name).await.map_err(failed)?;
-    let lease = |lease: &crate::host::Lease| {
+    let lease = |lease: &seedbed_host::Lease| {
         json!({
             "hostname": lease.hostname,
             "hwaddr": lease.hwaddr,

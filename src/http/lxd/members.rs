@@ -8,24 +8,24 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method};
 use axum::response::{IntoResponse, Response};
 
-use crate::api::joining::ClusterMemberPost;
-use crate::api::{ApiError, paths};
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult, relayed, url};
-use crate::model::MemberName;
-use crate::service::access::caller::Caller;
-use crate::service::cluster::groups::Groups;
-use crate::service::cluster::joining;
-use crate::service::cluster::lifecycle::LeaveReason;
-use crate::service::cluster::member_changes;
-use crate::service::cluster::members::{COLLECTION, MembersView, editable};
-use crate::service::cluster::removal;
-use crate::service::objects::records;
-use crate::service::peers::forward;
-use crate::service::roles::quorum::require_quorum_without;
-use crate::service::server::Server;
-use crate::service::wire::{check_match, parse, patched};
+use crate::server::query::RequestQuery;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult, relayed, url};
+use seedbed_api::joining::ClusterMemberPost;
+use seedbed_api::{ApiError, paths};
+use seedbed_model::MemberName;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::cluster::groups::Groups;
+use seedbed_service::cluster::joining;
+use seedbed_service::cluster::lifecycle::LeaveReason;
+use seedbed_service::cluster::member_changes;
+use seedbed_service::cluster::members::{COLLECTION, MembersView, editable};
+use seedbed_service::cluster::removal;
+use seedbed_service::objects::records;
+use seedbed_service::peers::forward;
+use seedbed_service::roles::quorum::require_quorum_without;
+use seedbed_service::server::Server;
+use seedbed_service::wire::{check_match, parse, patched};
 
 /// `GET /1.0/cluster/members`.
 pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {

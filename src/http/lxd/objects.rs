@@ -12,24 +12,24 @@ use axum::{Extension, Router};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use crate::api::ApiError;
-use crate::http::server::filter::ObjectFilter;
-use crate::http::server::forwarding;
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::{ApiResponse, ApiResult, url};
-use crate::kinds::{self, Kind, Provenance, Rename, Routes, Scope};
-use crate::model::{Key, ProjectName};
-use crate::service::access::caller::Caller;
-use crate::service::error::store_failed;
-use crate::service::machine::unmanaged;
-use crate::service::objects::change::{self, CreateMode, ObjectUpdate};
-use crate::service::objects::path::ObjectPath;
-use crate::service::objects::view;
-use crate::service::projects;
-use crate::service::projects::visibility::{Visibility, require_allowed_name, require_visible};
-use crate::service::server::Server;
-use crate::service::wire::{check_match, parse};
+use crate::server::filter::ObjectFilter;
+use crate::server::forwarding;
+use crate::server::query::RequestQuery;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::{ApiResponse, ApiResult, url};
+use seedbed_api::ApiError;
+use seedbed_kinds::{self as kinds, Kind, Provenance, Rename, Routes, Scope};
+use seedbed_model::{Key, ProjectName};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::machine::unmanaged;
+use seedbed_service::objects::change::{self, CreateMode, ObjectUpdate};
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::objects::view;
+use seedbed_service::projects;
+use seedbed_service::projects::visibility::{Visibility, require_allowed_name, require_visible};
+use seedbed_service::server::Server;
+use seedbed_service::wire::{check_match, parse};
 
 /// One collection and one object path for each kind.
 pub fn routes() -> Router<Arc<Server>> {
@@ -230,7 +230,7 @@ fn address(collection: &str, key: &Key) -> Value {
 }
 
 fn location(kind: &dyn Kind, key: &Key, query: &RequestQuery) -> String {
-    let name = crate::api::paths::escape(&key.name);
+    let name = seedbed_api::paths::escape(&key.name);
     let project = query.value("project").map(|project| format!("?project={project}")).unwrap_or_default();
     format!("/1.0/{}/{name}{project}", kind.words().collection)
 }

@@ -9,18 +9,18 @@ use axum::extract::{Path, Request, State};
 use axum::response::{IntoResponse as _, Response};
 use serde_json::{Value, json};
 
-use crate::api::{ApiError, Operation, paths};
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::http::server::{forwarding, websocket as upgrade};
-use crate::kinds::member::id_of;
-use crate::model::{MemberId, MemberName};
-use crate::service::access::caller::Caller;
-use crate::service::access::tokens;
-use crate::service::operations::id::member_of;
-use crate::service::peers::fanout;
-use crate::service::server::Server;
+use crate::server::query::RequestQuery;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use crate::server::{forwarding, websocket as upgrade};
+use seedbed_api::{ApiError, Operation, paths};
+use seedbed_kinds::member::id_of;
+use seedbed_model::{MemberId, MemberName};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::access::tokens;
+use seedbed_service::operations::id::member_of;
+use seedbed_service::peers::fanout;
+use seedbed_service::server::Server;
 
 /// The time limit for the list of another member. A slower one is left out.
 const LIST_LIMIT: Duration = Duration::from_secs(2);

@@ -9,18 +9,18 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use serde_json::json;
 
-use crate::api::{ApiError, paths};
-use crate::http::lxd::machine::usage_of;
-use crate::http::server::forwarding;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::Resource as _;
-use crate::kinds::storage_pool::StoragePool;
-use crate::model::MemberName;
-use crate::service::access::caller::Caller;
-use crate::service::error::store_failed;
-use crate::service::machine::failed;
-use crate::service::server::Server;
+use crate::lxd::machine::usage_of;
+use crate::server::forwarding;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, paths};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_model::MemberName;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::machine::failed;
+use seedbed_service::server::Server;
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {

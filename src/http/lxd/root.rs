@@ -7,22 +7,22 @@ use axum::http::Method;
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value, json};
 
-use crate::api::{ApiError, Environment, ServerInfo, ServerPut, paths};
-use crate::http::server::forwarding;
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::ApiResponse;
-use crate::kinds::storage_pool::StoragePool;
-use crate::kinds::{self, Resource as _};
-use crate::model::{Config, Key};
-use crate::service::cluster::configuration::configuration;
-use crate::service::cluster::configure;
-use crate::service::cluster::listen::listen_keys;
-use crate::service::error::store_failed;
-use crate::service::extensions::EXTENSIONS;
-use crate::service::maintenance::release::COMMIT;
-use crate::service::server::Server;
-use crate::service::wire::{check_match, parse};
+use crate::server::forwarding;
+use crate::server::query::RequestQuery;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::ApiResponse;
+use seedbed_api::{ApiError, Environment, ServerInfo, ServerPut, paths};
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::program;
+use seedbed_model::{Config, Key};
+use seedbed_service::cluster::configuration::configuration;
+use seedbed_service::cluster::configure;
+use seedbed_service::cluster::listen::listen_keys;
+use seedbed_service::error::store_failed;
+use seedbed_service::extensions::EXTENSIONS;
+use seedbed_service::server::Server;
+use seedbed_service::wire::{check_match, parse};
 
 /// `GET /`: the versions of the API.
 pub async fn versions() -> Result<ApiResponse, ApiError> {
@@ -52,7 +52,7 @@ pub async fn show(
     answer.config = Some(config.clone());
     // `Environment` is a public struct, which cannot get a field without breaking its users.
     let mut answer = serde_json::json!(answer);
-    answer["environment"]["server_commit"] = COMMIT.unwrap_or_default().into();
+    answer["environment"]["server_commit"] = program::commit().unwrap_or_default().into();
     Ok(ApiResponse::of(&answer)?.tagged(&config).into_response())
 }
 

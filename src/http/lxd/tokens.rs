@@ -8,14 +8,14 @@ use axum::extract::State;
 use axum::http::Method;
 use axum::response::{IntoResponse, Response};
 
-use crate::api::joining::JoinTokenPost;
-use crate::api::{ApiError, paths};
-use crate::http::server::response::{ApiResponse, relayed};
-use crate::service::access::caller::Caller;
-use crate::service::cluster::joining::invite::invite;
-use crate::service::peers::forward;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::response::{ApiResponse, relayed};
+use seedbed_api::joining::JoinTokenPost;
+use seedbed_api::{ApiError, paths};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::cluster::joining::invite::invite;
+use seedbed_service::peers::forward;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// `POST /1.0/cluster/members`: makes a token for new members.
 pub async fn add(

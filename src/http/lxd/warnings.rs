@@ -8,12 +8,12 @@ use axum::http::HeaderMap;
 use axum::routing::get;
 use axum::{Extension, Router};
 
-use crate::api::paths;
-use crate::http::server::requests::{CollectionRequest, ObjectRequest};
-use crate::http::server::response::{ApiResponse, ApiResult, url};
-use crate::service::server::Server;
-use crate::service::warnings::{self, Warnings};
-use crate::service::wire::{check_match, parse};
+use crate::server::requests::{CollectionRequest, ObjectRequest};
+use crate::server::response::{ApiResponse, ApiResult, url};
+use seedbed_api::paths;
+use seedbed_service::server::Server;
+use seedbed_service::warnings::{self, Warnings};
+use seedbed_service::wire::{check_match, parse};
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {

@@ -10,13 +10,13 @@ use axum::http::Method;
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
-use crate::api::{ApiError, internal, paths};
-use crate::model::Level;
-use crate::service::access::caller::Caller;
-use crate::service::cluster::member_records::MemberRecords;
-use crate::service::maintenance::release::Release;
-use crate::service::maintenance::status::Maintenance;
-use crate::service::server::Server;
+use seedbed_api::{ApiError, internal, paths};
+use seedbed_model::Level;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::cluster::member_records::MemberRecords;
+use seedbed_service::maintenance::release::Release;
+use seedbed_service::maintenance::status::Maintenance;
+use seedbed_service::server::Server;
 
 /// What an administrator needs to see the block and to end it, also by removing a member that lags and is dead.
 const OPEN: [&str; 6] =

@@ -7,14 +7,14 @@ use axum::extract::{Path, State};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 
-use crate::api::maintenance::{ClusterMemberStatePost, UpgradePost};
-use crate::api::paths;
-use crate::http::server::requests::{CollectionRequest, ObjectRequest};
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::model::MemberName;
-use crate::service::maintenance::{evacuation, upgrade};
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::requests::{CollectionRequest, ObjectRequest};
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::maintenance::{ClusterMemberStatePost, UpgradePost};
+use seedbed_api::paths;
+use seedbed_model::MemberName;
+use seedbed_service::maintenance::{evacuation, upgrade};
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {

@@ -6,13 +6,13 @@ use schemars::JsonSchema;
 use serde_json::Value;
 
 use super::endpoint::{ALL_PROJECTS, Endpoint, FILTER, InlineObject, RECURSION, TARGET, at};
-use crate::api;
-use crate::host::hardware::Resources;
-use crate::kinds::network::Network;
-use crate::kinds::profile::Profile;
-use crate::kinds::project::Project;
-use crate::kinds::storage_pool::StoragePool;
-use crate::kinds::{self, Kind, Rename, Resource, Routes};
+use seedbed_api as api;
+use seedbed_host::hardware::Resources;
+use seedbed_kinds::network::Network;
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::{self as kinds, Kind, Rename, Resource, Routes};
 
 /// A request for another name.
 #[derive(JsonSchema)]

@@ -4,10 +4,10 @@ use hyper::Method;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde_json::{Map, Value, json};
 
-use crate::api::{Operation, paths};
-use crate::kinds::Resource as _;
-use crate::kinds::project::Project;
-use crate::service::access::permission::Permission;
+use seedbed_api::{Operation, paths};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::project::Project;
+use seedbed_service::access::permission::Permission;
 
 /// An object that has no type of its own in this program.
 pub type InlineObject = Map<String, Value>;

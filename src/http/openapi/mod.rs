@@ -12,8 +12,8 @@ use axum::{Extension, Json};
 use schemars::generate::SchemaSettings;
 use serde_json::{Value, json};
 
-use crate::api::ApiError;
-use crate::service::access::caller::Caller;
+use seedbed_api::ApiError;
+use seedbed_service::access::caller::Caller;
 
 /// The document, without LXD's envelope: tools read it as it is.
 pub async fn show(Extension(caller): Extension<Caller>) -> Result<Json<Value>, ApiError> {

@@ -1,9 +1,9 @@
 //! The endpoints that LXD does not have.
 
 use super::endpoint::{Endpoint, InlineObject, at};
-use crate::api;
-use crate::api::maintenance::{UpgradePost, UpgradeStatus};
-use crate::model::Key;
+use seedbed_api as api;
+use seedbed_api::maintenance::{UpgradePost, UpgradeStatus};
+use seedbed_model::Key;
 
 /// All of them.
 pub fn endpoints() -> Vec<Endpoint> {

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 
 use super::cluster::NewName;
 use super::endpoint::{ALL_PROJECTS, At, BYTES, Endpoint, FILTER, InlineObject, RECURSION, TARGET, at};
-use crate::api;
+use seedbed_api as api;
 
 /// An image of another server, or one of an instance.
 #[derive(JsonSchema)]

@@ -8,20 +8,20 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
 
-use crate::api::{ApiError, ClusterTime, InitRequest, ObjectsReply};
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds;
-use crate::model::{Generation, Key, MemberName, Object, ReadSet, Revision};
-use crate::service::access::caller::Caller;
-use crate::service::blocking;
-use crate::service::error::store_failed;
-use crate::service::instances::inherited::lacks_inherited;
-use crate::service::plans::requests;
-use crate::service::server::Server;
-use crate::service::wire::parse;
-use crate::store::{ChangesSince, Store};
+use crate::server::query::RequestQuery;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, ClusterTime, InitRequest, ObjectsReply};
+use seedbed_kinds as kinds;
+use seedbed_model::{Generation, Key, MemberName, Object, ReadSet, Revision};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::blocking;
+use seedbed_service::error::store_failed;
+use seedbed_service::instances::inherited::lacks_inherited;
+use seedbed_service::plans::requests;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
+use seedbed_store::{ChangesSince, Store};
 
 /// The longest time that a request may wait.
 const WAIT_MS_MAX: u64 = 600_000;

@@ -6,16 +6,16 @@ use axum::extract::State;
 use axum::routing::get;
 use axum::{Extension, Router};
 
-use crate::api::{AuditRecord, internal, paths};
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::records;
-use crate::model::Revision;
-use crate::service::access::caller::Caller;
-use crate::service::audit::{check_chain, check_current, check_members, common_range, verdict};
-use crate::service::error::store_failed;
-use crate::service::server::Server;
-use crate::store::AuditQuery;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{AuditRecord, internal, paths};
+use seedbed_kinds::records;
+use seedbed_model::Revision;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::audit::{check_chain, check_current, check_members, common_range, verdict};
+use seedbed_service::error::store_failed;
+use seedbed_service::server::Server;
+use seedbed_store::AuditQuery;
 
 /// The routes of the audit log.
 pub fn routes() -> Router<Arc<Server>> {

@@ -6,12 +6,12 @@ use axum::extract::State;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 
-use crate::api::paths;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::service::access::caller::Caller;
-use crate::service::error::store_failed;
-use crate::service::plans::confirm::{confirm_pending, dismiss_report, revert_pending, state};
-use crate::service::server::Server;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::paths;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::plans::confirm::{confirm_pending, dismiss_report, revert_pending, state};
+use seedbed_service::server::Server;
 
 /// The routes for the pending apply.
 pub fn routes() -> Router<Arc<Server>> {

@@ -7,21 +7,21 @@ use axum::extract::State;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 
-use crate::api::{DRIFT_FORMAT, DriftReport, DriftRequest, DriftResolution, internal, paths};
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::model::Key;
-use crate::service::access::caller::Caller;
-use crate::service::error::store_failed;
-use crate::service::peers::fanout;
-use crate::service::plans::drift::{
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{DRIFT_FORMAT, DriftReport, DriftRequest, DriftResolution, internal, paths};
+use seedbed_model::Key;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::peers::fanout;
+use seedbed_service::plans::drift::{
     DriftScope, LIMIT, add_edits, add_host_drift, add_missing, add_pending, inspect_host,
 };
-use crate::service::plans::resolve_drift;
-use crate::service::server::Server;
-use crate::service::sources;
-use crate::service::wire::parse;
-use crate::store::AuditQuery;
+use seedbed_service::plans::resolve_drift;
+use seedbed_service::server::Server;
+use seedbed_service::sources;
+use seedbed_service::wire::parse;
+use seedbed_store::AuditQuery;
 
 /// The routes for drift.
 pub fn routes() -> Router<Arc<Server>> {

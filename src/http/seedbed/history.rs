@@ -6,17 +6,17 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use serde_json::{Value, json};
 
-use crate::api::ApiError;
-use crate::http::server::query::RequestQuery;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::records::history::ApplyRecord;
-use crate::model::{ReadSet, Revision};
-use crate::plan::changes_of_apply;
-use crate::service::access::caller::Caller;
-use crate::service::error::store_failed;
-use crate::service::objects::records;
-use crate::service::plans::history::{before, not_remembered, past, records, to_api};
-use crate::service::server::Server;
+use crate::server::query::RequestQuery;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::ApiError;
+use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_model::{ReadSet, Revision};
+use seedbed_plan::changes_of_apply;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::objects::records;
+use seedbed_service::plans::history::{before, not_remembered, past, records, to_api};
+use seedbed_service::server::Server;
 
 /// `GET /1.0/seedbed/history`: the newest first.
 pub async fn list(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {

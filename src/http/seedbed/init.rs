@@ -7,14 +7,14 @@ use axum::extract::State;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 
-use crate::api::InitRequest;
-use crate::api::joining::{CHOICES, InitChoices, PREFLIGHT};
-use crate::host::Reach;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::service::access::caller::Caller;
-use crate::service::machine::failed;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::InitRequest;
+use seedbed_api::joining::{CHOICES, InitChoices, PREFLIGHT};
+use seedbed_host::Reach;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::machine::failed;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {

@@ -7,14 +7,14 @@ use axum::extract::{RawQuery, State};
 use axum::routing::get;
 use axum::{Extension, Router};
 
-use crate::api::{ApiError, LogLevel, paths};
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::model::Timestamp;
-use crate::service::server::Server;
-use crate::service::telemetry::log_buffer::LogFilter;
-use crate::service::telemetry::logs;
+use crate::server::query::RequestQuery;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, LogLevel, paths};
+use seedbed_model::Timestamp;
+use seedbed_service::server::Server;
+use seedbed_service::telemetry::log_buffer::LogFilter;
+use seedbed_service::telemetry::logs;
 
 /// The route.
 pub fn routes() -> Router<Arc<Server>> {

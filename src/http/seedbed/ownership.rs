@@ -6,12 +6,12 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
 
-use crate::api::ManageRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::service::access::caller::Caller;
-use crate::service::ownership;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::ManageRequest;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::ownership;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// `POST /1.0/seedbed/manage`.
 pub async fn manage(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {

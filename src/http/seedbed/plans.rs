@@ -8,18 +8,18 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 use serde_json::{Value, json};
 
-use crate::api::{ApiError, paths};
-use crate::http::server::query::RequestQuery;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::records::saved_plan::SavedPlan;
-use crate::model::Object;
-use crate::service::access::caller::Caller;
-use crate::service::events::rfc3339;
-use crate::service::objects::records;
-use crate::service::plans::saved::{file, find, records, usable};
-use crate::service::plans::{confirm, saved_requests};
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::query::RequestQuery;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, paths};
+use seedbed_kinds::records::saved_plan::SavedPlan;
+use seedbed_model::Object;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::events::rfc3339;
+use seedbed_service::objects::records;
+use seedbed_service::plans::saved::{file, find, records, usable};
+use seedbed_service::plans::{confirm, saved_requests};
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// The routes of saved plans.
 pub fn routes() -> Router<Arc<Server>> {

@@ -9,16 +9,16 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, put};
 use axum::{Extension, Router};
 
-use crate::api::{ApiError, EpochStatus, MemberAddressPut, RestoreOptions, internal, paths};
-use crate::http::server::forwarding;
-use crate::http::server::query::RequestQuery;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::http::server::streaming::{StreamedBody, body_of, stream_of};
-use crate::model::MemberName;
-use crate::service::access::caller::Caller;
-use crate::service::recovery::control::RunMode;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::forwarding;
+use crate::server::query::RequestQuery;
+use crate::server::response::{ApiResponse, ApiResult};
+use crate::server::streaming::{StreamedBody, body_of, stream_of};
+use seedbed_api::{ApiError, EpochStatus, MemberAddressPut, RestoreOptions, internal, paths};
+use seedbed_model::MemberName;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::recovery::control::RunMode;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {

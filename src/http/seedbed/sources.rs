@@ -10,12 +10,12 @@ use axum::{Extension, Router};
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::model::Timestamp;
-use crate::service::access::caller::Caller;
-use crate::service::server::Server;
-use crate::service::sources::{self, find, source_status_now};
-use crate::service::wire::parse;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_model::Timestamp;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::server::Server;
+use seedbed_service::sources::{self, find, source_status_now};
+use seedbed_service::wire::parse;
 
 /// The routes of sources besides those of all objects.
 pub fn routes() -> Router<Arc<Server>> {

@@ -6,11 +6,11 @@ use axum::extract::State;
 use axum::routing::get;
 use axum::{Extension, Router};
 
-use crate::api::paths;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::service::access::caller::Caller;
-use crate::service::server::Server;
-use crate::service::steps;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::paths;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::server::Server;
+use seedbed_service::steps;
 
 /// The route.
 pub fn routes() -> Router<Arc<Server>> {

@@ -6,16 +6,16 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
 
-use crate::api::{ApiError, UndeleteRequest};
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds;
-use crate::model::Object;
-use crate::service::access::caller::Caller;
-use crate::service::commit::removal_check::check_here;
-use crate::service::objects::change;
-use crate::service::objects::path::ObjectPath;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, UndeleteRequest};
+use seedbed_kinds as kinds;
+use seedbed_model::Object;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::commit::removal_check::check_here;
+use seedbed_service::objects::change;
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// `POST /internal/removal`: the obstacles to a removal on this host.
 pub async fn removal_check(

@@ -10,16 +10,16 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 use serde_json::json;
 
-use crate::api::{ApiError, paths};
-use crate::http::server::response::{ApiResponse, ApiResult, relayed};
-use crate::kinds::webhook::WebhookSpec;
-use crate::service::access::caller::Caller;
-use crate::service::error::store_failed;
-use crate::service::message;
-use crate::service::objects::records;
-use crate::service::peers::forward;
-use crate::service::server::Server;
-use crate::service::webhooks::{find, webhook_status};
+use crate::server::response::{ApiResponse, ApiResult, relayed};
+use seedbed_api::{ApiError, paths};
+use seedbed_kinds::webhook::WebhookSpec;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::message;
+use seedbed_service::objects::records;
+use seedbed_service::peers::forward;
+use seedbed_service::server::Server;
+use seedbed_service::webhooks::{find, webhook_status};
 
 /// The routes of webhooks besides those of all objects.
 pub fn routes() -> Router<Arc<Server>> {

@@ -21,13 +21,13 @@ use hyper::body::Body as _;
 use tokio::time::Instant;
 
 use super::lingering::Lingering;
-use crate::api::{ApiError, internal, paths};
-use crate::service::access::bodies::BodyLimit;
-use crate::service::access::caller::Caller;
-use crate::service::access::format_0;
-use crate::service::access::strangers::{is_open, is_open_to_joiner};
-use crate::service::push_hook;
-use crate::service::server::Server;
+use seedbed_api::{ApiError, internal, paths};
+use seedbed_service::access::bodies::BodyLimit;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::access::format_0;
+use seedbed_service::access::strangers::{is_open, is_open_to_joiner};
+use seedbed_service::push_hook;
+use seedbed_service::server::Server;
 
 /// Paths that stay open during a join: those of other members, and the progress of the join itself.
 const OPEN: [&str; 3] = [internal::PREFIX, paths::OPERATIONS, paths::EVENTS];

@@ -15,15 +15,15 @@ use serde_json::{Map, Value};
 
 use super::forwarding;
 use super::query::RequestQuery;
-use crate::api::ApiError;
-use crate::kinds::Kind;
-use crate::service::access::caller::Caller;
-use crate::service::access::permission::{Permission, segments};
-use crate::service::access::scope::AccessScope;
-use crate::service::objects::path::ObjectPath;
-use crate::service::projects::policy::ProjectPolicy;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use seedbed_api::ApiError;
+use seedbed_kinds::Kind;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::access::permission::{Permission, segments};
+use seedbed_service::access::scope::AccessScope;
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::projects::policy::ProjectPolicy;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// Runs a request if its caller and its project allow it.
 ///

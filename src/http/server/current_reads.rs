@@ -9,11 +9,11 @@ use axum::http::{HeaderValue, Method};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
-use crate::api::{ApiError, paths};
-use crate::model::{SILENT_MS_MAX, StaleReason};
-use crate::service::access::caller::Caller;
-use crate::service::server::Server;
-use crate::store::Freshness;
+use seedbed_api::{ApiError, paths};
+use seedbed_model::{SILENT_MS_MAX, StaleReason};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::server::Server;
+use seedbed_store::Freshness;
 
 /// The longest wait for the leader.
 const LIMIT: Duration = Duration::from_millis(500);

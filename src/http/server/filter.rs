@@ -6,7 +6,7 @@
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
 
-use crate::api::ApiError;
+use seedbed_api::ApiError;
 
 /// A filter of objects in the form of LXD's API.
 #[derive(Default)]

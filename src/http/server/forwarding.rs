@@ -15,11 +15,11 @@ use tokio::io::copy_bidirectional;
 
 use super::response::relayed;
 use super::streaming::streamed;
-use crate::api::ApiError;
-use crate::model::MemberName;
-use crate::service::access::caller::Caller;
-use crate::service::peers::forward;
-use crate::service::server::Server;
+use seedbed_api::ApiError;
+use seedbed_model::MemberName;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::peers::forward;
+use seedbed_service::server::Server;
 
 /// Forwards a request to a member, and returns its response.
 ///

@@ -7,9 +7,9 @@ use axum::http::HeaderValue;
 use axum::middleware::Next;
 use axum::response::Response;
 
-use crate::api::{internal, paths};
-use crate::service::access::caller::Caller;
-use crate::service::server::Server;
+use seedbed_api::{internal, paths};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::server::Server;
 
 /// Adds the header for trusted callers while the replica is outdated.
 pub async fn add(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use axum::extract::{FromRequestParts, Query};
 use axum::http::request::Parts;
 
-use crate::model::{MemberName, ProjectName, read_bool};
+use seedbed_model::{MemberName, ProjectName, read_bool};
 
 /// The query parameters.
 #[derive(Clone, Debug, Default)]

@@ -6,8 +6,8 @@ use axum::Extension;
 use axum::extract::{Path, State};
 
 use super::query::RequestQuery;
-use crate::service::access::caller::Caller;
-use crate::service::server::Server;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::server::Server;
 
 /// The parts of a request for a collection.
 pub type CollectionRequest = (State<Arc<Server>>, Extension<Caller>, RequestQuery);

@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::filter::ObjectFilter;
 use super::query::RequestQuery;
-use crate::api::{ApiError, Envelope, Operation, paths};
-use crate::service::peers::connections::PeerResponse;
-use crate::service::peers::headers;
-use crate::service::wire::tag;
+use seedbed_api::{ApiError, Envelope, Operation, paths};
+use seedbed_service::peers::connections::PeerResponse;
+use seedbed_service::peers::headers;
+use seedbed_service::wire::tag;
 
 /// A successful response.
 pub struct ApiResponse {
@@ -84,13 +84,6 @@ impl IntoResponse for ApiResponse {
             headers.insert(ETAG, value);
         }
         response
-    }
-}
-
-impl IntoResponse for ApiError {
-    fn into_response(self) -> Response {
-        let status = StatusCode::from_u16(self.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-        json_response(status, serde_json::to_vec(&self.envelope()).unwrap_or_default())
     }
 }
 

@@ -9,20 +9,20 @@ use axum::middleware::{from_fn, from_fn_with_state, map_response};
 use axum::routing::{get, post, put};
 
 use super::{access, authorization, current_reads, outdated_header, response, uncancelled};
-use crate::api::{self, ApiError, paths};
-use crate::http::internal::{self, events as events_of_member, host_check, join, liveness, raft, resign};
-use crate::http::lxd::{
+use crate::internal::{self, events as events_of_member, host_check, join, liveness, raft, resign};
+use crate::lxd::{
     certificate_names, certificates, cluster, cluster_certificate, cluster_groups, empty_collections, events, images,
     instances, machine, members, objects, operations, resources, root, tokens, volumes, warnings,
 };
-use crate::http::maintenance::{self, blocked};
-use crate::http::openapi;
-use crate::http::seedbed::{
+use crate::maintenance::{self, blocked};
+use crate::openapi;
+use crate::seedbed::{
     apply, audit, confirm, drift, history, logs, metrics, ownership, plans, recovery, sources, steps, undelete,
     webhooks,
 };
-use crate::http::ui;
-use crate::service::server::Server;
+use crate::ui;
+use seedbed_api::{self as api, ApiError, paths};
+use seedbed_service::server::Server;
 
 /// The router for the whole API and the web page.
 pub fn router(server: &Arc<Server>) -> Router {
@@ -123,7 +123,7 @@ fn own_routes() -> Router<Arc<Server>> {
         .route(paths::HISTORY, get(history::list))
         .route(&format!("{}/{{revision}}", paths::HISTORY), get(history::show))
         .route(paths::INIT, post(apply::init))
-        .merge(crate::http::seedbed::init::routes())
+        .merge(crate::seedbed::init::routes())
         .route(paths::PLAN, post(apply::plan))
         .route(paths::APPLY, post(apply::apply))
         .route(paths::MANAGE, post(ownership::manage))

@@ -22,15 +22,15 @@ use tokio_rustls::server::TlsStream;
 use tower::ServiceExt;
 
 use super::main_runtime::AbortOnDrop;
-use crate::api::{MEMBER_NAME, internal};
-use crate::model::Origin;
-use crate::service::access::caller::{Caller, PeerCertificate};
-use crate::service::access::connection_limits::Slot;
-use crate::service::access::format_0::Format0Caller;
-use crate::service::access::summary::EventSummary;
-use crate::service::peers::connections::ON_BEHALF;
-use crate::service::peers::request_origin;
-use crate::service::server::Server;
+use seedbed_api::{MEMBER_NAME, internal};
+use seedbed_model::Origin;
+use seedbed_service::access::caller::{Caller, PeerCertificate};
+use seedbed_service::access::connection_limits::Slot;
+use seedbed_service::access::format_0::Format0Caller;
+use seedbed_service::access::summary::EventSummary;
+use seedbed_service::peers::connections::ON_BEHALF;
+use seedbed_service::peers::request_origin;
+use seedbed_service::server::Server;
 
 /// The time limit for a TLS handshake.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
@@ -153,12 +153,12 @@ fn serve_one(
 }
 
 /// Waits until the server is to stop. The guard of the channel must not be held across an await.
-pub(in crate::http) async fn stopped(stop: &mut watch::Receiver<bool>) {
+pub(crate) async fn stopped(stop: &mut watch::Receiver<bool>) {
     drop(stop.wait_for(|stop| *stop).await);
 }
 
 /// Logs a failure to accept, and waits: when descriptors have run out, connections must end first.
-pub(in crate::http) async fn pause(what: &str, error: &io::Error) {
+pub(crate) async fn pause(what: &str, error: &io::Error) {
     tracing::warn!(%error, "cannot accept a connection on {what}; trying again");
     tokio::time::sleep(ACCEPT_AGAIN).await;
 }

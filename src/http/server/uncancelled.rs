@@ -6,8 +6,8 @@ use axum::http::Method;
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
-use crate::api::{ApiError, internal};
-use crate::service::peers::request_origin;
+use seedbed_api::{ApiError, internal};
+use seedbed_service::peers::request_origin;
 
 /// Runs a write in a task of its own, which survives the connection.
 pub async fn run_to_end(request: Request, next: Next) -> Response {

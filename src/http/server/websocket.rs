@@ -6,7 +6,7 @@ use axum::http::header::{CONNECTION, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SE
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 
-use crate::api::{ApiError, Socket, server_socket, websocket_accept};
+use seedbed_api::{ApiError, Socket, server_socket, websocket_accept};
 
 /// Accepts an upgrade request, and runs `talk` with the websocket once it is open.
 ///

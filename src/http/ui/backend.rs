@@ -10,20 +10,20 @@ use futures_util::future::BoxFuture;
 use serde_json::Value;
 use tower::ServiceExt as _;
 
-use crate::api::{ApiError, Envelope, ObjectsReply, paths};
-use crate::http::seedbed::apply::stored_objects;
-use crate::kinds::Resource as _;
-use crate::kinds::instance::Instance;
-use crate::kinds::network::Network;
-use crate::kinds::profile::Profile;
-use crate::kinds::storage_volume::StorageVolume;
-use crate::model::{Config, Key, Management, Object, Outdated, PlacementPolicy};
-use crate::service::access::caller::Caller;
-use crate::service::access::scope::AccessScope;
-use crate::service::blocking;
-use crate::service::error::store_failed;
-use crate::service::server::Server;
-use crate::ui::Backend;
+use crate::seedbed::apply::stored_objects;
+use seedbed_api::{ApiError, Envelope, ObjectsReply, paths};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::network::Network;
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_model::{Config, Key, Management, Object, Outdated, PlacementPolicy};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::access::scope::AccessScope;
+use seedbed_service::blocking;
+use seedbed_service::error::store_failed;
+use seedbed_service::server::Server;
+use seedbed_ui::Backend;
 
 /// The kinds that restricted visitors see in their projects. The API lets them read these, too.
 const OF_TENANTS: [&str; 4] = [Instance::KIND, Network::KIND, Profile::KIND, StorageVolume::KIND];

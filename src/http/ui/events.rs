@@ -11,8 +11,8 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 
 use super::visitor::Visitor;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use seedbed_service::replica::Replica;
+use seedbed_service::server::Server;
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// Then the browser connects again: no stream outlives a port that was closed for long.

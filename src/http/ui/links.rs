@@ -7,15 +7,15 @@ use axum::routing::post;
 use axum::{Extension, Router};
 use tokio::time::Instant;
 
-use crate::api::{ApiError, UiLink, paths};
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::model::{is_wildcard, split_address};
-use crate::service::access::caller::Caller;
-use crate::service::access::client_tokens;
-use crate::service::access::sessions::LINK_TIME;
-use crate::service::server::Server;
-use crate::service::{HTTPS_ADDRESS, configuration};
-use crate::ui::links::SIGN_IN;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, UiLink, paths};
+use seedbed_model::{is_wildcard, split_address};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::access::client_tokens;
+use seedbed_service::access::sessions::LINK_TIME;
+use seedbed_service::server::Server;
+use seedbed_service::{HTTPS_ADDRESS, configuration};
+use seedbed_ui::links::SIGN_IN;
 
 /// The route.
 pub fn routes() -> Router<Arc<Server>> {

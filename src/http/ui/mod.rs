@@ -22,13 +22,13 @@ use axum::routing::any;
 use axum::{Json, Router};
 use percent_encoding::percent_decode_str;
 
-use crate::api::ApiError;
-use crate::service::access::scope::AccessScope;
-use crate::service::server::Server;
-use crate::status::DisplayTime;
-use crate::ui::links::{EVENTS, HOME, SIGN_IN, SIGN_OUT};
-use crate::ui::{self, Fields, Page, Visit};
 use backend::RouterBackend;
+use seedbed_api::ApiError;
+use seedbed_service::access::scope::AccessScope;
+use seedbed_service::server::Server;
+use seedbed_status::DisplayTime;
+use seedbed_ui::links::{EVENTS, HOME, SIGN_IN, SIGN_OUT};
+use seedbed_ui::{self as ui, Fields, Page, Visit};
 use visitor::Visitor;
 
 const FORM_BYTES_MAX: usize = 16 << 10;

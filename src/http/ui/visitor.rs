@@ -6,11 +6,11 @@ use axum::http::header::COOKIE;
 use axum::http::request::Parts;
 use tokio::time::Instant;
 
-use crate::api::ApiError;
-use crate::service::access::caller::Caller;
-use crate::service::access::scope::AccessScope;
-use crate::service::peers::request_origin;
-use crate::service::server::Server;
+use seedbed_api::ApiError;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::access::scope::AccessScope;
+use seedbed_service::peers::request_origin;
+use seedbed_service::server::Server;
 
 const ATTRIBUTES: &str = "Path=/; Secure; HttpOnly; SameSite=Strict";
 

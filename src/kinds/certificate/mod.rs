@@ -10,7 +10,7 @@ use super::registry::{
     Export, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem, Prune, Resource, Routes, UnknownFields,
     lenient,
 };
-use crate::model::{Config, Key, MemberName, PlacementPolicy, is_sha256_hex};
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy, is_sha256_hex};
 
 /// The kind.
 pub struct Certificate;

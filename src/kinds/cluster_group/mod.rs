@@ -14,7 +14,7 @@ use super::registry::{
     CellFormat, Column, Handling, KindNames, Problem, Resource, Routes, Spot, Texts, UnknownFields, lenient,
 };
 use super::tables::value;
-use crate::model::{Config, Finding, Key, MemberName, Object, PlacementPolicy, Spec};
+use seedbed_model::{Config, Finding, Key, MemberName, Object, PlacementPolicy, Spec};
 
 /// The kind.
 pub struct ClusterGroup;
@@ -116,7 +116,7 @@ impl Resource for ClusterGroup {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::Spec;
+    use seedbed_model::Spec;
 
     fn group(name: &str, members: &[&str]) -> Object {
         let members = members.iter().map(|name| (*name).to_owned()).collect();

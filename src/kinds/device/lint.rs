@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
-use crate::host::Family;
-use crate::kinds::declared_object::DeclaredObject;
-use crate::kinds::registry::Spot;
-use crate::model::{Finding, Key};
+use crate::declared_object::DeclaredObject;
+use crate::registry::Spot;
+use seedbed_host::Family;
+use seedbed_model::{Finding, Key};
 
 /// Addresses of devices outside of the subnet of their network. LXD refuses them: `Device IP address "…" not within network
 /// "…" subnet`.

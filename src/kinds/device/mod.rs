@@ -3,20 +3,22 @@
 mod lint;
 mod proxy;
 mod rules;
-pub(crate) mod unsupported;
+#[doc(hidden)]
+pub mod unsupported;
 
 use std::collections::BTreeMap;
 
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::registry::check::wrong_value;
-use crate::kinds::registry::{Need, Problem};
-use crate::kinds::tables::key_table;
-use crate::model::{Config, Key, ProjectName};
+use crate::custom_volume::VolumeName;
+use crate::registry::check::wrong_value;
+use crate::registry::{Need, Problem};
+use crate::tables::key_table;
+use seedbed_model::{Config, Key, ProjectName};
 
 pub use lint::lint;
 
 /// The keys of an interface that cannot change while it exists.
-pub(crate) const FIXED_OF_INTERFACES: [&str; 7] = ["host_name", "hwaddr", "mtu", "name", "network", "parent", "type"];
+#[doc(hidden)]
+pub const FIXED_OF_INTERFACES: [&str; 7] = ["host_name", "hwaddr", "mtu", "name", "network", "parent", "type"];
 
 const TYPES: [&str; 12] = [
     "none",
@@ -170,7 +172,7 @@ fn key_problem(
         let problem = Problem::at_key(
             "SB014",
             &path,
-            format!("unknown key `{key}` for {} device", crate::model::with_article(&spoken)),
+            format!("unknown key `{key}` for {} device", seedbed_model::with_article(&spoken)),
         );
         return Some(match key_table::suggest(entities, key) {
             Some(meant) => problem.noting(format!("did you mean `{meant}`?")),

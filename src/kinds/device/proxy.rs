@@ -3,10 +3,10 @@
 
 use std::net::IpAddr;
 
-use crate::host::{Protocol, ProxyAddress};
-use crate::kinds::registry::Problem;
-use crate::kinds::tables::value::read_bool;
-use crate::model::Config;
+use crate::registry::Problem;
+use crate::tables::value::read_bool;
+use seedbed_host::{Protocol, ProxyAddress};
+use seedbed_model::Config;
 
 struct Sides<'a> {
     name: &'a str,

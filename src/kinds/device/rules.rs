@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::kinds::registry::Problem;
-use crate::kinds::tables::value::read_bool;
-use crate::model::Config;
+use crate::registry::Problem;
+use crate::tables::value::read_bool;
+use seedbed_model::Config;
 
 /// The problem with the name of a device.
 pub fn name(name: &str) -> Option<Problem> {

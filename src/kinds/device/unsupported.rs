@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::kinds::registry::Problem;
-use crate::kinds::tables::capability;
-use crate::kinds::unsupported::{self as table, ConfigMap};
-use crate::model::Config;
+use crate::registry::Problem;
+use crate::tables::capability;
+use crate::unsupported::{self as table, ConfigMap};
+use seedbed_model::Config;
 
 /// What every variable of a container is called: `environment.LANG`.
 pub const ENVIRONMENT: &str = "environment.";

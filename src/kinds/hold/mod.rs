@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{Handling, KindNames, Problem, Resource, UnknownFields, lenient};
-use crate::model::{Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
+use seedbed_model::{Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
 
 /// The kind.
 pub struct Hold;
@@ -39,7 +39,8 @@ pub fn name_of(key: &Key) -> String {
 }
 
 /// The name of a hold that may be written as in format 0, where `:` separated the parts of the key.
-pub(crate) fn current_name(name: &str) -> String {
+#[doc(hidden)]
+pub fn current_name(name: &str) -> String {
     let held = name.contains(':').then(|| name.replace(':', "/").parse().ok()).flatten();
     held.map_or_else(|| name.to_owned(), |held| name_of(&held))
 }
@@ -106,7 +107,7 @@ impl Resource for Hold {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Generation, Phase, Revision};
+    use seedbed_model::{Generation, Phase, Revision};
 
     fn hold(key: &str, until: i64) -> Object {
         let spec = serde_json::json!({"key": key, "until": until, "description": "why"});

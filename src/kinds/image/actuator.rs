@@ -3,9 +3,9 @@
 use std::fmt;
 
 use super::{ImageSpec, expected};
-use crate::host::{ExpectedImage, Host, HostError, ImageFiles, StepContext, fetch_image};
-use crate::kinds::registry::{Actuator, Intent, Local};
-use crate::model::ByteSize;
+use crate::registry::{Actuator, Intent, Local};
+use seedbed_host::{ExpectedImage, Host, HostError, ImageFiles, StepContext, fetch_image};
+use seedbed_model::ByteSize;
 
 /// So many images come to a member at the same time. More would take longer together.
 const PARALLEL_MAX: usize = 2;
@@ -82,10 +82,10 @@ mod tests {
 
     use super::super::Image;
     use super::*;
-    use crate::host::fake::FakeHost;
-    use crate::host::{ImageMetadata, Images as _};
-    use crate::kinds::{ActOutcome, Kind, Work};
-    use crate::model::{
+    use crate::{ActOutcome, Kind, Work};
+    use seedbed_fake::FakeHost;
+    use seedbed_host::{ImageMetadata, Images as _};
+    use seedbed_model::{
         Assignment, Condition, Config, Generation, Key, MemberName, Object, Placement, PlacementPhase, Spec, Timestamp,
     };
 
@@ -137,7 +137,7 @@ mod tests {
         let host = FakeHost::new();
         let image = host.images.add(ImageMetadata { architecture: "x86_64".to_owned(), ..ImageMetadata::default() });
         let mut files = host.images.observe(&image).await.expect("looked").expect("files");
-        files.metadata.sha256 = crate::host::Fingerprint::of_digest(&[7; 32]);
+        files.metadata.sha256 = seedbed_host::Fingerprint::of_digest(&[7; 32]);
         let outcome = converge(&host.host(), &object(&files), Intent::Present).await;
         assert!(matches!(&outcome, ActOutcome::Failed(error) if error.reason == "WrongFingerprint"), "{outcome:?}");
     }

@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 
 use super::image_spec::alias_fault;
 use super::registry::{AnyActuator, Export, Handling, KindNames, Problem, Prune, Resource, Routes, Scope};
-use crate::host::Fingerprint;
-use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_host::Fingerprint;
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
 pub use super::image_spec::{ImageSpec, NoImage, PREFIX_MIN, by_fingerprint, expected, find};
 

@@ -13,17 +13,17 @@ use super::origin::RootOrigin;
 use super::power::LAST_POWER;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
 use super::{host_paths, readiness, templates, volumes};
-use crate::host::transfer::{Transfer, receive_volume};
-use crate::host::{
+use crate::device::unsupported::without_effect;
+use crate::never_created::observe_volume;
+use crate::registry::actuator::typed;
+use crate::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
+use crate::snapshots::{RestoreRequest, lost_notice};
+use seedbed_host::transfer::{Transfer, receive_volume};
+use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
     ObservedContainer, Power, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image, shut_down,
 };
-use crate::kinds::device::unsupported::without_effect;
-use crate::kinds::never_created::observe_volume;
-use crate::kinds::registry::actuator::typed;
-use crate::kinds::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
-use crate::kinds::snapshots::{RestoreRequest, lost_notice};
-use crate::model::{Condition, Config, Key, MemberName, Object};
+use seedbed_model::{Condition, Config, Key, MemberName, Object};
 
 /// The loop has heard of a new generation within this time.
 const CANCELLED_WITHIN: Duration = Duration::from_secs(5);

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::InstanceSpec;
 use super::expand::expand;
-use crate::kinds::registry::{Local, StartOrder};
-use crate::kinds::tables::value::read_bool;
+use crate::registry::{Local, StartOrder};
+use crate::tables::value::read_bool;
 
 /// A delay occupies one of the workers of its member.
 const DELAY_MAX: Duration = Duration::from_secs(600);

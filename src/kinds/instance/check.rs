@@ -7,13 +7,13 @@ use super::InstanceSpec;
 use super::complete::{effective, image_of, is_fingerprint, is_to_be_pulled};
 use super::expand::{Expanded, expand_with};
 use super::{traffic, volumes};
-use crate::host::{Cidr, RemoteImage};
-use crate::kinds::device;
-use crate::kinds::device::unsupported::{add_without_effect, unsupported};
-use crate::kinds::registry::Problem;
-use crate::kinds::tables::value;
-use crate::kinds::unsupported::refused_field;
-use crate::model::{ClusterState, Config, Key};
+use crate::device;
+use crate::device::unsupported::{add_without_effect, unsupported};
+use crate::registry::Problem;
+use crate::tables::value;
+use crate::unsupported::refused_field;
+use seedbed_host::{Cidr, RemoteImage};
+use seedbed_model::{ClusterState, Config, Key};
 
 /// All problems of an instance that are visible without the cluster.
 pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {

@@ -2,12 +2,12 @@
 
 use super::image_keys::{IMAGE_KEYS, keys_of_image};
 use super::{InstanceSpec, PowerState};
-use crate::host::{Fingerprint, RemoteImage};
-use crate::kinds::follow_up::InstanceTurn;
-use crate::kinds::image_spec::{self, DeclaredImageSpec, ImageSpec, NoImage};
-use crate::kinds::registry::Completion;
-use crate::kinds::registry::effective_project::effective_key;
-use crate::model::{ClusterState, Key, Object};
+use crate::follow_up::InstanceTurn;
+use crate::image_spec::{self, DeclaredImageSpec, ImageSpec, NoImage};
+use crate::registry::Completion;
+use crate::registry::effective_project::effective_key;
+use seedbed_host::{Fingerprint, RemoteImage};
+use seedbed_model::{ClusterState, Key, Object};
 
 /// Replaces the name of the image by its fingerprint. A name that stands for nothing stays: the image may still come.
 pub fn complete(spec: &mut InstanceSpec, with: &mut Completion<'_>) {

@@ -13,15 +13,15 @@ use super::names::{dns_name, host_name, hwaddr, machine_name};
 use super::origin::OtherInstance;
 use super::traffic::{self, Fault};
 use super::volumes::is_required;
-use crate::host::{
+use crate::custom_volume::VolumeName;
+use crate::device::unsupported::{ENVIRONMENT, unsupported};
+use crate::registry::Local;
+use crate::tables::value::{read_bool, read_size};
+use seedbed_host::{
     Bandwidth, DesiredContainer, DesiredVolume, Device, Disk, DiskSource, HostError, Limits, Mac, Nic, Reservation,
     VolumeId, VolumeKind,
 };
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::device::unsupported::{ENVIRONMENT, unsupported};
-use crate::kinds::registry::Local;
-use crate::kinds::tables::value::{read_bool, read_size};
-use crate::model::{Condition, Config, Object};
+use seedbed_model::{Condition, Config, Object};
 
 /// The reason of an instance whose root is in another storage pool than its root disk names.
 pub const ROOT_ELSEWHERE: &str = "CannotChange";

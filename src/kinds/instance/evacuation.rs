@@ -2,8 +2,8 @@
 
 use super::InstanceSpec;
 use super::check::expanded;
-use crate::host::HaltPolicy;
-use crate::model::{ClusterState, Config, Object};
+use seedbed_host::HaltPolicy;
+use seedbed_model::{ClusterState, Config, Object};
 
 /// No instance holds up the maintenance or the halt of its member for longer.
 const SHUTDOWN_S_MAX: u32 = 3600;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use super::InstanceSpec;
-use crate::kinds::registry::{Inputs, lenient};
-use crate::model::{Config, Spec};
+use crate::registry::{Inputs, lenient};
+use seedbed_model::{Config, Spec};
 
 /// The keys and devices of an instance together with those of its profiles.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]

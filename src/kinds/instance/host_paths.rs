@@ -3,9 +3,9 @@
 use serde_json::Value;
 
 use super::InstanceSpec;
-use crate::kinds::registry::{Inputs, Local};
-use crate::kinds::tables::restricted::{DISK_PATHS, allowed_names};
-use crate::model::Key;
+use crate::registry::{Inputs, Local};
+use crate::tables::restricted::{DISK_PATHS, allowed_names};
+use seedbed_model::Key;
 
 /// The project, as an input of an instance that has such a disk. `found` has its profiles.
 pub fn input(key: &Key, spec: &InstanceSpec, found: &Inputs) -> Option<Key> {

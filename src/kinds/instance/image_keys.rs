@@ -3,14 +3,14 @@
 
 use serde_json::Value;
 
-use crate::host::HostError;
-use crate::model::{Config, Key, Object, Spec, read_bool};
+use seedbed_host::HostError;
+use seedbed_model::{Config, Key, Object, Spec, read_bool};
 
 /// What stands before the name of a property.
-pub(crate) const IMAGE_KEYS: &str = "image.";
+pub const IMAGE_KEYS: &str = "image.";
 
 /// The keys that an image gives to its instances.
-pub(crate) fn keys_of_image(image: &Object) -> Config {
+pub fn keys_of_image(image: &Object) -> Config {
     let properties = image.spec.0.get("properties").and_then(Value::as_object).into_iter().flatten();
     let key = |(name, value): (&String, &Value)| {
         let value = value.as_str().filter(|value| !name.is_empty() && !value.is_empty())?;
@@ -21,12 +21,12 @@ pub(crate) fn keys_of_image(image: &Object) -> Config {
 
 /// The configuration of an instance whose root is replaced by that of another image, or by an empty one. Keys that its
 /// manifest declares stay, so that a rebuild is no drift.
-pub(crate) fn rebuilt_config(instance: &Object, image: Option<&Object>) -> Config {
+pub fn rebuilt_config(instance: &Object, image: Option<&Object>) -> Config {
     image.map(keys_of_image).unwrap_or_default().overlaid(&without_image_keys(instance))
 }
 
 /// The configuration of an instance without those keys `image.*` that no manifest declares.
-pub(crate) fn without_image_keys(instance: &Object) -> Config {
+pub fn without_image_keys(instance: &Object) -> Config {
     let declared = instance.applied.as_ref().map(Spec::config).unwrap_or_default();
     let mut config = instance.spec.config();
     config.retain(|key, _| !key.starts_with(IMAGE_KEYS) || declared.contains_key(key));

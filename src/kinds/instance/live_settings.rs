@@ -10,8 +10,8 @@ use super::check::is_off;
 use super::evacuation::shutdown_timeout_s;
 use super::expand::{Expanded, expand};
 use super::names::machine_name;
-use crate::host::{DesiredContainer, Device, GuestData, HaltPolicy, LiveSettings};
-use crate::kinds::registry::Local;
+use crate::registry::Local;
+use seedbed_host::{DesiredContainer, Device, GuestData, HaltPolicy, LiveSettings};
 
 /// The keys that cloud-init acts on, after either prefix.
 const CLOUD_INIT_KEYS: [&str; 3] = ["network-config", "user-data", "vendor-data"];

@@ -5,7 +5,7 @@
 //! Only the member that the placement names makes and starts an instance, and after a move not before the earlier member has
 //! reported that it has removed its own (`moving.rs`). A member that does not answer is believed to run what it has. After a
 //! start, a member leaves its instances as they are until the cluster has confirmed its state
-//! ([`Controller::confirm`](crate::reconcile::Controller::confirm)): what was placed elsewhere while it was away is not
+//! ([`Controller::confirm`](seedbed_reconcile::Controller::confirm)): what was placed elsewhere while it was away is not
 //! started again.
 //!
 //! One thing breaks this promise: a member that is removed by force while it still runs. It stops its containers once it
@@ -61,22 +61,27 @@ use super::registry::{
 };
 use super::snapshots::RestoreRequest;
 use super::tables::restricted;
-use crate::host::transfer::Transfer;
-use crate::model::{
+use seedbed_host::transfer::Transfer;
+use seedbed_model::{
     ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec, Timestamp,
 };
 
 pub use actuator::written_root;
-pub(crate) use check::{expanded, obstacles};
-pub(crate) use complete::is_fingerprint;
-pub(crate) use desired::{ROOT_ELSEWHERE, start_obstacle};
+#[doc(hidden)]
+pub use check::{expanded, obstacles};
+#[doc(hidden)]
+pub use complete::is_fingerprint;
+#[doc(hidden)]
+pub use desired::{ROOT_ELSEWHERE, start_obstacle};
 pub use evacuation::EvacuationPolicy;
 pub use expand::{Expanded, expand, expand_with};
-pub(crate) use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_image_keys};
+#[doc(hidden)]
+pub use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_image_keys};
 pub use names::machine_name;
 pub use origin::{OtherInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
-pub(crate) use readiness::has_address;
+#[doc(hidden)]
+pub use readiness::has_address;
 pub use snapshots::Snapshot;
 
 /// The kind.
@@ -150,7 +155,8 @@ impl InstanceSpec {
 }
 
 /// Whether a running instance takes up another value of this key only when it is restarted.
-pub(crate) fn is_read_at_start(key: &str) -> bool {
+#[doc(hidden)]
+pub fn is_read_at_start(key: &str) -> bool {
     key == "security.nesting" || key.starts_with(device::unsupported::ENVIRONMENT)
 }
 

@@ -12,8 +12,8 @@
 
 use super::InstanceSpec;
 use super::power::{PowerState, is_up};
-use crate::host::transfer::Transfer;
-use crate::model::Object;
+use seedbed_host::transfer::Transfer;
+use seedbed_model::Object;
 
 /// Makes `spec` that of the instance on its next member.
 ///

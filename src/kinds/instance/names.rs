@@ -4,8 +4,8 @@
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 
-use crate::host::Mac;
-use crate::model::{Key, Revision};
+use seedbed_host::Mac;
+use seedbed_model::{Key, Revision};
 
 /// The name of an instance's container and root volume, as LXD has it: `web1`, and `shop_web1` in the project `shop`.
 pub fn machine_name(key: &Key) -> String {

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::InstanceSpec;
 use super::names::machine_name;
-use crate::host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
-use crate::model::{Object, Revision};
+use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
+use seedbed_model::{Object, Revision};
 
 /// Where the root of an instance comes from, when it is neither an image nor empty. It matters until the root is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,7 +23,7 @@ pub enum RootOrigin {
     Renamed {
         /// What it was.
         from: OtherInstance,
-        /// The [`uid`](crate::model::Object::uid) that it had at first. Its interfaces keep the addresses that follow from it.
+        /// The [`uid`](seedbed_model::Object::uid) that it had at first. Its interfaces keep the addresses that follow from it.
         first: Revision,
         /// The name that its container had at first, for the same purpose.
         #[serde(default)]
@@ -42,7 +42,8 @@ pub struct OtherInstance {
 
 impl RootOrigin {
     /// The origin of an instance that takes over from this stored one under another name.
-    pub(crate) fn renamed(stored: &Object, spec: &InstanceSpec) -> Self {
+    #[doc(hidden)]
+    pub fn renamed(stored: &Object, spec: &InstanceSpec) -> Self {
         let from = OtherInstance { name: machine_name(&stored.key), uid: stored.uid };
         let first_name = spec.first_name(&from.name).to_owned();
         Self::Renamed { from, first: spec.first_uid(stored.uid), first_name }

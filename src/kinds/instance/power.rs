@@ -9,8 +9,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::host::{ContainerStep, Ending, Power};
-use crate::model::{Config, Object, Put, Spec};
+use seedbed_host::{ContainerStep, Ending, Power};
+use seedbed_model::{Config, Object, Put, Spec};
 
 /// The key in which a member remembers what it has followed. The values are those of LXD, and [`ENDED`].
 pub const LAST_POWER: &str = "volatile.last_state.power";
@@ -130,7 +130,7 @@ pub fn started_again(state: Option<PowerState>, own: &mut Config) -> Option<Powe
 }
 
 /// Lets a change start an instance again that was up as it was asked to be, and that its member ends for another reason.
-pub(crate) fn start_again(put: &mut Put) {
+pub fn start_again(put: &mut Put) {
     let state = PowerState::ALL.into_iter().find(|state| state.word() == put.spec.text("state"));
     for own in put.placements.values_mut() {
         put.spec.0.extend(started_again(state, own).map(|state| ("state".to_owned(), json!(state))));

@@ -6,7 +6,7 @@ use serde_json::Value;
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{Instant, sleep};
 
-use crate::host::{ContainerState, FoundContent, Host, HostError, Power, Reach};
+use seedbed_host::{ContainerState, FoundContent, Host, HostError, Power, Reach};
 
 /// After this time the attempt fails, which stops the rollout until a later attempt finds the instance ready.
 const READY_WITHIN: Duration = Duration::from_secs(300);

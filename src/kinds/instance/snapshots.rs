@@ -1,14 +1,14 @@
-//! [Snapshots](crate::kinds::snapshots) of an instance: they keep its configuration beside its files. Pure.
+//! [Snapshots](crate::snapshots) of an instance: they keep its configuration beside its files. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::InstanceSpec;
-use crate::host::{HostError, ObservedVolume, VolumeStep};
-use crate::kinds::follow_up::FOLLOW_UP;
-use crate::kinds::snapshots::{self, RestoreRequest, is_lost};
-use crate::model::{Config, Revision, Timestamp};
+use crate::follow_up::FOLLOW_UP;
+use crate::snapshots::{self, RestoreRequest, is_lost};
+use seedbed_host::{HostError, ObservedVolume, VolumeStep};
+use seedbed_model::{Config, Revision, Timestamp};
 
 /// A snapshot of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

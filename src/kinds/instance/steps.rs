@@ -14,12 +14,12 @@ use super::expand::expand;
 use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
 use super::snapshots;
-use crate::host::transfer::Transfer;
-use crate::host::{
+use crate::registry::Local;
+use seedbed_host::transfer::Transfer;
+use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredVolume, Ending, Fingerprint, HostError, ObservedContainer, ObservedVolume,
     Power, Reservation, ServiceState, VolumeMedium, VolumeSource, VolumeStep,
 };
-use crate::kinds::registry::Local;
 
 /// The observed state of an instance.
 #[derive(Clone, Debug)]

@@ -3,10 +3,10 @@
 use std::net::IpAddr;
 
 use super::expand::Expanded;
-use crate::host::{Account, Protocol, Proxy, ProxyAddress, ProxyMode};
-use crate::kinds::registry::Problem;
-use crate::kinds::tables::value::{read_bool, read_size};
-use crate::model::Config;
+use crate::registry::Problem;
+use crate::tables::value::{read_bool, read_size};
+use seedbed_host::{Account, Protocol, Proxy, ProxyAddress, ProxyMode};
+use seedbed_model::Config;
 
 /// A key of a device, and what is wrong with it.
 pub type Fault = (&'static str, String);

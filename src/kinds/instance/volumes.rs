@@ -7,10 +7,10 @@ use serde_json::Value;
 use super::InstanceSpec;
 use super::complete::effective;
 use super::expand::Expanded;
-use crate::kinds::custom_volume::{KIND, VolumeName};
-use crate::kinds::registry::{Inputs, Problem};
-use crate::kinds::tables::value::read_bool;
-use crate::model::{ClusterState, Config, Key, MemberName, Object, Phase};
+use crate::custom_volume::{KIND, VolumeName};
+use crate::registry::{Inputs, Problem};
+use crate::tables::value::read_bool;
+use seedbed_model::{ClusterState, Config, Key, MemberName, Object, Phase};
 
 /// A volume that an instance does not start without.
 pub struct UsedVolume {

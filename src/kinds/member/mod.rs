@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::{Export, Handling, KindNames, Problem, Prune, Resource, Routes, UnknownFields, lenient};
 use super::tables::value;
-use crate::model::{Config, Key, MemberId, MemberName, Object, PlacementPolicy};
+use seedbed_model::{Config, Key, MemberId, MemberName, Object, PlacementPolicy};
 
 pub use roles::VotePreference;
 

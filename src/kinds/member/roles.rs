@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::model::Object;
+use seedbed_model::Object;
 
 /// The role of the leader.
 pub const LEADER: &str = "database-leader";

@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 use super::desired::{bare, desired};
 use super::steps::steps;
 use super::{NetworkSpec, NetworkType};
-use crate::host::{
+use crate::registry::{Actuator, Intent, Local, Notice};
+use seedbed_host::{
     BridgeMedium, BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, ObservedBridge, RejectedSetting,
     StepContext,
 };
-use crate::kinds::registry::{Actuator, Intent, Local, Notice};
-use crate::model::Condition;
+use seedbed_model::Condition;
 
 /// Creates, changes and removes networks on one member.
 pub struct NetworkActuator;

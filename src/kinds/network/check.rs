@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::raw;
 use super::settings::{Settings, Wrong, interface_fault, of};
 use super::{NetworkSpec, NetworkType};
-use crate::host::{Cidr, Family};
-use crate::kinds::registry::Problem;
-use crate::kinds::unsupported::{ConfigMap, all_without_effect, refused, refused_field};
-use crate::model::{Config, Key, MemberName};
+use crate::registry::Problem;
+use crate::unsupported::{ConfigMap, all_without_effect, refused, refused_field};
+use seedbed_host::{Cidr, Family};
+use seedbed_model::{Config, Key, MemberName};
 
 const BRIDGE: ConfigMap<'_> = ("bridge", &["network-bridge"]);
 

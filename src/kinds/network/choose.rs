@@ -2,9 +2,9 @@
 
 use super::settings::{Settings, of};
 use super::{NetworkSpec, NetworkType};
-use crate::host::{Cidr, Family};
-use crate::kinds::registry::{Completion, Rng};
-use crate::model::{ClusterState, Config, Key};
+use crate::registry::{Completion, Rng};
+use seedbed_host::{Cidr, Family};
+use seedbed_model::{ClusterState, Config, Key};
 
 const THROWS_MAX: u32 = 10_000;
 

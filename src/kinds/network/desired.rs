@@ -5,12 +5,12 @@ use sha2::{Digest, Sha256};
 use super::NetworkSpec;
 use super::check;
 use super::settings::{Settings, Wrong, of};
-use crate::host::{
+use crate::registry::Local;
+use seedbed_host::{
     Cidr, DesiredBridge, Dhcp4, Dns, Family, FamilyRules, Filter, HostError, Mac, Mode6, Nat, Rules, Serve4, Serve6,
     Service,
 };
-use crate::kinds::registry::Local;
-use crate::model::{Config, Revision};
+use seedbed_model::{Config, Revision};
 
 const USUAL_MTU: u32 = 1500;
 const FAMILIES: [Family; 2] = [Family::V4, Family::V6];

@@ -1,10 +1,10 @@
 //! What LXD accepts in a network without an effect: keys of a disabled feature, and a gateway that no client can reach.
 
-use crate::host::Cidr;
-use crate::kinds::declared_object::DeclaredObject;
-use crate::kinds::registry::Spot;
-use crate::kinds::tables::value::read_bool;
-use crate::model::{Config, Finding, Place};
+use crate::declared_object::DeclaredObject;
+use crate::registry::Spot;
+use crate::tables::value::read_bool;
+use seedbed_host::Cidr;
+use seedbed_model::{Config, Finding, Place};
 
 /// Keys that have no effect without DHCP.
 const OF_DHCP: [&str; 4] = ["dhcp.ranges", "dhcp.expiry", "dhcp.gateway", "dhcp.routes"];

@@ -2,9 +2,9 @@
 //! traffic to it.
 
 use super::SUBNETS;
-use crate::host::Cidr;
-use crate::kinds::registry::{MemberAddress, ObjectChange, ValueChange};
-use crate::model::{Key, MemberName, Object};
+use crate::registry::{MemberAddress, ObjectChange, ValueChange};
+use seedbed_host::Cidr;
+use seedbed_model::{Key, MemberName, Object};
 
 /// The keys that hold the subnets routed through the network.
 const ROUTES: [&str; 2] = ["ipv4.routes", "ipv6.routes"];

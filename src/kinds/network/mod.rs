@@ -27,8 +27,8 @@ use super::registry::{
     Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
 };
 use super::tables::restricted;
-pub use crate::host::{Cidr, Family};
-use crate::model::{Config, Finding, Key, MemberName, PlacementPolicy};
+pub use seedbed_host::{Cidr, Family};
+use seedbed_model::{Config, Finding, Key, MemberName, PlacementPolicy};
 
 /// The kind.
 pub struct Network;

@@ -94,7 +94,7 @@ mod tests {
     #[test]
     fn every_option_of_the_installed_dnsmasq_that_names_a_path_is_refused() {
         let Ok(help) = Command::new("dnsmasq").arg("--help").output() else {
-            crate::host::skip("dnsmasq is not installed");
+            seedbed_test_support::skip("dnsmasq is not installed");
             return;
         };
         let help = String::from_utf8_lossy(&help.stdout);
@@ -123,7 +123,7 @@ mod tests {
             out.map(|out| String::from_utf8_lossy(&out.stderr).into_owned())
         };
         let Ok(said) = test("log-dhcp\n") else {
-            crate::host::skip("dnsmasq is not installed");
+            seedbed_test_support::skip("dnsmasq is not installed");
             return;
         };
         assert!(said.contains("OK"), "{said}");

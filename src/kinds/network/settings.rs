@@ -2,9 +2,9 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use crate::host::{Cidr, Family, Mac, number};
-use crate::kinds::tables::value;
-use crate::model::Config;
+use crate::tables::value;
+use seedbed_host::{Cidr, Family, Mac, number};
+use seedbed_model::Config;
 
 /// The configuration of a bridge.
 #[derive(Clone, Copy)]

@@ -1,7 +1,7 @@
 //! Computes the steps for a bridge: the difference between the desired and the observed state. Pure.
 
-use crate::host::{BridgeFacts, BridgeMedium, BridgeStep, DesiredBridge, HostError, ObservedBridge, ServiceState};
-use crate::kinds::registry::Intent;
+use crate::registry::Intent;
+use seedbed_host::{BridgeFacts, BridgeMedium, BridgeStep, DesiredBridge, HostError, ObservedBridge, ServiceState};
 
 /// The steps, in order.
 ///

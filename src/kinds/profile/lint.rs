@@ -2,10 +2,10 @@
 
 use serde_json::{Map, Value};
 
-use crate::kinds::declared_object::DeclaredObject;
-use crate::kinds::device;
-use crate::kinds::registry::Spot;
-use crate::model::{Finding, Key, ProjectName};
+use crate::declared_object::DeclaredObject;
+use crate::device;
+use crate::registry::Spot;
+use seedbed_model::{Finding, Key, ProjectName};
 
 /// All findings of these rules.
 pub fn lint(profile: &dyn DeclaredObject) -> Vec<Finding> {

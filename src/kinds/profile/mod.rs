@@ -13,9 +13,7 @@ use super::registry::{
     Column, Handling, KindNames, Need, Problem, Rename, Resource, Scope, Texts, UnknownFields, lenient,
 };
 use super::tables::{restricted, value};
-use crate::model::{Config, Finding, Key, MemberName, PlacementPolicy, ProjectName};
-
-old_names!(profile);
+use seedbed_model::{Config, Finding, Key, MemberName, PlacementPolicy, ProjectName};
 
 /// Problems beyond this number are not reported.
 const PROBLEMS_MAX: usize = 1_000;
@@ -43,7 +41,8 @@ pub struct ProfileSpec {
 }
 
 /// Whether the users of an object take their keys and devices from it.
-pub(crate) fn is_heritable(key: &Key) -> bool {
+#[doc(hidden)]
+pub fn is_heritable(key: &Key) -> bool {
     key.kind.as_str() == Profile::KIND
 }
 

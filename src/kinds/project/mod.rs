@@ -12,10 +12,11 @@ use super::registry::{
 };
 use super::tables::value;
 use super::unsupported::without_effect;
-use crate::model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
 /// The field in which a declaration names its project.
-pub(crate) const FIELD: &str = "project";
+#[doc(hidden)]
+pub const FIELD: &str = "project";
 
 /// The kind.
 pub struct Project;

@@ -67,11 +67,11 @@ pub fn is_auxiliary(key: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::Key;
+    use seedbed_model::Key;
 
     #[test]
     fn no_system_record_is_a_resource_and_the_member_list_is_one() {
-        assert!(SYSTEM_RECORDS.iter().all(|record| crate::kinds::find(record.kind).is_none()));
+        assert!(SYSTEM_RECORDS.iter().all(|record| crate::find(record.kind).is_none()));
         assert!(find(Key::membership().kind.as_str()).is_some());
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::maintenance::Evacuation;
-use crate::model::{ClusterState, Config, Key, MemberName, Object, Spec};
+use seedbed_model::{ClusterState, Config, Key, MemberName, Object, Spec};
 
 /// What the replacement of a member inherits.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Key, Timestamp};
+use seedbed_model::{Key, Timestamp};
 
 /// The one record with all marks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,8 +11,8 @@ use serde_json::Value;
 
 use super::inputs::Inputs;
 use super::start_order::StartOrder;
-use crate::host::{Host, HostError, Lasting, RejectedSetting, StepContext};
-use crate::model::{Config, Generation, Key, MemberName, Object, Revision, Spec};
+use seedbed_host::{Host, HostError, Lasting, RejectedSetting, StepContext};
+use seedbed_model::{Config, Generation, Key, MemberName, Object, Revision, Spec};
 
 /// The actuator of a kind, with the kind's spec as a type.
 pub trait Actuator: Send + Sync + 'static {
@@ -128,7 +128,7 @@ pub trait Actuator: Send + Sync + 'static {
 /// What people should know of an object that is otherwise ready.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
-    /// One word in CamelCase for programs: see [`Condition::reason`](crate::model::Condition::reason).
+    /// One word in CamelCase for programs: see [`Condition::reason`](seedbed_model::Condition::reason).
     pub reason: &'static str,
     /// One sentence.
     pub message: String,
@@ -381,7 +381,7 @@ fn must_be_done<A: Actuator>(
     }
 }
 
-pub(in crate::kinds) fn typed<A: Actuator>(local: &Local<Spec>) -> Result<Local<A::Spec>, HostError> {
+pub(crate) fn typed<A: Actuator>(local: &Local<Spec>) -> Result<Local<A::Spec>, HostError> {
     let spec = local.spec.read().map_err(|cause| {
         HostError::lasting(format!("read the spec of {}", local.key), "UnreadableSpec", cause)
             .hinting("a newer version may have written it: upgrade this member")

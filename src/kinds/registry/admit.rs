@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use super::check::check;
 use super::problem::Problem;
 use super::unknown_fields::unless_held;
-use crate::model::{Config, Key, MemberName, Severity, Spec};
+use seedbed_model::{Config, Key, MemberName, Severity, Spec};
 
 /// The stored form of a valid object. `held` is the stored spec, whose fields from a newer version are preserved.
 ///
 /// # Errors
 /// All errors of the object; warnings are ignored.
 pub fn admit(key: &Key, spec: &Spec, held: Option<&Spec>) -> Result<Spec, Vec<Problem>> {
-    let Some(kind) = crate::kinds::of(key) else {
+    let Some(kind) = crate::of(key) else {
         let text = format!("there is no kind `{}`", key.kind);
         return Err(vec![Problem::at_value("SB001", &[], text)]);
     };

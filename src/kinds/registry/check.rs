@@ -6,9 +6,9 @@ use super::kind::{Kind, TypedSpec};
 use super::need::Need;
 use super::problem::Problem;
 use super::unknown_fields::UNKNOWN_KEY;
-use crate::kinds::tables::capability::is_about_seedbed;
-use crate::kinds::tables::key_table::{self, Edit, KeyInfo, KeyScope};
-use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec, with_article};
+use crate::tables::capability::is_about_seedbed;
+use crate::tables::key_table::{self, Edit, KeyInfo, KeyScope};
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec, with_article};
 
 /// The number of reported problems per object. It is bounded because each unknown key is compared with the whole table.
 const PROBLEMS_MAX: usize = 1_000;
@@ -121,7 +121,7 @@ fn by_kind(read: &dyn TypedSpec, key: &Key, members: &BTreeMap<MemberName, Confi
 
 /// Whether the key has a value per member. Such a key belongs under `members:`, not into the shared config.
 pub fn is_member_specific(kind: &str, entities: &[&str], key: &str) -> bool {
-    let Some(found) = crate::kinds::find(kind) else { return false };
+    let Some(found) = crate::find(kind) else { return false };
     found.placement_policy() != PlacementPolicy::Record
         && key_table::lookup_any(entities, key).is_some_and(|info| info.scope == KeyScope::Member)
 }

@@ -1,6 +1,6 @@
 //! The input for choosing values that a declaration leaves open.
 
-use crate::model::{ClusterState, Key, Spec};
+use seedbed_model::{ClusterState, Key, Spec};
 
 /// The input for choosing values that a declaration leaves open.
 pub struct Completion<'a> {

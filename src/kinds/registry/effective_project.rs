@@ -1,14 +1,14 @@
 //! Effective projects: a project without a feature uses the objects of the project `default`.
 
 use super::names::Scope;
-use crate::kinds::tables::value;
-use crate::model::{Config, Key, ProjectName};
+use crate::tables::value;
+use seedbed_model::{Config, Key, ProjectName};
 
 /// The effective key: the one under which an object that was written as `key` is stored.
 ///
 /// `project` returns a project's configuration, or `None` for an unknown project.
 pub fn effective_key(key: &Key, project: impl Fn(&ProjectName) -> Option<Config>) -> Key {
-    let scope = crate::kinds::of(key).map(crate::kinds::Kind::scope);
+    let scope = crate::of(key).map(crate::Kind::scope);
     let stays = match scope {
         Some(Scope::Project { feature }) => {
             let has_own = |config: Config| feature.is_empty() || has_feature(&config, feature);

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
 
-use crate::model::Spec;
+use seedbed_model::Spec;
 
 /// Deserialises null as the default value: YAML files write an absent field that way.
 ///
@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn empty_values_are_stored_by_no_kind() {
-        for kind in crate::kinds::all() {
+        for kind in crate::all() {
             let name = kind.words().kind;
             let has_config = kind.schema(&mut SchemaGenerator::default()).pointer("/properties/config").is_some();
             let mut given = kind.example();
@@ -66,7 +66,7 @@ mod tests {
     fn empty_values_of_devices_are_not_stored() {
         let given =
             spec(json!({"devices": {"eth0": {"type": "nic", "nictype": "bridged", "parent": "br0", "mtu": ""}}}));
-        let stored = crate::kinds::find("profile").expect("the kind").normalise(&given, None).expect("a spec");
+        let stored = crate::find("profile").expect("the kind").normalise(&given, None).expect("a spec");
         assert_eq!(stored.0["devices"]["eth0"], json!({"type": "nic", "nictype": "bridged", "parent": "br0"}));
     }
 }

@@ -1,6 +1,6 @@
 //! Random number generators with fixed results, for tests.
 
-use crate::kinds::Rng;
+use crate::Rng;
 
 /// Always returns the highest possible number.
 pub struct Highest;

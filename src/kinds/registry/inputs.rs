@@ -7,7 +7,7 @@ use data_encoding::HEXLOWER;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
-use crate::model::{Config, Key, MemberName, Object, Placement, Spec};
+use seedbed_model::{Config, Key, MemberName, Object, Placement, Spec};
 
 /// The inputs of an object, by the key under which it refers to them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

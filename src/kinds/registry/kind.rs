@@ -17,8 +17,8 @@ use super::problem::Problem;
 use super::requirements::Requirements;
 use super::resource::{Resource, VisibilityRule};
 use super::unknown_fields;
-use crate::kinds::declared_object::DeclaredObject;
-use crate::model::{
+use crate::declared_object::DeclaredObject;
+use seedbed_model::{
     ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec, Timestamp,
 };
 

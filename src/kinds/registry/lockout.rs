@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::model::{Key, MemberName, Object};
+use seedbed_model::{Key, MemberName, Object};
 
 /// The planned change of one object.
 pub struct ObjectChange<'a> {

@@ -1,6 +1,6 @@
 //! References between objects.
 
-use crate::model::Key;
+use seedbed_model::Key;
 
 /// A reference from one object to another.
 #[derive(Clone, Debug, PartialEq, Eq)]

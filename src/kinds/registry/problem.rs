@@ -1,7 +1,7 @@
 //! Problems: errors and warnings about one object, independent of files and requests. `manifest` adds the place and
 //! `http` the status.
 
-use crate::model::{Severity, with_article};
+use seedbed_model::{Severity, with_article};
 
 /// One error or warning about an object.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::MemberName;
+use seedbed_model::MemberName;
 
 /// Requirements of an object on its member. What is `None` may be anything.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -4,7 +4,7 @@
 use super::actuator::{AnyActuator, Local};
 use super::effective_project::effective_key;
 use super::inputs::{ContentInput, Inputs};
-use crate::model::{Key, MemberName, Object, PlacementPolicy, Spec};
+use seedbed_model::{Key, MemberName, Object, PlacementPolicy, Spec};
 
 /// The object for the actuator on `member`; `None` without a placement.
 ///
@@ -16,11 +16,11 @@ pub fn local_of<E>(
     get: impl Fn(&Key) -> Result<Option<Object>, E>,
 ) -> Result<Option<Local<Spec>>, E> {
     let Some(local) = Local::of(object, member) else { return Ok(None) };
-    let inputs = match crate::kinds::of(&object.key).and_then(crate::kinds::Kind::actuator) {
+    let inputs = match crate::of(&object.key).and_then(crate::Kind::actuator) {
         Some(actuator) => inputs_of(actuator, (&object.key, &object.spec), member, get)?,
         None => Inputs::default(),
     };
-    let has_data = crate::kinds::of(&object.key).is_some_and(|kind| !kind.handling().moves);
+    let has_data = crate::of(&object.key).is_some_and(|kind| !kind.handling().moves);
     Ok(Some(Local { inputs: inputs.moving(has_data && object.is_moving()), ..local }))
 }
 
@@ -53,7 +53,7 @@ pub fn inputs_of<E>(
 /// Whether a reference means the object of this name on the member of whoever refers to it: what belongs to single
 /// members is named without one.
 pub fn is_local(reference: &Key) -> bool {
-    let policy = crate::kinds::of(reference).map(crate::kinds::Kind::placement_policy);
+    let policy = crate::of(reference).map(crate::Kind::placement_policy);
     reference.location.is_none() && policy == Some(PlacementPolicy::Fixed)
 }
 

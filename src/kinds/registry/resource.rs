@@ -16,8 +16,8 @@ use super::names::{KindNames, Scope, Texts, Variants};
 use super::need::Need;
 use super::problem::Problem;
 use super::requirements::Requirements;
-use crate::kinds::declared_object::DeclaredObject;
-use crate::model::{
+use crate::declared_object::DeclaredObject;
+use seedbed_model::{
     ClusterState, Config, Finding, Key, MemberName, Object, PlacementPolicy, ProjectName, Spec, Timestamp,
 };
 
@@ -230,7 +230,7 @@ pub trait Resource: Send + Sync + 'static {
             .collect()
     }
 
-    /// What a [snapshot](crate::kinds::snapshots) keeps of the object beside its files; `None` for kinds without snapshots.
+    /// What a [snapshot](crate::snapshots) keeps of the object beside its files; `None` for kinds without snapshots.
     fn snapshot(&self, spec: &Self::Spec) -> Option<Spec> {
         let _ = spec;
         None

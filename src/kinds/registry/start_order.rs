@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::model::Key;
+use seedbed_model::Key;
 
 /// The place of an object in that order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

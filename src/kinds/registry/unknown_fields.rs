@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 use super::names::KindNames;
 use super::problem::Problem;
-use crate::model::Spec;
+use seedbed_model::Spec;
 
 /// The code of the error about an unknown configuration key.
 pub const UNKNOWN_KEY: &str = "SB014";
@@ -21,12 +21,14 @@ pub const UNKNOWN_KEY: &str = "SB014";
 pub struct UnknownFields(Map<String, Value>);
 
 impl UnknownFields {
-    pub(crate) fn get(&self, field: &str) -> Option<&Value> {
+    #[doc(hidden)]
+    pub fn get(&self, field: &str) -> Option<&Value> {
         self.0.get(field)
     }
 
     /// The same without one field.
-    pub(crate) fn without(&self, field: &str) -> Self {
+    #[doc(hidden)]
+    pub fn without(&self, field: &str) -> Self {
         Self(
             self.0
                 .iter()
@@ -83,7 +85,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::kinds::all;
+    use crate::all;
 
     fn spec(value: &Value) -> Spec {
         Spec(value.as_object().cloned().expect("an object"))

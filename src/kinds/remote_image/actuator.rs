@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use crate::host::{Host, HostError, ImageDeclaration, StepContext};
-use crate::kinds::image_spec::DeclaredImageSpec;
-use crate::kinds::registry::{Actuator, Intent, Local};
+use crate::image_spec::DeclaredImageSpec;
+use crate::registry::{Actuator, Intent, Local};
+use seedbed_host::{Host, HostError, ImageDeclaration, StepContext};
 
 /// Pulls declared images.
 pub struct DeclaredImageActuator;

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use super::image_spec::{DeclaredImageSpec, alias_fault};
 use super::registry::{AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Resource, Scope};
-use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
 /// The kind.
 pub struct DeclaredImage;

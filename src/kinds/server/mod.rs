@@ -13,9 +13,7 @@ use super::registry::{
 use super::tables::key_table::{self, KeyScope};
 use super::tables::value;
 use super::unsupported::all_without_effect;
-use crate::model::{Config, Key, MemberName, PlacementPolicy, is_wildcard, split_address};
-
-old_names!(server);
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy, is_wildcard, split_address};
 
 /// The kind.
 pub struct ServerKind;

@@ -1,8 +1,8 @@
 //! The keys of a source for a private repository and for push hooks.
 
 use super::SourceSpec;
-use crate::kinds::registry::Problem;
-use crate::model::SecretReference;
+use crate::registry::Problem;
+use seedbed_model::SecretReference;
 
 /// A reference to the token for https.
 pub const TOKEN: &str = "auth.token";
@@ -61,7 +61,7 @@ fn fault(spec: &SourceSpec, key: &str, value: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::Config;
+    use seedbed_model::Config;
 
     #[test]
     fn a_key_must_fit_the_protocol_and_no_message_repeats_a_value() {

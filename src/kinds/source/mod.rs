@@ -1,6 +1,7 @@
 //! Sources (GitOps): where manifests are read from automatically, either a directory of one member or a git repository.
 
-pub(crate) mod access;
+#[doc(hidden)]
+pub mod access;
 mod address;
 mod status;
 mod trust;
@@ -14,14 +15,12 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::{Handling, KindNames, Need, Problem, Resource, UnknownFields, lenient};
 use super::tables::{key_table, value};
-use crate::model::{
+use seedbed_model::{
     Canary, Config, Heal, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp, millis, read_duration,
 };
 use window::Window;
 
 pub use status::{Reason, SourceCondition, SourceState, SourceStatus};
-
-old_names!(source);
 
 /// The kind.
 pub struct SourceKind;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::SourceSpec;
-use crate::model::{Finding, Generation, Key, LastSeen, MemberName, Revision, Timestamp};
+use seedbed_model::{Finding, Generation, Key, LastSeen, MemberName, Revision, Timestamp};
 
 /// The status of a source.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -117,7 +117,8 @@ impl SourceStatus {
     }
 
     /// The status as the API and the commands show it: with its conditions, and `standing` as the old name of `state`.
-    pub(crate) fn shown(&self) -> serde_json::Value {
+    #[doc(hidden)]
+    pub fn shown(&self) -> serde_json::Value {
         let mut shown = serde_json::json!(self);
         shown["conditions"] = serde_json::json!(self.conditions());
         shown["standing"] = shown["state"].clone();

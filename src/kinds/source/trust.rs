@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::{SourceSpec, access};
-use crate::kinds::registry::Problem;
+use crate::registry::Problem;
 
 /// The reasons why no source may change `old` into `new`.
 pub fn beyond_sources(old: Option<&SourceSpec>, new: &SourceSpec) -> Vec<Problem> {

@@ -1,6 +1,6 @@
 //! Maintenance windows: the times of the week at which a source may change the cluster, in UTC.
 
-use crate::model::Timestamp;
+use seedbed_model::Timestamp;
 
 const DAY_MS: i64 = 86_400_000;
 /// From the weekday of 1970-01-01 on.

@@ -2,11 +2,11 @@
 
 use super::disk_filter::filter_in;
 use super::{StoragePoolSpec, find_disk};
-use crate::host::{
+use crate::registry::{Actuator, Intent, Local};
+use seedbed_host::{
     BTRFS_MOUNT_OPTIONS, DesiredPool, Host, HostError, ObservedPool, PoolMedium, PoolStep, RejectedSetting, StepContext,
 };
-use crate::kinds::registry::{Actuator, Intent, Local};
-use crate::model::{ByteSize, Config};
+use seedbed_model::{ByteSize, Config};
 
 /// The failure reasons of a source that is in use by another owner.
 const OCCUPIED: [&str; 2] = ["SourceInUse", "SourceNotEmpty"];

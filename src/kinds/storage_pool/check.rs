@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use super::disk_filter::{DiskFilter, filter_in};
 use super::{DRIVERS, StoragePoolSpec};
-use crate::kinds::registry::Problem;
-use crate::kinds::tables::{key_table, value};
-use crate::kinds::unsupported::{all_without_effect, refused_field};
-use crate::model::{ByteSize, Config, Key, MemberName};
+use crate::registry::Problem;
+use crate::tables::{key_table, value};
+use crate::unsupported::{all_without_effect, refused_field};
+use seedbed_model::{ByteSize, Config, Key, MemberName};
 
 /// The smallest loop file that each driver's tools accept.
 const SMALLEST: [(&str, ByteSize); 3] =

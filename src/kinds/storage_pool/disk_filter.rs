@@ -3,9 +3,9 @@
 use std::cmp::Ordering;
 use std::str::FromStr;
 
-use crate::host::hardware::PhysicalDisk;
-use crate::kinds::tables::value::read_size;
-use crate::model::{Config, read_bool};
+use crate::tables::value::read_size;
+use seedbed_host::hardware::PhysicalDisk;
+use seedbed_model::{Config, read_bool};
 
 /// The beginning of a source that is a filter. `{find: FILTER}` in a manifest is stored in this form.
 pub const FIND: &str = "find:";

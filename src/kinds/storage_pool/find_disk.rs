@@ -3,7 +3,7 @@
 use tokio::sync::Mutex;
 
 use super::disk_filter::DiskFilter;
-use crate::host::{DesiredPool, Host, HostError, PoolMedium, PoolStep};
+use seedbed_host::{DesiredPool, Host, HostError, PoolMedium, PoolStep};
 
 /// Held from the choice of a disk until it has a signature, so that two pools do not choose the same.
 static CHOOSING: Mutex<()> = Mutex::const_new(());

@@ -2,12 +2,12 @@
 
 use super::actuator::{PoolActuator, desired, open_filter};
 use super::find_disk;
-use crate::host::{
+use crate::registry::Local;
+use crate::registry::actuator::typed;
+use seedbed_host::{
     DesiredVolume, Host, HostError, PoolMedium, PoolStep, StepContext, VolumeId, VolumeKind, VolumeMedium, VolumeStep,
 };
-use crate::kinds::registry::Local;
-use crate::kinds::registry::actuator::typed;
-use crate::model::{MemberId, Revision, Spec};
+use seedbed_model::{MemberId, Revision, Spec};
 
 /// What stands between the name of a volume that was set aside and the number that makes it unique.
 const ASIDE: &str = ".removed-";

@@ -16,7 +16,7 @@ use super::registry::{
     AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Prune, Resource, Texts, UnknownFields, Variants,
     lenient,
 };
-use crate::model::{Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
+use seedbed_model::{Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
 
 pub use disk_filter::FIND;
 

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::model::Object;
+use seedbed_model::Object;
 
 const WIPE: &str = "source.wipe";
 

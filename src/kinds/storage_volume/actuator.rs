@@ -3,17 +3,17 @@
 use std::fmt;
 
 use super::{StorageVolumeSpec, VolumeOrigin};
-use crate::host::transfer::{Transfer, receive_volume};
-use crate::host::{
+use crate::custom_volume::VolumeName;
+use crate::follow_up::{FOLLOW_UP, FollowUp};
+use crate::never_created::observe_volume;
+use crate::registry::{Actuator, Intent, Local, Notice};
+use crate::snapshots;
+use crate::tables::value::read_size;
+use seedbed_host::transfer::{Transfer, receive_volume};
+use seedbed_host::{
     DesiredVolume, Host, HostError, ObservedVolume, RejectedSetting, StepContext, VolumeId, VolumeMedium, VolumeSource,
     VolumeStep, no_quota, shut_down_users,
 };
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::follow_up::{FOLLOW_UP, FollowUp};
-use crate::kinds::never_created::observe_volume;
-use crate::kinds::registry::{Actuator, Intent, Local, Notice};
-use crate::kinds::snapshots;
-use crate::kinds::tables::value::read_size;
 
 /// Creates, changes and removes volumes on one member.
 pub struct VolumeActuator;
@@ -202,10 +202,10 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::host::fake::FakeHost;
-    use crate::host::{DesiredPool, PoolStep};
-    use crate::kinds::registry::{ActOutcome, AnyActuator, Inputs, Work};
-    use crate::model::{Config, MemberName, Revision, Spec};
+    use crate::registry::{ActOutcome, AnyActuator, Inputs, Work};
+    use seedbed_fake::FakeHost;
+    use seedbed_host::{DesiredPool, PoolStep};
+    use seedbed_model::{Config, MemberName, Revision, Spec};
 
     /// A machine with a storage pool of each driver that keeps volumes, named after it.
     async fn machine() -> FakeHost {

@@ -20,8 +20,8 @@ use super::registry::{
 use super::snapshots::{RestoreRequest, SnapshotRecord};
 use super::tables::{key_table, value};
 use super::unsupported::{refused, refused_field, without_effect};
-use crate::host::transfer::Transfer;
-use crate::model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
+use seedbed_host::transfer::Transfer;
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
 pub use origin::{OtherVolume, VolumeOrigin};
 
@@ -186,9 +186,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::kinds::registry::Kind;
-    use crate::kinds::registry::seeded_rng::SeededRng;
-    use crate::model::{ClusterState, Object};
+    use crate::registry::Kind;
+    use crate::registry::seeded_rng::SeededRng;
+    use seedbed_model::{ClusterState, Object};
 
     fn spec(value: serde_json::Value) -> Spec {
         Spec(value.as_object().cloned().expect("an object"))
@@ -197,7 +197,7 @@ mod tests {
     fn checked(name: &str, config: serde_json::Value) -> Vec<String> {
         let key = VolumeName { pool: "data", name }.key(&ProjectName::default()).located(&"node1".into());
         let (spec, none) = (spec(json!({ "config": config })), BTreeMap::new());
-        let problems = crate::kinds::check(&StorageVolume, &key, &spec, &none, &Config::default());
+        let problems = crate::check(&StorageVolume, &key, &spec, &none, &Config::default());
         problems.into_iter().map(|problem| problem.message).collect()
     }
 

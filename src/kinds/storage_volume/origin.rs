@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::host::{DesiredVolume, VolumeId, VolumeSource, VolumeStep};
-use crate::kinds::custom_volume::VolumeName;
-use crate::model::{Key, Object, Revision};
+use crate::custom_volume::VolumeName;
+use seedbed_host::{DesiredVolume, VolumeId, VolumeSource, VolumeStep};
+use seedbed_model::{Key, Object, Revision};
 
 /// Where the files of a volume come from. It matters until the volume is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

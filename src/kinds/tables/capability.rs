@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 use super::key_table;
 use super::value::read_bool;
-use crate::model::Config;
+use seedbed_model::Config;
 
 /// What Seedbed does with a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -163,7 +163,7 @@ mod tests {
     ];
 
     fn page() -> String {
-        let mut page = "# Capabilities\n\n<!-- Generated from src/kinds/tables: SEEDBED_BLESS=1 cargo test --lib capability -->\n\n\
+        let mut page = "# Capabilities\n\n<!-- Generated from src/kinds/tables: SEEDBED_BLESS=1 cargo test -p seedbed-kinds capability -->\n\n\
             A setting works, has no effect, or is refused. One without effect is stored, and `validate` and `plan` warn of it.\n\
             `seedbed explain KEY` shows the same for one key.\n\n## Types and drivers\n\n| Field | Seedbed |\n|---|---|\n"
             .to_owned();
@@ -200,11 +200,14 @@ mod tests {
 
     #[test]
     fn the_page_of_capabilities_is_current() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/capabilities.md");
+        let path = &seedbed_test_support::repository_file("docs/capabilities.md");
         if std::env::var_os("SEEDBED_BLESS").is_some() {
             std::fs::write(path, page()).unwrap();
         }
-        assert!(std::fs::read_to_string(path).unwrap() == page(), "SEEDBED_BLESS=1 cargo test --lib capability");
+        assert!(
+            std::fs::read_to_string(path).unwrap() == page(),
+            "SEEDBED_BLESS=1 cargo test -p seedbed-kinds capability"
+        );
     }
 
     #[test]

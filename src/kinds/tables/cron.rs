@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 
-use crate::model::Timestamp;
+use seedbed_model::Timestamp;
 
 const MONTHS: [&str; 12] = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 const DAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];

@@ -8,8 +8,8 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::LazyLock;
 
 use super::key_table;
-use crate::kinds::device;
-use crate::model::{Config, Declared, Key};
+use crate::device;
+use seedbed_model::{Config, Declared, Key};
 
 /// An element of an object that needs an API extension.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,7 +53,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// The elements of a declared object that need an extension, whole objects before their keys.
 pub fn required(key: &Key, declared: &Declared) -> Vec<Required> {
-    let Some(kind) = crate::kinds::of(key) else { return Vec::new() };
+    let Some(kind) = crate::of(key) else { return Vec::new() };
     let entities = kind.entities(&declared.spec);
     let field = kind.variants().map_or("name", |variants| variants.field);
     let mut found: Vec<Required> = whole(&entities, &[field], declared.spec.text(field), 0).into_iter().collect();
@@ -117,8 +117,8 @@ fn owned(path: &[&str]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kinds::tables::dialect::{Product, gap_of_key};
-    use crate::model::Spec;
+    use crate::tables::dialect::{Product, gap_of_key};
+    use seedbed_model::Spec;
 
     fn declared(spec: serde_json::Value) -> Declared {
         let serde_json::Value::Object(spec) = spec else { panic!("an object") };

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use super::restricted::is_restricted;
 use super::{key_table, value};
-use crate::kinds::registry::Problem;
-use crate::model::{Config, Declared, Key, Spec};
+use crate::registry::Problem;
+use seedbed_model::{Config, Declared, Key, Spec};
 
 /// A key or kind that needs a grant.
 struct Privilege {
@@ -151,7 +151,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::kinds;
 
     #[test]
     fn every_raw_and_wiping_key_of_the_table_is_weighed() {
@@ -178,7 +177,7 @@ mod tests {
     #[test]
     fn every_row_speaks_of_a_kind_and_a_key_that_there_is() {
         for Privilege { kind, key, .. } in PRIVILEGES {
-            assert!(kinds::find(kind).is_some(), "{kind}");
+            assert!(crate::find(kind).is_some(), "{kind}");
             let known = |row: &key_table::KeyInfo| key_table::matches_pattern(key, row.key);
             let is_known = key.is_empty() || key_table::entities().flat_map(key_table::keys_of).any(known);
             assert!(is_known, "{kind} {key}");

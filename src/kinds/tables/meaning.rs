@@ -60,7 +60,7 @@ mod tests {
     use std::collections::HashSet;
 
     use super::*;
-    use crate::kinds::tables::key_table;
+    use crate::tables::key_table;
 
     #[test]
     fn every_key_has_a_meaning_and_every_meaning_a_key() {

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::registry::{Problem, Provenance};
-use crate::kinds::tables::value;
-use crate::model::Config;
+use crate::registry::{Problem, Provenance};
+use crate::tables::value;
+use seedbed_model::Config;
 
 /// Low-level keys that can harm the host. A profile applies to containers and virtual machines, so both must be allowed
 /// to use them.

@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
-pub use crate::model::read_bool;
-use crate::model::{ByteSize, Key, is_printable, is_wildcard, split_address};
+pub use seedbed_model::read_bool;
+use seedbed_model::{ByteSize, Key, is_printable, is_wildcard, split_address};
 
 /// Parses a number of bytes: `10GiB` (powers of 1024), `10GB` (powers of 1000), `4096`, and LXD's old `kB`.
 ///

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::registry::{Handling, KindNames, Prune, Resource, Routes, UnknownFields, lenient};
-use crate::model::{MemberName, PlacementPolicy, Spec, Timestamp};
+use seedbed_model::{MemberName, PlacementPolicy, Spec, Timestamp};
 
 /// The kind.
 pub struct Token;

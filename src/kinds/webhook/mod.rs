@@ -8,13 +8,13 @@ use std::str::FromStr;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hyper::Uri;
+use http::Uri;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{Handling, KindNames, Problem, Resource, UnknownFields, lenient};
 use super::tables::value;
-use crate::model::{Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
 pub use status::WebhookStatus;
 

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Key, Revision, Timestamp};
+use seedbed_model::{Key, Revision, Timestamp};
 
 /// The delivery status of a webhook.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct WebhookStatus {
-    /// The [`uid`](crate::model::Object::uid) of the webhook. A new webhook of the same name starts with an empty
+    /// The [`uid`](seedbed_model::Object::uid) of the webhook. A new webhook of the same name starts with an empty
     /// status.
     pub of: Revision,
     /// The last log entry whose events are delivered or were not selected.

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use crate::kinds::Spot;
-use crate::manifest::report::findings::Findings;
-use crate::manifest::set::compact_place::CompactPlace;
-use crate::manifest::set::object_set::SetObject;
-use crate::model::{Finding, Key, MemberName, Place, PlacementPolicy};
+use crate::report::findings::Findings;
+use crate::set::compact_place::CompactPlace;
+use crate::set::object_set::SetObject;
+use seedbed_kinds::Spot;
+use seedbed_model::{Finding, Key, MemberName, Place, PlacementPolicy};
 
 /// The keys of an interface with an address.
 const KEYS: [&str; 3] = ["hwaddr", "ipv4.address", "ipv6.address"];

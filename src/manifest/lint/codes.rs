@@ -49,7 +49,7 @@ pub fn find(code: &str) -> Option<&'static Rule> {
 
 #[cfg(test)]
 mod tests {
-    use crate::manifest::codes::*;
+    use crate::codes::*;
 
     #[test]
     fn codes_stand_in_order_and_once() {

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::kinds::Kind;
-use crate::kinds::tables::dialect::{Gap, Product, gap_of_field, gap_of_key, gap_of_section, gap_of_value};
-use crate::manifest::dialect::Dialect;
-use crate::manifest::schema::section;
-use crate::manifest::set::object_set::{DeclaringNode, ObjectSet};
-use crate::manifest::yaml::dom::{Document, Entry, YamlNode};
-use crate::model::{Finding, Place, Severity, pointer};
+use crate::dialect::Dialect;
+use crate::schema::section;
+use crate::set::object_set::{DeclaringNode, ObjectSet};
+use crate::yaml::dom::{Document, Entry, YamlNode};
+use seedbed_kinds::Kind;
+use seedbed_kinds::tables::dialect::{Gap, Product, gap_of_field, gap_of_key, gap_of_section, gap_of_value};
+use seedbed_model::{Finding, Place, Severity, pointer};
 
 /// The maximum number of recorded uses. The first ones are enough to report a problem.
 const USES_MAX: usize = 10_000;

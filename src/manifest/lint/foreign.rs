@@ -1,10 +1,10 @@
 //! Recognises files of other programs among the manifests. One finding names the format, instead of one for each
 //! unknown key.
 
-use crate::kinds::directives::IMAGE;
-use crate::manifest::schema::section;
-use crate::manifest::yaml::dom::{Document, Value, YamlNode};
-use crate::model::{Finding, pointer};
+use crate::schema::section;
+use crate::yaml::dom::{Document, Value, YamlNode};
+use seedbed_kinds::directives::IMAGE;
+use seedbed_model::{Finding, pointer};
 
 /// A file format of another program.
 struct ForeignFormat {

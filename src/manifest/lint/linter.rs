@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use super::{dialect, placeholder, references, semantic};
-use crate::manifest::lint::suppress::Suppressions;
-use crate::manifest::loaded::Options;
-use crate::manifest::report::findings::Findings;
-use crate::manifest::set::cluster::DeclaredCluster;
-use crate::manifest::set::formation::Formation;
-use crate::manifest::set::index::SetIndex;
-use crate::manifest::set::memory_estimate;
-use crate::manifest::set::object_set::{ObjectSet, SetObject};
-use crate::model::{Desired, Finding, Key};
+use crate::lint::suppress::Suppressions;
+use crate::loaded::Options;
+use crate::report::findings::Findings;
+use crate::set::cluster::DeclaredCluster;
+use crate::set::formation::Formation;
+use crate::set::index::SetIndex;
+use crate::set::memory_estimate;
+use crate::set::object_set::{ObjectSet, SetObject};
+use seedbed_model::{Desired, Finding, Key};
 
 /// The data about the whole set that the rules need.
 pub struct LintContext<'a, 's> {

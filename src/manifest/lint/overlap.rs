@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::kinds::Spot;
-use crate::kinds::network::{Cidr, Family};
-use crate::manifest::report::findings::Findings;
-use crate::manifest::set::compact_place::CompactPlace;
-use crate::manifest::set::object_set::SetObject;
-use crate::model::{Finding, Key, Place};
+use crate::report::findings::Findings;
+use crate::set::compact_place::CompactPlace;
+use crate::set::object_set::SetObject;
+use seedbed_kinds::Spot;
+use seedbed_kinds::network::{Cidr, Family};
+use seedbed_model::{Finding, Key, Place};
 
 /// The subnet of a declared network.
 pub struct Subnet {

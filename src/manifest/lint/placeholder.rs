@@ -1,9 +1,9 @@
 //! Reports placeholders in place of secrets: unfilled templates, and the output of `lxd init --dump` for hidden values.
 
-use crate::kinds::Spot;
-use crate::kinds::tables::key_table;
-use crate::manifest::set::object_set::{ObjectSet, SetObject};
-use crate::model::Finding;
+use crate::set::object_set::{ObjectSet, SetObject};
+use seedbed_kinds::Spot;
+use seedbed_kinds::tables::key_table;
+use seedbed_model::Finding;
 
 /// Warns about every secret key with a placeholder as its value.
 pub fn check(set: &mut ObjectSet<'_>) {

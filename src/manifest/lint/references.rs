@@ -1,14 +1,14 @@
 //! Reports references to objects that the set does not declare.
 
-use crate::kinds::custom_volume::{self, VolumeName};
-use crate::kinds::project::Project;
-use crate::kinds::tables::key_table;
-use crate::kinds::{self, Need, Resource as _, Spot, Strength};
-use crate::manifest::report::findings::Findings;
-use crate::manifest::set::cluster::DeclaredCluster;
-use crate::manifest::set::index::SetIndex;
-use crate::manifest::set::object_set::ObjectSet;
-use crate::model::{Finding, Key, ProjectName};
+use crate::report::findings::Findings;
+use crate::set::cluster::DeclaredCluster;
+use crate::set::index::SetIndex;
+use crate::set::object_set::ObjectSet;
+use seedbed_kinds::custom_volume::{self, VolumeName};
+use seedbed_kinds::project::Project;
+use seedbed_kinds::tables::key_table;
+use seedbed_kinds::{self as kinds, Need, Resource as _, Spot, Strength};
+use seedbed_model::{Finding, Key, ProjectName};
 
 /// Warns about references to undeclared objects. This is no error, because they may exist in the cluster.
 ///

@@ -1,14 +1,14 @@
 //! Runs the rules that each kind has for its objects in manifests: see
-//! [`Resource::lint`](crate::kinds::Resource::lint).
+//! [`Resource::lint`](seedbed_kinds::Resource::lint).
 
-use crate::kinds::network::{Cidr, Family};
-use crate::kinds::tables::dialect::Product;
-use crate::kinds::{DeclaredObject, Spot};
-use crate::manifest::dialect::Dialect;
-use crate::manifest::set::cluster::DeclaredCluster;
-use crate::manifest::set::index::SetIndex;
-use crate::manifest::set::object_set::{ObjectSet, SetObject};
-use crate::model::{Key, Place, Spec};
+use crate::dialect::Dialect;
+use crate::set::cluster::DeclaredCluster;
+use crate::set::index::SetIndex;
+use crate::set::object_set::{ObjectSet, SetObject};
+use seedbed_kinds::network::{Cidr, Family};
+use seedbed_kinds::tables::dialect::Product;
+use seedbed_kinds::{DeclaredObject, Spot};
+use seedbed_model::{Key, Place, Spec};
 
 /// All findings of these rules.
 pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&DeclaredCluster>, dialect: Dialect) {

@@ -6,12 +6,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::kinds::tables::key_table;
-use crate::manifest::codes::{self, Rule};
-use crate::manifest::report::findings::{Findings, clip};
-use crate::manifest::source::Source;
-use crate::manifest::yaml::dom::{Span, place};
-use crate::model::{Finding, Place};
+use crate::codes::{self, Rule};
+use crate::report::findings::{Findings, clip};
+use crate::source::Source;
+use crate::yaml::dom::{Span, place};
+use seedbed_kinds::tables::key_table;
+use seedbed_model::{Finding, Place};
 
 /// The prefix of a directive. Comments are parsed only in texts that contain it.
 const MARK: &str = "seedbed:";

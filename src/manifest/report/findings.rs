@@ -1,6 +1,6 @@
 //! A bounded list of findings. A file may contain a million mistakes, but the first ones are enough.
 
-use crate::model::{Finding, Severity};
+use seedbed_model::{Finding, Severity};
 
 /// The number of findings that are kept; further ones are only counted.
 const FINDINGS_MAX: usize = 1_000;

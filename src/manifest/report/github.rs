@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::Run;
 use super::subject::{Paths, ReportedFinding, subjects, whole_message};
-use crate::model::Severity;
+use seedbed_model::Severity;
 
 pub(super) fn report(run: &Run<'_>) -> String {
     let mut text = String::new();

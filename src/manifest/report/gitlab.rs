@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::Run;
 use super::subject::{Paths, ReportedFinding, from_root, subjects, whole_message};
-use crate::model::Severity;
+use seedbed_model::Severity;
 
 pub(super) fn report(run: &Run<'_>) -> Value {
     subjects(run, Paths::Rooted).iter().map(entry).collect()

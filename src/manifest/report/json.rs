@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::Run;
 use super::subject::{LineSpan, Paths, ReportedFinding, allowed, span, subjects};
-use crate::manifest::lint::suppress::SuppressedFinding;
-use crate::model::Severity;
+use crate::lint::suppress::SuppressedFinding;
+use seedbed_model::Severity;
 
 /// The output of `seedbed validate --report json`.
 #[derive(Serialize, JsonSchema)]

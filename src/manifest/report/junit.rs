@@ -5,7 +5,7 @@ use std::fmt::{self, Write};
 
 use super::Run;
 use super::subject::{Paths, ReportedFinding, shown_path, subjects, whole_message};
-use crate::model::Severity;
+use seedbed_model::Severity;
 
 pub(super) fn report(run: &Run<'_>) -> String {
     let mut text = String::new();

@@ -5,11 +5,11 @@
 
 use std::collections::HashMap;
 
-use crate::manifest::loaded::InputLimits;
-use crate::manifest::source::Source;
-use crate::manifest::yaml::dom::{Document, Entry, Span, YamlNode};
-use crate::manifest::yaml::parse::{Parsed, parse};
-use crate::model::{Finding, Place, steps_of};
+use crate::loaded::InputLimits;
+use crate::source::Source;
+use crate::yaml::dom::{Document, Entry, Span, YamlNode};
+use crate::yaml::parse::{Parsed, parse};
+use seedbed_model::{Finding, Place, steps_of};
 
 /// Sets the line and the column of every finding whose pointer leads to a node in the sources.
 pub fn locate(findings: &mut [Finding], sources: &[Source]) {

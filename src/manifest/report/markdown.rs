@@ -4,7 +4,7 @@ use std::fmt::{self, Write};
 
 use super::Run;
 use super::subject::{Paths, ReportedFinding, subjects};
-use crate::model::Severity;
+use seedbed_model::Severity;
 
 /// The maximum number of table rows. Job summaries are limited to a megabyte.
 const ROWS_MAX: usize = 1_000;

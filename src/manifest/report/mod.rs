@@ -14,12 +14,10 @@ mod subject;
 use super::lint::suppress::SuppressedFinding;
 use super::loaded::Counts;
 use super::source::Source;
-use crate::model::Finding;
+use seedbed_model::Finding;
 
 pub use checkout::RunDirectories;
 pub use markdown::markdown;
-
-old_names!(report);
 
 /// The formats with their names on the command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::kinds::tables::key_table;
+use seedbed_kinds::tables::key_table;
 
 /// Replaces every byte of a secret by `*`, so that spans stay valid.
 ///

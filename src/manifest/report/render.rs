@@ -6,9 +6,9 @@ use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet}
 use memchr::{memchr2, memrchr2};
 
 use super::redact::redact;
-use crate::manifest::source::Source;
-use crate::manifest::yaml::lines::Lines;
-use crate::model::{Finding, Place, Severity, is_printable, printable};
+use crate::source::Source;
+use crate::yaml::lines::Lines;
+use seedbed_model::{Finding, Place, Severity, is_printable, printable};
 
 /// The maximum size of a snippet in bytes. Places further apart get separate snippets, and longer lines are not shown.
 const SHOWN_BYTES_MAX: usize = 8 << 10;

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::Run;
 use super::subject::{LineSpan, Paths, ReportedFinding, allowed, from_root, shown_path, span, subjects, whole_message};
-use crate::manifest::codes;
-use crate::manifest::lint::suppress::SuppressedFinding;
-use crate::model::Severity;
+use crate::codes;
+use crate::lint::suppress::SuppressedFinding;
+use seedbed_model::Severity;
 
 /// The maximum number of results that GitHub accepts in a run.
 const RESULTS_MAX: usize = 25_000;

@@ -4,9 +4,9 @@ use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 
 use super::Run;
-use crate::manifest::lint::suppress::SuppressedFinding;
-use crate::manifest::source::Source;
-use crate::model::{Finding, Place};
+use crate::lint::suppress::SuppressedFinding;
+use crate::source::Source;
+use seedbed_model::{Finding, Place};
 
 /// A finding with its derived properties.
 pub(super) struct ReportedFinding<'a> {

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::*;
-use crate::manifest::lint::suppress::SuppressedFinding;
-use crate::model::Place;
+use crate::lint::suppress::SuppressedFinding;
+use seedbed_model::Place;
 
 fn fixture() -> (Vec<Source>, Vec<Finding>, Counts) {
     let sources = vec![

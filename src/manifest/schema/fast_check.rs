@@ -6,8 +6,8 @@
 
 use serde_json::{Map, Value as Json};
 
-use crate::kinds::tables::fx_hash::FxHashMap;
-use crate::manifest::yaml::dom::{Value, YamlNode};
+use crate::yaml::dom::{Value, YamlNode};
+use seedbed_kinds::tables::fx_hash::FxHashMap;
 
 /// The maximum number of invalid values that are passed to the full validation. It is higher than the maximum number of
 /// findings, so that the truncation is reported.
@@ -203,9 +203,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::manifest::schema::json_schema::SCHEMA;
-    use crate::manifest::yaml::parse;
-    use crate::manifest::{InputLimits, Source};
+    use crate::schema::json_schema::SCHEMA;
+    use crate::yaml::parse;
+    use crate::{InputLimits, Source};
 
     struct Both {
         full: jsonschema::Validator,

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer};
 
-use crate::kinds::tables::value;
-use crate::model::{Config, MemberName, Secret};
+use seedbed_kinds::tables::value;
+use seedbed_model::{Config, MemberName, Secret};
 
 /// The `cluster:` section.
 #[derive(Debug, Default, Deserialize, JsonSchema)]

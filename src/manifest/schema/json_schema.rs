@@ -8,9 +8,9 @@ use serde_json::{Map, Value, json};
 
 use super::grammar::{CertificateGrammar, ClusterGrammar};
 use super::section::{self, KindSection, LEGACY_FIELDS};
-use crate::kinds::storage_pool::StoragePool;
-use crate::kinds::{Prune, Resource as _, directives};
-use crate::model::{ApplyMode, PlacementPolicy, Policy};
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::{Prune, Resource as _, directives};
+use seedbed_model::{ApplyMode, PlacementPolicy, Policy};
 
 /// The schema, built once.
 pub static SCHEMA: LazyLock<Value> = LazyLock::new(grammar);

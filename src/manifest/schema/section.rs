@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::kinds::{self, Kind, Scope};
-use crate::model::{Key, Spec};
+use seedbed_kinds::{self as kinds, Kind, Scope};
+use seedbed_model::{Key, Spec};
 
 /// A section with objects of one kind.
 #[derive(Clone, Copy)]

@@ -10,13 +10,13 @@ use serde_json::{Map, Value as Json};
 use super::fast_check::FastSchema;
 use super::json_schema::SCHEMA;
 use super::section;
-use crate::kinds::tables::key_table;
-use crate::manifest::lint::foreign;
-use crate::manifest::lint::suppress::Suppressions;
-use crate::manifest::report::findings::Findings;
-use crate::manifest::set::object_set::LIKELY_MAX;
-use crate::manifest::yaml::dom::{Document, Value, YamlNode};
-use crate::model::{Finding, Place, pointer};
+use crate::lint::foreign;
+use crate::lint::suppress::Suppressions;
+use crate::report::findings::Findings;
+use crate::set::object_set::LIKELY_MAX;
+use crate::yaml::dom::{Document, Value, YamlNode};
+use seedbed_kinds::tables::key_table;
+use seedbed_model::{Finding, Place, pointer};
 
 /// The maximum number of reported unknown keys per mapping.
 const UNKNOWN_MAX: usize = 1_000;

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::tables::key_table::{self, KeyScope};
-use crate::manifest::report::findings::Findings;
-use crate::manifest::schema::grammar::{ClusterGrammar, MemberConfigGrammar, MemberGrammar};
-use crate::manifest::schema::validate::SchemaResult;
-use crate::manifest::yaml::dom::{Document, Span, YamlNode};
-use crate::manifest::yaml::pem::{self, Pasted};
-use crate::model::{Config, Finding, MemberName, Place, Secret, pointer};
+use crate::report::findings::Findings;
+use crate::schema::grammar::{ClusterGrammar, MemberConfigGrammar, MemberGrammar};
+use crate::schema::validate::SchemaResult;
+use crate::yaml::dom::{Document, Span, YamlNode};
+use crate::yaml::pem::{self, Pasted};
+use seedbed_kinds::tables::key_table::{self, KeyScope};
+use seedbed_model::{Config, Finding, MemberName, Place, Secret, pointer};
 
 /// The `cluster:` section of a manifest. Empty strings count as absent, because `lxd init` prints them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

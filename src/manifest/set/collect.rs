@@ -6,14 +6,14 @@ use std::sync::LazyLock;
 use serde_json::{Map, Value as Json};
 
 use super::object_set::{DeclaringNode, ObjectSet, SetObject};
-use crate::kinds::storage_pool::FIND;
-use crate::kinds::tables::value;
-use crate::kinds::{self, Parent};
-use crate::manifest::schema::json_schema::SCHEMA;
-use crate::manifest::schema::section::{self, KindSection, LEGACY_FIELDS};
-use crate::manifest::schema::validate::SchemaResult;
-use crate::manifest::yaml::dom::{Document, Entry, YamlNode};
-use crate::model::{
+use crate::schema::json_schema::SCHEMA;
+use crate::schema::section::{self, KindSection, LEGACY_FIELDS};
+use crate::schema::validate::SchemaResult;
+use crate::yaml::dom::{Document, Entry, YamlNode};
+use seedbed_kinds::storage_pool::FIND;
+use seedbed_kinds::tables::value;
+use seedbed_kinds::{self as kinds, Parent};
+use seedbed_model::{
     ApplyMode, Config, Declared, Finding, Key, MemberName, PlacementPolicy, Policy, ProjectName, Spec, pointer,
 };
 
@@ -127,7 +127,7 @@ impl<'d> Reader<'_, 'd> {
         mut spec: Spec,
         members: BTreeMap<MemberName, Config>,
         path: Vec<String>,
-        at: crate::manifest::yaml::dom::Span,
+        at: crate::yaml::dom::Span,
     ) -> SetObject<'d> {
         let kind = self.section.kind;
         let here = split(kind, &mut spec);

@@ -9,9 +9,9 @@ use super::index::SetIndex;
 use super::join;
 use super::member_config;
 use super::object_set::{DeclaringNode, ObjectSet, OtherPlace, SetObject};
-use crate::kinds;
-use crate::manifest::token;
-use crate::model::{Declared, Finding, Key, Spec, Timestamp};
+use crate::token;
+use seedbed_kinds as kinds;
+use seedbed_model::{Declared, Finding, Key, Spec, Timestamp};
 
 /// The `cluster:` section of a set, with the keys that it adds to objects.
 pub struct Formation<'d> {

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::compact_place::CompactPlace;
 use super::object_set::ObjectSet;
-use crate::kinds::network::Family;
-use crate::manifest::lint::addresses::{self, Claims};
-use crate::manifest::lint::overlap::{self, Subnet};
-use crate::manifest::report::findings::Findings;
-use crate::manifest::source::Source;
-use crate::model::{Finding, Key, Place, ProjectName};
+use crate::lint::addresses::{self, Claims};
+use crate::lint::overlap::{self, Subnet};
+use crate::report::findings::Findings;
+use crate::source::Source;
+use seedbed_kinds::network::Family;
+use seedbed_model::{Finding, Key, Place, ProjectName};
 
 /// The index. It is kept while the files are parsed in batches.
 pub struct SetIndex<'s> {

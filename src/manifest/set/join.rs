@@ -2,12 +2,12 @@
 
 use super::cluster::{ClusterNode, DeclaredCluster};
 use super::object_set::{ObjectSet, SetObject};
-use crate::kinds::server::TRUST_PASSWORD;
-use crate::kinds::tables::{key_table, value};
-use crate::kinds::{self, Spot};
-use crate::manifest::SecretReference;
-use crate::manifest::lint::placeholder::{self, is_placeholder};
-use crate::model::{Finding, Key, MemberName, Place, Severity, split_address};
+use crate::SecretReference;
+use crate::lint::placeholder::{self, is_placeholder};
+use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_kinds::tables::{key_table, value};
+use seedbed_kinds::{self as kinds, Spot};
+use seedbed_model::{Finding, Key, MemberName, Place, Severity, split_address};
 
 /// All findings about the section.
 pub fn check(section: &ClusterNode<'_>, set: &ObjectSet<'_>) -> Vec<Finding> {

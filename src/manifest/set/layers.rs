@@ -7,8 +7,8 @@ use serde_json::{Map, Value as Json};
 
 use super::collect::split;
 use super::object_set::{DeclaringNode, ObjectSet, SetObject};
-use crate::manifest::yaml::dom::{Value, YamlNode};
-use crate::model::{Declared, MemberName};
+use crate::yaml::dom::{Value, YamlNode};
+use seedbed_model::{Declared, MemberName};
 
 impl<'d> ObjectSet<'d> {
     /// Overlays another layer.
@@ -120,8 +120,8 @@ fn remove_from(map: &mut Map<String, Json>, steps: &[&str]) {
 
 #[cfg(test)]
 mod tests {
-    use crate::manifest::{Layers, Loaded, Options, Source, load_layers};
-    use crate::model::Declared;
+    use crate::{Layers, Loaded, Options, Source, load_layers};
+    use seedbed_model::Declared;
 
     fn load(layers: &[&str]) -> Loaded {
         let source = |(at, text): (usize, &&str)| vec![Source::new(format!("layer{at}.yaml"), *text)];

@@ -3,10 +3,10 @@
 //! A joining member takes its objects from the cluster, so no file declares their driver or type.
 
 use super::cluster::{ClusterNode, MemberConfig};
-use crate::kinds;
-use crate::kinds::tables::key_table::{self, KeyInfo, KeyScope};
-use crate::manifest::schema::section;
-use crate::model::Finding;
+use crate::schema::section;
+use seedbed_kinds as kinds;
+use seedbed_kinds::tables::key_table::{self, KeyInfo, KeyScope};
+use seedbed_model::Finding;
 
 /// The problems of an entry, whose object may have any driver or type.
 pub fn check(section: &ClusterNode<'_>, entry: &MemberConfig) -> Vec<Finding> {
@@ -50,7 +50,7 @@ pub fn blank(section: &ClusterNode<'_>, entry: &MemberConfig) -> Option<Finding>
 
 fn unknown(entry: &MemberConfig, entities: &[&'static str], spoken: &str) -> Finding {
     let finding =
-        Finding::error("SB014", format!("unknown key `{}` for {}", entry.key, crate::model::with_article(spoken)));
+        Finding::error("SB014", format!("unknown key `{}` for {}", entry.key, seedbed_model::with_article(spoken)));
     let of_member = |info: &&KeyInfo| info.scope != KeyScope::Global;
     let known = entities.iter().flat_map(|entity| key_table::keys_of(entity)).filter(of_member).map(|info| info.key);
     match key_table::nearest(&entry.key, known) {

@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use crate::model::{Config, Declared, Key};
+use seedbed_model::{Config, Declared, Key};
 
 /// The size of the object itself with its key and its place, in bytes.
 const OBJECT_BYTES: usize = 640;
@@ -44,7 +44,7 @@ fn map(entries: usize) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::Spec;
+    use seedbed_model::Spec;
 
     #[test]
     fn every_part_of_an_object_counts() {

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::kinds::tables::{key_table, value};
-use crate::kinds::{self, Examined, Kind, Need, Problem, Spot, directives, secrets};
-use crate::manifest::dialect::Dialect;
-use crate::manifest::lint::suppress::Suppressions;
-use crate::manifest::report::findings::Findings;
-use crate::manifest::yaml::dom::{Document, Span, YamlNode};
-use crate::model::{Declared, Finding, Key, MemberName, Place, pointer};
+use crate::dialect::Dialect;
+use crate::lint::suppress::Suppressions;
+use crate::report::findings::Findings;
+use crate::yaml::dom::{Document, Span, YamlNode};
+use seedbed_kinds::tables::{key_table, value};
+use seedbed_kinds::{self as kinds, Examined, Kind, Need, Problem, Spot, directives, secrets};
+use seedbed_model::{Declared, Finding, Key, MemberName, Place, pointer};
 
 /// The maximum number of keys that are searched for a misspelling.
 pub const LIKELY_MAX: usize = 100;

@@ -8,8 +8,8 @@ use granit_parser::{Event, ScalarStyle, Tag};
 
 use super::dom::{Entry, Scalar, Span, Value, YamlNode, place};
 use super::invisible::{self, is_false_space, is_invisible};
-use crate::manifest::report::findings::Findings;
-use crate::model::{Finding, Place};
+use crate::report::findings::Findings;
+use seedbed_model::{Finding, Place};
 
 /// The maximum nesting depth. Deeper trees could exhaust the stack.
 const DEPTH_MAX: usize = 64;

@@ -6,8 +6,8 @@ use super::brackets;
 use super::dom::{Span, place};
 use super::invisible::{self, is_false_space, is_forbidden};
 use super::lines::{Line, Lines};
-use crate::manifest::source::Source;
-use crate::model::{Finding, Severity};
+use crate::source::Source;
+use seedbed_model::{Finding, Severity};
 
 /// Explains why the parser stopped.
 ///

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use serde_json::Value as Json;
 
-use crate::model::Place;
+use seedbed_model::Place;
 
 /// One document of a source.
 #[derive(Debug)]

@@ -1,7 +1,7 @@
 //! Decodes text. YAML is Unicode: UTF-8, or with a byte-order mark UTF-16 or UTF-32 (YAML 1.2.2, section 5.2).
 
-use crate::manifest::loaded::InputLimits;
-use crate::model::{Finding, Place};
+use crate::loaded::InputLimits;
+use seedbed_model::{Finding, Place};
 
 /// The encoding of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::model::{is_printable, written_out};
+use seedbed_model::{is_printable, written_out};
 
 /// The name of a character that cannot be shown: `U+200B (zero width space)`.
 pub fn name(character: char) -> String {

@@ -5,10 +5,10 @@ use granit_parser::{Event, Marker, Parser, ScanError, StrInput, options};
 use super::compose::Composer;
 use super::diagnosis;
 use super::dom::{Document, Span};
-use crate::manifest::lint::suppress::{self, Suppressions};
-use crate::manifest::loaded::InputLimits;
-use crate::manifest::source::Source;
-use crate::model::{Finding, Place};
+use crate::lint::suppress::{self, Suppressions};
+use crate::loaded::InputLimits;
+use crate::source::Source;
+use seedbed_model::{Finding, Place};
 
 /// The maximum number of broken documents. Then the rest of the source is skipped.
 const BROKEN_MAX: usize = 100;

@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::dom::{Document, Value, YamlNode};
-use crate::kinds::tables::key_table;
-use crate::model::{Finding, pointer};
+use seedbed_kinds::tables::key_table;
+use seedbed_model::{Finding, pointer};
 
 /// The variables of a set, by name.
 pub type Variables = BTreeMap<String, String>;

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::name::MemberName;
+use crate::name::MemberName;
 
 /// The conditions of the members that have any.
 pub type MemberConditions = BTreeMap<MemberName, Vec<MemberCondition>>;

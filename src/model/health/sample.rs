@@ -5,8 +5,8 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use super::condition::{MemberCondition, MemberConditionReason};
-use crate::model::name::MemberName;
-use crate::model::number::Timestamp;
+use crate::name::MemberName;
+use crate::number::Timestamp;
 
 const DAY_MS: u64 = 86_400_000;
 const SKEW_MS_MAX: u64 = 5_000;

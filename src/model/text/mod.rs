@@ -16,7 +16,8 @@ pub use boolean::read_bool;
 pub use causes::with_causes;
 pub use duration::{millis, read_duration};
 pub use plural::plural;
-pub(crate) use plural::with_article;
+#[doc(hidden)]
+pub use plural::with_article;
 pub use printable::{is_printable, printable, printable_json, written_out};
 pub use reference::SecretReference;
 pub use secret::Secret;

@@ -6,6 +6,6 @@ pub fn plural(count: usize, noun: &str) -> String {
 }
 
 /// `a profile`, `an instance`.
-pub(crate) fn with_article(noun: &str) -> String {
+pub fn with_article(noun: &str) -> String {
     format!("{} {noun}", if noun.starts_with(['a', 'e', 'i', 'o']) { "an" } else { "a" })
 }

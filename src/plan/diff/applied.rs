@@ -2,10 +2,10 @@
 
 use super::merge::is_unset;
 use super::placement::DeclaredConfigs;
-use crate::kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS};
-use crate::kinds::{self, secrets};
-use crate::model::{Declared, Key, MemberName, Object, Spec};
-use crate::plan::context::Mode;
+use crate::context::Mode;
+use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS};
+use seedbed_kinds::{self as kinds, secrets};
+use seedbed_model::{Declared, Key, MemberName, Object, Spec};
 
 /// The declaration to store; `None` keeps the stored one.
 pub fn applied(

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::projected::Projected;
-use crate::kinds::OtherObjects;
-use crate::model::{ClusterState, Config, Spec};
-use crate::plan::context::PlanInput;
+use crate::context::PlanInput;
+use seedbed_kinds::OtherObjects;
+use seedbed_model::{ClusterState, Config, Spec};
 
 /// The stored state overlaid with the declarations, computed on demand.
 pub struct ProjectedObjects<'a> {

@@ -8,10 +8,10 @@ use serde_json::{Map, Value};
 use super::fields::{between, between_configs};
 use super::merge::{APPLIED_HERE, APPLIED_MEMBERS, is_of_members};
 use super::placement::DeclaredConfigs;
-use crate::kinds::directives;
-use crate::model::{MemberName, Object, Spec, own_of};
-use crate::plan::change::{FieldChange, PlannedChange};
-use crate::plan::secrets;
+use crate::change::{FieldChange, PlannedChange};
+use crate::secrets;
+use seedbed_kinds::directives;
+use seedbed_model::{MemberName, Object, Spec, own_of};
 
 /// One field, without its values if they are secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]

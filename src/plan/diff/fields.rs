@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-use crate::kinds::follow_up::FOLLOW_UP;
-use crate::kinds::{self, directives};
-use crate::model::{ApplyMode, Config, Key, Management, Object, Policy, Spec};
-use crate::plan::change::FieldChange;
-use crate::plan::{masked_text, secrets};
+use crate::change::FieldChange;
+use crate::{masked_text, secrets};
+use seedbed_kinds::follow_up::FOLLOW_UP;
+use seedbed_kinds::{self as kinds, directives};
+use seedbed_model::{ApplyMode, Config, Key, Management, Object, Policy, Spec};
 
 /// The path of a change of the owner.
 pub const OWNER: &str = "source";

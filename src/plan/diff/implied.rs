@@ -7,11 +7,11 @@ use serde_json::{Map, Value};
 
 use super::locations;
 use super::merge::merge_stored;
-use crate::kinds::project::{Project, with_default_features};
-use crate::kinds::{self, Resource as _, effective_key};
-use crate::model::{ApplyMode, ClusterState, Config, Declared, Desired, Key, Object, Place, ProjectName, Spec};
-use crate::plan::context::Mode;
-use crate::plan::rules::ownership;
+use crate::context::Mode;
+use crate::rules::ownership;
+use seedbed_kinds::project::{Project, with_default_features};
+use seedbed_kinds::{self as kinds, Resource as _, effective_key};
+use seedbed_model::{ApplyMode, ClusterState, Config, Declared, Desired, Key, Object, Place, ProjectName, Spec};
 
 /// All desired objects, declared and implied, under their effective keys.
 pub fn expand(desired: &Desired, state: &ClusterState, mode: Mode) -> BTreeMap<Key, Declared> {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::kinds::{self, Kind};
-use crate::model::{ClusterState, Declared, Finding, Key, MemberName, Severity};
-use crate::plan::context::PlanInput;
-use crate::plan::succession::namesakes::namesakes;
+use crate::context::PlanInput;
+use crate::succession::namesakes::namesakes;
+use seedbed_kinds::{self as kinds, Kind};
+use seedbed_model::{ClusterState, Declared, Finding, Key, MemberName, Severity};
 
 /// The keys of the objects that a declaration stands for. `key` is its effective key.
 ///

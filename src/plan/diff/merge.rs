@@ -2,19 +2,19 @@
 
 use serde_json::{Map, Value};
 
-use crate::kinds::directives::{self, SECRETS};
-use crate::kinds::tables::key_table::is_secret_key;
-use crate::kinds::{Kind, secrets};
-use crate::model::{Object, Spec};
-use crate::plan::context::Mode;
+use crate::context::Mode;
+use seedbed_kinds::directives::{self, SECRETS};
+use seedbed_kinds::tables::key_table::is_secret_key;
+use seedbed_kinds::{Kind, secrets};
+use seedbed_model::{Object, Spec};
 
-/// The field of [`Object::applied`](crate::model::Object::applied) that holds the declared keys of single members. It
+/// The field of [`Object::applied`](seedbed_model::Object::applied) that holds the declared keys of single members. It
 /// is not part of the spec.
 pub const APPLIED_MEMBERS: &str = "members";
 /// The same for keys that were declared without a member's name.
 pub const APPLIED_HERE: &str = "here";
 
-/// Whether a field of [`Object::applied`](crate::model::Object::applied) holds declared keys of members. The `members` of a
+/// Whether a field of [`Object::applied`](seedbed_model::Object::applied) holds declared keys of members. The `members` of a
 /// cluster group are a list, which is a field of its spec.
 pub fn is_of_members(field: &str, value: &Value) -> bool {
     matches!(field, APPLIED_MEMBERS | APPLIED_HERE) && value.is_object()

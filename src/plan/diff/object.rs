@@ -8,22 +8,22 @@ use super::merge::{merge, merge_stored};
 use super::outcome::{DiffOutcome, excluded, lost_note, management_change};
 use super::placement::{Placed, place};
 use super::projected::Projected;
-use crate::kinds::instance::LAST_POWER;
-use crate::kinds::instance::power;
-use crate::kinds::{self, Completion, Kind, Problem, Rng, directives, variant};
-use crate::model::{
+use crate::change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
+use crate::context::{Mode, PlanInput};
+use crate::maintenance::held;
+use crate::rollout::turns;
+use crate::rules::constraints::refuse;
+use crate::rules::grant;
+use crate::rules::ownership::{self, Ownership};
+use crate::rules::restricted::restrict;
+use crate::secrets;
+use seedbed_kinds::instance::LAST_POWER;
+use seedbed_kinds::instance::power;
+use seedbed_kinds::{self as kinds, Completion, Kind, Problem, Rng, directives, variant};
+use seedbed_model::{
     Assignment, Change, Config, Declared, Finding, Generation, Key, Management, MemberName, Object, Phase,
     PlacementPolicy, Put, Severity, Spec, Stage,
 };
-use crate::plan::change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
-use crate::plan::context::{Mode, PlanInput};
-use crate::plan::maintenance::held;
-use crate::plan::rollout::turns;
-use crate::plan::rules::constraints::refuse;
-use crate::plan::rules::grant;
-use crate::plan::rules::ownership::{self, Ownership};
-use crate::plan::rules::restricted::restrict;
-use crate::plan::secrets;
 
 /// Compares one declared object with the stored one.
 ///

@@ -1,9 +1,9 @@
 //! The result of comparing one declared object, and the results that need no comparison of its content.
 
 use super::fields;
-use crate::model::{Change, Declared, Finding, Key, Management, MemberName, Object, Phase, Severity};
-use crate::plan::change::{Action, PlannedChange};
-use crate::plan::rules::ownership;
+use crate::change::{Action, PlannedChange};
+use crate::rules::ownership;
+use seedbed_model::{Change, Declared, Finding, Key, Management, MemberName, Object, Phase, Severity};
 
 /// The result of comparing one declared object.
 pub enum DiffOutcome {

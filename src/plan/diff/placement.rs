@@ -6,14 +6,14 @@ use serde_json::{Map, Value};
 
 use super::merge::{APPLIED_HERE, APPLIED_MEMBERS};
 use super::projected::Projected;
-use crate::kinds::tables::key_table::{self, Edit};
-use crate::kinds::{self, Kind};
-use crate::model::{
+use crate::context::{Mode, PlanInput};
+use crate::rules::ownership;
+use crate::scheduler::{self, SchedulerInput};
+use seedbed_kinds::tables::key_table::{self, Edit};
+use seedbed_kinds::{self as kinds, Kind};
+use seedbed_model::{
     Config, Declared, Finding, Generation, Key, MemberName, Object, Placement, PlacementPolicy, Spec, own_of,
 };
-use crate::plan::context::{Mode, PlanInput};
-use crate::plan::rules::ownership;
-use crate::plan::scheduler::{self, SchedulerInput};
 
 /// Keys without which a member would become unreachable. A manifest that leaves them out does not unset them.
 const KEPT: [&str; 2] = ["cluster.https_address", "core.https_address"];

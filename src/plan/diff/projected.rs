@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use super::merge::merge;
-use crate::model::{ClusterState, Config, Key, MemberName, Object, Spec};
-use crate::plan::context::{Mode, PlanInput};
-use crate::plan::rules::effective::assume_moved;
-use crate::plan::rules::ownership::is_left_alone;
-use crate::plan::scheduler::Load;
+use crate::context::{Mode, PlanInput};
+use crate::rules::effective::assume_moved;
+use crate::rules::ownership::is_left_alone;
+use crate::scheduler::Load;
+use seedbed_model::{ClusterState, Config, Key, MemberName, Object, Spec};
 
 /// The stored state overlaid with the declarations. It is computed on first use, because most plans choose no values.
 #[derive(Default)]

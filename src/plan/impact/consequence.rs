@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::device::FIXED_OF_INTERFACES;
-use crate::kinds::instance::power::is_up;
-use crate::kinds::tables::value::read_size;
-use crate::kinds::{self, Prune};
-use crate::model::{ByteSize, ClusterState, Key, MemberName, Object, PlacementPolicy};
-use crate::plan::change::{Action, FieldChange, PlannedChange};
+use crate::change::{Action, FieldChange, PlannedChange};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::device::FIXED_OF_INTERFACES;
+use seedbed_kinds::instance::power::is_up;
+use seedbed_kinds::tables::value::read_size;
+use seedbed_kinds::{self as kinds, Prune};
+use seedbed_model::{ByteSize, ClusterState, Key, MemberName, Object, PlacementPolicy};
 
 /// A consequence of a planned change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -52,12 +52,14 @@ pub enum ConsequenceKind {
 
 impl Consequence {
     /// Whether it matters how much the object holds.
-    pub(crate) fn depends_on_size(&self) -> bool {
+    #[doc(hidden)]
+    pub fn depends_on_size(&self) -> bool {
         !matches!(self.kind, ConsequenceKind::Renamed | ConsequenceKind::InterfaceReplaced)
     }
 
     /// Adds how much the object holds.
-    pub(crate) fn set_used(&mut self, bytes: u64) {
+    #[doc(hidden)]
+    pub fn set_used(&mut self, bytes: u64) {
         let used = rounded(bytes);
         self.used_bytes = Some(bytes);
         self.message = match self.quota_bytes {

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::consequence;
-use crate::kinds;
-use crate::kinds::profile::is_heritable;
-use crate::model::{ClusterState, Key, PartialState, ReadSet};
-use crate::plan::change::{Action, PlannedChange};
-use crate::plan::read_set;
-use crate::plan::report::Plan;
-use crate::plan::rules::references::users;
+use crate::change::{Action, PlannedChange};
+use crate::read_set;
+use crate::report::Plan;
+use crate::rules::references::users;
+use seedbed_kinds as kinds;
+use seedbed_kinds::profile::is_heritable;
+use seedbed_model::{ClusterState, Key, PartialState, ReadSet};
 
 impl PlannedChange {
     /// What is interrupted, in words; empty when nothing is. A new object interrupts nothing.
@@ -37,7 +37,8 @@ impl Plan {
     }
 
     /// The changed objects, and the instances that inherit from them. The plan must have its [users](Self::with_users).
-    pub(crate) fn reached(&self) -> Vec<Key> {
+    #[doc(hidden)]
+    pub fn reached(&self) -> Vec<Key> {
         let inherited = self.changes.iter().filter(|it| it.action == Action::Update && is_heritable(&it.key));
         let mut heirs: BTreeSet<&Key> = inherited.flat_map(|change| &change.used_by).collect();
         for change in &self.changes {

@@ -1,7 +1,7 @@
 //! The offline members of a plan.
 
-use crate::model::{Liveness, MemberName};
-use crate::plan::report::OfflineMember;
+use crate::report::OfflineMember;
+use seedbed_model::{Liveness, MemberName};
 
 /// The members among `members` that are offline. The planning member never is.
 pub fn offline(members: &[MemberName], here: &MemberName, liveness: &Liveness) -> Vec<OfflineMember> {

@@ -1,9 +1,9 @@
 //! Lockout: changes that may cut members off from the cluster. Each kind decides which of its changes do.
 
-use crate::kinds::{self, MemberAddress, ObjectChange, ValueChange};
-use crate::model::{ClusterState, Finding, Key, Object, Severity, split_address};
-use crate::plan::change::{Action, FieldChange, PlannedChange};
-use crate::plan::report::Plan;
+use crate::change::{Action, FieldChange, PlannedChange};
+use crate::report::Plan;
+use seedbed_kinds::{self as kinds, MemberAddress, ObjectChange, ValueChange};
+use seedbed_model::{ClusterState, Finding, Key, Object, Severity, split_address};
 
 /// The code of the warning about a change that may cut a member off.
 pub const CUT_OFF: &str = "SB184";

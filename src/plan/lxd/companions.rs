@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use super::ApiRequest;
-use crate::kinds;
-use crate::model::{Change, PlacementPolicy, Put, Spec, Stage};
+use seedbed_kinds as kinds;
+use seedbed_model::{Change, PlacementPolicy, Put, Spec, Stage};
 
 /// Creates the companion that the object has from now on, unless it exists.
 pub fn gained(request: &ApiRequest<'_>, spec: &Spec) -> Option<Change> {

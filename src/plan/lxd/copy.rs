@@ -3,10 +3,10 @@
 use super::create::create_on;
 use super::snapshots::{must_be_allowed, stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::Rng;
-use crate::kinds::instance::{InstanceSpec, OtherInstance, RootOrigin, machine_name};
-use crate::kinds::{RemoteVolume, Transfer, VolumePart};
-use crate::model::{Change, Command, MemberName, Object, Spec};
+use seedbed_kinds::Rng;
+use seedbed_kinds::instance::{InstanceSpec, OtherInstance, RootOrigin, machine_name};
+use seedbed_kinds::{RemoteVolume, Transfer, VolumePart};
+use seedbed_model::{Change, Command, MemberName, Object, Spec};
 
 /// What is copied of an instance.
 pub type CopiedPart = VolumePart;

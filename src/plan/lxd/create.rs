@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, companions, guard, holding};
-use crate::kinds::{Completion, Kind, Problem, Rng, variant};
-use crate::model::{Command, Config, MemberName, Object, Phase, Severity, Spec, Stage};
-use crate::plan::rules::restricted::restrict;
-use crate::plan::scheduler::{self, Load, SchedulerInput};
+use crate::rules::restricted::restrict;
+use crate::scheduler::{self, Load, SchedulerInput};
+use seedbed_kinds::{Completion, Kind, Problem, Rng, variant};
+use seedbed_model::{Command, Config, MemberName, Object, Phase, Severity, Spec, Stage};
 
 /// Creates an object: `POST` without a target.
 ///

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::variant;
-use crate::model::{Command, Config, MemberName, Phase, Spec, Stage};
+use seedbed_kinds::variant;
+use seedbed_model::{Command, Config, MemberName, Phase, Spec, Stage};
 
 /// Defines an object on one member: `POST …?target=NAME`. No host is changed.
 ///

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::{self, Kind, Scope};
-use crate::model::{Change, Command, Key, Object, Phase, Placement, Stage};
-use crate::plan::diff::placement::DeclaredConfigs;
-use crate::plan::rules::{ownership, references};
+use crate::diff::placement::DeclaredConfigs;
+use crate::rules::{ownership, references};
+use seedbed_kinds::{self as kinds, Kind, Scope};
+use seedbed_model::{Change, Command, Key, Object, Phase, Placement, Stage};
 
 /// Starts the deletion of an object.
 ///

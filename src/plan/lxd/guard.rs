@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use super::messages::Messages;
 use super::{ApiRequest, Refusal};
-use crate::kinds::project::Project;
-use crate::kinds::tables::key_table::{self, KeyScope};
-use crate::kinds::{self, Kind, Problem, Resource as _, effective_key};
-use crate::model::{Config, Key, MemberName, Object, Phase, PlacementPolicy, Severity, Spec};
-use crate::plan::diff::implied::stored_features;
-use crate::plan::impact::liveness::offline;
-use crate::plan::rules::references;
+use crate::diff::implied::stored_features;
+use crate::impact::liveness::offline;
+use crate::rules::references;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::tables::key_table::{self, KeyScope};
+use seedbed_kinds::{self as kinds, Kind, Problem, Resource as _, effective_key};
+use seedbed_model::{Config, Key, MemberName, Object, Phase, PlacementPolicy, Severity, Spec};
 
 /// The kind of the object.
 pub fn kind_of(key: &Key) -> Result<&'static dyn Kind, Refusal> {

@@ -1,9 +1,9 @@
 //! Holds: only an existing object can be held, because a hold on a misspelt name would protect nothing.
 
 use super::{ApiRequest, Refusal};
-use crate::kinds::tables::key_table;
-use crate::kinds::{self, hold};
-use crate::model::{ClusterState, Key, Spec};
+use seedbed_kinds::tables::key_table;
+use seedbed_kinds::{self as kinds, hold};
+use seedbed_model::{ClusterState, Key, Spec};
 
 /// The object that the request puts on hold, if it creates a hold.
 ///

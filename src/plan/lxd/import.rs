@@ -7,9 +7,9 @@ use serde_json::json;
 use super::create::create_on;
 use super::snapshots::{must_be_allowed, must_be_name};
 use super::{ApiRequest, Refusal};
-use crate::kinds::snapshots::SnapshotRecord;
-use crate::kinds::{Rng, Transfer};
-use crate::model::{Change, Command, Spec};
+use seedbed_kinds::snapshots::SnapshotRecord;
+use seedbed_kinds::{Rng, Transfer};
+use seedbed_model::{Change, Command, Spec};
 
 /// Creates an object with snapshots on the member that has its backup. What the snapshots keep of the configuration is checked
 /// when one is restored or copied.

@@ -1,8 +1,8 @@
 //! LXD's messages. LXD words the same refusal slightly differently for each kind, and scripts match these texts.
 
 use super::Refusal;
-use crate::kinds::{Kind, Texts, variant};
-use crate::model::{Key, MemberName, Spec};
+use seedbed_kinds::{Kind, Texts, variant};
+use seedbed_model::{Key, MemberName, Spec};
 
 /// The messages for one kind.
 pub struct Messages<'a> {

@@ -23,8 +23,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::rules::preconditions::Preconditions;
-use crate::kinds::{self, Kind};
-use crate::model::{
+use seedbed_kinds::{self as kinds, Kind};
+use seedbed_model::{
     Change, ClusterState, Command, Config, Key, Liveness, MemberName, PlacementPolicy, Put, Spec, Stage, Timestamp,
     Write,
 };
@@ -39,10 +39,9 @@ pub use power::set_power;
 pub use rename::{rename, rename_instance};
 pub use snapshots::{SnapshotChange, change_snapshots, next_snapshot_name, restore_snapshot};
 pub use update::update;
-pub(crate) use volumes::end_move;
+#[doc(hidden)]
+pub use volumes::end_move;
 pub use volumes::{copy_volume, movable_volume, rename_volume};
-
-old_names!(lxd);
 
 /// A request with the state that it is checked against.
 #[derive(Clone, Debug)]

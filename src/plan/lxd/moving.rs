@@ -2,10 +2,10 @@
 
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::Requirements;
-use crate::kinds::instance::power::is_switched_off;
-use crate::model::{Command, Config, MemberName, Phase, Stage};
-use crate::plan::scheduler::{self, Load, SchedulerInput};
+use crate::scheduler::{self, Load, SchedulerInput};
+use seedbed_kinds::Requirements;
+use seedbed_kinds::instance::power::is_switched_off;
+use seedbed_model::{Command, Config, MemberName, Phase, Stage};
 
 /// Moves an instance to `target`, or to the member of `@GROUP` that the scheduler chooses. A move that is under way can be
 /// redirected also while one of its members is offline.

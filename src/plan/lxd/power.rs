@@ -2,9 +2,9 @@
 //! instance does it.
 
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::instance::{LAST_POWER, PowerState, StopRequest, with_power};
-use crate::kinds::records::maintenance::Evacuation;
-use crate::model::{Change, Command, Management, Stage};
+use seedbed_kinds::instance::{LAST_POWER, PowerState, StopRequest, with_power};
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_model::{Change, Command, Management, Stage};
 
 /// Asks for a state of power. The entry is never empty: what was asked for before may have ended by itself since, and is then
 /// to be done again.

@@ -3,12 +3,12 @@
 use super::messages::Messages;
 use super::snapshots::{stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::instance::RootOrigin;
-use crate::kinds::records::maintenance::Evacuation;
-use crate::kinds::{self, Rename};
-use crate::model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
-use crate::plan::impact::consequence::has_data;
-use crate::plan::rules::references;
+use crate::impact::consequence::has_data;
+use crate::rules::references;
+use seedbed_kinds::instance::RootOrigin;
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_kinds::{self as kinds, Rename};
+use seedbed_model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
 
 /// Renames an object.
 ///

@@ -8,13 +8,13 @@ use serde::de::DeserializeOwned;
 
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::Resource as _;
-use crate::kinds::instance::InstanceSpec;
-use crate::kinds::instance::power::started_again;
-use crate::kinds::project::Project;
-use crate::kinds::snapshots::{RestoreRequest, SnapshotRecord, WithSnapshots};
-use crate::model::{Command, Object, Spec, Stage, Timestamp, read_bool};
-use crate::plan::rules::restricted::restrict;
+use crate::rules::restricted::restrict;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::InstanceSpec;
+use seedbed_kinds::instance::power::started_again;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::snapshots::{RestoreRequest, SnapshotRecord, WithSnapshots};
+use seedbed_model::{Command, Object, Spec, Stage, Timestamp, read_bool};
 
 /// LXD takes longer ones; they would not fit into the line of a request with their instance.
 const NAME_BYTES_MAX: usize = 255;

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, companions, guard};
-use crate::kinds::tables::key_table::{self, Edit};
-use crate::kinds::{self, Completion, Kind, Rng};
-use crate::model::{
+use crate::diff::choices::with_requested_choices;
+use crate::rules::constraints::refuse;
+use crate::rules::restricted::restrict;
+use seedbed_kinds::tables::key_table::{self, Edit};
+use seedbed_kinds::{self as kinds, Completion, Kind, Rng};
+use seedbed_model::{
     Change, Command, Config, Generation, Key, MemberName, Object, Phase, Placement, PlacementPolicy, Spec, Stage,
 };
-use crate::plan::diff::choices::with_requested_choices;
-use crate::plan::rules::constraints::refuse;
-use crate::plan::rules::restricted::restrict;
 
 /// Replaces the configuration and the description of an object. Fields that the request leaves out stay.
 ///

@@ -6,12 +6,12 @@ use super::messages::Messages;
 use super::rename::{check_renamable, replacement};
 use super::snapshots::{read, stored_form};
 use super::{ApiRequest, Refusal, guard};
-use crate::kinds::follow_up::{FOLLOW_UP, FollowUp};
-use crate::kinds::storage_volume::{OtherVolume, StorageVolume, StorageVolumeSpec, VolumeOrigin};
-use crate::kinds::{RemoteVolume, Rng, Transfer};
-use crate::model::{Change, Command, Key, Object, Revision, Spec};
-use crate::plan::change::unchanged;
-use crate::plan::rules::references;
+use crate::change::unchanged;
+use crate::rules::references;
+use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
+use seedbed_kinds::storage_volume::{OtherVolume, StorageVolume, StorageVolumeSpec, VolumeOrigin};
+use seedbed_kinds::{RemoteVolume, Rng, Transfer};
+use seedbed_model::{Change, Command, Key, Object, Revision, Spec};
 
 /// Creates a copy of `source`, which has `spec`.
 ///
@@ -82,7 +82,7 @@ pub fn movable_volume<'a>(request: &ApiRequest<'a>) -> Result<&'a Object, Refusa
 ///
 /// # Errors
 /// While an instance on its member has it, and when the copy has changed since it was read.
-pub(crate) fn end_move(request: &ApiRequest<'_>, (copy, uid): (&Object, Revision)) -> Result<Command, Refusal> {
+pub fn end_move(request: &ApiRequest<'_>, (copy, uid): (&Object, Revision)) -> Result<Command, Refusal> {
     if request.state.get(&copy.key).is_none_or(|now| now.version() != copy.version()) {
         return Err(Refusal::new(409, format!("{} has changed meanwhile", copy.key)));
     }

@@ -1,11 +1,11 @@
 //! Where an instance goes when its member is evacuated or restored.
 
 use super::situation::Situation;
-use crate::kinds::Kind;
-use crate::kinds::instance::{EvacuationPolicy, Instance};
-use crate::kinds::records::maintenance::Evacuation;
-use crate::model::{MemberName, Object, PlacementPolicy};
-use crate::plan::scheduler::{self, Load, Request, SchedulerInput};
+use crate::scheduler::{self, Load, Request, SchedulerInput};
+use seedbed_kinds::Kind;
+use seedbed_kinds::instance::{EvacuationPolicy, Instance};
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_model::{MemberName, Object, PlacementPolicy};
 
 /// What becomes of an instance.
 pub enum Destination {

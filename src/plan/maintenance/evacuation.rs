@@ -3,11 +3,11 @@
 use super::destination::destination;
 use super::relocation::{EvacuationStep, Relocator};
 use super::situation::Situation;
-use crate::kinds::instance::{EvacuationPolicy, PowerState};
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase, Relocation, RelocationStage};
-use crate::model::{Key, MemberName, Object, Phase, Revision};
-use crate::plan::lxd::Refusal;
+use crate::lxd::Refusal;
+use seedbed_kinds::instance::{EvacuationPolicy, PowerState};
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, Relocation, RelocationStage};
+use seedbed_model::{Key, MemberName, Object, Phase, Revision};
 
 /// The record with which the evacuation of a member begins, or goes on after a failure.
 ///

@@ -1,9 +1,9 @@
 //! Instances that manifests leave alone during an evacuation. An apply would start them, or bring them back.
 
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::Evacuation;
-use crate::model::{ClusterState, Declared, Finding, Key, Object, PlacementPolicy, Severity};
-use crate::plan::rules::ownership::HELD;
+use crate::rules::ownership::HELD;
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_model::{ClusterState, Declared, Finding, Key, Object, PlacementPolicy, Severity};
 
 /// The note on an object that is left alone; `None` for any other.
 pub fn note(stored: &Object, declared: &Declared, state: &ClusterState) -> Option<Finding> {

@@ -2,10 +2,10 @@
 
 use super::destination::{Destination, destination};
 use super::situation::Situation;
-use crate::kinds::instance::{EvacuationPolicy, PowerState, StopRequest, power};
-use crate::kinds::records::maintenance::{Displaced, Evacuation, Relocation, RelocationStage as Stage};
-use crate::model::{Assignment, Command, Condition, ConditionState, MemberName, Object, PlacementPhase};
-use crate::plan::lxd;
+use crate::lxd;
+use seedbed_kinds::instance::{EvacuationPolicy, PowerState, StopRequest, power};
+use seedbed_kinds::records::maintenance::{Displaced, Evacuation, Relocation, RelocationStage as Stage};
+use seedbed_model::{Assignment, Command, Condition, ConditionState, MemberName, Object, PlacementPhase};
 
 /// How long a failure that may pass is given to do so.
 const GRACE_MS: u64 = 20_000;

@@ -2,8 +2,8 @@
 
 use super::evacuation::{evacuate, requested};
 use super::situation::Situation;
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart, Turn, TurnStage};
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart, Turn, TurnStage};
 
 /// What one log entry does for a rolling restart.
 #[derive(Clone, Debug)]

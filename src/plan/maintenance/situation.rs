@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::kinds::Resource as _;
-use crate::kinds::cluster_group::ClusterGroup;
-use crate::kinds::instance::Instance;
-use crate::kinds::member::{VotePreference, id_of};
-use crate::kinds::profile::Profile;
-use crate::kinds::project::Project;
-use crate::kinds::records::maintenance::{Evacuation, Finalization, RollingRestart};
-use crate::kinds::storage_volume::StorageVolume;
-use crate::model::{ClusterState, Key, KindName, Liveness, MemberId, MemberName, ReadSet};
-use crate::plan::lxd::{ApiRequest, Stamp};
+use crate::lxd::{ApiRequest, Stamp};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::cluster_group::ClusterGroup;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::member::{VotePreference, id_of};
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::records::maintenance::{Evacuation, Finalization, RollingRestart};
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_model::{ClusterState, Key, KindName, Liveness, MemberId, MemberName, ReadSet};
 
 /// The cluster at one moment.
 #[derive(Clone, Debug)]

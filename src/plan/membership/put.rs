@@ -1,6 +1,6 @@
 //! The starting point of a change of a stored object.
 
-use crate::model::{Object, Phase, Put, Stage};
+use seedbed_model::{Object, Phase, Put, Stage};
 
 /// The put that stores an object as it is.
 pub fn as_stored(object: &Object) -> Put {

@@ -1,11 +1,11 @@
 //! The entry that renames a member everywhere.
 
 use super::put::as_stored;
-use crate::kinds;
-use crate::kinds::records::confirmation::PendingConfirmation;
-use crate::kinds::records::vacancy::Vacancy;
-use crate::model::{Change, ClusterState, Expect, Key, MemberName, Object, Phase, Put};
-use crate::plan::diff::placement::DeclaredConfigs;
+use crate::diff::placement::DeclaredConfigs;
+use seedbed_kinds as kinds;
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::records::vacancy::Vacancy;
+use seedbed_model::{Change, ClusterState, Expect, Key, MemberName, Object, Phase, Put};
 
 /// The preconditions and changes that give the member with this record another name.
 ///

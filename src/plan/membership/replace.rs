@@ -1,11 +1,11 @@
 //! What a dead member leaves to its replacement.
 
 use super::put::as_stored;
-use crate::kinds::member::Members;
-use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase};
-use crate::kinds::records::vacancy::Vacancy;
-use crate::kinds::{self, Resource as _};
-use crate::model::{Change, ClusterState, Config, Expect, Key, MemberName, Object, PlacementPolicy};
+use seedbed_kinds::member::Members;
+use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase};
+use seedbed_kinds::records::vacancy::Vacancy;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{Change, ClusterState, Config, Expect, Key, MemberName, Object, PlacementPolicy};
 
 /// The place of the member with this record.
 pub fn vacancy_of(record: &Object, state: &ClusterState) -> Vacancy {

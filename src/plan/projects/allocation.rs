@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::content::ProjectContent;
-use crate::kinds::Resource as _;
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::image::{Image, ImageSpec};
-use crate::kinds::network::Network;
-use crate::kinds::storage_volume::StorageVolume;
-use crate::kinds::tables::value::read_size;
-use crate::model::Key;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::image::{Image, ImageSpec};
+use seedbed_kinds::network::Network;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_kinds::tables::value::read_size;
+use seedbed_model::Key;
 
 /// The resources that every project shows.
 const RESOURCES: [&str; 8] =
@@ -84,7 +84,7 @@ pub fn exceeded(before: Option<&ProjectContent>, after: &ProjectContent) -> Vec<
         if amount.saturating_sub(limit) > old_excess {
             let is_size = resource == "memory" || resource.starts_with("disk");
             let [limit, amount] = [limit, *amount]
-                .map(|number| if is_size { crate::model::ByteSize(number).to_string() } else { number.to_string() });
+                .map(|number| if is_size { seedbed_model::ByteSize(number).to_string() } else { number.to_string() });
             found.push(format!(
                 "limits.{resource} of the project {} is {limit}, and {amount} would be taken: free some, or raise the limit",
                 after.name

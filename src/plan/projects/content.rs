@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::kinds::cluster_group::ClusterGroup;
-use crate::kinds::instance::{Expanded, Instance, InstanceSpec, expand_with};
-use crate::kinds::profile::Profile;
-use crate::kinds::project::Project;
-use crate::kinds::tables::value::read_size;
-use crate::kinds::{Resource as _, effective_key};
-use crate::model::{Change, ClusterState, Config, Key, MemberName, Object, Phase, ProjectName, ReadSet};
+use seedbed_kinds::cluster_group::ClusterGroup;
+use seedbed_kinds::instance::{Expanded, Instance, InstanceSpec, expand_with};
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::tables::value::read_size;
+use seedbed_kinds::{Resource as _, effective_key};
+use seedbed_model::{Change, ClusterState, Config, Key, MemberName, Object, Phase, ProjectName, ReadSet};
 
 /// A project and its objects. Those that are being removed no longer count.
 pub struct ProjectContent {

@@ -11,11 +11,11 @@ use std::collections::BTreeSet;
 pub use allocation::Allocation;
 pub use content::ProjectContent;
 
-use crate::kinds::profile::Profile;
-use crate::kinds::project::{PROFILES, Project};
-use crate::kinds::tables::restricted::is_restricted;
-use crate::kinds::{self, Resource as _, Scope, has_feature};
-use crate::model::{Change, ClusterState, Expect, Key, Object, PartialState, Phase, ProjectName, Put, ReadSet, Spec};
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::project::{PROFILES, Project};
+use seedbed_kinds::tables::restricted::is_restricted;
+use seedbed_kinds::{self as kinds, Resource as _, Scope, has_feature};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object, PartialState, Phase, ProjectName, Put, ReadSet, Spec};
 
 /// The fields that limits and restrictions look at. A start or a snapshot changes none of them.
 const FIELDS: [&str; 5] = ["config", "devices", "profiles", "metadata", "root"];

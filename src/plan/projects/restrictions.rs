@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::content::ProjectContent;
-use crate::kinds::Resource as _;
-use crate::kinds::cluster_group::{ClusterGroup, naming};
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::member::Member;
-use crate::kinds::storage_volume::StorageVolume;
-use crate::kinds::tables::restricted::{GROUPS, POOLS, allowed_names, forbidden};
-use crate::model::{ClusterState, Key, MemberName};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::cluster_group::{ClusterGroup, naming};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::member::Member;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_kinds::tables::restricted::{GROUPS, POOLS, allowed_names, forbidden};
+use seedbed_model::{ClusterState, Key, MemberName};
 
 /// Everything in a project that it forbids, one sentence each.
 pub fn violated(project: &ProjectContent) -> BTreeSet<String> {

@@ -1,8 +1,8 @@
 //! What roles are decided on: the members, and how many of them may have a role.
 
-use crate::kinds::member::{VotePreference, id_of};
-use crate::kinds::records::maintenance::Evacuation;
-use crate::model::{Config, MemberId, Object};
+use seedbed_kinds::member::{VotePreference, id_of};
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_model::{Config, MemberId, Object};
 
 /// One member as a possible voter.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::candidate::{Candidate, RoleLimits};
-use crate::model::MemberId;
+use seedbed_model::MemberId;
 
 /// The standbys beside these voters: not offline, and spread so that many failure domains have a replacement.
 pub fn standbys(members: &[Candidate], voters: &BTreeSet<MemberId>, limits: RoleLimits) -> BTreeSet<MemberId> {

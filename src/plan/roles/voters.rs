@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::candidate::{Candidate, RoleLimits};
 use super::standbys::standbys;
-use crate::model::MemberId;
+use seedbed_model::MemberId;
 
 /// The fewest voters of which one may fail.
 const TOLERANT_VOTERS: usize = 3;
@@ -199,7 +199,7 @@ fn odd(n: usize) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kinds::member::VotePreference;
+    use seedbed_kinds::member::VotePreference;
 
     const LIMITS: RoleLimits = RoleLimits { voters_max: 3, standbys_max: 2 };
 

@@ -5,13 +5,13 @@ use serde::{Deserialize, Serialize};
 
 use super::history::RENAMED;
 use super::revert::PriorState;
-use crate::kinds::directives::RENAMED_FROM;
-use crate::kinds::records::history::{PriorObject, PriorObjects};
-use crate::model::{ClusterState, Key, Object};
-use crate::plan::change::{FieldChange, MemberRow};
-use crate::plan::diff::fields;
-use crate::plan::secrets;
-use crate::plan::succession::came_from;
+use crate::change::{FieldChange, MemberRow};
+use crate::diff::fields;
+use crate::secrets;
+use crate::succession::came_from;
+use seedbed_kinds::directives::RENAMED_FROM;
+use seedbed_kinds::records::history::{PriorObject, PriorObjects};
+use seedbed_model::{ClusterState, Key, Object};
 
 /// The change of one object by an apply, without secrets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -35,7 +35,7 @@ pub fn applied_changes(before: &PriorObjects, later: &PriorState, state: &Cluste
 }
 
 /// The same, with the secret values of instances and profiles if `shows_secrets`.
-pub(crate) fn changes(
+pub fn changes(
     before: &PriorObjects,
     later: &PriorState,
     state: &ClusterState,

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::history::{Occasion, record, spec_of};
 use super::revert::{PriorState, revert};
 use super::three_way::merged;
-use crate::kinds::Rng;
-use crate::kinds::records::confirmation::{
+use crate::change::Action;
+use crate::context::Context;
+use crate::lxd::Stamp;
+use crate::report::Plan;
+use seedbed_kinds::Rng;
+use seedbed_kinds::records::confirmation::{
     AppliedObject, AppliedObjects, CLUSTER, Content, IncompleteRollback, PendingConfirmation, RemainingChange,
 };
-use crate::kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects};
-use crate::model::{Change, ClusterState, Expect, Finding, Key, Object, Phase, Put, Timestamp, Write};
-use crate::plan::change::Action;
-use crate::plan::context::Context;
-use crate::plan::lxd::Stamp;
-use crate::plan::report::Plan;
+use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects};
+use seedbed_model::{Change, ClusterState, Expect, Finding, Key, Object, Phase, Put, Timestamp, Write};
 
 /// The terms of a confirmation.
 #[derive(Clone, Debug, PartialEq, Eq)]

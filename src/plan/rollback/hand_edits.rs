@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::revert::PriorState;
-use crate::kinds::Rng;
-use crate::kinds::records::history::PriorObjects;
-use crate::model::{ClusterState, Finding, Key, Phase, Severity};
-use crate::plan::context::Context;
-use crate::plan::drift::drift;
-use crate::plan::report::Plan;
+use crate::context::Context;
+use crate::drift::drift;
+use crate::report::Plan;
+use seedbed_kinds::Rng;
+use seedbed_kinds::records::history::PriorObjects;
+use seedbed_model::{ClusterState, Finding, Key, Phase, Severity};
 
 /// How many objects are listed by name.
 const NAMED_MAX: usize = 5;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObject, PriorObjects, outdated};
-use crate::model::{Change, ClusterState, Key, Object, PlacementPolicy, Put, Spec, Stage, Write};
-use crate::plan::change::PlannedChange;
-use crate::plan::lxd::Stamp;
-use crate::plan::report::Plan;
+use crate::change::PlannedChange;
+use crate::lxd::Stamp;
+use crate::report::Plan;
+use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObject, PriorObjects, outdated};
+use seedbed_model::{Change, ClusterState, Key, Object, PlacementPolicy, Put, Spec, Stage, Write};
 
 /// The action that the history has for the earlier key of an object that was renamed or moved.
 pub const RENAMED: &str = "rename";

@@ -2,22 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::directives::{self, RENAMED_FROM, RESTART, SECRETS};
-use crate::kinds::records::history::{PriorObject, PriorObjects};
-use crate::kinds::{self, Prune, Rng};
-use crate::model::{
+use crate::change::{Action, MemberRow, PlannedChange};
+use crate::compute::plan;
+use crate::context::Context;
+use crate::export::declare;
+use crate::lxd::{self, ApiRequest, Stamp};
+use crate::report::{Plan, Summary};
+use crate::rules::order::order;
+use crate::rules::{ownership, references};
+use crate::succession::{came_from, earlier_name};
+use seedbed_kinds::directives::{self, RENAMED_FROM, RESTART, SECRETS};
+use seedbed_kinds::records::history::{PriorObject, PriorObjects};
+use seedbed_kinds::{self as kinds, Prune, Rng};
+use seedbed_model::{
     Change, ClusterState, Command, Declared, Desired, Expect, Finding, Key, Management, MemberName, Object,
     PartialState, Phase, ReadSet, Revision, Spec, Timestamp, Write,
 };
-use crate::plan::change::{Action, MemberRow, PlannedChange};
-use crate::plan::compute::plan;
-use crate::plan::context::Context;
-use crate::plan::export::declare;
-use crate::plan::lxd::{self, ApiRequest, Stamp};
-use crate::plan::report::{Plan, Summary};
-use crate::plan::rules::order::order;
-use crate::plan::rules::{ownership, references};
-use crate::plan::succession::{came_from, earlier_name};
 
 /// The objects as they were before the first of some applies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

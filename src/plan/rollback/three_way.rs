@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
-use crate::kinds::records::confirmation::Content;
-use crate::model::{Config, Object};
+use seedbed_kinds::records::confirmation::Content;
+use seedbed_model::{Config, Object};
 
 /// Merges an object: values that are still as the apply wrote them are restored, and all others stay as they are now.
 /// Also returns the paths that were changed both by the apply and after it.

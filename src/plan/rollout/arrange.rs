@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::canary::waves_of;
 use super::planned_waves::PlannedWaves;
 use super::progress::RolloutProgress;
-use crate::kinds;
-use crate::model::{
+use crate::change::{Action, PlannedChange};
+use crate::context::PlanInput;
+use seedbed_kinds as kinds;
+use seedbed_model::{
     Change, ClusterState, Finding, Key, Management, MemberName, PlacementPolicy, Revision, SyncPolicy, Waves,
 };
-use crate::plan::change::{Action, PlannedChange};
-use crate::plan::context::PlanInput;
 
 /// The paused rollouts that continue: all of the state if the sync policy says `resume`.
 pub fn resumed(state: &ClusterState, sync_policy: Option<&SyncPolicy>) -> BTreeSet<Revision> {

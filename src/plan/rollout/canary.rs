@@ -1,9 +1,9 @@
 //! Parses the text of a canary, such as `node1,25%`, into waves of members or of instances.
 
-use crate::kinds;
-use crate::model::{Canary, Finding, MemberName};
-use crate::plan::context::PlanInput;
-use crate::plan::report::OfflineMember;
+use crate::context::PlanInput;
+use crate::report::OfflineMember;
+use seedbed_kinds as kinds;
+use seedbed_model::{Canary, Finding, MemberName};
 
 /// The waves that a canary describes. Offline members come last unless they are named.
 ///

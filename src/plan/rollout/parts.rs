@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::follow_up::FollowUp;
-use crate::model::{Change, ClusterState, Expect, Key, Object};
-use crate::plan::report::{Plan, PlannedWrite};
+use crate::report::{Plan, PlannedWrite};
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_model::{Change, ClusterState, Expect, Key, Object};
 
 /// The room for the precondition and the history of one change, beside its key.
 const OVERHEAD_BYTES: usize = 256;
@@ -33,7 +33,8 @@ impl PlanPart {
 
 impl Plan {
     /// The parts, with about `bytes_max` each at most. `None` when the plan has to be one entry, or one change is too large.
-    pub(crate) fn parts(&self, state: &ClusterState, bytes_max: usize) -> Option<Vec<PlanPart>> {
+    #[doc(hidden)]
+    pub fn parts(&self, state: &ClusterState, bytes_max: usize) -> Option<Vec<PlanPart>> {
         let changes = &self.planned_write.changes;
         let is_step = |change: &Change| matches!(change, Change::Put(put) if FollowUp::of(&put.spec).is_some());
         if self.waves.is_some() || changes.len() != self.changes.len() || changes.iter().any(is_step) {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::{MemberName, Object, Phase, Placement, PlacementPhase, Revision, Waves};
+use seedbed_model::{MemberName, Object, Phase, Placement, PlacementPhase, Revision, Waves};
 
 /// How far the members have taken up the changes of one log entry.
 #[derive(Clone, Debug)]
@@ -76,7 +76,7 @@ fn has_reported(object: &Object, placement: &Placement) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{
+    use seedbed_model::{
         Assignment, Condition, Config, Generation, KeptContent, Key, Management, PlacementPolicy, Timestamp,
     };
 

@@ -4,17 +4,17 @@
 //! and ends it when the instance is ready. A failure keeps its turn, and so stops the later waves.
 
 use super::canary::instance_waves;
-use crate::kinds::Problem;
-use crate::kinds::directives::{self, IMAGE, REBUILD, RESTART};
-use crate::kinds::follow_up::{FOLLOW_UP, InstanceTurn};
-use crate::kinds::instance::{Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, power};
-use crate::model::{
+use crate::change::{FieldChange, Impact, PlannedChange, unchanged};
+use crate::context::PlanInput;
+use crate::maintenance::held;
+use crate::rules::effective;
+use seedbed_kinds::Problem;
+use seedbed_kinds::directives::{self, IMAGE, REBUILD, RESTART};
+use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
+use seedbed_kinds::instance::{Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, power};
+use seedbed_model::{
     Change, ClusterState, Condition, Declared, Finding, Generation, Key, MemberName, Object, Phase, Spec,
 };
-use crate::plan::change::{FieldChange, Impact, PlannedChange, unchanged};
-use crate::plan::context::PlanInput;
-use crate::plan::maintenance::held;
-use crate::plan::rules::effective;
 
 /// Turns another image of an instance into a rebuild, if its declaration allows that. The spec keeps the image of the root.
 pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
@@ -46,10 +46,7 @@ pub fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec) {
 ///
 /// # Errors
 /// A rebuild of a protected instance, and see [`instance_waves`].
-pub(in crate::plan) fn arrange(
-    input: &PlanInput<'_>,
-    changes: &mut Vec<(PlannedChange, Change)>,
-) -> Result<(), Box<Finding>> {
+pub(crate) fn arrange(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)>) -> Result<(), Box<Finding>> {
     for instance in to_restart(input, changes) {
         let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
         // A rename or a move restarts it anyway.
@@ -106,7 +103,7 @@ fn name_rebuild(
     };
     let config = spec.read().map(|spec| expanded(&stored.key, &spec, input.state).config).unwrap_or_default();
     if stored.management.protect
-        || config.value("security.protection.delete").and_then(crate::model::read_bool) == Some(true)
+        || config.value("security.protection.delete").and_then(seedbed_model::read_bool) == Some(true)
     {
         let finding =
             Finding::error("SB061", format!("{} is protected, and a rebuild would delete its root", stored.key))

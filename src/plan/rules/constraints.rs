@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::{self, Problem, has_feature};
-use crate::model::{ClusterState, Config, Declared, Key, Spec};
+use seedbed_kinds::{self as kinds, Problem, has_feature};
+use seedbed_model::{ClusterState, Config, Declared, Key, Spec};
 
 /// The reasons why the state of other objects forbids this change.
 pub fn refuse(

@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::references::{self, add_references};
-use crate::kinds::instance::{Expanded, Instance, InstanceSpec, ROOT_ELSEWHERE, expanded, obstacles};
-use crate::kinds::{self, Resource as _};
-use crate::model::{
+use seedbed_kinds::instance::{Expanded, Instance, InstanceSpec, ROOT_ELSEWHERE, expanded, obstacles};
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{
     Change, ClusterState, Config, Expect, Finding, Key, MemberName, Object, PartialState, Phase, Put, ReadSet, Spec,
 };
 
@@ -188,6 +188,7 @@ fn puts<'a>(changes: &[&'a Change]) -> impl Iterator<Item = &'a Put> {
     changes.iter().filter_map(|change| if let Change::Put(put) = change { Some(put) } else { None })
 }
 
+/// Whether the key is that of an instance.
 pub fn is_instance(key: &Key) -> bool {
     key.kind.as_str() == Instance::KIND
 }

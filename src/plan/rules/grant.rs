@@ -1,11 +1,11 @@
 //! The permissions of a source: what an administrator has granted to it, and what only users may change.
 
-use crate::kinds::source::{SourceKind, SourceSpec};
-use crate::kinds::tables::grant;
-use crate::kinds::{self, Kind, Problem, Resource as _};
-use crate::model::{Declared, Key, Object, Spec};
-use crate::plan::context::PlanInput;
-use crate::plan::diff::implied::{features, stored_features};
+use crate::context::PlanInput;
+use crate::diff::implied::{features, stored_features};
+use seedbed_kinds::source::{SourceKind, SourceSpec};
+use seedbed_kinds::tables::grant;
+use seedbed_kinds::{self as kinds, Kind, Problem, Resource as _};
+use seedbed_model::{Declared, Key, Object, Spec};
 
 /// Everything in a declared object that exceeds the grant of this plan's source.
 pub fn ungranted(key: &Key, declared: &Declared, input: &PlanInput<'_>) -> Vec<Problem> {

@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::directives::{REBUILD, RENAMED_FROM, RESTART, SECRETS};
-use crate::kinds::{self, Kind};
-use crate::model::{Change, Declared, Finding, Key, Object, Put, Spec};
-use crate::plan::change::{Action, PlannedChange};
-use crate::plan::diff::merge::{APPLIED_HERE, APPLIED_MEMBERS};
-use crate::plan::impact::consequence::has_data;
-use crate::plan::succession::earlier_name;
+use crate::change::{Action, PlannedChange};
+use crate::diff::merge::{APPLIED_HERE, APPLIED_MEMBERS};
+use crate::impact::consequence::has_data;
+use crate::succession::earlier_name;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::directives::{REBUILD, RENAMED_FROM, RESTART, SECRETS};
+use seedbed_kinds::{self as kinds, Kind};
+use seedbed_model::{Change, Declared, Finding, Key, Object, Put, Spec};
 
 /// Declared fields that say nothing of what an object is.
 const INCIDENTAL: [&str; 7] = ["description", "state", REBUILD, RESTART, SECRETS, APPLIED_HERE, APPLIED_MEMBERS];

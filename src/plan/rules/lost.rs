@@ -1,9 +1,9 @@
 //! Companions that a plan deletes: the default profile of a project that no longer has profiles of its own.
 
-use crate::kinds;
-use crate::model::Change;
-use crate::plan::change::{Action, PlannedChange};
-use crate::plan::context::PlanInput;
+use crate::change::{Action, PlannedChange};
+use crate::context::PlanInput;
+use seedbed_kinds as kinds;
+use seedbed_model::Change;
 
 /// The deletions of the companions that objects lose by the plan.
 pub fn companions(input: &PlanInput<'_>, changes: &[(PlannedChange, Change)]) -> Vec<(PlannedChange, Change)> {

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::references;
-use crate::kinds;
-use crate::model::{Declared, Key};
+use seedbed_kinds as kinds;
+use seedbed_model::{Declared, Key};
 
 /// The keys in the order in which they are created.
 pub fn order(wanted: &BTreeMap<Key, Declared>) -> Vec<Key> {

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::kinds;
-use crate::kinds::network::Cidr;
-use crate::model::{Change, Finding, Key, Object, Phase, Spec};
-use crate::plan::context::PlanInput;
+use crate::context::PlanInput;
+use seedbed_kinds as kinds;
+use seedbed_kinds::network::Cidr;
+use seedbed_model::{Change, Finding, Key, Object, Phase, Spec};
 
 /// Warns of changes that make the subnets of two objects overlap.
 pub fn check<'a>(input: &PlanInput<'_>, changes: impl Iterator<Item = &'a Change> + Clone) -> Vec<Finding> {

@@ -1,14 +1,14 @@
 //! Ownership: which source an object belongs to, and what its policy lets a plan change.
 
-use crate::kinds::hold::HoldSpec;
-use crate::kinds::source::SourceKind;
-use crate::kinds::{self, Resource as _};
-use crate::model::{
+use crate::change::unchanged;
+use crate::context::{Mode, PlanInput};
+use seedbed_kinds::hold::HoldSpec;
+use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{
     ApplyMode, ClusterState, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, Severity,
     SyncPolicy,
 };
-use crate::plan::change::unchanged;
-use crate::plan::context::{Mode, PlanInput};
 
 /// The decision on the ownership of one declared object.
 pub struct Ownership {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::references;
-use crate::model::{Change, ClusterState, Expect, Key, Object};
+use seedbed_model::{Change, ClusterState, Expect, Key, Object};
 
 /// Collects the preconditions of an entry against one state, one for each object.
 pub struct Preconditions<'a> {

@@ -7,16 +7,16 @@ use super::lookalike;
 use super::order::order;
 use super::ownership;
 use super::references;
-use crate::kinds::source::SourceKind;
-use crate::kinds::{self, Prune, Resource as _};
-use crate::model::{
+use crate::change::{Action, PlannedChange};
+use crate::context::PlanInput;
+use crate::diff::fields;
+use crate::impact::liveness::offline;
+use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::{self as kinds, Prune, Resource as _};
+use seedbed_model::{
     ApplyMode, Change, ClusterState, Declared, Desired, Finding, Key, Management, Object, Phase, PlacementPolicy,
     Severity, SyncPolicy,
 };
-use crate::plan::change::{Action, PlannedChange};
-use crate::plan::context::PlanInput;
-use crate::plan::diff::fields;
-use crate::plan::impact::liveness::offline;
 
 /// The code of the note on an object that is not pruned.
 pub const NOT_PRUNED: &str = "SB071";

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kinds::project::Project;
-use crate::kinds::tables::key_table;
-use crate::kinds::{self, Kind, Need, Resource as _, Scope, Strength, effective_key};
-use crate::model::{ApplyMode, ClusterState, Declared, Finding, Key, Object, Phase, ProjectName, Put, ReadSet, Spec};
-use crate::plan::context::Mode;
-use crate::plan::diff::implied::{features, stored_features};
+use crate::context::Mode;
+use crate::diff::implied::{features, stored_features};
+use seedbed_kinds::project::Project;
+use seedbed_kinds::tables::key_table;
+use seedbed_kinds::{self as kinds, Kind, Need, Resource as _, Scope, Strength, effective_key};
+use seedbed_model::{ApplyMode, ClusterState, Declared, Finding, Key, Object, Phase, ProjectName, Put, ReadSet, Spec};
 
 /// The references of a spec, under the keys as written.
 pub fn needs(key: &Key, spec: &Spec) -> Vec<Need> {

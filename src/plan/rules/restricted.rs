@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::kinds::project::Project;
-use crate::kinds::{self, Problem, Resource as _};
-use crate::model::{ClusterState, Config, Declared, Key, ProjectName, Spec};
+use seedbed_kinds::project::Project;
+use seedbed_kinds::{self as kinds, Problem, Resource as _};
+use seedbed_model::{ClusterState, Config, Declared, Key, ProjectName, Spec};
 
 /// The violated restrictions if the object gets this spec. `wanted` overlays the stored state.
 pub fn restrict(key: &Key, spec: &Spec, state: &ClusterState, wanted: &BTreeMap<Key, Declared>) -> Vec<Problem> {

@@ -2,18 +2,18 @@
 
 use super::namesakes::{named, namesakes};
 use super::successor::{Succession, earlier_name};
-use crate::kinds::custom_volume::{self, VolumeName};
-use crate::kinds::directives::RENAMED_FROM;
-use crate::kinds::follow_up::FollowUp;
-use crate::kinds::instance::Instance;
-use crate::kinds::{self, Resource as _};
-use crate::model::{
+use crate::context::PlanInput;
+use crate::impact::consequence::has_data;
+use crate::maintenance::held;
+use crate::rules::{ownership, references};
+use seedbed_kinds::custom_volume::{self, VolumeName};
+use seedbed_kinds::directives::RENAMED_FROM;
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{
     ClusterState, Declared, Finding, Generation, Key, Object, PartialState, Phase, PlacementPolicy, ReadSet, Severity,
 };
-use crate::plan::context::PlanInput;
-use crate::plan::impact::consequence::has_data;
-use crate::plan::maintenance::held;
-use crate::plan::rules::{ownership, references};
 
 /// The successions of all declared objects.
 pub fn successions<'a>(

@@ -17,9 +17,9 @@ use super::change::{FieldChange, PlannedChange};
 use super::context::PlanInput;
 use super::diff::fields;
 use super::rules::ownership::with_management;
-use crate::kinds::directives::RENAMED_FROM;
-use crate::kinds::follow_up::{FOLLOW_UP, FollowUp};
-use crate::model::{Change, ClusterState, Declared, Finding, Key, Management, Object, PlacementPolicy, Put};
+use seedbed_kinds::directives::RENAMED_FROM;
+use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
+use seedbed_model::{Change, ClusterState, Declared, Finding, Key, Management, Object, PlacementPolicy, Put};
 use successor::Succession;
 
 pub use find::read;
@@ -135,7 +135,7 @@ fn take_over(it: &Succession<'_>, new: &Object, planned: &mut PlannedChange, put
     if new.placement_policy != PlacementPolicy::One {
         return None;
     }
-    if crate::kinds::instance::power::is_up(it.old) {
+    if seedbed_kinds::instance::power::is_up(it.old) {
         planned.interrupt(put, "the instance, to rename it".to_owned());
     }
     let stays = new.assigned().map(|(member, _)| member).eq(put.placements.keys());

@@ -1,9 +1,9 @@
 //! Reads `renamed_from`.
 
-use crate::kinds::custom_volume::{self, VolumeName};
-use crate::kinds::directives::{self, RENAMED_FROM};
-use crate::kinds::follow_up::FollowUp;
-use crate::model::{ClusterState, Declared, Key, Object, Phase};
+use seedbed_kinds::custom_volume::{self, VolumeName};
+use seedbed_kinds::directives::{self, RENAMED_FROM};
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_model::{ClusterState, Declared, Key, Object, Phase};
 
 /// The stored objects that a new one may take the place of: those that `renamed_from` names, and without that the volumes of
 /// its name in other pools and on other members.

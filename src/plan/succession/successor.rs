@@ -2,12 +2,12 @@
 
 use serde_json::json;
 
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::follow_up::FollowUp;
-use crate::kinds::instance::{InstanceSpec, RootOrigin, machine_name};
-use crate::kinds::storage_volume::{OtherVolume, StorageVolumeSpec, VolumeOrigin};
-use crate::kinds::{RemoteVolume, Transfer, VolumePart};
-use crate::model::{Key, Object, PlacementPolicy};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_kinds::instance::{InstanceSpec, RootOrigin, machine_name};
+use seedbed_kinds::storage_volume::{OtherVolume, StorageVolumeSpec, VolumeOrigin};
+use seedbed_kinds::{RemoteVolume, Transfer, VolumePart};
+use seedbed_model::{Key, Object, PlacementPolicy};
 
 /// A stored object, and the key of the one that takes its place.
 pub struct Succession<'a> {

@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::successor::Succession;
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::instance::{Instance, expanded, power};
-use crate::kinds::{self, Resource as _, effective_key};
-use crate::model::{Change, ClusterState, Config, Declared, Finding, Key, Object, Phase, Spec};
-use crate::plan::change::PlannedChange;
-use crate::plan::context::Mode;
-use crate::plan::diff::implied::stored_features;
-use crate::plan::diff::merge::merge_stored;
-use crate::plan::rules::{effective, references};
+use crate::change::PlannedChange;
+use crate::context::Mode;
+use crate::diff::implied::stored_features;
+use crate::diff::merge::merge_stored;
+use crate::rules::{effective, references};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::instance::{Instance, expanded, power};
+use seedbed_kinds::{self as kinds, Resource as _, effective_key};
+use seedbed_model::{Change, ClusterState, Config, Declared, Finding, Key, Object, Phase, Spec};
 
 /// The objects that refer to the earlier one, and the instances that have it through a profile.
 pub fn affected<'a>(it: &Succession<'_>, state: &'a ClusterState) -> Vec<&'a Object> {
@@ -35,7 +35,7 @@ pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut ClusterSt
         let needs = state.get(key).map(|stored| references::needs(key, &stored.spec)).unwrap_or_default();
         for need in needs.iter().filter(|need| is_meant(&need.key, &it.old.key, state)) {
             let mut set = |path: &[String], text: &str| {
-                spec.pointer_mut(&crate::model::pointer(path)).into_iter().for_each(|value| *value = text.into());
+                spec.pointer_mut(&seedbed_model::pointer(path)).into_iter().for_each(|value| *value = text.into());
             };
             match (VolumeName::of(&it.new), need.path.split_last()) {
                 (Some(volume), Some((_, device))) => {
@@ -107,7 +107,7 @@ fn has_volume(instance: &Object, spec: &Spec, volume: &Key, state: &ClusterState
             .is_some_and(|named| is_meant(&named.key(&instance.key.project), volume, state))
     };
     is_there
-        && crate::plan::rules::effective::is_instance(&instance.key)
+        && crate::rules::effective::is_instance(&instance.key)
         && spec.read().is_ok_and(|spec| expanded(&instance.key, &spec, state).devices.values().any(is_it))
 }
 

@@ -7,15 +7,15 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::{guest, me};
-use crate::host::StepsUnderWay;
-use crate::host::fake::FakeHost;
-use crate::kinds::registry::fixed_rng::Lowest;
-use crate::model::{
+use crate::{Controller, Trigger};
+use seedbed_fake::FakeHost;
+use seedbed_host::StepsUnderWay;
+use seedbed_kinds::registry::fixed_rng::Lowest;
+use seedbed_model::{
     Change, Command, Config, Key, Object, PlacementPolicy, PlacementReport, Put, Report, Revision, Spec, Stage,
     Timestamp, Write,
 };
-use crate::reconcile::{Controller, Trigger};
-use crate::store::MemoryState;
+use seedbed_store::MemoryState;
 
 pub struct Bench {
     pub machine: FakeHost,

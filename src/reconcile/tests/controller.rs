@@ -3,14 +3,14 @@
 use tokio::sync::watch;
 
 use super::{ME, me, pool};
-use crate::host::HostError;
-use crate::host::fake::FakeHost;
-use crate::kinds::registry::fixed_rng::Lowest;
-use crate::model::{
+use crate::{Controller, Trigger};
+use seedbed_fake::FakeHost;
+use seedbed_host::HostError;
+use seedbed_kinds::registry::fixed_rng::Lowest;
+use seedbed_model::{
     ClusterState, Generation, Heal, KindName, Object, Phase, Placement, PlacementPhase, PlacementPolicy,
     PlacementReport, Revision, Timestamp,
 };
-use crate::reconcile::{Controller, Trigger};
 
 /// A machine with the controller of its member.
 struct Bench {

@@ -6,10 +6,10 @@ use serde_json::json;
 
 use super::bench::Bench;
 use super::me;
-use crate::kinds;
-use crate::model::{Key, PlacementPolicy};
-use crate::reconcile::Trigger;
-use crate::reconcile::task::Decider;
+use crate::Trigger;
+use crate::task::Decider;
+use seedbed_kinds as kinds;
+use seedbed_model::{Key, PlacementPolicy};
 
 #[test]
 fn an_instance_waits_for_the_network_that_its_project_uses() {

@@ -8,9 +8,9 @@ use parking_lot::{Mutex, MutexGuard};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::host::{Host, HostError, StepContext};
-use crate::kinds::{self, Actuator, AnyActuator, Inputs, Intent, Kind, KindNames, Local, Need, Resource};
-use crate::model::{Key, PlacementPolicy};
+use seedbed_host::{Host, HostError, StepContext};
+use seedbed_kinds::{self as kinds, Actuator, AnyActuator, Inputs, Intent, Kind, KindNames, Local, Need, Resource};
+use seedbed_model::{Key, PlacementPolicy};
 
 pub const GUEST: &str = "guest";
 

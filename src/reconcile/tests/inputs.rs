@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::bench::Bench;
 use super::{guest, me};
-use crate::model::{Generation, Key, PlacementPolicy};
-use crate::reconcile::{Controller, Trigger};
+use crate::{Controller, Trigger};
+use seedbed_model::{Generation, Key, PlacementPolicy};
 
 fn profile() -> Key {
     Key::new("profile", "web")

@@ -6,9 +6,9 @@ use serde_json::json;
 
 use super::bench::Bench;
 use super::guest;
-use crate::host::StepProgress;
-use crate::model::{Change, Key, PlacementPolicy};
-use crate::reconcile::Trigger;
+use crate::Trigger;
+use seedbed_host::StepProgress;
+use seedbed_model::{Change, Key, PlacementPolicy};
 
 const FIVE_MINUTES: Duration = Duration::from_secs(300);
 

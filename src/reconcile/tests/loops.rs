@@ -11,16 +11,16 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use super::{me, pool_spec};
-use crate::host::HostError;
-use crate::host::fake::FakeHost;
-use crate::kinds::records::confirmation::PendingConfirmation;
-use crate::kinds::registry::fixed_rng::Lowest;
-use crate::model::{
+use crate::leader::run_leader_with_timeout;
+use crate::{Activity, run_member};
+use seedbed_fake::FakeHost;
+use seedbed_host::HostError;
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::registry::fixed_rng::Lowest;
+use seedbed_model::{
     Change, Command, Config, Key, Level, MemberId, Object, Phase, PlacementPolicy, Put, Stage, Timestamp, Write,
 };
-use crate::reconcile::leader::run_leader_with_timeout;
-use crate::reconcile::{Activity, run_member};
-use crate::store::{BlockingIo, BoxFuture, Peer, Rpc, Store, StoreOptions, Timing, Transport, TransportError};
+use seedbed_store::{BlockingIo, BoxFuture, Peer, Rpc, Store, StoreOptions, Timing, Transport, TransportError};
 
 /// The transport of a single member, which has no peers.
 struct Nobody;
@@ -47,7 +47,7 @@ struct Alone {
     stop: watch::Sender<bool>,
     loops: Vec<JoinHandle<()>>,
     activity: Activity,
-    _name: watch::Sender<crate::model::MemberName>,
+    _name: watch::Sender<seedbed_model::MemberName>,
     _dir: TempDir,
 }
 
@@ -189,7 +189,7 @@ async fn a_failure_heals_by_itself() {
 
 fn member(name: &str, stage: Stage, id: u64) -> Change {
     let spec = serde_json::json!({"id": id, "address": "", "certificate": ""});
-    let spec = crate::model::Spec(spec.as_object().expect("an object").clone());
+    let spec = seedbed_model::Spec(spec.as_object().expect("an object").clone());
     let (key, placement_policy) = (Key::member(&name.into()), PlacementPolicy::Record);
     let (references, placements) = Default::default();
     Change::Put(Put { key, placement_policy, stage, spec, applied: None, management: None, references, placements })
@@ -210,7 +210,7 @@ async fn a_join_that_nobody_ends_is_forgotten_and_members_are_not() {
 
 fn hold(name: &str, until: i64) -> Change {
     let spec = serde_json::json!({"key": format!("profile/{name}"), "until": until});
-    let spec = crate::model::Spec(spec.as_object().expect("an object").clone());
+    let spec = seedbed_model::Spec(spec.as_object().expect("an object").clone());
     let (key, placement_policy, stage) = (Key::new("hold", name), PlacementPolicy::Record, Stage::Live);
     let (references, placements) = Default::default();
     Change::Put(Put { key, placement_policy, stage, spec, applied: None, management: None, references, placements })
@@ -236,7 +236,7 @@ fn pending(at: i64, given_ms: i64) -> Change {
     let pending =
         PendingConfirmation { at: Timestamp(at), until: Timestamp(at + given_ms), ..PendingConfirmation::default() };
     let (key, placement_policy, stage) = (PendingConfirmation::key(), PlacementPolicy::Record, Stage::Live);
-    let spec = crate::model::Spec::of(&pending).expect("a spec");
+    let spec = seedbed_model::Spec::of(&pending).expect("a spec");
     let (references, placements) = Default::default();
     Change::Put(Put { key, placement_policy, stage, spec, applied: None, management: None, references, placements })
 }
@@ -269,9 +269,9 @@ async fn an_unconfirmed_apply_is_rolled_back_at_its_deadline_whichever_clock_has
 /// these.
 fn waiting(name: &str) -> Change {
     let spec = serde_json::json!({"description": "x".repeat(2_300_000)});
-    let spec = crate::model::Spec(spec.as_object().expect("an object").clone());
+    let spec = seedbed_model::Spec(spec.as_object().expect("an object").clone());
     let (key, placement_policy, stage) = (Key::new("network", name), PlacementPolicy::Everywhere, Stage::Define);
-    let applied = Some(crate::model::Spec::default());
+    let applied = Some(seedbed_model::Spec::default());
     let (references, placements) = Default::default();
     Change::Put(Put { key, placement_policy, stage, spec, applied, management: None, references, placements })
 }
@@ -314,8 +314,7 @@ async fn the_rollback_needs_none_of_the_leaders_other_duties() {
     alone.write(pending(0, 300)).await;
     let (stop, stopped) = watch::channel(false);
     let clock = Arc::clone(&alone.machine.host().clock);
-    let only =
-        tokio::spawn(crate::reconcile::commit_confirm::run(alone.store.clone(), clock, Box::new(Lowest), stopped));
+    let only = tokio::spawn(crate::commit_confirm::run(alone.store.clone(), clock, Box::new(Lowest), stopped));
     taken_back(&alone, 300).await;
     stop.send_replace(true);
     only.await.expect("it ends when it is told to");
@@ -324,7 +323,7 @@ async fn the_rollback_needs_none_of_the_leaders_other_duties() {
 
 /// The time from the request for an object until it has converged, of the fastest tenth: a busy machine delays some, a timer all.
 async fn p10_of_creation(alone: &Alone, kind: &str, placement_policy: PlacementPolicy, spec: &str) -> Duration {
-    let spec: crate::model::Spec = serde_json::from_str(spec).expect("a spec");
+    let spec: seedbed_model::Spec = serde_json::from_str(spec).expect("a spec");
     let is_placed = placement_policy != PlacementPolicy::Record;
     let mut took = Vec::new();
     for n in 0..60 {

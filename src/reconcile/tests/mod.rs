@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use crate::model::{
+use seedbed_model::{
     Assignment, Condition, Config, Generation, Key, MemberName, Object, Phase, Placement, PlacementPhase,
     PlacementPolicy, Revision, Spec, Timestamp,
 };

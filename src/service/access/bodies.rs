@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::api::ApiError;
+use seedbed_api::ApiError;
 
 /// The budget for all request bodies together. Those of members do not count.
 const BUDGET_BYTES: usize = 256 << 20;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use data_encoding::HEXLOWER;
 
 use super::scope::AccessScope;
-use crate::api::ApiError;
-use crate::model::{MemberName, Timestamp};
+use seedbed_api::ApiError;
+use seedbed_model::{MemberName, Timestamp};
 
 /// The sender of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]

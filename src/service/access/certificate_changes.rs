@@ -4,14 +4,14 @@ use super::caller::Caller;
 use super::certificate_names::common_name;
 use super::certificates::{KIND, PREFIX_MIN, check_password, check_scope, find, requested_certificate, to_api};
 use super::client_tokens;
-use crate::api::{ApiError, Certificate, CertificateAdd};
-use crate::client::{der_of, pem_of};
-use crate::kinds::certificate::{CertificateSpec, CertificateUsage};
-use crate::model::{Change, Key};
-use crate::service::commit::{Changes, commit_changes};
-use crate::service::error::store_failed;
-use crate::service::objects::records;
-use crate::service::server::Server;
+use crate::commit::{Changes, commit_changes};
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::server::Server;
+use seedbed_api::{ApiError, Certificate, CertificateAdd};
+use seedbed_client::{der_of, pem_of};
+use seedbed_kinds::certificate::{CertificateSpec, CertificateUsage};
+use seedbed_model::{Change, Key};
 
 /// Trusts a certificate, and returns its fingerprint. A stranger needs the trust password or a token.
 ///

@@ -5,16 +5,16 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::caller::{Caller, PeerCertificate};
 use super::key_derivation::Requester;
-use crate::api::{ApiError, Certificate, CertificateAdd};
-use crate::kinds::certificate::{CertificateSpec, CertificateUsage};
-use crate::kinds::project::Project;
-use crate::kinds::{self, Resource as _};
-use crate::model::{Expect, Object};
-use crate::service::cluster::configuration::configuration;
-use crate::service::error::store_failed;
-use crate::service::objects::records;
-use crate::service::server::Server;
-use crate::store::Store;
+use crate::cluster::configuration::configuration;
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::server::Server;
+use seedbed_api::{ApiError, Certificate, CertificateAdd};
+use seedbed_kinds::certificate::{CertificateSpec, CertificateUsage};
+use seedbed_kinds::project::Project;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{Expect, Object};
+use seedbed_store::Store;
 
 pub const KIND: &str = kinds::certificate::Certificate::KIND;
 

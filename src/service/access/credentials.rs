@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use parking_lot::RwLock;
 
-use crate::api::ApiError;
-use crate::client::{Identity, fingerprint};
-use crate::model::Secret;
+use seedbed_api::ApiError;
+use seedbed_client::{Identity, fingerprint};
+use seedbed_model::Secret;
 
 /// A certificate and its key, both PEM.
 #[derive(Clone, Debug, PartialEq, Eq)]

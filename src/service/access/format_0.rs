@@ -6,8 +6,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::api::ApiError;
-use crate::model::MemberName;
+use seedbed_api::ApiError;
+use seedbed_model::MemberName;
 
 /// The time between two lines in the log about one member.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);

@@ -10,8 +10,8 @@ use argon2::{Algorithm, Argon2, Block, Params, Version};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::api::ApiError;
-use crate::model::Secret;
+use seedbed_api::ApiError;
+use seedbed_model::Secret;
 
 /// The length of a key.
 pub const KEY_BYTES: usize = 32;

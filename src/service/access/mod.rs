@@ -8,7 +8,7 @@ pub mod certificates;
 pub mod client_tokens;
 pub mod connection_limits;
 pub mod credentials;
-pub(crate) mod format_0;
+pub mod format_0;
 pub mod key_derivation;
 pub mod password;
 pub mod permission;

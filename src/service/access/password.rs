@@ -13,8 +13,8 @@ use sha2::{Digest, Sha256};
 use super::key_derivation::{KEY_BYTES, KeyDerivation, Requester};
 use super::secrets::is_same;
 use super::signature::hmac;
-use crate::api::ApiError;
-use crate::model::Secret;
+use seedbed_api::ApiError;
+use seedbed_model::Secret;
 
 const SALT_BYTES: usize = 16;
 /// The largest parameters that a joiner accepts in a challenge: a server that is not verified yet must not exhaust this
@@ -133,7 +133,7 @@ impl Passwords {
 }
 
 /// Converts a password of format 0, which stored the derived key itself. `None` for any other text.
-pub(crate) fn from_format_0(stored: &str) -> Option<String> {
+pub fn from_format_0(stored: &str) -> Option<String> {
     let (challenge, derived) = stored.rsplit_once('$')?;
     let (parameters, salt) = parameters_of(challenge)?;
     let keys = Keys::of(&STANDARD_NO_PAD.decode(derived).ok().filter(|derived| derived.len() == KEY_BYTES)?);

@@ -4,12 +4,12 @@
 use hyper::Method;
 use percent_encoding::percent_decode_str;
 
-use crate::kinds::Kind;
-use crate::kinds::image::Image;
-use crate::kinds::instance::Instance;
-use crate::kinds::network::Network;
-use crate::kinds::profile::Profile;
-use crate::kinds::storage_volume::StorageVolume;
+use seedbed_kinds::Kind;
+use seedbed_kinds::image::Image;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::network::Network;
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::storage_volume::StorageVolume;
 
 /// Who may send a request.
 pub enum Permission {

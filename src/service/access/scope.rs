@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::api::ApiError;
-use crate::kinds::certificate::{CertificateSpec, CertificateUsage};
+use seedbed_api::ApiError;
+use seedbed_kinds::certificate::{CertificateSpec, CertificateUsage};
 
 /// What a trusted caller has access to.
 #[derive(Clone, Debug, PartialEq, Eq)]

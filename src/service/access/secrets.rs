@@ -3,7 +3,7 @@
 use data_encoding::HEXLOWER;
 use subtle::ConstantTimeEq as _;
 
-use crate::api::ApiError;
+use seedbed_api::ApiError;
 
 const BYTES: usize = 32;
 

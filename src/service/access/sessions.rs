@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::caller::Caller;
 use super::secrets::{is_same, random};
-use crate::api::ApiError;
+use seedbed_api::ApiError;
 
 /// How long a link is good.
 pub const LINK_TIME: Duration = Duration::from_secs(5 * 60);

@@ -12,10 +12,10 @@ use tokio::time::Instant;
 use super::format_0::Format0Members;
 use super::rate_limit::{Rate, RateLimit};
 use super::summary::EventSummary;
-use crate::api::{ApiError, internal, paths};
-use crate::service::health::misdirected_calls::MisdirectedCalls;
-use crate::service::peers::request_origin;
-use crate::service::push_hook;
+use crate::health::misdirected_calls::MisdirectedCalls;
+use crate::peers::request_origin;
+use crate::push_hook;
+use seedbed_api::{ApiError, internal, paths};
 
 /// The requests of a join.
 const JOIN: [&str; 5] =
@@ -36,7 +36,8 @@ pub struct Strangers {
     /// Those that took this server for a member of their cluster.
     pub misdirected: MisdirectedCalls,
     /// Members that still run bc97785.
-    pub(crate) format_0: Format0Members,
+    #[doc(hidden)]
+    pub format_0: Format0Members,
     requests: RateLimit,
     guesses: RateLimit,
     wrong: EventSummary,

@@ -9,19 +9,19 @@ use sha2::{Digest, Sha256};
 use tokio::time::{Instant, timeout_at};
 
 use super::secrets::is_same;
-use crate::api::{ApiError, Operation, OperationClass, OperationStatus};
-use crate::kinds::records::vacancy::Vacancy;
-use crate::kinds::tables::value::read_expiry_ms;
-use crate::kinds::token::{Token, TokenSpec, admits};
-use crate::kinds::{self, Resource as _};
-use crate::model::{Change, Key, MemberName, Object};
-use crate::service::cluster::configuration::configuration;
-use crate::service::commit::{Changes, commit_changes};
-use crate::service::error::store_failed;
-use crate::service::events::rfc3339;
-use crate::service::objects::records;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use crate::cluster::configuration::configuration;
+use crate::commit::{Changes, commit_changes};
+use crate::error::store_failed;
+use crate::events::rfc3339;
+use crate::objects::records;
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::{ApiError, Operation, OperationClass, OperationStatus};
+use seedbed_kinds::records::vacancy::Vacancy;
+use seedbed_kinds::tables::value::read_expiry_ms;
+use seedbed_kinds::token::{Token, TokenSpec, admits};
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{Change, Key, MemberName, Object};
 
 /// The kind of its records.
 const KIND: &str = Token::KIND;

@@ -12,15 +12,15 @@ use tokio::time::sleep;
 
 use super::caller::{Caller, PeerCertificate, Validity};
 use super::scope::AccessScope;
-use crate::api::PeerInfo;
-use crate::client::{ClientError, der_of, fingerprint};
-use crate::kinds::Resource as _;
-use crate::kinds::certificate::Certificate;
-use crate::kinds::member::id_of;
-use crate::kinds::source::SourceKind;
-use crate::model::{Key, MemberId, MemberName, Object, Phase, Revision, Timestamp, is_sha256_hex};
-use crate::service::replica::{CLUSTER_ID, Replica};
-use crate::store::{Peer, Store, StoreError, TopicSubscription};
+use crate::replica::{CLUSTER_ID, Replica};
+use seedbed_api::PeerInfo;
+use seedbed_client::{ClientError, der_of, fingerprint};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::source::SourceKind;
+use seedbed_model::{Key, MemberId, MemberName, Object, Phase, Revision, Timestamp, is_sha256_hex};
+use seedbed_store::{Peer, Store, StoreError, TopicSubscription};
 
 /// The field of the member list's record that holds the cluster's certificate, as PEM.
 pub const CLUSTER_CERTIFICATE: &str = "certificate";

@@ -10,8 +10,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::schedule::{NextRound, Schedule};
 use super::status::LoopStatuses;
-use crate::api::ApiError;
-use crate::store::{Leadership, TopicSubscription};
+use seedbed_api::ApiError;
+use seedbed_store::{Leadership, TopicSubscription};
 
 /// The time limit for ending the loops. Work that is cut off is repeated at the next start.
 const END_LIMIT: Duration = Duration::from_secs(5);

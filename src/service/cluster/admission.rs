@@ -1,19 +1,19 @@
 //! Admission: the checks of a join request, and the log entry that makes the joiner a member.
 
-use crate::api::{ApiError, JoinRequest};
-use crate::kinds::member::{Member, id_of};
-use crate::kinds::records::maintenance::Evacuation;
-use crate::kinds::records::vacancy::Vacancy;
-use crate::kinds::tables::value::member_name_fault;
-use crate::model::{Key, Level, MemberId, Object, PartialState, Phase, Revision};
-use crate::plan::{self, read_set};
-use crate::service::access::tokens;
-use crate::service::commit::{Changes, commit_changes};
-use crate::service::error::store_failed;
-use crate::service::maintenance::release::Release;
-use crate::service::objects::records;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use crate::access::tokens;
+use crate::commit::{Changes, commit_changes};
+use crate::error::store_failed;
+use crate::maintenance::release::Release;
+use crate::objects::records;
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::{ApiError, JoinRequest};
+use seedbed_kinds::member::{Member, id_of};
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_kinds::records::vacancy::Vacancy;
+use seedbed_kinds::tables::value::member_name_fault;
+use seedbed_model::{Key, Level, MemberId, Object, PartialState, Phase, Revision};
+use seedbed_plan::{self as plan, read_set};
 
 /// The field of a pending member's record with the operation of its token. The joiner could leave the token out of its
 /// request to commit, and use it again.

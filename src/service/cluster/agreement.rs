@@ -1,10 +1,10 @@
 //! The manifest of a joining member is compared with the cluster and never applied.
 
-use crate::api::ApiError;
-use crate::model::{Desired, Finding};
-use crate::plan::{self, read_set};
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
+use crate::error::store_failed;
+use crate::replica::Replica;
+use seedbed_api::ApiError;
+use seedbed_model::{Desired, Finding};
+use seedbed_plan::{self as plan, read_set};
 
 /// The code of a difference.
 pub const DIFFERS: &str = "SB140";

@@ -7,11 +7,11 @@ use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::shared_certificate::{renew, wanted};
-use crate::api::ApiError;
-use crate::client::{der_of, fetch_certificate};
-use crate::model::{MemberName, Object};
-use crate::service::access::credentials::Pair;
-use crate::service::server::Server;
+use crate::access::credentials::Pair;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_client::{der_of, fetch_certificate};
+use seedbed_model::{MemberName, Object};
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 /// How long members may take to answer with a new certificate.

@@ -1,10 +1,10 @@
 //! The configuration of one member: the shared keys, overlaid with its own.
 
-use crate::api::ApiError;
-use crate::kinds::server::offline_threshold_ms;
-use crate::model::{Config, Key, MemberName};
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
+use crate::error::store_failed;
+use crate::replica::Replica;
+use seedbed_api::ApiError;
+use seedbed_kinds::server::offline_threshold_ms;
+use seedbed_model::{Config, Key, MemberName};
 
 /// The configuration of one member.
 pub fn configuration(replica: &Replica, member: &MemberName) -> Result<Config, ApiError> {

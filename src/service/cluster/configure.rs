@@ -1,16 +1,16 @@
 //! Changes of the server configuration: shared keys for all members, own keys for one.
 
 use super::listen::{CLUSTER_ADDRESS, HTTPS_ADDRESS, MovedPorts, check_listen_address, listen_keys};
-use crate::api::ApiError;
-use crate::kinds;
-use crate::manifest::SecretReference;
-use crate::model::{Config, Finding, Key, MemberName, Object, Secret};
-use crate::service::access::caller::Caller;
-use crate::service::access::key_derivation::Requester;
-use crate::service::commit::{Consistency, Decide, Decision, commit, entry};
-use crate::service::error::store_failed;
-use crate::service::objects::records;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::access::key_derivation::Requester;
+use crate::commit::{Consistency, Decide, Decision, commit, entry};
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_kinds as kinds;
+use seedbed_manifest::SecretReference;
+use seedbed_model::{Config, Finding, Key, MemberName, Object, Secret};
 
 /// A change of a member's whole configuration, as a function of the present one.
 pub type ConfigEdit<'a> = &'a (dyn Fn(&Config) -> Result<Config, ApiError> + Send + Sync);
@@ -135,7 +135,7 @@ fn check(object: &Object, member: &MemberName, shared: &Config, own: &Config) ->
     let problems = kinds::unless_held(problems, &spec, Some(&object.spec));
     let wrong: Vec<Finding> = problems
         .into_iter()
-        .filter(|problem| problem.severity == crate::model::Severity::Error)
+        .filter(|problem| problem.severity == seedbed_model::Severity::Error)
         .map(|problem| Finding::error(problem.code, problem.message))
         .collect();
     if wrong.is_empty() {

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use crate::host::StepContext;
-use crate::kinds::{self, ActOutcome as Done, Intent, Local, Work};
-use crate::model::Object;
-use crate::service::server::Server;
+use crate::server::Server;
+use seedbed_host::StepContext;
+use seedbed_kinds::{self as kinds, ActOutcome as Done, Intent, Local, Work};
+use seedbed_model::Object;
 
 /// The limit for a linearizable read, shorter than the caller's own: a later response would come in vain.
 pub const CURRENT_LIMIT: Duration = Duration::from_millis(800);

@@ -4,14 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::configuration::offline_after_ms;
-use crate::api::ApiError;
-use crate::kinds::member::id_of;
-use crate::model::{
+use crate::replica::{HeardReport, Replica};
+use seedbed_api::ApiError;
+use seedbed_kinds::member::id_of;
+use seedbed_model::{
     Key, LastSeen, Liveness, LivenessReport, LogFault, MemberConditions, MemberId, MemberName, Outdated, SILENT_MS_MAX,
     StaleReason, Timestamp, millis,
 };
-use crate::service::replica::{HeardReport, Replica};
-use crate::store::{Freshness, Role};
+use seedbed_store::{Freshness, Role};
 
 impl Replica {
     /// Accepts a leader's liveness report unless a newer one is known. Returns whether it was accepted.

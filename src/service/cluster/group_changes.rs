@@ -1,15 +1,15 @@
 //! Commits the changes of cluster groups that [`Groups`] decides.
 
 use super::groups::Groups;
-use crate::api::{ApiError, ClusterGroupPut};
-use crate::kinds::cluster_group;
-use crate::model::ProjectName;
-use crate::service::access::caller::Caller;
-use crate::service::commit::commit_changes;
-use crate::service::error::store_failed;
-use crate::service::objects::change;
-use crate::service::objects::path::ObjectPath;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::commit::commit_changes;
+use crate::error::store_failed;
+use crate::objects::change;
+use crate::objects::path::ObjectPath;
+use crate::server::Server;
+use seedbed_api::{ApiError, ClusterGroupPut};
+use seedbed_kinds::cluster_group;
+use seedbed_model::ProjectName;
 
 /// Creates a group.
 ///

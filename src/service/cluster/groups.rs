@@ -1,17 +1,17 @@
 //! Cluster groups in the form of LXD's API. Which members a group has is stored on both sides, see
-//! [`cluster_group`](crate::kinds::cluster_group): requests change whatever is needed so that it is as they say.
+//! [`cluster_group`](seedbed_kinds::cluster_group): requests change whatever is needed so that it is as they say.
 
 use std::collections::BTreeSet;
 
 use super::member_records::MemberRecords;
-use crate::api::{self, ApiError, ClusterGroupPut};
-use crate::kinds::cluster_group::{ClusterGroup, ClusterGroupSpec, DEFAULT, naming};
-use crate::kinds::member::Member;
-use crate::kinds::{self, Resource as _};
-use crate::model::{Change, MemberName, Object};
-use crate::service::commit::Changes;
-use crate::service::objects::records::{self, typed};
-use crate::service::replica::Replica;
+use crate::commit::Changes;
+use crate::objects::records::{self, typed};
+use crate::replica::Replica;
+use seedbed_api::{self as api, ApiError, ClusterGroupPut};
+use seedbed_kinds::cluster_group::{ClusterGroup, ClusterGroupSpec, DEFAULT, naming};
+use seedbed_kinds::member::Member;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{Change, MemberName, Object};
 
 /// The path of the groups below `/1.0`.
 pub const COLLECTION: &str = ClusterGroup::WORDS.collection;
@@ -266,7 +266,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::model::{Key, Spec};
+    use seedbed_model::{Key, Spec};
 
     fn object(key: Key, spec: Value) -> Object {
         Object { spec: Spec(spec.as_object().cloned().expect("an object")), ..Object::blank(key) }

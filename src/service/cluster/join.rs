@@ -5,21 +5,21 @@
 use super::admission;
 use super::configuration::configuration;
 use super::removal;
-use crate::api::{ApiError, JoinEnd, JoinOffer, JoinProof, JoinRequest, PeerInfo};
-use crate::client::fingerprint;
-use crate::kinds;
-use crate::kinds::member::{Member, id_of};
-use crate::model::{Change, Key, Level, MemberId, MemberName, Object, Phase, PlacementPolicy, Put, Stage, Write};
-use crate::service::access::caller::Caller;
-use crate::service::access::password;
-use crate::service::access::tokens;
-use crate::service::commit::{Changes, Consistency, Decision, commit, commit_once, entry};
-use crate::service::error::store_failed;
-use crate::service::failpoints::Failpoint;
-use crate::service::objects::records;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
-use crate::store::{Peer, Store};
+use crate::access::caller::Caller;
+use crate::access::password;
+use crate::access::tokens;
+use crate::commit::{Changes, Consistency, Decision, commit, commit_once, entry};
+use crate::error::store_failed;
+use crate::failpoints::Failpoint;
+use crate::objects::records;
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::{ApiError, JoinEnd, JoinOffer, JoinProof, JoinRequest, PeerInfo};
+use seedbed_client::fingerprint;
+use seedbed_kinds as kinds;
+use seedbed_kinds::member::{Member, id_of};
+use seedbed_model::{Change, Key, Level, MemberId, MemberName, Object, Phase, PlacementPolicy, Put, Stage, Write};
+use seedbed_store::{Peer, Store};
 
 /// Undoes a join unless it was committed, and returns which of the two it is. Both outcomes are final. `may` tells by
 /// the record whether the join belongs to the caller; for others it counts as undone.
@@ -175,7 +175,7 @@ pub async fn follow_and_commit(
     request: &JoinRequest,
     id: MemberId,
     joiner: &str,
-) -> Result<crate::model::Revision, ApiError> {
+) -> Result<seedbed_model::Revision, ApiError> {
     check_pending(&server.replica.store(), &request.server_name, id, joiner)?;
     // An upgrade may have come to its end since the offer.
     admission::check_level(server, request)?;

@@ -3,10 +3,10 @@
 use std::future::Future;
 use std::pin::Pin;
 
-use crate::api::joining::JoinPreflight;
-use crate::api::{ApiError, ClusterPut, InitReply, InitRequest};
-use crate::model::Config;
-use crate::service::access::credentials::Pair;
+use crate::access::credentials::Pair;
+use seedbed_api::joining::JoinPreflight;
+use seedbed_api::{ApiError, ClusterPut, InitReply, InitRequest};
+use seedbed_model::Config;
 
 /// A boxed future.
 pub type LifecycleFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, ApiError>> + Send + 'a>>;

@@ -3,11 +3,11 @@
 use tokio::sync::MutexGuard;
 
 use super::configuration::configuration;
-use crate::api::ApiError;
-use crate::model::{Config, Key, MemberName, address_covers};
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use crate::error::store_failed;
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_model::{Config, Key, MemberName, address_covers};
 
 /// The key for the address that a member listens on for clients.
 pub const HTTPS_ADDRESS: &str = "core.https_address";

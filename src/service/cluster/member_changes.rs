@@ -2,12 +2,12 @@
 
 use super::groups::Groups;
 use super::members::{check_roles, editable, with_changes};
-use crate::api::{ApiError, ClusterMemberPut};
-use crate::model::MemberName;
-use crate::service::access::caller::Caller;
-use crate::service::commit::commit_changes;
-use crate::service::objects::records;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::commit::commit_changes;
+use crate::objects::records;
+use crate::server::Server;
+use seedbed_api::{ApiError, ClusterMemberPut};
+use seedbed_model::MemberName;
 
 /// Replaces these fields with what `edit` makes of them. For `has_read`, see [`check_roles`].
 ///

@@ -1,13 +1,13 @@
 //! What is stored about the members, read at one revision.
 
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::cluster_group::ClusterGroup;
-use crate::kinds::records::maintenance::Evacuation;
-use crate::kinds::server::offline_threshold_ms;
-use crate::model::{Config, Key, Object, Phase, ReadSet};
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
+use crate::error::store_failed;
+use crate::replica::Replica;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::cluster_group::ClusterGroup;
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_kinds::server::offline_threshold_ms;
+use seedbed_model::{Config, Key, Object, Phase, ReadSet};
 
 /// The objects from which the roles, the groups and the statuses of members follow, in the order of their keys.
 pub struct MemberRecords {

@@ -4,18 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::Groups;
 use super::member_records::MemberRecords;
-use crate::api::{ApiError, ClusterMember, ClusterMemberPut};
-use crate::kinds::member::Member;
-use crate::kinds::member::roles::{CLIENT, CONTROL_PLANE, LEADER, STANDBY, VOTER, is_automatic};
-use crate::model::{
+use crate::events::rfc3339;
+use crate::maintenance::status::Maintenance;
+use crate::objects::records;
+use crate::replica::Replica;
+use crate::roles::assignment::RoleAssignment;
+use seedbed_api::{ApiError, ClusterMember, ClusterMemberPut};
+use seedbed_kinds::member::Member;
+use seedbed_kinds::member::roles::{CLIENT, CONTROL_PLANE, LEADER, STANDBY, VOTER, is_automatic};
+use seedbed_model::{
     Liveness, LogFault, MemberCondition, MemberConditions, MemberId, MemberName, Object, Outdated, Spec, Timestamp,
 };
-use crate::service::events::rfc3339;
-use crate::service::maintenance::status::Maintenance;
-use crate::service::objects::records;
-use crate::service::replica::Replica;
-use crate::service::roles::assignment::RoleAssignment;
-use crate::store::Role;
+use seedbed_store::Role;
 
 pub const COLLECTION: &str = "cluster/members";
 

@@ -1,12 +1,12 @@
 //! The record of the member list, whether this daemon may become part of a cluster, and which keys a joining member
 //! brings along.
 
-use crate::api::{ApiError, ClusterPut, MemberConfigKey};
-use crate::kinds;
-use crate::model::{Key, Object, PlacementPolicy};
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
-use crate::store::Store;
+use crate::error::store_failed;
+use crate::replica::Replica;
+use seedbed_api::{ApiError, ClusterPut, MemberConfigKey};
+use seedbed_kinds as kinds;
+use seedbed_model::{Key, Object, PlacementPolicy};
+use seedbed_store::Store;
 
 /// The record of the member list.
 pub fn record(store: &Store) -> Result<Object, ApiError> {

@@ -4,22 +4,22 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{membership, shared_certificate};
-use crate::api::{ApiError, Reset, internal};
-use crate::client::Client;
-use crate::kinds::Resource as _;
-use crate::kinds::member::id_of;
-use crate::kinds::remote_image::DeclaredImage;
-use crate::model::{Change, Key, MemberId, MemberName, Object, PlacementPolicy, ReadSet, Spec};
-use crate::service::access::caller::Caller;
-use crate::service::commit::commit_once;
-use crate::service::error::store_failed;
-use crate::service::failpoints::Failpoint;
-use crate::service::objects::records;
-use crate::service::peers::connections::Channel;
-use crate::service::replica::Replica;
-use crate::service::roles::quorum::{demote_if_even, require_quorum_without};
-use crate::service::server::Server;
-use crate::store::{PeerStatus, Role, Store};
+use crate::access::caller::Caller;
+use crate::commit::commit_once;
+use crate::error::store_failed;
+use crate::failpoints::Failpoint;
+use crate::objects::records;
+use crate::peers::connections::Channel;
+use crate::replica::Replica;
+use crate::roles::quorum::{demote_if_even, require_quorum_without};
+use crate::server::Server;
+use seedbed_api::{ApiError, Reset, internal};
+use seedbed_client::Client;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::remote_image::DeclaredImage;
+use seedbed_model::{Change, Key, MemberId, MemberName, Object, PlacementPolicy, ReadSet, Spec};
+use seedbed_store::{PeerStatus, Role, Store};
 
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(5);
 
@@ -228,7 +228,7 @@ async fn resign(server: &Server) -> Result<(), ApiError> {
     client
         .post::<serde_json::Value>(internal::RESIGN, &node.id)
         .await
-        .map_err(crate::service::peers::connections::unreachable)
+        .map_err(crate::peers::connections::unreachable)
         .map(|_| ())
 }
 
@@ -283,6 +283,6 @@ async fn reset(client: Result<Client, ApiError>, id: MemberId, held: Vec<Object>
     client?
         .post::<serde_json::Value>(internal::RESET, &Reset { id, held })
         .await
-        .map_err(crate::service::peers::connections::unreachable)
+        .map_err(crate::peers::connections::unreachable)
         .map(|_| ())
 }

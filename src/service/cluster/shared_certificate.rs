@@ -7,21 +7,21 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 
 use super::membership;
-use crate::api::{ApiError, ClusterCertificatePut, SharedPair, internal};
-use crate::client::{der_of, fingerprint};
-use crate::kinds::Resource as _;
-use crate::kinds::certificate::Certificate;
-use crate::kinds::token::Token;
-use crate::model::{Change, Key, Object, Spec};
-use crate::service::access::caller::Validity;
-use crate::service::access::credentials::Pair;
-use crate::service::access::trust::CLUSTER_CERTIFICATE;
-use crate::service::commit::commit_changes;
-use crate::service::error::store_failed;
-use crate::service::objects::records;
-use crate::service::peers::connections::Channel;
-use crate::service::server::Server;
-use crate::store::Store;
+use crate::access::caller::Validity;
+use crate::access::credentials::Pair;
+use crate::access::trust::CLUSTER_CERTIFICATE;
+use crate::commit::commit_changes;
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::peers::connections::Channel;
+use crate::server::Server;
+use seedbed_api::{ApiError, ClusterCertificatePut, SharedPair, internal};
+use seedbed_client::{der_of, fingerprint};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::token::Token;
+use seedbed_model::{Change, Key, Object, Spec};
+use seedbed_store::Store;
 
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 

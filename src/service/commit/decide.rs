@@ -7,10 +7,10 @@ use futures_util::future::BoxFuture;
 
 use super::entry::{Changes, Submitted, entry, submit};
 use super::host_check;
-use crate::api::ApiError;
-use crate::model::{Key, Revision, Write};
-use crate::service::error::store_failed;
-use crate::service::server::Server;
+use crate::error::store_failed;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_model::{Key, Revision, Write};
 
 /// Concurrent writes may get in between; they do not do so more often than this in a row.
 const ATTEMPTS_MAX: usize = 20;

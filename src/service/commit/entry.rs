@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::api::ApiError;
-use crate::model::{Change, Command, Expect, FailedPrecondition, Key, PlacementPolicy, Reply, Revision, Write};
-use crate::plan::lxd::Stamp;
-use crate::service::error::store_failed;
-use crate::service::peers::request_origin;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use crate::error::store_failed;
+use crate::peers::request_origin;
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_model::{Change, Command, Expect, FailedPrecondition, Key, PlacementPolicy, Reply, Revision, Write};
+use seedbed_plan::lxd::Stamp;
 
 /// The preconditions and the changes of an entry. All of the changes are applied, or none.
 pub type Changes = (Vec<Expect>, Vec<Change>);

@@ -7,12 +7,12 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::api::{ApiError, internal};
-use crate::host::RejectedSetting;
-use crate::kinds::{self, Local};
-use crate::model::{Change, Config, Key, MemberName, Phase, PlacementPolicy, Put, Revision, Spec, Stage};
-use crate::service::peers::fanout;
-use crate::service::server::Server;
+use crate::peers::fanout;
+use crate::server::Server;
+use seedbed_api::{ApiError, internal};
+use seedbed_host::RejectedSetting;
+use seedbed_kinds::{self as kinds, Local};
+use seedbed_model::{Change, Config, Key, MemberName, Phase, PlacementPolicy, Put, Revision, Spec, Stage};
 
 /// The limit for each member, which runs a program for each object. A slower member reports the failure when it acts.
 const LIMIT: Duration = Duration::from_secs(10);

@@ -1,10 +1,10 @@
 //! Refuses an entry that would keep an instance from starting. Every entry passes here, whichever request has made it.
 
-use crate::api::ApiError;
-use crate::model::{Change, Key, Write};
-use crate::plan::effective;
-use crate::service::error::store_failed;
-use crate::store::Store;
+use crate::error::store_failed;
+use seedbed_api::ApiError;
+use seedbed_model::{Change, Key, Write};
+use seedbed_plan::effective;
+use seedbed_store::Store;
 
 /// Checks an entry, and adds the preconditions under which the check holds.
 ///

@@ -1,6 +1,6 @@
 //! How far members are with an object, from what they have reported of its newest generation.
 
-use crate::model::{MemberName, Object, Phase, PlacementPhase, PlacementPolicy};
+use seedbed_model::{MemberName, Object, Phase, PlacementPhase, PlacementPolicy};
 
 /// How far an object is.
 pub enum Progress {

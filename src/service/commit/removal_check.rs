@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::api::{ApiError, internal};
-use crate::kinds::{self, Intent, Work};
-use crate::model::{ClusterState, Key, MemberName, Object, Phase};
-use crate::plan::{Action, Plan};
-use crate::service::peers::connections::Channel;
-use crate::service::server::Server;
+use crate::peers::connections::Channel;
+use crate::server::Server;
+use seedbed_api::{ApiError, internal};
+use seedbed_kinds::{self as kinds, Intent, Work};
+use seedbed_model::{ClusterState, Key, MemberName, Object, Phase};
+use seedbed_plan::{Action, Plan};
 
 /// The limit for the inspection of a host.
 const LIMIT: Duration = Duration::from_secs(20);

@@ -6,12 +6,12 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
 use super::progress::{Progress, progress};
-use crate::api::ApiError;
-use crate::kinds::follow_up::FollowUp;
-use crate::model::{Key, Object, ReadSet, Revision};
-use crate::service::error::store_failed;
-use crate::service::instances::inherited::lacks_inherited;
-use crate::store::{ChangesSince, Store, StoreError};
+use crate::error::store_failed;
+use crate::instances::inherited::lacks_inherited;
+use seedbed_api::ApiError;
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_model::{Key, Object, ReadSet, Revision};
+use seedbed_store::{ChangesSince, Store, StoreError};
 
 /// Up to this number, reading the objects is faster than reading all changes since the last read.
 const FEW: usize = 8;

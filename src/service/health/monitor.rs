@@ -6,12 +6,12 @@ use futures_util::future::join_all;
 use tokio::time::{Instant, timeout};
 
 use super::sample::measure;
-use crate::api::{ApiError, internal};
-use crate::client::ClientError;
-use crate::model::{HealthSample, MemberCondition, MemberConditionReason, MemberName, Object, Timestamp, millis};
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::peers::connections::Channel;
-use crate::service::server::Server;
+use crate::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::peers::connections::Channel;
+use crate::server::Server;
+use seedbed_api::{ApiError, internal};
+use seedbed_client::ClientError;
+use seedbed_model::{HealthSample, MemberCondition, MemberConditionReason, MemberName, Object, Timestamp, millis};
 
 const SAMPLE_EVERY: Duration = Duration::from_secs(5);
 /// A clock is known to within half the time that its sample takes, so a slower one is not used.

@@ -2,11 +2,11 @@
 
 use std::sync::atomic::Ordering;
 
-use crate::client::der_of;
-use crate::model::{HealthSample, Timestamp};
-use crate::service::access::caller::Validity;
-use crate::service::access::credentials::Pair;
-use crate::service::server::Server;
+use crate::access::caller::Validity;
+use crate::access::credentials::Pair;
+use crate::server::Server;
+use seedbed_client::der_of;
+use seedbed_model::{HealthSample, Timestamp};
 
 /// Measures now.
 pub async fn measure(server: &Server) -> HealthSample {

@@ -8,20 +8,20 @@ use serde_json::Map;
 use super::catalog::{self, Catalog};
 use super::files;
 use super::update::usual_profiles;
-use crate::api::ApiError;
-use crate::host::{ExpectedImage, Fingerprint, ImageFiles, ImageMetadata, ImageUpload, kernel_architecture};
-use crate::kinds::image::{Image, ImageSpec};
-use crate::kinds::{self, Resource as _, UnknownFields};
-use crate::model::{
+use crate::cluster::configuration::configuration;
+use crate::commit::{self, Changes, commit_changes};
+use crate::machine::failed;
+use crate::objects::records;
+use crate::operations::handle::{OperationHandle, Outcome};
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_host::{ExpectedImage, Fingerprint, ImageFiles, ImageMetadata, ImageUpload, kernel_architecture};
+use seedbed_kinds::image::{Image, ImageSpec};
+use seedbed_kinds::{self as kinds, Resource as _, UnknownFields};
+use seedbed_model::{
     Change, ClusterState, Config, Expect, Key, Object, Phase, PlacementPolicy, ProjectName, Put, Spec, Stage, Timestamp,
 };
-use crate::plan;
-use crate::service::cluster::configuration::configuration;
-use crate::service::commit::{self, Changes, commit_changes};
-use crate::service::machine::failed;
-use crate::service::objects::records;
-use crate::service::operations::handle::{OperationHandle, Outcome};
-use crate::service::server::Server;
+use seedbed_plan as plan;
 
 /// The configuration key with the number of members that keep an image; -1 for all.
 const COPIES: &str = "cluster.images_minimal_replica";
@@ -189,7 +189,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::host::ImageFile;
+    use seedbed_host::ImageFile;
 
     fn stored(digit: &str, phase: Phase, alias: &str) -> (Key, Object) {
         let mut spec = Image.example();

@@ -3,10 +3,10 @@
 use hyper::{HeaderMap, Method};
 
 use super::{catalog, view};
-use crate::api::{ApiError, ImageAliasEntry};
-use crate::model::ProjectName;
-use crate::service::server::Server;
-use crate::service::wire::{check_match, parse, patched};
+use crate::server::Server;
+use crate::wire::{check_match, parse, patched};
+use seedbed_api::{ApiError, ImageAliasEntry};
+use seedbed_model::ProjectName;
 
 /// The error for a name that is no alias.
 pub fn not_found() -> ApiError {

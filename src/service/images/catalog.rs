@@ -6,17 +6,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::no_image;
-use crate::api::ApiError;
-use crate::host::{ImageDeclaration, RemoteImage};
-use crate::kinds::Resource as _;
-use crate::kinds::image::{Image, ImageSpec, by_fingerprint};
-use crate::kinds::project::Project;
-use crate::model::{ClusterState, Expect, Key, KindName, Object, Phase, ProjectName, ReadSet};
-use crate::service::commit::{Changes, commit_changes};
-use crate::service::error::store_failed;
-use crate::service::objects::records;
-use crate::service::server::Server;
-use crate::store::Store;
+use crate::commit::{Changes, commit_changes};
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_host::{ImageDeclaration, RemoteImage};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::{Image, ImageSpec, by_fingerprint};
+use seedbed_kinds::project::Project;
+use seedbed_model::{ClusterState, Expect, Key, KindName, Object, Phase, ProjectName, ReadSet};
+use seedbed_store::Store;
 
 /// The images of a project. Those that are being removed are left out.
 pub struct Catalog {
@@ -212,7 +212,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::model::{Change, Revision, Spec};
+    use seedbed_model::{Change, Revision, Spec};
 
     fn image(digit: &str, aliases: &serde_json::Value) -> Object {
         let mut spec = Image.example();

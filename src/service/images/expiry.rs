@@ -1,15 +1,15 @@
 //! Deletes cached images that were replaced, or that nobody has used for `images.remote_cache_expiry` days.
 
 use super::settings::ImageSettings;
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::image::{Image, ImageSpec};
-use crate::kinds::instance::Instance;
-use crate::model::{Change, Expect, Object, Phase, Timestamp};
-use crate::service::commit::{Changes, commit_changes};
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use crate::commit::{Changes, commit_changes};
+use crate::error::store_failed;
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::{Image, ImageSpec};
+use seedbed_kinds::instance::Instance;
+use seedbed_model::{Change, Expect, Object, Phase, Timestamp};
 
 /// Deletes those of all projects.
 ///
@@ -51,7 +51,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::model::Spec;
+    use seedbed_model::Spec;
 
     #[test]
     fn only_a_cached_image_expires_that_nobody_names_uses_or_waits_for() {

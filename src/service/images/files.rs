@@ -5,17 +5,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::api::ApiError;
-use crate::host::{
+use crate::error::store_failed;
+use crate::machine::failed;
+use seedbed_api::ApiError;
+use seedbed_host::{
     ByteStream, DesiredVolume, Fingerprint, Host, HostError, ImagePart, StepContext, VolumeId, VolumeKind, VolumeStep,
 };
-use crate::kinds::Resource as _;
-use crate::kinds::image::Image;
-use crate::kinds::storage_pool::StoragePool;
-use crate::model::{MemberName, Revision};
-use crate::service::error::store_failed;
-use crate::service::machine::failed;
-use crate::store::Store;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::Image;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_model::{MemberName, Revision};
+use seedbed_store::Store;
 
 /// A file of an image: from this member, or from another one that has it.
 ///

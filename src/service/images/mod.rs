@@ -1,7 +1,7 @@
 //! Images, as clients import, name, export and delete them.
 //!
 //! An image is an object with the digests of its files. The files themselves never go through the log: the member that a
-//! client sends them to keeps them, others fetch copies ([`host::fetch_image`](crate::host::fetch_image)), and [`files`]
+//! client sends them to keeps them, others fetch copies ([`host::fetch_image`](seedbed_host::fetch_image)), and [`files`]
 //! removes them once no project has the image any more.
 
 pub mod add;
@@ -17,11 +17,11 @@ mod simplestreams;
 pub mod update;
 pub mod view;
 
-use crate::api::ApiError;
-use crate::kinds::image::{Image, NoImage};
-use crate::model::ProjectName;
-use crate::service::objects::path::ObjectPath;
-use crate::store::Store;
+use crate::objects::path::ObjectPath;
+use seedbed_api::ApiError;
+use seedbed_kinds::image::{Image, NoImage};
+use seedbed_model::ProjectName;
+use seedbed_store::Store;
 
 /// The project whose images a request means: `default`, unless the named one has images of its own.
 ///

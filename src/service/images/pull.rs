@@ -10,16 +10,16 @@ use super::remote::{OnProgress, Remote};
 use super::settings::{HOUR_MS, ImageSettings};
 use super::simplestreams::ListedImage;
 use super::{add, project_of, update};
-use crate::api::{ApiError, ImagesPost, InstanceSource};
-use crate::host::{ImageDeclaration, RemoteImage};
-use crate::kinds::Resource as _;
-use crate::kinds::image::{Image, ImageSpec};
-use crate::model::{Key, Object, Phase, ProjectName};
-use crate::service::commit;
-use crate::service::error::store_failed;
-use crate::service::machine::failed;
-use crate::service::objects::records::typed;
-use crate::service::server::Server;
+use crate::commit;
+use crate::error::store_failed;
+use crate::machine::failed;
+use crate::objects::records::typed;
+use crate::server::Server;
+use seedbed_api::{ApiError, ImagesPost, InstanceSource};
+use seedbed_host::{ImageDeclaration, RemoteImage};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::{Image, ImageSpec};
+use seedbed_model::{Key, Object, Phase, ProjectName};
 
 /// How long an image may take to go that is pulled again right after its deletion.
 const REMOVAL_WAIT_MAX: Duration = Duration::from_secs(10);

@@ -7,12 +7,12 @@ use serde::de::DeserializeOwned;
 
 use super::settings::ImageSettings;
 use super::simplestreams::{self, INDEX, ListedImage, Stream, StreamIndex};
-use crate::api::ApiError;
-use crate::client::{DownloadError, Downloader};
-use crate::host::{ImagePart, ImageUpload, RemoteImage};
-use crate::model::ByteSize;
-use crate::service::blocking;
-use crate::service::machine::failed;
+use crate::blocking;
+use crate::machine::failed;
+use seedbed_api::ApiError;
+use seedbed_client::{DownloadError, Downloader};
+use seedbed_host::{ImagePart, ImageUpload, RemoteImage};
+use seedbed_model::ByteSize;
 
 const STREAMS_MAX: usize = 32;
 const IMAGE_BYTES_MAX: u64 = 32 << 30;

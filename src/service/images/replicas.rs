@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 
 use super::{add, catalog};
-use crate::api::ApiError;
-use crate::host::Host;
-use crate::kinds::Resource as _;
-use crate::kinds::image::Image;
-use crate::kinds::remote_image::DeclaredImage;
-use crate::model::{Config, Expect, Key, MemberName, Object, Phase, ProjectName};
-use crate::plan;
-use crate::service::commit::{Changes, commit_changes};
-use crate::service::error::store_failed;
-use crate::service::objects::records;
-use crate::service::server::Server;
+use crate::commit::{Changes, commit_changes};
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_host::Host;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::Image;
+use seedbed_kinds::remote_image::DeclaredImage;
+use seedbed_model::{Config, Expect, Key, MemberName, Object, Phase, ProjectName};
+use seedbed_plan as plan;
 
 /// Gives images to further members where too few have them, and lets this member see to the declared images of one that has
 /// left.

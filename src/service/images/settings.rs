@@ -1,15 +1,15 @@
 //! The configuration keys about images of other servers: those of a project, and where it has none, those of the cluster.
 
-use crate::api::ApiError;
-use crate::client::Downloader;
-use crate::host::{RemoteImage, kernel_architecture};
-use crate::kinds::Resource as _;
-use crate::kinds::project::Project;
-use crate::kinds::tables::value::read_size;
-use crate::model::{Config, ProjectName, read_bool};
-use crate::service::cluster::configuration::configuration;
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
+use crate::cluster::configuration::configuration;
+use crate::error::store_failed;
+use crate::replica::Replica;
+use seedbed_api::ApiError;
+use seedbed_client::Downloader;
+use seedbed_host::{RemoteImage, kernel_architecture};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::tables::value::read_size;
+use seedbed_model::{Config, ProjectName, read_bool};
 
 /// An hour in milliseconds.
 pub const HOUR_MS: i64 = 3_600_000;

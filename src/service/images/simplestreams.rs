@@ -9,8 +9,8 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
-use crate::host::{Fingerprint, ImageFile, ImageFiles, kernel_architecture};
-use crate::kinds::image::PREFIX_MIN;
+use seedbed_host::{Fingerprint, ImageFile, ImageFiles, kernel_architecture};
+use seedbed_kinds::image::PREFIX_MIN;
 
 /// The path of the index below the address of a server.
 pub const INDEX: &str = "streams/v1/index.json";
@@ -367,7 +367,7 @@ mod tests {
 
     #[test]
     fn every_document_of_the_fuzzers_corpus_can_be_read() {
-        let corpus = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fuzz/corpus/stream"));
+        let corpus = std::fs::read_dir(seedbed_test_support::repository_file("tests/fuzz/corpus/stream"));
         let read = |path| fuzzed::read(&std::fs::read(path).expect("a file of the corpus"));
         let found = corpus.expect("the corpus").map(|entry| read(entry.expect("an entry").path()));
         assert!(found.filter(|count| *count > 0).count() >= 3, "the index, the split and the unified image");

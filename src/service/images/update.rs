@@ -3,15 +3,15 @@
 use hyper::{HeaderMap, Method};
 
 use super::{catalog, view};
-use crate::api::{ApiError, ImagePut};
-use crate::kinds::image::ImageSpec;
-use crate::kinds::profile::Profile;
-use crate::kinds::{self, Resource as _};
-use crate::model::{Key, ProjectName, Timestamp};
-use crate::service::error::store_failed;
-use crate::service::server::Server;
-use crate::service::wire::{check_match, parse, patched};
-use crate::store::Store;
+use crate::error::store_failed;
+use crate::server::Server;
+use crate::wire::{check_match, parse, patched};
+use seedbed_api::{ApiError, ImagePut};
+use seedbed_kinds::image::ImageSpec;
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{Key, ProjectName, Timestamp};
+use seedbed_store::Store;
 
 /// How LXD's client begins a time that it does not know.
 const NO_TIME: &str = "0001-";
@@ -107,7 +107,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::kinds::image::Image;
+    use seedbed_kinds::image::Image;
 
     fn changed(method: &Method, body: &Value) -> Result<ImageSpec, ApiError> {
         let mut image: ImageSpec = Image.example().read().expect("a spec");

@@ -1,10 +1,10 @@
 //! Images in the form of LXD's API.
 
-use crate::api::{self, ApiError, ImageAlias, ImageAliasEntry, ImagePut, ImageUpdateSource};
-use crate::kinds::image::ImageSpec;
-use crate::model::Object;
-use crate::service::events::rfc3339;
-use crate::service::objects::records::typed;
+use crate::events::rfc3339;
+use crate::objects::records::typed;
+use seedbed_api::{self as api, ApiError, ImageAlias, ImageAliasEntry, ImagePut, ImageUpdateSource};
+use seedbed_kinds::image::ImageSpec;
+use seedbed_model::Object;
 
 /// LXD's word for what is made from an image.
 const TYPE: &str = "container";

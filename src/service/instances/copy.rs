@@ -3,16 +3,16 @@
 use serde_json::json;
 
 use super::place;
-use crate::api::{ApiError, InstanceSource, InstancesPost};
-use crate::kinds::instance::InstanceSpec;
-use crate::model::{Config, Key, MemberName, PartialState, ProjectName, Spec};
-use crate::plan::lxd::{self, CopiedPart};
-use crate::plan::read_set;
-use crate::service::access::caller::Caller;
-use crate::service::objects::change;
-use crate::service::objects::records::{self, typed};
-use crate::service::rng::SystemRng;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::objects::change;
+use crate::objects::records::{self, typed};
+use crate::rng::SystemRng;
+use crate::server::Server;
+use seedbed_api::{ApiError, InstanceSource, InstancesPost};
+use seedbed_kinds::instance::InstanceSpec;
+use seedbed_model::{Config, Key, MemberName, PartialState, ProjectName, Spec};
+use seedbed_plan::lxd::{self, CopiedPart};
+use seedbed_plan::read_set;
 
 /// Commits a copy of the instance or snapshot that a request names. Returns its key.
 ///

@@ -3,19 +3,19 @@
 use serde_json::json;
 
 use super::{copy, names, place};
-use crate::api::{ApiError, InstanceSource, InstancesPost, SourceType};
-use crate::kinds::Resource as _;
-use crate::kinds::image::{Image, ImageSpec, find};
-use crate::kinds::instance::{CLUSTER_GROUP, Instance, keys_of_image};
-use crate::model::{Config, Key, MemberName, Object, ProjectName, Spec};
-use crate::service::access::caller::Caller;
-use crate::service::cluster::groups::Groups;
-use crate::service::error::store_failed;
-use crate::service::images;
-use crate::service::objects::change::{self, CreateMode};
-use crate::service::objects::records;
-use crate::service::rng::SystemRng;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::cluster::groups::Groups;
+use crate::error::store_failed;
+use crate::images;
+use crate::objects::change::{self, CreateMode};
+use crate::objects::records;
+use crate::rng::SystemRng;
+use crate::server::Server;
+use seedbed_api::{ApiError, InstanceSource, InstancesPost, SourceType};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::{Image, ImageSpec, find};
+use seedbed_kinds::instance::{CLUSTER_GROUP, Instance, keys_of_image};
+use seedbed_model::{Config, Key, MemberName, Object, ProjectName, Spec};
 
 /// Commits a new instance, on `target` or on the member that the scheduler chooses. `@NAME` is any member of a group. It does not run. Returns its key.
 ///

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use super::place::{self, member_of};
 use super::power::is_ephemeral;
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::instance::{Instance, power};
-use crate::model::{MemberName, Object, Phase, Placement, Revision};
-use crate::service::access::caller::Caller;
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::commit::read_kinds;
-use crate::service::error::store_failed;
-use crate::service::objects::change;
-use crate::store::TopicSubscription;
+use crate::access::caller::Caller;
+use crate::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::commit::read_kinds;
+use crate::error::store_failed;
+use crate::objects::change;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::{Instance, power};
+use seedbed_model::{MemberName, Object, Phase, Placement, Revision};
+use seedbed_store::TopicSubscription;
 
 /// The pause after a removal that has failed.
 const AGAIN: Duration = Duration::from_secs(10);
@@ -72,8 +72,8 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::kinds::instance::LAST_POWER;
-    use crate::model::{Assignment, Condition, Config, Generation, Key, PlacementPhase, Spec, Timestamp};
+    use seedbed_kinds::instance::LAST_POWER;
+    use seedbed_model::{Assignment, Condition, Config, Generation, Key, PlacementPhase, Spec, Timestamp};
 
     fn instance(ephemeral: bool, last: &str, stop: Value) -> Object {
         let placement = Placement {

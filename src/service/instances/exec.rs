@@ -15,14 +15,14 @@ use tokio::io::{AsyncReadExt as _, AsyncWrite};
 use tokio::sync::Notify;
 
 use super::sockets::{End, gone, receive, send, send_all};
-use crate::api::{ApiError, ControlMessage, InstanceExecPost, Operation, Socket, SocketMessage};
-use crate::host::{ByteStream, ExecRequest, Execution, ExecutionControl, TerminalSize};
-use crate::model::Config;
-use crate::service::machine::failed;
-use crate::service::operations::Subject;
-use crate::service::operations::connections::Connections;
-use crate::service::operations::handle::{Cancel, OperationHandle, Outcome};
-use crate::service::server::Server;
+use crate::machine::failed;
+use crate::operations::Subject;
+use crate::operations::connections::Connections;
+use crate::operations::handle::{Cancel, OperationHandle, Outcome};
+use crate::server::Server;
+use seedbed_api::{ApiError, ControlMessage, InstanceExecPost, Operation, Socket, SocketMessage};
+use seedbed_host::{ByteStream, ExecRequest, Execution, ExecutionControl, TerminalSize};
+use seedbed_model::Config;
 
 /// Where programs are looked for, unless somebody says something else.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";

@@ -1,8 +1,8 @@
 //! Whether an instance has taken up a change of its profiles, which does not change its own generation.
 
-use crate::kinds;
-use crate::model::{MemberName, Object, Placement, PlacementPolicy};
-use crate::store::Store;
+use seedbed_kinds as kinds;
+use seedbed_model::{MemberName, Object, Placement, PlacementPolicy};
+use seedbed_store::Store;
 
 /// Whether the member of an instance has made its newest generation, but with an earlier version of its profiles.
 pub fn lacks_inherited(store: &Store, object: &Object) -> bool {

@@ -8,7 +8,7 @@ mod copy;
 pub mod create;
 pub mod ephemeral;
 pub mod exec;
-pub(crate) mod inherited;
+pub mod inherited;
 mod names;
 pub mod place;
 pub mod power;
@@ -24,8 +24,8 @@ use serde_json::{Map, json};
 
 use super::operations::Subject;
 use super::server::Server;
-use crate::api::paths;
-use crate::model::Key;
+use seedbed_api::paths;
+use seedbed_model::Key;
 
 /// The subject of an operation on an instance. LXD also names containers by their old path.
 pub fn subject(server: &Server, description: &'static str, instance: &Key) -> Subject {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::kinds::Rng;
+use seedbed_kinds::Rng;
 
 const HOW: [&str; 32] = [
     "able", "bold", "brave", "bright", "calm", "clever", "eager", "fair", "fond", "gentle", "glad", "happy", "honest",
@@ -29,7 +29,7 @@ pub fn choose(taken: &BTreeSet<String>, rng: &mut dyn Rng) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kinds::SeededRng;
+    use seedbed_kinds::SeededRng;
 
     #[test]
     fn no_name_is_given_twice_and_all_are_host_names() {

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use crate::api::ApiError;
-use crate::kinds::instance::Instance;
-use crate::model::{MemberName, Object, ProjectName};
-use crate::service::access::caller::Caller;
-use crate::service::objects::path::ObjectPath;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::objects::path::ObjectPath;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_kinds::instance::Instance;
+use seedbed_model::{MemberName, Object, ProjectName};
 
 /// The longest wait for entries that another member has already seen.
 const CATCH_UP_MAX: Duration = Duration::from_millis(500);

@@ -5,16 +5,16 @@ use serde_json::Value;
 
 use super::place;
 use super::progress::follow;
-use crate::api::{ApiError, InstanceStatePut};
-use crate::host::Power;
-use crate::kinds::instance::{PowerState, StopRequest, machine_name, start_obstacle};
-use crate::model::{Key, Object};
-use crate::service::access::caller::Caller;
-use crate::service::machine::failed;
-use crate::service::objects::change;
-use crate::service::objects::path::ObjectPath;
-use crate::service::operations::handle::OperationHandle;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::machine::failed;
+use crate::objects::change;
+use crate::objects::path::ObjectPath;
+use crate::operations::handle::OperationHandle;
+use crate::server::Server;
+use seedbed_api::{ApiError, InstanceStatePut};
+use seedbed_host::Power;
+use seedbed_kinds::instance::{PowerState, StopRequest, machine_name, start_obstacle};
+use seedbed_model::{Key, Object};
 
 /// What a client wants to happen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

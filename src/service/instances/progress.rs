@@ -5,16 +5,16 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::place::{member_of, path};
-use crate::api::{ApiError, RunningStep, paths};
-use crate::host::StepProgress;
-use crate::model::{Key, MemberName};
-use crate::service::access::caller::Caller;
-use crate::service::commit;
-use crate::service::error::store_failed;
-use crate::service::objects::change;
-use crate::service::operations::handle::OperationHandle;
-use crate::service::peers::connections::Channel;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::commit;
+use crate::error::store_failed;
+use crate::objects::change;
+use crate::operations::handle::OperationHandle;
+use crate::peers::connections::Channel;
+use crate::server::Server;
+use seedbed_api::{ApiError, RunningStep, paths};
+use seedbed_host::StepProgress;
+use seedbed_model::{Key, MemberName};
 
 /// The longest wait. A large image takes its time to arrive over a slow line.
 const WAIT_MAX: Duration = Duration::from_secs(3600);

@@ -3,18 +3,18 @@
 use super::runtime::{self, RuntimeState};
 use super::view::View;
 use super::{base_image, create, progress};
-use crate::api::{ApiError, InstanceSource, SourceType};
-use crate::host::{Power, RemoteImage};
-use crate::kinds::instance::{IMAGE_KEYS, InstanceSpec, rebuilt_config};
-use crate::kinds::snapshots::RestoreRequest;
-use crate::model::{Config, Object, Phase, ReadSet};
-use crate::service::access::caller::Caller;
-use crate::service::commit::{Changes, commit_changes};
-use crate::service::error::store_failed;
-use crate::service::images::pull::remote_of;
-use crate::service::objects::records::{self, typed};
-use crate::service::operations::handle::OperationHandle;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::commit::{Changes, commit_changes};
+use crate::error::store_failed;
+use crate::images::pull::remote_of;
+use crate::objects::records::{self, typed};
+use crate::operations::handle::OperationHandle;
+use crate::server::Server;
+use seedbed_api::{ApiError, InstanceSource, SourceType};
+use seedbed_host::{Power, RemoteImage};
+use seedbed_kinds::instance::{IMAGE_KEYS, InstanceSpec, rebuilt_config};
+use seedbed_kinds::snapshots::RestoreRequest;
+use seedbed_model::{Config, Object, Phase, ReadSet};
 
 /// Refuses to replace the root of an instance of this member that runs or is protected.
 ///

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use crate::model::{Key, Revision};
+use seedbed_model::{Key, Revision};
 
 /// How much is kept of all programs together.
 const KEPT_BYTES: usize = 64 << 20;

@@ -6,13 +6,13 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use crate::api::{ApiError, internal};
-use crate::host::{ContainerEntry, ContainerState, Power};
-use crate::kinds::instance::machine_name;
-use crate::model::{MemberName, Object, Revision};
-use crate::service::machine::failed;
-use crate::service::peers::fanout;
-use crate::service::server::Server;
+use crate::machine::failed;
+use crate::peers::fanout;
+use crate::server::Server;
+use seedbed_api::{ApiError, internal};
+use seedbed_host::{ContainerEntry, ContainerState, Power};
+use seedbed_kinds::instance::machine_name;
+use seedbed_model::{MemberName, Object, Revision};
 
 /// The time limit for each member. The instances of a slower one are shown as failed.
 const LIMIT: Duration = Duration::from_secs(5);

@@ -9,8 +9,8 @@ use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
 use tokio::io::{AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::time::timeout;
 
-use crate::api::{Socket, SocketMessage};
-use crate::host::ByteStream;
+use seedbed_api::{Socket, SocketMessage};
+use seedbed_host::ByteStream;
 
 /// The most that is read before it is sent.
 const CHUNK_BYTES: usize = 64 << 10;

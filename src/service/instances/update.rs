@@ -5,15 +5,15 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::view::{put_of, tagged, without_given};
-use crate::api::{ApiError, InstancePut};
-use crate::kinds::instance::InstanceSpec;
-use crate::model::{Key, Object, Spec};
-use crate::service::access::caller::Caller;
-use crate::service::objects::change;
-use crate::service::objects::path::ObjectPath;
-use crate::service::objects::records::{self, typed};
-use crate::service::server::Server;
-use crate::service::wire::{check_match, merged, parse};
+use crate::access::caller::Caller;
+use crate::objects::change;
+use crate::objects::path::ObjectPath;
+use crate::objects::records::{self, typed};
+use crate::server::Server;
+use crate::wire::{check_match, merged, parse};
+use seedbed_api::{ApiError, InstancePut};
+use seedbed_kinds::instance::InstanceSpec;
+use seedbed_model::{Key, Object, Spec};
 
 /// The snapshot that a request brings back, if it does that.
 ///
@@ -86,7 +86,7 @@ fn spec_of(put: InstancePut) -> Result<Spec, ApiError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::Config;
+    use seedbed_model::Config;
 
     #[test]
     fn only_what_names_a_snapshot_brings_one_back() {

@@ -5,19 +5,19 @@ use std::collections::BTreeMap;
 
 use super::place::member_of;
 use super::runtime::{ContainerRuntime, RuntimeState};
-use crate::api::{
+use crate::error::store_failed;
+use crate::events::rfc3339;
+use crate::objects::records::{spec_of, typed};
+use crate::replica::Replica;
+use seedbed_api::{
     ApiError, CpuUsage, Instance, InstanceInterface, InstancePut, InstanceSnapshot, InstanceState, InstanceStatus,
     InterfaceAddress, InterfaceCounters, MemoryUsage,
 };
-use crate::host::{ContainerState, Counters, Link, LinkAddress, Power};
-use crate::kinds::instance::{Expanded, InstanceSpec, Snapshot, expand};
-use crate::kinds::{Inputs, local_of};
-use crate::model::{Config, Key, MemberName, Object, PlacementPhase, Timestamp, read_bool};
-use crate::service::error::store_failed;
-use crate::service::events::rfc3339;
-use crate::service::objects::records::{spec_of, typed};
-use crate::service::replica::Replica;
-use crate::store::{Store, StoreError};
+use seedbed_host::{ContainerState, Counters, Link, LinkAddress, Power};
+use seedbed_kinds::instance::{Expanded, InstanceSpec, Snapshot, expand};
+use seedbed_kinds::{Inputs, local_of};
+use seedbed_model::{Config, Key, MemberName, Object, PlacementPhase, Timestamp, read_bool};
+use seedbed_store::{Store, StoreError};
 
 /// The key under which clients look for the image of an instance.
 const BASE_IMAGE: &str = "volatile.base_image";

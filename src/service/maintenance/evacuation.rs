@@ -7,17 +7,17 @@ use serde_json::{Map, json};
 use tokio::time::sleep;
 
 use super::situation;
-use crate::api::maintenance::{ClusterMemberStatePost, MemberAction};
-use crate::api::{ApiError, Operation};
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase};
-use crate::model::MemberName;
-use crate::plan::maintenance::{Situation, evacuate, restore};
-use crate::service::commit::commit_changes;
-use crate::service::error::store_failed;
-use crate::service::operations::Subject;
-use crate::service::operations::handle::{Cancel, OperationHandle, Outcome};
-use crate::service::server::Server;
+use crate::commit::commit_changes;
+use crate::error::store_failed;
+use crate::operations::Subject;
+use crate::operations::handle::{Cancel, OperationHandle, Outcome};
+use crate::server::Server;
+use seedbed_api::maintenance::{ClusterMemberStatePost, MemberAction};
+use seedbed_api::{ApiError, Operation};
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase};
+use seedbed_model::MemberName;
+use seedbed_plan::maintenance::{Situation, evacuate, restore};
 
 /// How often an operation looks at the record and at the members.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

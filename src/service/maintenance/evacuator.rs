@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use super::situation;
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::instance::Instance;
-use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase};
-use crate::model::{Command, Key};
-use crate::plan::maintenance::{Situation, next_step};
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::commit::commit_once;
-use crate::service::error::store_failed;
-use crate::service::server::Server;
-use crate::store::TopicSubscription;
+use crate::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::commit::commit_once;
+use crate::error::store_failed;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase};
+use seedbed_model::{Command, Key};
+use seedbed_plan::maintenance::{Situation, next_step};
+use seedbed_store::TopicSubscription;
 
 /// How often liveness and time limits are checked while a member is evacuated.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

@@ -1,4 +1,4 @@
-//! Maintenance of members: evacuations and upgrades. [`crate::plan::maintenance`] decides, and this commits.
+//! Maintenance of members: evacuations and upgrades. [`seedbed_plan::maintenance`] decides, and this commits.
 
 pub mod evacuation;
 pub mod evacuator;

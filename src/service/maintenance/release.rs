@@ -1,20 +1,11 @@
 //! A release of the program, as far as other members have to know it.
 
-use std::sync::{LazyLock, OnceLock};
+use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::model::{Level, Spec};
-
-/// The commit that the program was built from, where the build knew it.
-pub(crate) const COMMIT: Option<&str> = option_env!("SEEDBED_COMMIT");
-
-/// The version with the commit, such as `0.2.0 (38faa77c)`.
-pub(crate) static FULL_VERSION: LazyLock<String> = LazyLock::new(|| {
-    let version = env!("CARGO_PKG_VERSION");
-    COMMIT.map_or_else(|| version.to_owned(), |commit| format!("{version} ({commit})"))
-});
+use seedbed_model::{Level, Spec};
 
 static RUNNING: OnceLock<Release> = OnceLock::new();
 

@@ -2,17 +2,17 @@
 
 use serde::Serialize;
 
-use crate::api::ApiError;
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::{Evacuation, RollingRestart};
-use crate::model::{Change, Expect, Key, Object, ReadSet};
-use crate::plan::maintenance::{RestartStep, Situation};
-use crate::service::commit::{Changes, stamp};
-use crate::service::error::store_failed;
-use crate::service::objects::records;
-use crate::service::offline_after_ms;
-use crate::service::replica::Replica;
-use crate::store::Role;
+use crate::commit::{Changes, stamp};
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::offline_after_ms;
+use crate::replica::Replica;
+use seedbed_api::ApiError;
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::{Evacuation, RollingRestart};
+use seedbed_model::{Change, Expect, Key, Object, ReadSet};
+use seedbed_plan::maintenance::{RestartStep, Situation};
+use seedbed_store::Role;
 
 /// The cluster as this member knows it, for a decision in the name of `by`.
 pub fn read(replica: &Replica, reads: fn() -> ReadSet, by: &str) -> Result<Situation, ApiError> {

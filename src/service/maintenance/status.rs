@@ -1,10 +1,10 @@
 //! The statuses that maintenance gives to members: Blocked, Evacuating, Evacuated and Restoring.
 
 use super::release::Release;
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::Evacuation;
-use crate::model::{Level, Object};
-use crate::service::cluster::member_records::MemberRecords;
+use crate::cluster::member_records::MemberRecords;
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_model::{Level, Object};
 
 /// The data for these statuses.
 pub struct Maintenance {

@@ -6,15 +6,15 @@ use tokio::time::{sleep, timeout};
 
 use super::release::Release;
 use super::situation;
-use crate::api::ApiError;
-use crate::api::maintenance::{MemberRelease, RestartStatus, UpgradePost, UpgradeStatus};
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::{Evacuation, Finalization, RollingRestart, TurnStage};
-use crate::model::{Expect, Key, Level, MemberId, MemberName, Object};
-use crate::plan::maintenance::{RestartStep, Situation, evacuate};
-use crate::service::commit::{Changes, commit_changes};
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use crate::commit::{Changes, commit_changes};
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_api::maintenance::{MemberRelease, RestartStatus, UpgradePost, UpgradeStatus};
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::{Evacuation, Finalization, RollingRestart, TurnStage};
+use seedbed_model::{Expect, Key, Level, MemberId, MemberName, Object};
+use seedbed_plan::maintenance::{RestartStep, Situation, evacuate};
 
 /// The time limit for the leader to raise the level.
 const SWITCH_LIMIT: Duration = Duration::from_secs(30);

@@ -1,9 +1,9 @@
 //! The paths of objects in LXD's API, as lists of users and events name them.
 
-use crate::api::paths;
-use crate::kinds;
-use crate::kinds::custom_volume::VolumeName;
-use crate::model::Key;
+use seedbed_api::paths;
+use seedbed_kinds as kinds;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_model::Key;
 
 /// The path of an object; `None` for an unknown kind.
 pub fn address(key: &Key) -> Option<String> {

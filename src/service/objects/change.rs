@@ -10,21 +10,21 @@ use serde_json::{Map, Value};
 
 use super::path::ObjectPath;
 use super::view;
-use crate::api::ApiError;
-use crate::kinds::instance::{PowerState, StopRequest};
-use crate::kinds::{self, Kind};
-use crate::model::{
+use crate::access::caller::Caller;
+use crate::commit::removal_check::{self, undelete_hint};
+use crate::commit::{self, Decision, Progress, progress, progress_on, stamp};
+use crate::error::store_failed;
+use crate::rng::SystemRng;
+use crate::server::Server;
+use crate::wire::{check_match, merged};
+use seedbed_api::ApiError;
+use seedbed_kinds::instance::{PowerState, StopRequest};
+use seedbed_kinds::{self as kinds, Kind};
+use seedbed_model::{
     Command, Key, MemberName, Object, PartialState, Phase, PlacementPolicy, ReadSet, Revision, Spec, Write,
 };
-use crate::plan::lxd::{self, ApiRequest, Refusal};
-use crate::plan::read_set;
-use crate::service::access::caller::Caller;
-use crate::service::commit::removal_check::{self, undelete_hint};
-use crate::service::commit::{self, Decision, Progress, progress, progress_on, stamp};
-use crate::service::error::store_failed;
-use crate::service::rng::SystemRng;
-use crate::service::server::Server;
-use crate::service::wire::{check_match, merged};
+use seedbed_plan::lxd::{self, ApiRequest, Refusal};
+use seedbed_plan::read_set;
 
 /// The limit for the members. Even a large pool is created in less.
 const WAIT: Duration = Duration::from_secs(120);

@@ -1,11 +1,11 @@
 //! The object that a request names: a kind, a project, a name and, for what belongs to one member, that member.
 
-use crate::api::ApiError;
-use crate::kinds::project::Project;
-use crate::kinds::{self, Kind, Resource as _};
-use crate::model::{Key, MemberName, Object, ProjectName};
-use crate::service::error::store_failed;
-use crate::store::Store;
+use crate::error::store_failed;
+use seedbed_api::ApiError;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::{self as kinds, Kind, Resource as _};
+use seedbed_model::{Key, MemberName, Object, ProjectName};
+use seedbed_store::Store;
 
 /// A kind, a name and the project of the request. The object may belong to another project, see [`ObjectPath::key`].
 #[derive(Clone)]

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::ApiError;
-use crate::kinds;
-use crate::model::{
+use seedbed_api::ApiError;
+use seedbed_kinds as kinds;
+use seedbed_model::{
     Change, Config, Expect, Finding, Key, MemberName, Object, Phase, PlacementPolicy, Put, Spec, Stage,
 };
 

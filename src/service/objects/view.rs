@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use super::address::address;
-use crate::api::ApiError;
-use crate::kinds::{self, Kind, Scope};
-use crate::model::{Key, MemberName, Object, PlacementPolicy, ProjectName};
-use crate::plan::{self, read_set};
-use crate::service::access::scope::AccessScope;
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
+use crate::access::scope::AccessScope;
+use crate::error::store_failed;
+use crate::replica::Replica;
+use seedbed_api::ApiError;
+use seedbed_kinds::{self as kinds, Kind, Scope};
+use seedbed_model::{Key, MemberName, Object, PlacementPolicy, ProjectName};
+use seedbed_plan::{self as plan, read_set};
 
 /// The users of objects.
 #[derive(Default)]
@@ -102,7 +102,7 @@ pub fn show(kind: &dyn Kind, object: &Object, target: Option<&MemberName>, usage
 }
 
 /// The placement whose keys are shown: that of the target, or the only one, as LXD does without a cluster.
-fn shown_placement<'a>(object: &'a Object, target: Option<&MemberName>) -> Option<&'a crate::model::Placement> {
+fn shown_placement<'a>(object: &'a Object, target: Option<&MemberName>) -> Option<&'a seedbed_model::Placement> {
     match target {
         Some(target) => object.placements.get(target),
         None if object.placements.len() == 1 => object.placements.values().next(),

@@ -8,8 +8,8 @@ use serde_json::{Map, Value, json};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use crate::api::{ApiError, Socket};
-use crate::service::access::secrets::{is_same, random};
+use crate::access::secrets::{is_same, random};
+use seedbed_api::{ApiError, Socket};
 
 /// The time limit for the client to connect.
 const CONNECT_MAX: Duration = Duration::from_secs(10);

@@ -8,10 +8,10 @@ use serde_json::{Map, Value};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::api::{ApiError, Operation, OperationStatus};
-use crate::host::{Clock, ClusterClock};
-use crate::model::ProjectName;
-use crate::service::events::{Events, rfc3339};
+use crate::events::{Events, rfc3339};
+use seedbed_api::{ApiError, Operation, OperationStatus};
+use seedbed_host::{Clock, ClusterClock};
+use seedbed_model::ProjectName;
 
 /// The outcome of an operation: further metadata, or the error.
 pub type Outcome = Result<Map<String, Value>, ApiError>;
@@ -156,9 +156,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::host::fake::FakeClock;
-    use crate::model::{MemberId, MemberName};
-    use crate::service::operations::{Operations, Subject};
+    use crate::operations::{Operations, Subject};
+    use seedbed_fake::FakeClock;
+    use seedbed_model::{MemberId, MemberName};
 
     fn operations() -> Operations {
         let clock = Arc::new(ClusterClock::new(Arc::new(FakeClock::default())));
@@ -178,7 +178,7 @@ mod tests {
     #[tokio::test]
     async fn progress_is_shown_and_kept_beside_what_it_gives() {
         let operations = operations();
-        let mut events = operations.events.subscribe(crate::model::Revision(0));
+        let mut events = operations.events.subscribe(seedbed_model::Revision(0));
         let operation = operations.start(subject(Cancel::Never), async |handle| {
             handle.show("progress", "50%");
             handle.show("progress", "50%");

@@ -5,7 +5,7 @@
 
 use uuid::{Builder, Uuid};
 
-use crate::model::MemberId;
+use seedbed_model::MemberId;
 
 const MEMBER_BYTES: usize = 6;
 

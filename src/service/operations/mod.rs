@@ -33,9 +33,9 @@ use self::connections::{Connections, Descriptors};
 use self::handle::{Cancel, OperationHandle, Outcome};
 use super::access::scope::AccessScope;
 use super::events::{Events, rfc3339};
-use crate::api::{ApiError, Operation, OperationClass, OperationStatus, Socket};
-use crate::host::{Clock, ClusterClock};
-use crate::model::{MemberId, MemberName, ProjectName};
+use seedbed_api::{ApiError, Operation, OperationClass, OperationStatus, Socket};
+use seedbed_host::{Clock, ClusterClock};
+use seedbed_model::{MemberId, MemberName, ProjectName};
 
 /// The number of operations that are kept. LXD drops an operation five seconds after its end, which is too early for
 /// slow clients.

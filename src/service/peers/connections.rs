@@ -11,11 +11,11 @@ use tokio::sync::watch;
 
 use super::address_change::AddressChange;
 use super::{headers, request_origin};
-use crate::api::ApiError;
-use crate::client::{Body, Client, ClientError};
-use crate::service::access::credentials::Credentials;
-use crate::service::access::trust::Trust;
-use crate::store::Peer;
+use crate::access::credentials::Credentials;
+use crate::access::trust::Trust;
+use seedbed_api::ApiError;
+use seedbed_client::{Body, Client, ClientError};
+use seedbed_store::Peer;
 
 /// The header with the original caller of a forwarded request.
 pub const ON_BEHALF: &str = "x-seedbed-on-behalf-of";
@@ -80,7 +80,8 @@ impl Peers {
     }
 
     /// Whether the certificate of a member is that of the cluster, as with the founder of a cluster of format 0.
-    pub(crate) fn has_shared_certificate(&self, peer: &Peer) -> bool {
+    #[doc(hidden)]
+    pub fn has_shared_certificate(&self, peer: &Peer) -> bool {
         self.trust
             .certificate_at(&self.address_of(peer))
             .is_some_and(|it| it == self.credentials.presented().certificate)

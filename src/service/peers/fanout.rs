@@ -7,9 +7,9 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::connections::Channel;
-use crate::api::ApiError;
-use crate::model::MemberName;
-use crate::service::server::Server;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_model::MemberName;
 
 /// The responses of all members in the order of their names. The text says why there is none.
 pub type Answers<T> = Vec<(MemberName, Result<T, String>)>;

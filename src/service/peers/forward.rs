@@ -8,13 +8,13 @@ use hyper::{Method, Request};
 use tokio::time::{Instant, sleep};
 
 use super::connections::{ForwardError, PeerRequest, PeerResponse};
-use crate::api::ApiError;
-use crate::client;
-use crate::model::MemberName;
-use crate::service::access::caller::Caller;
-use crate::service::cluster::freshness::outdated_error;
-use crate::service::server::Server;
-use crate::store::{Peer, Store};
+use crate::access::caller::Caller;
+use crate::cluster::freshness::outdated_error;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_client as client;
+use seedbed_model::MemberName;
+use seedbed_store::{Peer, Store};
 
 /// The pause before an unreachable leader is tried again.
 const PAUSE: Duration = Duration::from_millis(100);

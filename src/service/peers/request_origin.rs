@@ -3,7 +3,7 @@
 
 use hyper::HeaderMap;
 
-use crate::model::{Command, Origin};
+use seedbed_model::{Command, Origin};
 
 /// The header with the origin of a forwarded request.
 pub const HEADER: &str = "x-seedbed-origin";

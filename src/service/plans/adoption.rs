@@ -1,9 +1,9 @@
 //! A source changes only what it has created and what a person has handed over.
 
-use crate::api::ApiError;
-use crate::kinds::{self, Prune};
-use crate::model::{ClusterState, Finding};
-use crate::plan::{OWNER, Plan, PlannedChange};
+use seedbed_api::ApiError;
+use seedbed_kinds::{self as kinds, Prune};
+use seedbed_model::{ClusterState, Finding};
+use seedbed_plan::{OWNER, Plan, PlannedChange};
 
 /// The code of the error.
 pub const NOT_ADOPTED: &str = "SB084";

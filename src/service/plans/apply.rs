@@ -6,17 +6,17 @@ use tokio::time::Instant;
 
 use super::make::{self, PlanOptions};
 use super::{adoption, confirm, large};
-use crate::api::ApiError;
-use crate::kinds::records::history;
-use crate::model::{ClusterState, Desired, Finding, Key, Revision, Timestamp, Write};
-use crate::plan::{Occasion, Plan, PlanPart};
-use crate::service::blocking;
-use crate::service::cluster::listen::MovedPorts;
-use crate::service::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
-use crate::service::error::store_failed;
-use crate::service::peers::request_origin;
-use crate::service::server::Server;
-use crate::service::telemetry::traces::TracedApply;
+use crate::blocking;
+use crate::cluster::listen::MovedPorts;
+use crate::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
+use crate::error::store_failed;
+use crate::peers::request_origin;
+use crate::server::Server;
+use crate::telemetry::traces::TracedApply;
+use seedbed_api::ApiError;
+use seedbed_kinds::records::history;
+use seedbed_model::{ClusterState, Desired, Finding, Key, Revision, Timestamp, Write};
+use seedbed_plan::{Occasion, Plan, PlanPart};
 
 /// The caller and the conditions of an apply.
 #[derive(Clone, Copy, Debug)]

@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
-use crate::api::{ApiError, ConfirmState, LeftApply, LeftObject, PendingApply};
-use crate::kinds::records::confirmation::{
+use crate::access::caller::Caller;
+use crate::commit::{commit_changes, commit_once};
+use crate::error::store_failed;
+use crate::events::rfc3339;
+use crate::objects::records;
+use crate::peers::request_origin;
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::{ApiError, ConfirmState, LeftApply, LeftObject, PendingApply};
+use seedbed_kinds::records::confirmation::{
     AppliedObjects, CONFIRM_MS_MAX, CONFIRM_MS_MIN, GIVEN_UP, IncompleteRollback, PendingConfirmation, UNCONFIRMED,
 };
-use crate::kinds::records::history::ApplyRecord;
-use crate::model::{Change, ClusterState, Object, Revision, Timestamp, Write};
-use crate::plan::{Confirm, Plan, expect_no_pending};
-use crate::service::access::caller::Caller;
-use crate::service::commit::{commit_changes, commit_once};
-use crate::service::error::store_failed;
-use crate::service::events::rfc3339;
-use crate::service::objects::records;
-use crate::service::peers::request_origin;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use seedbed_kinds::records::history::ApplyRecord;
+use seedbed_model::{Change, ClusterState, Object, Revision, Timestamp, Write};
+use seedbed_plan::{Confirm, Plan, expect_no_pending};
 
 /// Validates the time limit for a confirmation.
 pub fn limit(confirm_ms: Option<u64>) -> Result<Option<Duration>, ApiError> {

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
 
-use crate::api::{ApiError, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember};
-use crate::kinds::{self, Intent, Work};
-use crate::model::{
+use crate::blocking;
+use crate::error::store_failed;
+use crate::rng::SystemRng;
+use crate::server::Server;
+use seedbed_api::{ApiError, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember};
+use seedbed_kinds::{self as kinds, Intent, Work};
+use seedbed_model::{
     AuditedAction, ChainedEntry, ClusterState, ConditionState, Key, MemberName, Object, PartialState, Phase, Placement,
     PlacementPhase, PlacementPolicy,
 };
-use crate::plan::{self, Context, FieldChange, Mode, PlannedChange, read_set};
-use crate::service::blocking;
-use crate::service::error::store_failed;
-use crate::service::rng::SystemRng;
-use crate::service::server::Server;
-use crate::store::{Store, StoreError};
+use seedbed_plan::{self as plan, Context, FieldChange, Mode, PlannedChange, read_set};
+use seedbed_store::{Store, StoreError};
 
 /// The limit for each member, which runs programs for each pool and bridge.
 pub const LIMIT: Duration = Duration::from_secs(60);
@@ -121,7 +121,7 @@ pub fn since_source(server: &Server, source: &str, known: &BTreeSet<Key>) -> Res
 }
 
 /// The last applied declarations of the objects of a source.
-pub(crate) fn last_of_source(server: &Server, source: &str) -> Result<crate::model::Desired, StoreError> {
+pub fn last_of_source(server: &Server, source: &str) -> Result<seedbed_model::Desired, StoreError> {
     let state = blocking::block_in_place(|| server.replica.store().part(&|read| read_set::of_drift(source, read)))?;
     let owned = state.objects.values().filter(|object| object.management.source.as_deref() == Some(source));
     Ok(plan::last_desired(owned, &state))

@@ -4,15 +4,15 @@ use serde_json::{Value, json};
 
 use super::apply::{ApplyOptions, ApplyOutcome, commit_plan};
 use super::make::rng_of;
-use crate::api::ApiError;
-use crate::kinds::records::history::{ApplyRecord, PriorObjects};
-use crate::model::{ClusterState, Object, Revision, SyncPolicy};
-use crate::plan::{Context, Mode, Plan, PriorState, applies_since, of_revert, read_set, revert};
-use crate::service::error::store_failed;
-use crate::service::events::rfc3339;
-use crate::service::objects::records;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use crate::error::store_failed;
+use crate::events::rfc3339;
+use crate::objects::records;
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
+use seedbed_model::{ClusterState, Object, Revision, SyncPolicy};
+use seedbed_plan::{Context, Mode, Plan, PriorState, applies_since, of_revert, read_set, revert};
 
 /// The plan that reverts to a revision, and the state that it was made on. Random choices are those of the plan with
 /// the digest `seen`.

@@ -1,8 +1,8 @@
 //! Applies that do not fit into one log entry.
 
-use crate::model::{ClusterState, Finding, Write};
-use crate::plan::{Plan, PlanPart};
-use crate::store::COMMAND_BYTES_MAX;
+use seedbed_model::{ClusterState, Finding, Write};
+use seedbed_plan::{Plan, PlanPart};
+use seedbed_store::COMMAND_BYTES_MAX;
 
 /// The room that an entry needs beside its changes.
 const RESERVE_BYTES: usize = 512 << 10;

@@ -1,14 +1,14 @@
 //! Plans on the stored state: what applying a desired state would do.
 
-use crate::api::ApiError;
-use crate::kinds::SeededRng;
-use crate::model::{ClusterState, Desired, Finding, Key, Selection, SyncPolicy};
-use crate::plan::{self, Context, Mode, Plan, Selected, of_selection, plan, read_set, select};
-use crate::service::cluster::configure;
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
-use crate::service::rng::SystemRng;
-use crate::service::server::Server;
+use crate::cluster::configure;
+use crate::error::store_failed;
+use crate::replica::Replica;
+use crate::rng::SystemRng;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_kinds::SeededRng;
+use seedbed_model::{ClusterState, Desired, Finding, Key, Selection, SyncPolicy};
+use seedbed_plan::{self as plan, Context, Mode, Plan, Selected, of_selection, plan, read_set, select};
 
 /// Findings on what another source owns, and on plans that would delete too much.
 const REFUSALS: [&str; 3] = ["SB069", "SB070", "SB078"];

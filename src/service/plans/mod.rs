@@ -1,6 +1,6 @@
 //! Plans and applies of whole manifests, with their history.
 
-pub(crate) mod adoption;
+pub mod adoption;
 pub mod apply;
 pub mod confirm;
 pub mod drift;

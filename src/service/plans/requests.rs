@@ -6,16 +6,16 @@ use super::apply::{self, ApplyOptions, ApplyOutcome};
 use super::large;
 use super::make::{self, PlanOptions};
 use super::{confirm, history, sizes};
-use crate::api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
-use crate::kinds::profile::is_heritable;
-use crate::manifest::{self, Source};
-use crate::model::{ClusterState, Desired, Key, Selection, SyncPolicy};
-use crate::plan::{Mode, Occasion, Plan, read_set, users};
-use crate::service::blocking;
-use crate::service::commit::{settle_applied, stamp};
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use crate::blocking;
+use crate::commit::{settle_applied, stamp};
+use crate::error::store_failed;
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
+use seedbed_kinds::profile::is_heritable;
+use seedbed_manifest::{self as manifest, Source};
+use seedbed_model::{ClusterState, Desired, Key, Selection, SyncPolicy};
+use seedbed_plan::{Mode, Occasion, Plan, read_set, users};
 
 /// What applying would do, with the users of everything that changes.
 ///

@@ -1,16 +1,16 @@
 //! The two ends of a change that was made by hand: it is adopted, or the declared values are put back.
 
 use super::apply::{ApplyOptions, commit_plan};
-use crate::api::{ApiError, DriftResolution};
-use crate::model::{Change, ClusterState, Key, Object, Put, SyncPolicy};
-use crate::plan::{self, Context, Mode, Plan, read_set};
-use crate::service::commit::commit_changes;
-use crate::service::error::store_failed;
-use crate::service::objects::records;
-use crate::service::ownership::find;
-use crate::service::replica::Replica;
-use crate::service::rng::SystemRng;
-use crate::service::server::Server;
+use crate::commit::commit_changes;
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::ownership::find;
+use crate::replica::Replica;
+use crate::rng::SystemRng;
+use crate::server::Server;
+use seedbed_api::{ApiError, DriftResolution};
+use seedbed_model::{Change, ClusterState, Key, Object, Put, SyncPolicy};
+use seedbed_plan::{self as plan, Context, Mode, Plan, read_set};
 
 /// Applies the last declaration of an object again. Its owner stays.
 ///

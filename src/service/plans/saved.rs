@@ -7,22 +7,22 @@ use serde_json::{Value, json};
 
 use super::apply::{ApplyOptions, plan_entry};
 use super::confirm;
-use crate::api::{ApiError, ApplyReply, paths};
-use crate::kinds::records::saved_plan::{PLANS_MAX, SavedPlan, SavedWork, Used};
-use crate::model::{
+use crate::access::secrets::is_same;
+use crate::access::signature;
+use crate::commit::{Changes, Submitted, host_check, submit};
+use crate::error::store_failed;
+use crate::events::rfc3339;
+use crate::objects::records;
+use crate::replica::Replica;
+use crate::server::Server;
+use crate::telemetry::traces::TracedApply;
+use crate::wire::parse;
+use seedbed_api::{ApiError, ApplyReply, paths};
+use seedbed_kinds::records::saved_plan::{PLANS_MAX, SavedPlan, SavedWork, Used};
+use seedbed_model::{
     Change, Config, Expect, FailedPrecondition, Finding, Key, MemberName, Object, ReadSet, Revision, Timestamp, Version,
 };
-use crate::plan::Plan;
-use crate::service::access::secrets::is_same;
-use crate::service::access::signature;
-use crate::service::commit::{Changes, Submitted, host_check, submit};
-use crate::service::error::store_failed;
-use crate::service::events::rfc3339;
-use crate::service::objects::records;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
-use crate::service::telemetry::traces::TracedApply;
-use crate::service::wire::parse;
+use seedbed_plan::Plan;
 
 /// The preconditions for saving a plan with this name, and the removal of expired plans.
 pub fn make_room(replica: &Replica, name: &str, now: Timestamp) -> Result<Changes, ApiError> {

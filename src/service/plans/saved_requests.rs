@@ -8,14 +8,14 @@ use serde_json::{Value, json};
 use super::apply::ApplyOptions;
 use super::requests;
 use super::saved::{self, file, find, make_room, own_address, usable};
-use crate::api::{ApiError, ApplyReply, PlanRequest, SavePlanRequest};
-use crate::kinds::records::saved_plan::{EXPIRES_MS, SavedPlan, SavedWork};
-use crate::model::{Change, Timestamp};
-use crate::service::access::caller::Caller;
-use crate::service::cluster::listen::MovedPorts;
-use crate::service::commit::commit_changes;
-use crate::service::objects::records;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::cluster::listen::MovedPorts;
+use crate::commit::commit_changes;
+use crate::objects::records;
+use crate::server::Server;
+use seedbed_api::{ApiError, ApplyReply, PlanRequest, SavePlanRequest};
+use seedbed_kinds::records::saved_plan::{EXPIRES_MS, SavedPlan, SavedWork};
+use seedbed_model::{Change, Timestamp};
 
 /// Makes and saves a plan, and returns the plan file.
 ///

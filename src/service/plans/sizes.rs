@@ -5,12 +5,12 @@ use std::time::Duration;
 use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 
-use crate::api::{ApiError, internal};
-use crate::model::Key;
-use crate::plan::{Plan, PlannedChange};
-use crate::service::peers::fanout;
-use crate::service::server::Server;
-use crate::service::transfer::volume::volume_of;
+use crate::peers::fanout;
+use crate::server::Server;
+use crate::transfer::volume::volume_of;
+use seedbed_api::{ApiError, internal};
+use seedbed_model::Key;
+use seedbed_plan::{Plan, PlannedChange};
 
 /// A plan is shown without the sizes of a slower member.
 const LIMIT: Duration = Duration::from_secs(5);

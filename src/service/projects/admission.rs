@@ -3,11 +3,11 @@
 
 use tokio::sync::{Mutex, MutexGuard};
 
-use crate::api::ApiError;
-use crate::model::{Change, Write};
-use crate::plan::projects;
-use crate::service::error::store_failed;
-use crate::store::Store;
+use crate::error::store_failed;
+use seedbed_api::ApiError;
+use seedbed_model::{Change, Write};
+use seedbed_plan::projects;
+use seedbed_store::Store;
 
 /// Admits the entries of one member.
 #[derive(Default)]

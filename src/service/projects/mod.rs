@@ -4,11 +4,11 @@ pub mod admission;
 pub mod policy;
 pub mod visibility;
 
-use crate::api::{ApiError, ProjectResource, ProjectState};
-use crate::model::ProjectName;
-use crate::plan::projects::{Allocation, ProjectContent};
-use crate::service::error::store_failed;
-use crate::store::Store;
+use crate::error::store_failed;
+use seedbed_api::{ApiError, ProjectResource, ProjectState};
+use seedbed_model::ProjectName;
+use seedbed_plan::projects::{Allocation, ProjectContent};
+use seedbed_store::Store;
 
 /// The limits of a project, and how much of each is taken.
 ///

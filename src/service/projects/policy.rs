@@ -1,12 +1,12 @@
 //! What a restricted project forbids to do, as opposed to what it forbids to have.
 
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::project::Project;
-use crate::kinds::tables::restricted::is_restricted;
-use crate::model::{Config, ProjectName};
-use crate::service::machine::stored;
-use crate::store::Store;
+use crate::machine::stored;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::tables::restricted::is_restricted;
+use seedbed_model::{Config, ProjectName};
+use seedbed_store::Store;
 
 /// The restrictions of one project.
 pub struct ProjectPolicy {

@@ -1,12 +1,12 @@
 //! What a restricted project sees. An object that it may not use is answered like one that does not exist, as in LXD.
 
-use crate::api::ApiError;
-use crate::kinds::project::Project;
-use crate::kinds::{Kind, Provenance, Resource as _, VisibilityRule};
-use crate::model::{Config, ProjectName};
-use crate::service::error::store_failed;
-use crate::service::objects::path::ObjectPath;
-use crate::store::Store;
+use crate::error::store_failed;
+use crate::objects::path::ObjectPath;
+use seedbed_api::ApiError;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::{Kind, Provenance, Resource as _, VisibilityRule};
+use seedbed_model::{Config, ProjectName};
+use seedbed_store::Store;
 
 /// The objects of one kind that one project sees.
 pub struct Visibility(Option<(VisibilityRule, Config)>);

@@ -1,9 +1,9 @@
 //! What services ask of the daemon to back up and restore its database, and to change its address.
 
-use crate::api::{RecoveryReport, RestoreOptions};
-use crate::host::ByteStream;
-use crate::model::MemberName;
-use crate::service::cluster::lifecycle::LifecycleFuture;
+use crate::cluster::lifecycle::LifecycleFuture;
+use seedbed_api::{RecoveryReport, RestoreOptions};
+use seedbed_host::ByteStream;
+use seedbed_model::MemberName;
 
 /// Whether a request is carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,17 +6,17 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::lost_revisions::LostRevisions;
-use crate::api::ApiError;
-use crate::host::Fingerprint;
-use crate::kinds::Resource as _;
-use crate::kinds::image::Image;
-use crate::kinds::records::RECOVERY;
-use crate::model::{Key, Revision};
-use crate::service::commit::commit_once;
-use crate::service::error::store_failed;
-use crate::service::machine::failed;
-use crate::service::objects::records;
-use crate::service::server::Server;
+use crate::commit::commit_once;
+use crate::error::store_failed;
+use crate::machine::failed;
+use crate::objects::records;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_host::Fingerprint;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::Image;
+use seedbed_kinds::records::RECOVERY;
+use seedbed_model::{Key, Revision};
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct KeptImages {

@@ -4,14 +4,14 @@
 use std::sync::{Arc, Weak};
 
 use super::lost_revisions::LostRevisions;
-use crate::host::transfer::{StreamFormat, VolumeExport, VolumeImport};
-use crate::host::{
+use crate::server::Server;
+use seedbed_host::transfer::{StreamFormat, VolumeExport, VolumeImport};
+use seedbed_host::{
     ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
     VolumeStep, Volumes,
 };
-use crate::model::Revision;
-use crate::service::server::Server;
-use crate::store::StoreError;
+use seedbed_model::Revision;
+use seedbed_store::StoreError;
 
 /// The volumes of a host without the forgotten snapshots.
 pub struct KeptSnapshots {

@@ -4,10 +4,10 @@
 use serde::Deserialize as _;
 use serde_json::json;
 
-use crate::kinds::records::RECOVERY;
-use crate::model::{Change, ClusterState, Key, Object, Revision, Spec};
-use crate::service::objects::records;
-use crate::store::{Store, StoreError};
+use crate::objects::records;
+use seedbed_kinds::records::RECOVERY;
+use seedbed_model::{Change, ClusterState, Key, Object, Revision, Spec};
+use seedbed_store::{Store, StoreError};
 
 const FIELD: &str = "ranges";
 

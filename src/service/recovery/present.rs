@@ -2,16 +2,16 @@
 //! shut out gets in again. Pure.
 
 use super::rewrite::{changed, members, name_of};
-use crate::kinds::Resource as _;
-use crate::kinds::certificate::Certificate;
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::{Evacuation, Finalization};
-use crate::kinds::records::vacancy::Vacancy;
-use crate::kinds::server::TRUST_PASSWORD;
-use crate::model::{Assignment, Change, ClusterState, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp};
-use crate::plan::membership::{redeclared, rename_in_records};
-use crate::service::cluster::listen::listen_keys;
-use crate::service::objects::records;
+use crate::cluster::listen::listen_keys;
+use crate::objects::records;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::{Evacuation, Finalization};
+use seedbed_kinds::records::vacancy::Vacancy;
+use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_model::{Assignment, Change, ClusterState, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp};
+use seedbed_plan::membership::{redeclared, rename_in_records};
 
 /// The kinds that describe the members.
 const OF_MEMBERS: [&str; 4] = [Key::MEMBER, Evacuation::KIND, Vacancy::KIND, Finalization::KIND];

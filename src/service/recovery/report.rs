@@ -1,7 +1,7 @@
 //! What a restore does to the objects of a cluster, in sentences. Pure.
 
-use crate::kinds;
-use crate::model::{ClusterState, Object};
+use seedbed_kinds as kinds;
+use seedbed_model::{ClusterState, Object};
 
 /// A sentence names at most so many objects.
 const NAMED_MAX: usize = 20;

@@ -1,11 +1,11 @@
 //! Makes an old state fit to go on from. Pure.
 
-use crate::kinds::records::confirmation::{AppliedObjects, PendingConfirmation};
-use crate::kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
-use crate::kinds::token::Token;
-use crate::kinds::{self, Resource as _};
-use crate::model::{Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp, Write};
-use crate::store::MemoryState;
+use seedbed_kinds::records::confirmation::{AppliedObjects, PendingConfirmation};
+use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase, RollingRestart};
+use seedbed_kinds::token::Token;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{Change, ClusterState, Command, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp, Write};
+use seedbed_store::MemoryState;
 
 /// The records of the members that have joined.
 pub fn members(state: &ClusterState) -> Vec<&Object> {

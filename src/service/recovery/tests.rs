@@ -4,13 +4,13 @@ use serde_json::{Value, json};
 
 use super::present::with_present;
 use super::rewrite::{cancel_open_requests, changed, members};
-use crate::kinds::Resource as _;
-use crate::kinds::instance::Instance;
-use crate::kinds::records::confirmation::PendingConfirmation;
-use crate::kinds::records::maintenance::{Evacuation, RollingRestart};
-use crate::kinds::source::SourceKind;
-use crate::kinds::token::Token;
-use crate::model::{
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::records::maintenance::{Evacuation, RollingRestart};
+use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::token::Token;
+use seedbed_model::{
     Change, ClusterState, Config, Key, MemberId, MemberName, Phase, PlacementPolicy, Put, Spec, Stage, Timestamp,
 };
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::{MemberId, MemberName, Object};
-use crate::plan::roles::{Candidate, RoleLimits, resigned, standbys};
-use crate::service::cluster::member_records::MemberRecords;
-use crate::service::replica::Replica;
-use crate::store::{Role, Store};
+use crate::cluster::member_records::MemberRecords;
+use crate::replica::Replica;
+use seedbed_model::{MemberId, MemberName, Object};
+use seedbed_plan::roles::{Candidate, RoleLimits, resigned, standbys};
+use seedbed_store::{Role, Store};
 
 /// The members and their votes at one moment.
 pub struct RoleAssignment {

@@ -6,13 +6,13 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 
 use super::assignment::voters;
-use crate::api::{ApiError, EpochStatus, internal};
-use crate::kinds::member::id_of;
-use crate::model::{MemberId, MemberName};
-use crate::service::error::store_failed;
-use crate::service::peers::connections::Channel;
-use crate::service::server::Server;
-use crate::store::{Peer, Store};
+use crate::error::store_failed;
+use crate::peers::connections::Channel;
+use crate::server::Server;
+use seedbed_api::{ApiError, EpochStatus, internal};
+use seedbed_kinds::member::id_of;
+use seedbed_model::{MemberId, MemberName};
+use seedbed_store::{Peer, Store};
 
 /// How long a voter may take to answer before it does not count.
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);

@@ -6,15 +6,15 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::assignment::voters;
-use crate::api::{ApiError, internal};
-use crate::kinds::member::id_of;
-use crate::model::MemberId;
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::cluster::removal::step_down;
-use crate::service::error::store_failed;
-use crate::service::peers::connections::Channel;
-use crate::service::server::Server;
-use crate::store::Peer;
+use crate::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::cluster::removal::step_down;
+use crate::error::store_failed;
+use crate::peers::connections::Channel;
+use crate::server::Server;
+use seedbed_api::{ApiError, internal};
+use seedbed_kinds::member::id_of;
+use seedbed_model::MemberId;
+use seedbed_store::Peer;
 
 /// How long a member may take to answer before it does not count for the quorum.
 const ANSWER_LIMIT: Duration = Duration::from_secs(3);

@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use super::revise;
-use crate::api::ApiError;
-use crate::kinds::Resource as _;
-use crate::kinds::instance::Instance;
-use crate::kinds::snapshots::WithSnapshots;
-use crate::kinds::storage_volume::StorageVolume;
-use crate::model::{MemberName, Object, Timestamp};
-use crate::plan::lxd::SnapshotChange;
-use crate::service::access::caller::Caller;
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::error::store_failed;
-use crate::service::instances::place::member_of;
-use crate::service::objects::path::ObjectPath;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::error::store_failed;
+use crate::instances::place::member_of;
+use crate::objects::path::ObjectPath;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::snapshots::WithSnapshots;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_model::{MemberName, Object, Timestamp};
+use seedbed_plan::lxd::SnapshotChange;
 
 /// How often it looks. LXD looks as often.
 const EVERY: Duration = Duration::from_secs(60);
@@ -64,7 +64,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::model::{Key, Spec};
+    use seedbed_model::{Key, Spec};
 
     #[test]
     fn only_what_has_an_end_that_is_over_goes() {

@@ -3,21 +3,21 @@
 pub mod expiry;
 pub mod schedule;
 
-use crate::api::{ApiError, InstanceSnapshotsPost};
-use crate::host::{DesiredVolume, VolumeId, VolumeKind};
-use crate::kinds::Resource as _;
-use crate::kinds::instance::{Instance, InstanceSpec, machine_name};
-use crate::kinds::tables::value::read_expiry_ms;
-use crate::model::{Key, Timestamp};
-use crate::plan::lxd::{self, SnapshotChange};
-use crate::plan::read_set;
-use crate::service::access::caller::Caller;
-use crate::service::instances::progress::follow;
-use crate::service::instances::view::View;
-use crate::service::objects::change;
-use crate::service::objects::path::ObjectPath;
-use crate::service::operations::handle::OperationHandle;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::instances::progress::follow;
+use crate::instances::view::View;
+use crate::objects::change;
+use crate::objects::path::ObjectPath;
+use crate::operations::handle::OperationHandle;
+use crate::server::Server;
+use seedbed_api::{ApiError, InstanceSnapshotsPost};
+use seedbed_host::{DesiredVolume, VolumeId, VolumeKind};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::{Instance, InstanceSpec, machine_name};
+use seedbed_kinds::tables::value::read_expiry_ms;
+use seedbed_model::{Key, Timestamp};
+use seedbed_plan::lxd::{self, SnapshotChange};
+use seedbed_plan::read_set;
 
 /// A snapshot that was asked for.
 pub struct NewSnapshot {

@@ -9,8 +9,8 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
 use super::log_buffer::LogBuffer;
-use crate::api::{LogLevel, LogRecord};
-use crate::model::Timestamp;
+use seedbed_api::{LogLevel, LogRecord};
+use seedbed_model::Timestamp;
 
 /// Longer messages are cut, so that the buffer has a bound in bytes.
 const MESSAGE_CHARS_MAX: usize = 1_000;

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use crate::api::{LogLevel, LogRecord, MemberLog};
-use crate::model::{MemberName, Timestamp};
+use seedbed_api::{LogLevel, LogRecord, MemberLog};
+use seedbed_model::{MemberName, Timestamp};
 
 /// How many records are kept.
 const RECORDS_MAX: usize = 2_000;

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use super::capture::LOG;
 use super::log_buffer::LogFilter;
-use crate::api::{ApiError, MemberLog, paths};
-use crate::model::Timestamp;
-use crate::service::peers::fanout;
-use crate::service::server::Server;
+use crate::peers::fanout;
+use crate::server::Server;
+use seedbed_api::{ApiError, MemberLog, paths};
+use seedbed_model::Timestamp;
 
 /// The time limit for the response of another member.
 const LIMIT: Duration = Duration::from_secs(5);

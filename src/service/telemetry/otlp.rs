@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::model::{MemberName, Timestamp};
+use seedbed_model::{MemberName, Timestamp};
 
 const KIND_INTERNAL: u8 = 1;
 const STATUS_ERROR: u8 = 2;
@@ -49,11 +49,11 @@ impl Trace {
         let mut spans = Vec::new();
         self.flatten(root, "", &mut spans);
         let resource = attributes(&[
-            ("service.name", env!("CARGO_PKG_NAME").to_owned()),
+            ("service.name", "seedbed".to_owned()),
             ("service.version", env!("CARGO_PKG_VERSION").to_owned()),
             ("service.instance.id", self.member.to_string()),
         ]);
-        let scope = json!({"scope": {"name": env!("CARGO_PKG_NAME")}, "spans": spans});
+        let scope = json!({"scope": {"name": "seedbed"}, "spans": spans});
         json!({"resourceSpans": [{"resource": {"attributes": resource}, "scopeSpans": [scope]}]})
     }
 

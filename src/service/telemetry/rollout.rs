@@ -8,9 +8,9 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
 use super::otlp::TraceSpan;
-use crate::model::{Assignment, Key, MemberName, Object, Phase};
-use crate::service::commit::{Progress, progress_on, read_changes};
-use crate::store::Store;
+use crate::commit::{Progress, progress_on, read_changes};
+use seedbed_model::{Assignment, Key, MemberName, Object, Phase};
+use seedbed_store::Store;
 
 /// What takes longer is exported as unfinished.
 const LIMIT: Duration = Duration::from_secs(300);

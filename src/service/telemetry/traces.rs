@@ -10,10 +10,10 @@ use uuid::Uuid;
 
 use super::otlp::{Trace, TraceSpan};
 use super::rollout;
-use crate::api::ApiError;
-use crate::client::ExternalServer;
-use crate::model::{Key, Revision};
-use crate::service::replica::Replica;
+use crate::replica::Replica;
+use seedbed_api::ApiError;
+use seedbed_client::ExternalServer;
+use seedbed_model::{Key, Revision};
 
 /// How many traces may be open. Further ones are dropped.
 const OPEN_MAX: usize = 64;
@@ -32,7 +32,7 @@ pub struct TraceExporter {
 }
 
 /// An apply that has just been committed or refused.
-pub(crate) struct TracedApply<'a> {
+pub struct TracedApply<'a> {
     /// The caller in the audit log.
     pub by: &'a str,
     pub begun: Instant,
@@ -58,7 +58,8 @@ impl TraceExporter {
     }
 
     /// Follows the rollout in the background, and then exports the trace.
-    pub(crate) fn record(&self, replica: &Replica, apply: &TracedApply<'_>) {
+    #[doc(hidden)]
+    pub fn record(&self, replica: &Replica, apply: &TracedApply<'_>) {
         let Ok(permit) = Arc::clone(&self.open).try_acquire_owned() else {
             tracing::warn!("an apply is not traced: {OPEN_MAX} earlier traces are still open");
             return;

@@ -9,15 +9,15 @@ use tokio::io::AsyncReadExt as _;
 
 use super::export::{backup_of, compressor};
 use super::volume::volume_of;
-use crate::api::{ApiError, Backup, BackupsPost};
-use crate::host::transfer::{BackupFiles, VolumeExport};
-use crate::host::{DesiredVolume, Held};
-use crate::model::{Key, Object, Revision, Timestamp};
-use crate::service::events::rfc3339;
-use crate::service::instances::view::NEVER;
-use crate::service::machine::failed;
-use crate::service::server::Server;
-use crate::service::snapshots::moment;
+use crate::events::rfc3339;
+use crate::instances::view::NEVER;
+use crate::machine::failed;
+use crate::server::Server;
+use crate::snapshots::moment;
+use seedbed_api::{ApiError, Backup, BackupsPost};
+use seedbed_host::transfer::{BackupFiles, VolumeExport};
+use seedbed_host::{DesiredVolume, Held};
+use seedbed_model::{Key, Object, Revision, Timestamp};
 
 /// How the names of records end.
 pub const RECORD: &str = ".json";

@@ -7,17 +7,17 @@ use std::time::Duration;
 use serde::Deserialize as _;
 
 use super::backups::{self, RECORD};
-use crate::api::ApiError;
-use crate::host::transfer::{BackupFiles, Transfer};
-use crate::kinds::Resource as _;
-use crate::kinds::instance::Instance;
-use crate::kinds::storage_volume::StorageVolume;
-use crate::model::{Generation, Object};
-use crate::service::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
-use crate::service::error::store_failed;
-use crate::service::machine::failed;
-use crate::service::recovery::lost_revisions::LostRevisions;
-use crate::service::server::Server;
+use crate::background::{BackgroundLoop, LoopContext, NextRound, Schedule};
+use crate::error::store_failed;
+use crate::machine::failed;
+use crate::recovery::lost_revisions::LostRevisions;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_host::transfer::{BackupFiles, Transfer};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_model::{Generation, Object};
 
 const EVERY: Duration = Duration::from_secs(60);
 

@@ -3,25 +3,25 @@
 use serde_json::{Value, json};
 
 use super::index::{BackupType, DESCRIPTION, INDEX};
-use crate::api::ApiError;
-use crate::host::VolumeId;
-use crate::host::archive::Compressor;
-use crate::host::transfer::VolumeExport;
-use crate::kinds::Resource as _;
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::project::Project;
-use crate::kinds::snapshots::WithSnapshots;
-use crate::kinds::storage_pool::StoragePool;
-use crate::model::{Object, ProjectName};
-use crate::service::cluster::configuration::configuration;
-use crate::service::error::store_failed;
-use crate::service::instances::runtime;
-use crate::service::instances::view::{NEVER, View};
-use crate::service::machine::stored;
-use crate::service::objects::records::{spec_of, typed};
-use crate::service::objects::view::Usage;
-use crate::service::server::Server;
-use crate::service::volumes;
+use crate::cluster::configuration::configuration;
+use crate::error::store_failed;
+use crate::instances::runtime;
+use crate::instances::view::{NEVER, View};
+use crate::machine::stored;
+use crate::objects::records::{spec_of, typed};
+use crate::objects::view::Usage;
+use crate::server::Server;
+use crate::volumes;
+use seedbed_api::ApiError;
+use seedbed_host::VolumeId;
+use seedbed_host::archive::Compressor;
+use seedbed_host::transfer::VolumeExport;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::snapshots::WithSnapshots;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_model::{Object, ProjectName};
 
 /// The compressor that a request names, or else the configuration `key` of the project or of the cluster.
 ///

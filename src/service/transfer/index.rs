@@ -6,10 +6,10 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::api::ApiError;
-use crate::host::archive::{Section, shown};
-use crate::kinds::lenient;
-use crate::model::{Config, Revision};
+use seedbed_api::ApiError;
+use seedbed_host::archive::{Section, shown};
+use seedbed_kinds::lenient;
+use seedbed_model::{Config, Revision};
 
 /// The first file of every backup.
 pub const INDEX: &str = "backup/index.yaml";

@@ -1,16 +1,16 @@
 //! Moves of instances, as clients ask for them. The loops of both members do the work, also when nobody waits for it.
 
-use crate::api::ApiError;
-use crate::model::{Generation, Key, MemberName, Object, PlacementPhase};
-use crate::plan::{lxd, read_set};
-use crate::service::access::caller::Caller;
-use crate::service::instances::place::member_of;
-use crate::service::instances::progress::follow_existing;
-use crate::service::objects::change;
-use crate::service::objects::path::ObjectPath;
-use crate::service::operations::handle::OperationHandle;
-use crate::service::peers::forward::until_offline;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::instances::place::member_of;
+use crate::instances::progress::follow_existing;
+use crate::objects::change;
+use crate::objects::path::ObjectPath;
+use crate::operations::handle::OperationHandle;
+use crate::peers::forward::until_offline;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_model::{Generation, Key, MemberName, Object, PlacementPhase};
+use seedbed_plan::{lxd, read_set};
 
 /// A move that is committed.
 pub struct Move {

@@ -9,16 +9,16 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::volume::volume_of;
-use crate::api::{ApiError, internal};
-use crate::client::{self, BodyReader};
-use crate::host::transfer::{RemoteVolume, StreamFormat, TransferRequest, VolumePeers, send_to_member};
-use crate::host::{ByteStream, HostError, HostFuture, VolumeKind, shut_down_users};
-use crate::kinds::follow_up::FollowUp;
-use crate::model::{Assignment, MemberName, Object};
-use crate::service::error::store_failed;
-use crate::service::machine::failed;
-use crate::service::peers::connections::Channel;
-use crate::service::server::Server;
+use crate::error::store_failed;
+use crate::machine::failed;
+use crate::peers::connections::Channel;
+use crate::server::Server;
+use seedbed_api::{ApiError, internal};
+use seedbed_client::{self as client, BodyReader};
+use seedbed_host::transfer::{RemoteVolume, StreamFormat, TransferRequest, VolumePeers, send_to_member};
+use seedbed_host::{ByteStream, HostError, HostFuture, VolumeKind, shut_down_users};
+use seedbed_kinds::follow_up::FollowUp;
+use seedbed_model::{Assignment, MemberName, Object};
 
 /// The time limit until a member begins to answer. It may be sending the same volume to another one.
 const ANSWER_MAX: Duration = Duration::from_secs(60);

@@ -4,20 +4,20 @@ use tokio::io::AsyncReadExt as _;
 
 use super::export::compressor;
 use super::volume::volume_of;
-use crate::api::{ApiError, PublishPost};
-use crate::host::archive::Section;
-use crate::host::transfer::VolumeExport;
-use crate::host::{DesiredVolume, ImageMetadata, ImagePart};
-use crate::kinds::instance::InstanceSpec;
-use crate::model::{ByteSize, Object, ProjectName};
-use crate::service::images::add::{ImageRequest, add};
-use crate::service::images::project_of;
-use crate::service::images::update::check_profiles;
-use crate::service::machine::failed;
-use crate::service::objects::records::typed;
-use crate::service::operations::handle::{OperationHandle, Outcome};
-use crate::service::server::Server;
-use crate::service::snapshots::moment;
+use crate::images::add::{ImageRequest, add};
+use crate::images::project_of;
+use crate::images::update::check_profiles;
+use crate::machine::failed;
+use crate::objects::records::typed;
+use crate::operations::handle::{OperationHandle, Outcome};
+use crate::server::Server;
+use crate::snapshots::moment;
+use seedbed_api::{ApiError, PublishPost};
+use seedbed_host::archive::Section;
+use seedbed_host::transfer::VolumeExport;
+use seedbed_host::{DesiredVolume, ImageMetadata, ImagePart};
+use seedbed_kinds::instance::InstanceSpec;
+use seedbed_model::{ByteSize, Object, ProjectName};
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// The progress is shown each time that so much more is packed.

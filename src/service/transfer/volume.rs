@@ -1,12 +1,12 @@
 //! The volume that has the files of an instance or of a custom volume.
 
-use crate::api::ApiError;
-use crate::host::DesiredVolume;
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::instance::written_root;
-use crate::model::Object;
-use crate::service::machine::failed;
-use crate::service::server::Server;
+use crate::machine::failed;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_host::DesiredVolume;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::instance::written_root;
+use seedbed_model::Object;
 
 /// The volume of an object on this member.
 ///

@@ -3,19 +3,19 @@
 use serde_json::json;
 
 use super::VolumeRequest;
-use crate::api::{ApiError, StorageVolumeSource, StorageVolumesPost};
-use crate::kinds::snapshots::WithSnapshots;
-use crate::model::{Key, MemberName, Object, PartialState, Spec};
-use crate::plan::lxd::{self, ApiRequest, CopiedPart};
-use crate::plan::read_set;
-use crate::service::access::caller::Caller;
-use crate::service::instances::progress::follow;
-use crate::service::objects::change;
-use crate::service::objects::path::ObjectPath;
-use crate::service::objects::records::{self, typed};
-use crate::service::operations::handle::OperationHandle;
-use crate::service::rng::SystemRng;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::instances::progress::follow;
+use crate::objects::change;
+use crate::objects::path::ObjectPath;
+use crate::objects::records::{self, typed};
+use crate::operations::handle::OperationHandle;
+use crate::rng::SystemRng;
+use crate::server::Server;
+use seedbed_api::{ApiError, StorageVolumeSource, StorageVolumesPost};
+use seedbed_kinds::snapshots::WithSnapshots;
+use seedbed_model::{Key, MemberName, Object, PartialState, Spec};
+use seedbed_plan::lxd::{self, ApiRequest, CopiedPart};
+use seedbed_plan::read_set;
 
 /// Commits the copy that a request asks for, without waiting for its member. Returns its key.
 ///

@@ -3,12 +3,12 @@
 use serde_json::json;
 
 use super::VolumeRequest;
-use crate::api::{ApiError, StorageVolumesPost};
-use crate::service::access::caller::Caller;
-use crate::service::error::store_failed;
-use crate::service::objects::change::{self, CreateMode};
-use crate::service::objects::records;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::error::store_failed;
+use crate::objects::change::{self, CreateMode};
+use crate::objects::records;
+use crate::server::Server;
+use seedbed_api::{ApiError, StorageVolumesPost};
 
 /// Makes a volume on the member that the request names, or on this one, and waits for it.
 ///
@@ -60,7 +60,7 @@ fn refuse_others(post: &StorageVolumesPost) -> Result<(), ApiError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::StorageVolumeSource;
+    use seedbed_api::StorageVolumeSource;
 
     #[test]
     fn what_this_version_does_not_make_is_named() {

@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use super::VolumeRequest;
-use crate::api::{ApiError, StorageVolumeSource};
-use crate::service::objects::path::ObjectPath;
-use crate::service::replica::Replica;
+use crate::objects::path::ObjectPath;
+use crate::replica::Replica;
+use seedbed_api::{ApiError, StorageVolumeSource};
 
 const CLUSTER: &str = "source_cluster";
 const PROJECT: &str = "source_project";

@@ -8,21 +8,21 @@ pub mod view;
 
 use serde_json::{Map, json};
 
-use crate::api::{ApiError, paths};
-use crate::host::{VolumeId, VolumeKind};
-use crate::kinds::Resource as _;
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::instance::machine_name;
-use crate::kinds::storage_pool::StoragePool;
-use crate::kinds::storage_volume::StorageVolume;
-use crate::model::{MemberName, Phase, ProjectName};
-use crate::service::error::store_failed;
-use crate::service::instances::place;
-use crate::service::machine::stored;
-use crate::service::objects::path::ObjectPath;
-use crate::service::operations::Subject;
-use crate::service::server::Server;
-use crate::store::Store;
+use crate::error::store_failed;
+use crate::instances::place;
+use crate::machine::stored;
+use crate::objects::path::ObjectPath;
+use crate::operations::Subject;
+use crate::server::Server;
+use seedbed_api::{ApiError, paths};
+use seedbed_host::{VolumeId, VolumeKind};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::instance::machine_name;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_model::{MemberName, Phase, ProjectName};
+use seedbed_store::Store;
 
 /// A volume as a request names it.
 #[derive(Clone, Debug)]

@@ -1,24 +1,24 @@
-//! Snapshots of custom volumes. [`crate::service::snapshots`] makes, renames and deletes them.
+//! Snapshots of custom volumes. [`crate::snapshots`] makes, renames and deletes them.
 //! A restore brings back the files alone, as in LXD.
 
-use crate::api::{ApiError, StorageVolumeSnapshot};
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::instance::Instance;
-use crate::kinds::instance::power::is_up;
-use crate::kinds::snapshots::{SnapshotRecord, WithSnapshots};
-use crate::kinds::{Resource as _, effective_key_of};
-use crate::model::{Key, Object};
-use crate::plan::lxd::SnapshotChange;
-use crate::service::access::caller::Caller;
-use crate::service::error::store_failed;
-use crate::service::events::rfc3339;
-use crate::service::instances::place::member_of;
-use crate::service::instances::view::View;
-use crate::service::objects::change;
-use crate::service::objects::path::ObjectPath;
-use crate::service::objects::records::typed;
-use crate::service::server::Server;
-use crate::service::snapshots::revise;
+use crate::access::caller::Caller;
+use crate::error::store_failed;
+use crate::events::rfc3339;
+use crate::instances::place::member_of;
+use crate::instances::view::View;
+use crate::objects::change;
+use crate::objects::path::ObjectPath;
+use crate::objects::records::typed;
+use crate::server::Server;
+use crate::snapshots::revise;
+use seedbed_api::{ApiError, StorageVolumeSnapshot};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::instance::power::is_up;
+use seedbed_kinds::snapshots::{SnapshotRecord, WithSnapshots};
+use seedbed_kinds::{Resource as _, effective_key_of};
+use seedbed_model::{Key, Object};
+use seedbed_plan::lxd::SnapshotChange;
 
 /// The snapshots of a volume, the oldest first.
 ///

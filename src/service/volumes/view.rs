@@ -1,23 +1,23 @@
 //! Volumes in the form of LXD's API: custom ones, and the roots of instances.
 
 use super::snapshots;
-use crate::api::{ApiError, StorageVolume, StorageVolumeSnapshot};
-use crate::kinds::Resource as _;
-use crate::kinds::custom_volume::VolumeName;
-use crate::kinds::instance::Instance;
-use crate::kinds::storage_pool::StoragePool;
-use crate::kinds::storage_volume::StorageVolume as Kind;
-use crate::model::{Config, MemberName, Object, ProjectName};
-use crate::service::access::scope::AccessScope;
-use crate::service::error::store_failed;
-use crate::service::events::rfc3339;
-use crate::service::instances::place::{self, member_of};
-use crate::service::instances::view::View;
-use crate::service::machine::stored;
-use crate::service::objects::address::address;
-use crate::service::objects::path::ObjectPath;
-use crate::service::objects::view::Usage;
-use crate::service::replica::Replica;
+use crate::access::scope::AccessScope;
+use crate::error::store_failed;
+use crate::events::rfc3339;
+use crate::instances::place::{self, member_of};
+use crate::instances::view::View;
+use crate::machine::stored;
+use crate::objects::address::address;
+use crate::objects::path::ObjectPath;
+use crate::objects::view::Usage;
+use crate::replica::Replica;
+use seedbed_api::{ApiError, StorageVolume, StorageVolumeSnapshot};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::storage_volume::StorageVolume as Kind;
+use seedbed_model::{Config, MemberName, Object, ProjectName};
 
 /// What LXD calls the member of a server without a cluster.
 const ALONE: &str = "none";

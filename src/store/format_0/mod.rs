@@ -11,7 +11,7 @@ use std::path::Path;
 
 use super::error::StoreError;
 use super::{disk, log, machine};
-use crate::model::{Command, MemberId, Object};
+use seedbed_model::{Command, MemberId, Object};
 
 /// The conversion of what the store does not interpret: the specs. Applying a converted command to converted objects
 /// must give the converted result.

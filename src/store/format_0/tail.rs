@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use openraft::EntryPayload;
 
-use crate::model::{AuditEntry, AuditedAction, ClusterState, Command, Revision, format_0};
-use crate::store::machine::apply::transition;
-use crate::store::machine::audit::{self, Changed};
-use crate::store::machine::format_0::AppliedState;
-use crate::store::raft::codec::{self, ConvertedCommand};
-use crate::store::raft::types::{LogId, RaftEntry};
+use crate::machine::apply::transition;
+use crate::machine::audit::{self, Changed};
+use crate::machine::format_0::AppliedState;
+use crate::raft::codec::{self, ConvertedCommand};
+use crate::raft::types::{LogId, RaftEntry};
+use seedbed_model::{AuditEntry, AuditedAction, ClusterState, Command, Revision, format_0};
 
 /// Converts the entries that follow `applied`.
 pub fn convert(

@@ -28,7 +28,7 @@ use super::failure::FatalFailure;
 use super::raft::codec;
 use super::raft::epoch::Epoch;
 use super::raft::types::{Config, LogId, RaftEntry, Vote};
-use crate::model::{MemberId, Term};
+use seedbed_model::{MemberId, Term};
 
 /// The name of the file.
 pub(super) const FILE: &str = "raft-log.db";
@@ -353,11 +353,4 @@ fn read_entries(connection: &Connection, from: u64, until: u64) -> io::Result<Ve
     let rows = statement.query_map((from.cast_signed(), until.cast_signed()), |row| row.get::<_, Vec<u8>>(0));
     let rows = rows.map_err(io::Error::other)?;
     rows.map(|row| codec::read_entry(&Bytes::from(row.map_err(io::Error::other)?))).collect()
-}
-
-/// Simulates a power cut before the commit index was written.
-#[cfg(test)]
-pub(crate) fn forget_committed(dir: &Path) {
-    let log = Connection::open(dir.join(FILE)).expect("the log");
-    log.execute("DELETE FROM meta WHERE name = ?1", [COMMITTED]).expect("it goes");
 }

@@ -6,11 +6,11 @@ use std::path::Path;
 use rusqlite::Connection;
 
 use super::{COMMITTED, FILE, FORMAT, PURGED, VOTE, claim, load, read_entries};
-use crate::model::MemberId;
-use crate::store::disk;
-use crate::store::error::StoreError;
-use crate::store::raft::codec;
-use crate::store::raft::types::{LogId, RaftEntry, Vote};
+use crate::disk;
+use crate::error::StoreError;
+use crate::raft::codec;
+use crate::raft::types::{LogId, RaftEntry, Vote};
+use seedbed_model::MemberId;
 
 /// The entries that continue a state which has applied `last`, committed or not.
 pub fn entries_after(dir: &Path, last: Option<LogId>) -> Result<Vec<RaftEntry>, StoreError> {

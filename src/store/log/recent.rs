@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use openraft::entry::EntryPayload;
 
-use crate::store::raft::types::{LogId, RaftEntry, Vote};
+use crate::raft::types::{LogId, RaftEntry, Vote};
 
 /// The bytes of the log that stay in memory: followers and the state machine read only the newest entries.
 const BYTES_MAX: usize = 2 << 20;

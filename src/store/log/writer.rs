@@ -9,10 +9,10 @@ use rusqlite::{Connection, Transaction, TransactionBehavior};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use crate::store::blocking::Worker;
-use crate::store::failure::FatalFailure;
-use crate::store::raft::types::Config;
-use crate::store::reserve::{self, SpaceNeed};
+use crate::blocking::Worker;
+use crate::failure::FatalFailure;
+use crate::raft::types::Config;
+use crate::reserve::{self, SpaceNeed};
 
 /// How long the commit index waits for another change to be written with it.
 const COMMITTED_LAG_MAX: Duration = Duration::from_millis(50);

@@ -18,13 +18,13 @@ use super::changes;
 use super::receipts::{self, Receipts, RequestDigest};
 use super::state_view::{StateView, request};
 use super::{AppliedPosition, Watches, rows, snapshot};
-use crate::model::{AuditEntry, Command, Key, KindName, Level, MemberName, Object, Reply, Revision, with_causes};
-use crate::store::blocking::Worker;
-use crate::store::disk;
-use crate::store::error::StoreError;
-use crate::store::failure::FatalFailure;
-use crate::store::raft::codec;
-use crate::store::raft::types::{Config, LogId, Proposal, RaftEntry, StoredMembership};
+use crate::blocking::Worker;
+use crate::disk;
+use crate::error::StoreError;
+use crate::failure::FatalFailure;
+use crate::raft::codec;
+use crate::raft::types::{Config, LogId, Proposal, RaftEntry, StoredMembership};
+use seedbed_model::{AuditEntry, Command, Key, KindName, Level, MemberName, Object, Reply, Revision, with_causes};
 
 type Applied = (Option<LogId>, StoredMembership);
 

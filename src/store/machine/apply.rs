@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::placements::{forget, may_be_created, phase_after, placed, rolled_up};
 use super::state_view::StateView;
-use crate::model::{
+use seedbed_model::{
     Assignment, Change, Command, Expect, FailedPrecondition, Generation, KeptContent, Key, Management, MemberName,
     Object, Phase, Placement, PlacementPhase, PlacementPolicy, PlacementReport, PriorObject, Put, Reply, Revision,
     Spec, Stage, Timestamp, Write,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::state_view::StateView;
-use crate::model::{
+use seedbed_model::{
     AuditEntry, AuditedAction, AuditedChange, Command, Condition, ConditionState, Key, Object, Phase, PlacementReport,
     Report, Write,
 };

@@ -6,7 +6,7 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use super::rows;
-use crate::model::{AuditCheck, AuditEntry, BrokenEntry, ChainedEntry, Key, Revision, format_0};
+use seedbed_model::{AuditCheck, AuditEntry, BrokenEntry, ChainedEntry, Key, Revision, format_0};
 
 /// SHA-256 of the previous hash, the index of the entry, and its text.
 pub(super) type Hash = [u8; 32];
@@ -17,7 +17,7 @@ pub(super) type ChainEntry = (String, Hash);
 /// A query of the audit log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AuditQuery {
-    /// Only entries that touch this object, as a [`Key`](crate::model::Key) is written.
+    /// Only entries that touch this object, as a [`Key`](seedbed_model::Key) is written.
     pub key: Option<String>,
     /// Only entries that were made at this moment or later, in milliseconds since 1970.
     pub since_ms: Option<i64>,

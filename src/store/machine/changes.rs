@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rusqlite::Connection;
 
 use super::{receipts, rows};
-use crate::model::{Key, Object, Revision};
-use crate::store::block_in_place::{FEW, block_in_place_if};
+use crate::block_in_place::{FEW, block_in_place_if};
+use seedbed_model::{Key, Object, Revision};
 
 /// The changes of the state since an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]

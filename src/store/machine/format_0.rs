@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use super::receipts::{self, RequestDigest};
 use super::state_view::request;
 use super::{FILE, FORMAT, offline, rows};
-use crate::model::{ClusterState, Command, Key, Object, format_0};
-use crate::store::disk;
-use crate::store::error::StoreError;
-use crate::store::raft::types::LogId;
+use crate::disk;
+use crate::error::StoreError;
+use crate::raft::types::LogId;
+use seedbed_model::{ClusterState, Command, Key, Object, format_0};
 
 /// The copy of the old state while it is read.
 const OLD: &str = "format-0.db";

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::apply::{Transition, transition};
 use super::state_view::request;
-use crate::model::{ClusterState, Command, Reply, Revision};
+use seedbed_model::{ClusterState, Command, Reply, Revision};
 
 /// The whole state in memory, changed by the same rules as the database.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -43,7 +43,7 @@ use super::disk::{self, DatabaseFormat};
 use super::error::StoreError;
 use super::failure::FatalFailure;
 use super::raft::types::{Config, LogId, RaftSnapshot, SnapshotMeta, StoredMembership, common_level};
-use crate::model::{KindName, Level, MemberName, Revision, with_causes};
+use seedbed_model::{KindName, Level, MemberName, Revision, with_causes};
 
 /// The name of the file.
 pub(super) const FILE: &str = "state.db";

@@ -8,11 +8,11 @@ use rusqlite::Connection;
 use super::applier::Applier;
 use super::audit::{self, Changed};
 use super::{FILE, FORMAT, UNCLEAN, Watches, chain, check_level, rows, snapshot};
-use crate::model::{ClusterState, Command, Key, Level, Write};
-use crate::store::disk;
-use crate::store::error::StoreError;
-use crate::store::failure::FatalFailure;
-use crate::store::raft::types::{LogId, RaftEntry, StoredMembership};
+use crate::disk;
+use crate::error::StoreError;
+use crate::failure::FatalFailure;
+use crate::raft::types::{LogId, RaftEntry, StoredMembership};
+use seedbed_model::{ClusterState, Command, Key, Level, Write};
 
 /// Copies the state in `from`, which may be in use, and returns its last entry.
 pub fn copy(from: &Path, to: &Path) -> Result<Option<LogId>, StoreError> {

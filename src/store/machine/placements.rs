@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{
+use seedbed_model::{
     Assignment, Condition, Config, Generation, MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy,
     Put, Stage, Timestamp,
 };

@@ -9,21 +9,21 @@ use rusqlite::Connection;
 use super::chain::{self, AuditQuery};
 use super::changes::{self, ChangesSince};
 use super::rows;
-use crate::model::{
+use crate::block_in_place;
+use crate::disk;
+use crate::error::StoreError;
+use crate::failure::FatalFailure;
+use crate::raft::types::LogId;
+use seedbed_model::{
     AuditCheck, ChainedEntry, ClusterState, Key, KindName, MemberName, Object, PartialState, ProjectName, ReadSet,
     Revision,
 };
-use crate::store::block_in_place;
-use crate::store::disk;
-use crate::store::error::StoreError;
-use crate::store::failure::FatalFailure;
-use crate::store::raft::types::LogId;
 
 /// The most idle connections that are kept. When more readers run at once, they open new ones.
 const KEPT: usize = 4;
 
 /// The connections for reading.
-pub(in crate::store) struct Reads {
+pub(crate) struct Reads {
     path: PathBuf,
     failure: FatalFailure,
     idle: Mutex<Option<Vec<Connection>>>,
@@ -67,7 +67,7 @@ impl Reads {
         Ok(result)
     }
 
-    pub(in crate::store) fn state(&self) -> Result<ClusterState, StoreError> {
+    pub(crate) fn state(&self) -> Result<ClusterState, StoreError> {
         self.query(|connection| {
             let (_, revision) = rows::applied(connection)?;
             let objects = rows::all(connection)?.into_iter().map(|object| (object.key.clone(), object));
@@ -75,10 +75,7 @@ impl Reads {
         })
     }
 
-    pub(in crate::store) fn part(
-        &self,
-        read_set: &dyn Fn(&PartialState) -> ReadSet,
-    ) -> Result<ClusterState, StoreError> {
+    pub(crate) fn part(&self, read_set: &dyn Fn(&PartialState) -> ReadSet) -> Result<ClusterState, StoreError> {
         self.query(|connection| {
             let (_, revision) = rows::applied(connection)?;
             let known = PartialState::gather(read_set, |extent| rows::within(connection, extent))?;
@@ -86,43 +83,43 @@ impl Reads {
         })
     }
 
-    pub(in crate::store) fn get(&self, key: &Key) -> Result<Option<Object>, StoreError> {
+    pub(crate) fn get(&self, key: &Key) -> Result<Option<Object>, StoreError> {
         self.query(|connection| rows::get(connection, key))
     }
 
-    pub(in crate::store) fn list(&self, kind: &str) -> Result<Vec<Object>, StoreError> {
+    pub(crate) fn list(&self, kind: &str) -> Result<Vec<Object>, StoreError> {
         self.query(|connection| rows::of_kind(connection, kind))
     }
 
-    pub(in crate::store) fn keys(&self, kind: &str, project: Option<&ProjectName>) -> Result<Vec<Key>, StoreError> {
+    pub(crate) fn keys(&self, kind: &str, project: Option<&ProjectName>) -> Result<Vec<Key>, StoreError> {
         self.query(|connection| rows::keys(connection, kind, project))
     }
 
-    pub(in crate::store) fn counts(&self) -> Result<BTreeMap<KindName, u64>, StoreError> {
+    pub(crate) fn counts(&self) -> Result<BTreeMap<KindName, u64>, StoreError> {
         self.query(rows::counts)
     }
 
-    pub(in crate::store) fn changes_since(&self, after: Revision) -> Result<Option<ChangesSince>, StoreError> {
+    pub(crate) fn changes_since(&self, after: Revision) -> Result<Option<ChangesSince>, StoreError> {
         self.query(|connection| changes::since(connection, after))
     }
 
-    pub(in crate::store) fn work(&self, member: &MemberName) -> Result<Vec<Object>, StoreError> {
+    pub(crate) fn work(&self, member: &MemberName) -> Result<Vec<Object>, StoreError> {
         self.query(|connection| rows::due_on(connection, member.as_str()))
     }
 
-    pub(in crate::store) fn last_audited(&self) -> Result<Option<LogId>, StoreError> {
+    pub(crate) fn last_audited(&self) -> Result<Option<LogId>, StoreError> {
         self.query(rows::last_audited)
     }
 
-    pub(in crate::store) fn audit(&self, query: &AuditQuery) -> Result<Vec<ChainedEntry>, StoreError> {
+    pub(crate) fn audit(&self, query: &AuditQuery) -> Result<Vec<ChainedEntry>, StoreError> {
         block_in_place(|| self.query(|connection| chain::list(connection, query)))
     }
 
-    pub(in crate::store) fn audit_next(&self, after: Revision, limit: usize) -> Result<Vec<ChainedEntry>, StoreError> {
+    pub(crate) fn audit_next(&self, after: Revision, limit: usize) -> Result<Vec<ChainedEntry>, StoreError> {
         self.query(|connection| chain::next(connection, after, limit))
     }
 
-    pub(in crate::store) fn audit_check(&self, from: Revision, to: Revision) -> Result<AuditCheck, StoreError> {
+    pub(crate) fn audit_check(&self, from: Revision, to: Revision) -> Result<AuditCheck, StoreError> {
         block_in_place(|| self.query(|connection| chain::check(connection, from, to)))
     }
 }

@@ -6,7 +6,7 @@ use rusqlite::Connection;
 use sha2::{Digest, Sha256};
 
 use super::chain;
-use crate::model::{Reply, Revision};
+use seedbed_model::{Reply, Revision};
 
 /// The number of entries for which a retry is recognised. Calls time out long before that.
 const KEPT: u64 = 32_768;

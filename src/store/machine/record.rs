@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Generation, Key, Management, Object, Phase, PlacementPolicy, Revision, Spec, Timestamp};
+use seedbed_model::{Generation, Key, Management, Object, Phase, PlacementPolicy, Revision, Spec, Timestamp};
 
 /// Everything of an object but its key and its placements.
 #[derive(Serialize, Deserialize)]

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use super::apply::needs_action;
 use super::record::{Record, RecordRef};
-use crate::model::{Key, KindName, MemberName, Object, Phase, Placement, ProjectName, ReadSet, Revision};
-use crate::store::block_in_place::{FEW, block_in_place_if};
-use crate::store::raft::codec;
-use crate::store::raft::types::{LogId, StoredMembership};
+use crate::block_in_place::{FEW, block_in_place_if};
+use crate::raft::codec;
+use crate::raft::types::{LogId, StoredMembership};
+use seedbed_model::{Key, KindName, MemberName, Object, Phase, Placement, ProjectName, ReadSet, Revision};
 
 fn json_error(column: usize) -> impl FnOnce(serde_json::Error) -> rusqlite::Error {
     move |error| rusqlite::Error::FromSqlConversionFailure(column, Type::Text, Box::new(error))
@@ -304,8 +304,8 @@ mod tests {
     use rusqlite::StatementStatus;
 
     use super::*;
-    use crate::store::disk;
-    use crate::store::machine::FORMAT;
+    use crate::disk;
+    use crate::machine::FORMAT;
 
     #[test]
     fn a_filter_uses_an_index_and_is_compiled_once() {

@@ -14,9 +14,9 @@ use rusqlite::backup::Backup;
 use sha2::{Digest, Sha256};
 
 use super::{FILE, FORMAT, rows};
-use crate::store::disk::{self, disk as failed};
-use crate::store::error::StoreError;
-use crate::store::raft::types::{LogId, RaftSnapshot, SnapshotMeta};
+use crate::disk::{self, disk as failed};
+use crate::error::StoreError;
+use crate::raft::types::{LogId, RaftSnapshot, SnapshotMeta};
 
 const PREFIX: &str = "snapshot-";
 const SUFFIX: &str = ".db";
@@ -72,7 +72,7 @@ pub(super) fn newest(dir: &Path) -> Result<Option<RaftSnapshot>, StoreError> {
 }
 
 /// Checks that a snapshot file is whole and readable by this program, and returns its metadata.
-pub(in crate::store) fn checked(file: &Path) -> Result<SnapshotMeta, StoreError> {
+pub(crate) fn checked(file: &Path) -> Result<SnapshotMeta, StoreError> {
     let connection = disk::open_reader(file)?;
     disk::check(&connection, file, &FORMAT)?;
     quick_check(&connection, file)?;
@@ -81,7 +81,7 @@ pub(in crate::store) fn checked(file: &Path) -> Result<SnapshotMeta, StoreError>
 
 /// Whether a snapshot is of a history without this audited entry. One that ends before the entry, or that no longer lists
 /// entries of its age, contradicts nothing.
-pub(in crate::store) fn contradicts(file: &Path, audited: LogId) -> Result<bool, StoreError> {
+pub(crate) fn contradicts(file: &Path, audited: LogId) -> Result<bool, StoreError> {
     let sql = "SELECT (SELECT min(idx) FROM entries) <= ?1 AND ?1 <= (SELECT max(idx) FROM entries)
         AND NOT EXISTS (SELECT 1 FROM entries WHERE idx = ?1 AND term = ?2 AND leader = ?3)";
     let entry = [audited.index, audited.leader_id.term, audited.leader_id.node_id].map(u64::cast_signed);
@@ -117,7 +117,7 @@ pub(super) fn sweep(dir: &Path) -> Result<(), StoreError> {
 pub struct Incoming(PathBuf);
 
 impl Incoming {
-    pub(in crate::store) fn new(dir: &Path, number: u64) -> Self {
+    pub(crate) fn new(dir: &Path, number: u64) -> Self {
         Self(dir.join(format!("{INCOMING}{number}{SUFFIX}")))
     }
 
@@ -147,7 +147,7 @@ pub(super) fn quick_check(connection: &Connection, path: &Path) -> Result<(), St
 }
 
 /// The SHA-256 of a file in hexadecimal.
-pub(in crate::store) fn digest(file: &Path) -> Result<String, StoreError> {
+pub(crate) fn digest(file: &Path) -> Result<String, StoreError> {
     let mut hash = Sha256::new();
     let hashed = File::open(file).and_then(|mut file| io::copy(&mut file, &mut HashWriter(&mut hash)));
     hashed.map_err(failed("read", file))?;

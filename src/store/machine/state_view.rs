@@ -1,6 +1,6 @@
 //! What a command sees of the state, and what tells a retry of it.
 
-use crate::model::{ClusterState, Command, Key, MemberName, Object};
+use seedbed_model::{ClusterState, Command, Key, MemberName, Object};
 
 /// The state that a command is applied to.
 pub trait StateView {

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::sync::watch::error::RecvError;
 
-use crate::model::Revision;
+use seedbed_model::Revision;
 
 /// One watch for each topic that has subscribers.
 #[derive(Clone)]

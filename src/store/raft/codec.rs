@@ -14,8 +14,8 @@ use openraft::impls::leader_id_adv::LeaderId;
 use serde::{Deserialize, Serialize};
 
 use super::types::{LogId, Proposal, RaftEntry};
-use crate::model::{AuditEntry, Command, Level};
-use crate::store::error::StoreError;
+use crate::error::StoreError;
+use seedbed_model::{AuditEntry, Command, Level};
 
 /// The first byte of every entry.
 const ENTRY_VERSION: u8 = 1;

@@ -2,8 +2,8 @@
 
 use openraft::{Config as RaftConfig, SnapshotPolicy};
 
-use crate::store::error::StoreError;
-use crate::store::options::Timing;
+use crate::error::StoreError;
+use crate::options::Timing;
 
 /// The configuration of openraft for these time limits.
 ///

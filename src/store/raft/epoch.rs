@@ -4,7 +4,7 @@
 //! The epoch is the upper part of the Raft term. So it is in every call and on every disk, and a member refuses calls of
 //! another epoch before Raft learns their term.
 
-use crate::model::{Term, Timestamp};
+use seedbed_model::{Term, Timestamp};
 
 /// The bits of a term that count the elections within an epoch.
 const ELECTION_BITS: u32 = 24;
@@ -36,7 +36,7 @@ impl Epoch {
         Self((seconds.max((self.0 >> MEMBER_BITS) + 1) << MEMBER_BITS) + position as u64 % (1 << MEMBER_BITS))
     }
 
-    pub(in crate::store) fn first_term(self) -> u64 {
+    pub(crate) fn first_term(self) -> u64 {
         self.0 << ELECTION_BITS
     }
 }

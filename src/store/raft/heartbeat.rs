@@ -10,9 +10,9 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::leadership::Leadership;
-use crate::store::freshness;
-use crate::store::inner::{Inner, Owner};
-use crate::store::options::Timing;
+use crate::freshness;
+use crate::inner::{Inner, Owner};
+use crate::options::Timing;
 
 /// Sends heartbeats, and pauses or resumes openraft's timer, until the store closes.
 pub async fn keep(owner: Owner) {

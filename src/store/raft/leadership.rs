@@ -5,8 +5,8 @@ use openraft::metrics::RaftServerMetrics;
 use tokio::time::Instant;
 
 use super::types::{Config, peer};
-use crate::model::{Level, LogFault, Term};
-use crate::store::options::Peer;
+use crate::options::Peer;
+use seedbed_model::{Level, LogFault, Term};
 
 /// Who leads, as this member knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -21,7 +21,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use super::types::{Config, Vote};
-use crate::model::{LogFault, MemberId, millis};
+use seedbed_model::{LogFault, MemberId, millis};
 
 /// A member that answers, but stores no entries for this time, is stuck.
 const STUCK_AFTER: Duration = Duration::from_secs(10);

@@ -9,10 +9,10 @@ use openraft::{ChangeMembers, Precondition, RaftMetrics};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::types::{Config, Node, common_level, node};
-use crate::model::{Level, MemberId, millis};
-use crate::store::error::StoreError;
-use crate::store::inner::Inner;
-use crate::store::options::Peer;
+use crate::error::StoreError;
+use crate::inner::Inner;
+use crate::options::Peer;
+use seedbed_model::{Level, MemberId, millis};
 
 /// The pause before a change is tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);

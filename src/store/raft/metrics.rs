@@ -7,8 +7,8 @@ use openraft::{RaftMetrics, ServerState};
 
 use super::leadership::{Leadership, PeerStatus, Role};
 use super::types::{Config, Node, peer};
-use crate::model::millis;
-use crate::store::inner::{Inner, Owner};
+use crate::inner::{Inner, Owner};
+use seedbed_model::millis;
 
 /// Keeps the table of addresses and the leadership current, until the store closes.
 pub async fn follow(store: Owner, mut metrics: WatchReceiverOf<Config, RaftServerMetrics<Config>>) {

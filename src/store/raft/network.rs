@@ -21,11 +21,11 @@ use super::log_match::Replicas;
 use super::transport::{Rpc, Transport, TransportError};
 use super::types::{Config, Node, RaftSnapshot, Vote};
 use super::wire::{self, SnapshotHead};
-use crate::model::MemberId;
-use crate::store::blocking::BlockingIo;
-use crate::store::error::StoreError;
-use crate::store::machine;
-use crate::store::options::Peer;
+use crate::blocking::BlockingIo;
+use crate::error::StoreError;
+use crate::machine;
+use crate::options::Peer;
+use seedbed_model::MemberId;
 
 /// The time limit for sending a snapshot: a large state takes long on a slow connection.
 const SNAPSHOT_LIMIT: Duration = Duration::from_secs(600);

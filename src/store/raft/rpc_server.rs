@@ -11,13 +11,13 @@ use super::epoch::Epoch;
 use super::transport::Rpc;
 use super::types::{Config, LogId, RaftSnapshot, SnapshotMeta, Vote};
 use super::wire::{self, SnapshotHead};
-use crate::model::Term;
-use crate::store::block_in_place::block_in_place_if;
-use crate::store::error::StoreError;
-use crate::store::inner::Inner;
-use crate::store::log::LogStore;
-use crate::store::machine::{self, Incoming};
-use crate::store::{freshness, read_index, submit};
+use crate::block_in_place::block_in_place_if;
+use crate::error::StoreError;
+use crate::inner::Inner;
+use crate::log::LogStore;
+use crate::machine::{self, Incoming};
+use crate::{freshness, read_index, submit};
+use seedbed_model::Term;
 
 /// Larger batches of commands are parsed while another thread takes over: heartbeats must not wait for that.
 const LARGE_BYTES: usize = 64 << 10;
@@ -170,9 +170,9 @@ mod tests {
     use super::super::codec::log_id;
     use super::super::types::RaftEntry;
     use super::*;
-    use crate::model::MemberId;
-    use crate::store::BlockingIo;
-    use crate::store::failure::FatalFailure;
+    use crate::BlockingIo;
+    use crate::failure::FatalFailure;
+    use seedbed_model::MemberId;
 
     #[tokio::test]
     async fn only_what_was_applied_can_be_contradicted() {

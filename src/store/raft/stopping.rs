@@ -7,7 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::model::MemberId;
+use seedbed_model::MemberId;
 
 /// After this time the member has stopped and its silence is known, or it has come back unannounced.
 const VALID_FOR: Duration = Duration::from_secs(15);

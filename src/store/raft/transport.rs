@@ -7,18 +7,18 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::store::options::Peer;
+use crate::options::Peer;
 
 /// A future that can be stored.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// The network to the other members.
 pub trait Transport: Send + Sync + 'static {
-    /// Sends `body` to a peer and returns what its [`Store::answer`](crate::store::Store::answer) gave, within `limit`.
+    /// Sends `body` to a peer and returns what its [`Store::answer`](crate::Store::answer) gave, within `limit`.
     fn call(&self, to: &Peer, rpc: Rpc, body: Bytes, limit: Duration) -> BoxFuture<'_, Result<Bytes, TransportError>>;
 
     /// Sends a snapshot file to a peer and returns what its
-    /// [`Store::receive_snapshot`](crate::store::Store::receive_snapshot) gave, within `limit`.
+    /// [`Store::receive_snapshot`](crate::Store::receive_snapshot) gave, within `limit`.
     fn send_snapshot(
         &self,
         to: &Peer,

@@ -8,8 +8,8 @@ use bytes::Bytes;
 use openraft::type_config::alias;
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Command, Level, MemberId, Reply};
-use crate::store::options::Peer;
+use crate::options::Peer;
+use seedbed_model::{Command, Level, MemberId, Reply};
 
 openraft::declare_raft_types!(
     /// What openraft is instantiated with.

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::codec;
 use super::types::{Config, LogId, Proposal, SnapshotMeta, Vote};
-use crate::model::{Level, MemberId, Reply};
-use crate::store::error::StoreError;
+use crate::error::StoreError;
+use seedbed_model::{Level, MemberId, Reply};
 
 const VERSION: u8 = 1;
 const HEAD_BYTES: usize = 1 + 8;

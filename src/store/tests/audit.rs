@@ -9,14 +9,14 @@ use rusqlite::Connection;
 use tempfile::TempDir;
 
 use super::kit::{profile, put, spec, write};
-use crate::model::{
+use crate::BlockingIo;
+use crate::failure::FatalFailure;
+use crate::machine::{AuditQuery, StateMachine};
+use crate::raft::codec;
+use seedbed_model::{
     AuditCheck, ChainedEntry, Change, Command, Condition, ConditionState, Config, Generation, Key, Level, Origin,
     PlacementPhase, PlacementPolicy, PlacementReport, Put, Report, Revision, Stage, Timestamp, Write,
 };
-use crate::store::BlockingIo;
-use crate::store::failure::FatalFailure;
-use crate::store::machine::{AuditQuery, StateMachine};
-use crate::store::raft::codec;
 
 /// A member's state, fed with commands as its log would.
 struct Member {
@@ -37,7 +37,7 @@ impl Member {
         let entry = |command| {
             self.index += 1;
             let payload = EntryPayload::Normal(codec::propose(command, Level::NEWEST).expect("it is small"));
-            Ok((crate::store::raft::types::RaftEntry { log_id: codec::log_id(1, 1, self.index), payload }, None))
+            Ok((crate::raft::types::RaftEntry { log_id: codec::log_id(1, 1, self.index), payload }, None))
         };
         let entries: Vec<_> = batch.into_iter().map(entry).collect();
         self.machine.apply(stream::iter(entries)).await.expect("it applies");

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::kit::{Cluster, bytes_of, create, eventually, names, peer, profile, timing, write};
-use crate::model::{Expect, FailedPrecondition, Generation, Level, MemberId, Reply, Revision, Version};
-use crate::store::{Role, StoreError, Timing};
+use crate::{Role, StoreError, Timing};
+use seedbed_model::{Expect, FailedPrecondition, Generation, Level, MemberId, Reply, Revision, Version};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_alone_forms_leads_and_reads_its_own_writes() {
@@ -267,7 +267,7 @@ async fn a_command_from_a_newer_version_is_refused_before_it_enters_the_log() {
     body.extend(1u64.to_le_bytes());
     body.extend(3u32.to_le_bytes());
     body.extend([9, b'{', b'}']);
-    let answer = store.answer(crate::store::Rpc::Submit, body.into()).await.expect("an answer");
+    let answer = store.answer(crate::Rpc::Submit, body.into()).await.expect("an answer");
     assert!(String::from_utf8_lossy(&answer).contains("level 9"), "{answer:?}");
     assert_eq!(store.last_log_index(), before);
 }
@@ -277,6 +277,6 @@ async fn a_call_for_another_member_is_refused() {
     let cluster = Cluster::alone().await;
     let mut body = vec![1];
     body.extend(7u64.to_le_bytes());
-    let refused = cluster.store(1).answer(crate::store::Rpc::ReadIndex, body.into()).await.expect_err("not ours");
+    let refused = cluster.store(1).answer(crate::Rpc::ReadIndex, body.into()).await.expect_err("not ours");
     assert!(refused.to_string().contains("for member 7"), "{refused}");
 }

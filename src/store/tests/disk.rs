@@ -9,12 +9,12 @@ use rusqlite::Connection;
 use tempfile::TempDir;
 
 use super::kit::{Cluster, create, names, profile, write};
-use crate::model::{Level, MemberId};
-use crate::store::raft::{codec, wire};
-use crate::store::{
+use crate::raft::{codec, wire};
+use crate::{
     BlockingIo, BoxFuture, DatabaseCopy, Peer, Rpc, Store, StoreError, StoreOptions, Timing, Transport, TransportError,
     machine,
 };
+use seedbed_model::{Level, MemberId};
 
 /// A transport without any peers.
 struct Nobody;

@@ -6,13 +6,13 @@ use bytes::Bytes;
 use openraft::{EntryPayload, Membership};
 
 use super::kit::spec;
-use crate::model::{
+use crate::raft::codec;
+use crate::raft::types::{Node, Proposal, RaftEntry};
+use seedbed_model::{
     ApplyMode, Change, Command, Condition, ConditionState, Config, Expect, FailedPrecondition, Generation, Heal,
     KeptContent, Key, Level, Management, Origin, PlacementPhase, PlacementPolicy, PlacementReport, Put, Reply, Report,
     Revision, Stage, Timestamp, Version, Waves, Write,
 };
-use crate::store::raft::codec;
-use crate::store::raft::types::{Node, Proposal, RaftEntry};
 
 /// Every variant and every field, in the order of the golden file.
 fn commands() -> Vec<Command> {

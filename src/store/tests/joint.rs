@@ -1,8 +1,8 @@
 //! Changes of the voters that were interrupted between their two entries.
 
 use super::kit::{Cluster, create, eventually, peer};
-use crate::model::{Level, MemberId};
-use crate::store::{Role, Store};
+use crate::{Role, Store};
+use seedbed_model::{Level, MemberId};
 
 fn with_role(store: &Store, role: Role) -> Vec<u64> {
     store.peers().iter().filter(|it| it.role == role).map(|it| it.peer.id.0).collect()

@@ -8,12 +8,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use tempfile::TempDir;
 
-use crate::model::{
+use crate::{BlockingIo, BoxFuture, Peer, Rpc, Store, StoreError, StoreOptions, Timing, Transport, TransportError};
+use seedbed_model::{
     Change, Command, Config, Expect, Key, Level, MemberId, MemberName, PlacementPolicy, Put, Reply, Spec, Stage,
     Timestamp, Version, Write,
-};
-use crate::store::{
-    BlockingIo, BoxFuture, Peer, Rpc, Store, StoreError, StoreOptions, Timing, Transport, TransportError,
 };
 
 /// The members that can be reached, and the cuts between them.

@@ -8,10 +8,10 @@ use sha2::{Digest, Sha256};
 
 use super::kit::{Cluster, create, eventually, peer};
 use super::random::{aimed, report, write};
-use crate::model::{Command, Level, MemberId, Revision};
-use crate::store::machine::apply::{Transition, transition};
-use crate::store::raft::codec;
-use crate::store::{MemoryState, StoreError};
+use crate::machine::apply::{Transition, transition};
+use crate::raft::codec;
+use crate::{MemoryState, StoreError};
+use seedbed_model::{Command, Level, MemberId, Revision};
 
 /// The level that a later version of this program would speak.
 const NEXT: Level = Level(Level::NEWEST.0 + 1);
@@ -111,14 +111,14 @@ fn write_a_history() {
     for revision in 1..=240 {
         // Each request gets an id of its own: no command here is a retry.
         let command = match aimed(any_command.new_tree(&mut runner).expect("a command").current(), &state) {
-            Command::Write(write) => Command::Write(crate::model::Write { request: revision.to_string(), ..write }),
+            Command::Write(write) => Command::Write(seedbed_model::Write { request: revision.to_string(), ..write }),
             report @ Command::Report(_) => report,
         };
         let did = apply(&mut state, Revision(revision), &command);
         let command = serde_json::to_value(&command).expect("JSON");
         lines += &format!("{}\n", serde_json::to_string(&Line { did, command }).expect("JSON"));
     }
-    let file = format!("{}/src/store/golden/history-{}.jsonl", env!("CARGO_MANIFEST_DIR"), Level::NEWEST);
+    let file = format!("{}/golden/history-{}.jsonl", env!("CARGO_MANIFEST_DIR"), Level::NEWEST);
     std::fs::write(file, lines).expect("it is written");
 }
 

@@ -7,10 +7,10 @@ use std::time::Duration;
 use openraft::raft::AppendEntriesRequest;
 
 use super::kit::{Cluster, create, eventually, names, timing};
-use crate::model::{Level, LogFault, MemberId};
-use crate::store::raft::types::Vote;
-use crate::store::raft::{codec, wire};
-use crate::store::{DatabaseCopy, Rpc, StoreError, Timing};
+use crate::raft::types::Vote;
+use crate::raft::{codec, wire};
+use crate::{DatabaseCopy, Rpc, StoreError, Timing};
+use seedbed_model::{Level, LogFault, MemberId};
 
 fn copy(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).expect("a directory");

@@ -2,10 +2,10 @@
 
 use super::kit::put;
 use super::world::{World, pool};
-use crate::model::{
+use crate::needs_action;
+use seedbed_model::{
     Assignment, Change, Key, MemberName, Phase, PlacementPhase, PlacementPolicy, PlacementReport, Stage,
 };
-use crate::store::needs_action;
 
 fn placed(policy: PlacementPolicy, members: &[&str]) -> Change {
     Change::Put(put(pool(), policy, Stage::Live, "x", members))
@@ -132,14 +132,14 @@ fn an_object_with_a_fixed_member_is_renamed_with_it() {
     assert!(world.ledger.state.objects[&here("b")].is_converged());
 }
 
-fn report_of(member: &str, generation: crate::model::Generation) -> PlacementReport {
+fn report_of(member: &str, generation: seedbed_model::Generation) -> PlacementReport {
     PlacementReport {
         key: pool(),
         uid: Default::default(),
         member: member.into(),
         generation,
         phase: Some(PlacementPhase::Created),
-        condition: crate::model::Condition::ready(Default::default()),
+        condition: seedbed_model::Condition::ready(Default::default()),
         computed: Default::default(),
         inputs: String::new(),
     }

@@ -12,16 +12,16 @@ use proptest::test_runner::{Config as Runs, TestRunner};
 use tempfile::TempDir;
 
 use super::kit::spec;
-use crate::model::{
+use crate::failure::FatalFailure;
+use crate::machine::{Reads, StateMachine};
+use crate::raft::codec;
+use crate::raft::types::RaftEntry;
+use crate::{BlockingIo, MemoryState, needs_action};
+use seedbed_model::{
     Change, ClusterState, Command, Condition, Config, Expect, Generation, Key, KindName, Level, Management, MemberName,
     PartialState, PlacementPhase, PlacementPolicy, PlacementReport, Put, ReadSet, Report, Revision, Stage, Timestamp,
     Version, Waves, Write,
 };
-use crate::store::failure::FatalFailure;
-use crate::store::machine::{Reads, StateMachine};
-use crate::store::raft::codec;
-use crate::store::raft::types::RaftEntry;
-use crate::store::{BlockingIo, MemoryState, needs_action};
 
 fn member() -> impl Strategy<Value = MemberName> {
     prop_oneof!["a", "b", "c"].prop_map(MemberName)

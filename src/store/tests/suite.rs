@@ -4,12 +4,12 @@ use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
 use tempfile::TempDir;
 
-use crate::model::{Level, MemberId};
-use crate::store::BlockingIo;
-use crate::store::failure::FatalFailure;
-use crate::store::log::LogStore;
-use crate::store::machine::StateMachine;
-use crate::store::raft::types::Config;
+use crate::BlockingIo;
+use crate::failure::FatalFailure;
+use crate::log::LogStore;
+use crate::machine::StateMachine;
+use crate::raft::types::Config;
+use seedbed_model::{Level, MemberId};
 
 struct Builder;
 

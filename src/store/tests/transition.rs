@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::kit::{put, spec};
 use super::world::{World, pool};
-use crate::model::{
+use crate::needs_action;
+use seedbed_model::{
     Change, Command, Config, Expect, Generation, Key, Management, MemberName, Phase, PlacementPhase, PlacementPolicy,
     PlacementReport, PriorObject, Put, Reply, Revision, Stage, Timestamp, Version, Write,
 };
-use crate::store::needs_action;
 
 fn member(name: &str) -> MemberName {
     MemberName::from(name)

@@ -2,7 +2,7 @@
 
 use super::kit::{put, spec};
 use super::world::{World, pool};
-use crate::model::{
+use seedbed_model::{
     Change, Config, KeptContent, Management, MemberName, PlacementPhase, PlacementPolicy, Put, Revision, Stage, Waves,
 };
 

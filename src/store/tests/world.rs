@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{
+use crate::MemoryState;
+use seedbed_model::{
     Change, Command, Condition, ConditionState, Expect, Key, Object, PlacementPhase, PlacementReport, Reply, Report,
     Revision, Timestamp, Write,
 };
-use crate::store::MemoryState;
 
 /// A state in memory that numbers its own entries.
 #[derive(Default)]

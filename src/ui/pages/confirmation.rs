@@ -2,10 +2,10 @@
 
 use maud::{Markup, html};
 
-use crate::kinds::records::confirmation::PendingConfirmation;
-use crate::status::{StatusNotice, StatusView};
-use crate::ui::parts::{action, button, time};
-use crate::ui::visit::Visit;
+use crate::parts::{action, button, time};
+use crate::visit::Visit;
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_status::{StatusNotice, StatusView};
 
 /// The apply that waits, if one is known to.
 pub fn pending(view: &StatusView) -> Option<&PendingConfirmation> {

@@ -6,13 +6,13 @@ use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::api::{ApiError, DriftItem, DriftReport, paths};
-use crate::kinds::hold::{self, HoldSpec};
-use crate::model::{Generation, Key, Object, Timestamp, plural};
-use crate::ui::budget::{Excerpt, ROWS_MAX, clipped, filter};
-use crate::ui::layout::Page;
-use crate::ui::parts::{action, badge, button, duration, empty, heading, object_link, search, table, time, who};
-use crate::ui::visit::{Visit, typed};
+use crate::budget::{Excerpt, ROWS_MAX, clipped, filter};
+use crate::layout::Page;
+use crate::parts::{action, badge, button, duration, empty, heading, object_link, search, table, time, who};
+use crate::visit::{Visit, typed};
+use seedbed_api::{ApiError, DriftItem, DriftReport, paths};
+use seedbed_kinds::hold::{self, HoldSpec};
+use seedbed_model::{Generation, Key, Object, Timestamp, plural};
 
 const OBJECTS_MAX: usize = 25;
 /// Each reading makes every member inspect its host, so an open page waits this long for the next one.

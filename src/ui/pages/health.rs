@@ -3,12 +3,12 @@
 use maud::{Markup, html};
 use serde::Serialize;
 
-use crate::api::ClusterMember;
-use crate::api::maintenance::RestartStatus;
-use crate::model::plural;
-use crate::status::{DisplayTime, StatusNotice, StatusView};
-use crate::ui::budget::clipped;
-use crate::ui::parts::Tone;
+use crate::budget::clipped;
+use crate::parts::Tone;
+use seedbed_api::ClusterMember;
+use seedbed_api::maintenance::RestartStatus;
+use seedbed_model::plural;
+use seedbed_status::{DisplayTime, StatusNotice, StatusView};
 
 /// Something that is wrong, in the words of `seedbed status`.
 #[derive(Serialize)]

@@ -6,15 +6,15 @@ use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::api::{ApiError, AuditRecord, paths};
-use crate::kinds::source::SourceStatus;
-use crate::kinds::webhook::WebhookStatus;
-use crate::model::{AuditedChange, Timestamp};
-use crate::plan::{AppliedChange, FieldChange};
-use crate::ui::budget::{Excerpt, ROWS_MAX, clipped, filter};
-use crate::ui::layout::Page;
-use crate::ui::parts::{empty, heading, object_link, search, text, time, timestamp, who};
-use crate::ui::visit::{Visit, typed};
+use crate::budget::{Excerpt, ROWS_MAX, clipped, filter};
+use crate::layout::Page;
+use crate::parts::{empty, heading, object_link, search, text, time, timestamp, who};
+use crate::visit::{Visit, typed};
+use seedbed_api::{ApiError, AuditRecord, paths};
+use seedbed_kinds::source::SourceStatus;
+use seedbed_kinds::webhook::WebhookStatus;
+use seedbed_model::{AuditedChange, Timestamp};
+use seedbed_plan::{AppliedChange, FieldChange};
 
 /// The entries of the audit log that are read.
 const AUDITED_MAX: usize = 1000;

@@ -5,15 +5,15 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::api::paths::{self, escape};
-use crate::api::{DriftReport, DriftRequest};
-use crate::kinds::Resource as _;
-use crate::kinds::instance::Instance;
-use crate::kinds::network::Network;
-use crate::kinds::storage_pool::StoragePool;
-use crate::model::{Declared, Desired, Key, MemberName};
-use crate::ui::parts::text;
-use crate::ui::visit::{Visit, typed};
+use crate::parts::text;
+use crate::visit::{Visit, typed};
+use seedbed_api::paths::{self, escape};
+use seedbed_api::{DriftReport, DriftRequest};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::network::Network;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_model::{Declared, Desired, Key, MemberName};
 
 /// A member that hangs must not hold up the page that is to show it.
 const LIMIT: Duration = Duration::from_secs(10);

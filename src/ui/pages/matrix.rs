@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use crate::model::MemberName;
-use crate::status::Row;
-use crate::ui::budget::{Excerpt, ROWS_MAX, filter};
-use crate::ui::parts::{Tone, badge, empty, object_link, search, table};
-use crate::ui::visit::Visit;
+use crate::budget::{Excerpt, ROWS_MAX, filter};
+use crate::parts::{Tone, badge, empty, object_link, search, table};
+use crate::visit::Visit;
+use seedbed_model::MemberName;
+use seedbed_status::Row;
 
 /// With more members than this, one column counts their states.
 const COLUMNS_MAX: usize = 8;

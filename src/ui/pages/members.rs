@@ -4,13 +4,13 @@ use maud::{Markup, html};
 use serde_json::json;
 
 use super::matrix::matrix;
-use crate::api::{ApiError, ClusterMember, paths};
-use crate::model::MemberName;
-use crate::status::{Row, State, StatusView};
-use crate::ui::layout::Page;
-use crate::ui::links;
-use crate::ui::parts::{Tone, badge, facts, heading, known};
-use crate::ui::visit::Visit;
+use crate::layout::Page;
+use crate::links;
+use crate::parts::{Tone, badge, facts, heading, known};
+use crate::visit::Visit;
+use seedbed_api::{ApiError, ClusterMember, paths};
+use seedbed_model::MemberName;
+use seedbed_status::{Row, State, StatusView};
 
 /// The members, the worst first; none for a restricted visitor.
 pub async fn all(visit: &Visit, view: &StatusView) -> Result<Vec<ClusterMember>, ApiError> {

@@ -16,7 +16,7 @@ mod workloads;
 
 use super::layout::Page;
 use super::visit::Visit;
-use crate::api::ApiError;
+use seedbed_api::ApiError;
 
 /// The page that a visitor asks for.
 ///

@@ -6,15 +6,15 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::hosts;
-use crate::api::paths::escape;
-use crate::api::{ApiError, DriftReport};
-use crate::model::{Key, MemberName, Object, Timestamp};
-use crate::plan::{ComparedField, compared_fields};
-use crate::status::{Cell, Row, State, StatusView};
-use crate::ui::budget::{Excerpt, ROWS_MAX, clipped};
-use crate::ui::layout::Page;
-use crate::ui::parts::{Tone, badge, facts, heading, table, time};
-use crate::ui::visit::Visit;
+use crate::budget::{Excerpt, ROWS_MAX, clipped};
+use crate::layout::Page;
+use crate::parts::{Tone, badge, facts, heading, table, time};
+use crate::visit::Visit;
+use seedbed_api::paths::escape;
+use seedbed_api::{ApiError, DriftReport};
+use seedbed_model::{Key, MemberName, Object, Timestamp};
+use seedbed_plan::{ComparedField, compared_fields};
+use seedbed_status::{Cell, Row, State, StatusView};
 
 /// Each of them is asked.
 const MEMBERS_MAX: usize = 20;

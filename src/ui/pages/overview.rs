@@ -6,12 +6,12 @@ use serde_json::json;
 use super::health::{Concern, sentence};
 use super::matrix::matrix;
 use super::{confirmation, members};
-use crate::api::maintenance::{RestartStatus, UpgradeStatus};
-use crate::api::{ApiError, ClusterMember, paths};
-use crate::status::StatusView;
-use crate::ui::budget::Excerpt;
-use crate::ui::layout::Page;
-use crate::ui::visit::Visit;
+use crate::budget::Excerpt;
+use crate::layout::Page;
+use crate::visit::Visit;
+use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
+use seedbed_api::{ApiError, ClusterMember, paths};
+use seedbed_status::StatusView;
 
 const CONCERNS_MAX: usize = 8;
 const TILES_MAX: usize = 12;

@@ -4,17 +4,17 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use super::confirmation;
-use crate::api::{ApiError, PlanRequest, paths};
-use crate::kinds::records::confirmation::PendingConfirmation;
-use crate::kinds::records::history::REASON_CHARS_MAX;
-use crate::model::Revision;
-use crate::plan::{Plan, RenderOptions};
-use crate::status::StatusView;
-use crate::ui::budget::Excerpt;
-use crate::ui::layout::Page;
-use crate::ui::links;
-use crate::ui::parts::{action, badge, button, empty, heading, known, table, text, time, timestamp, who};
-use crate::ui::visit::{Visit, typed};
+use crate::budget::Excerpt;
+use crate::layout::Page;
+use crate::links;
+use crate::parts::{action, badge, button, empty, heading, known, table, text, time, timestamp, who};
+use crate::visit::{Visit, typed};
+use seedbed_api::{ApiError, PlanRequest, paths};
+use seedbed_kinds::records::confirmation::PendingConfirmation;
+use seedbed_kinds::records::history::REASON_CHARS_MAX;
+use seedbed_model::Revision;
+use seedbed_plan::{Plan, RenderOptions};
+use seedbed_status::StatusView;
 
 const LINES_MAX: usize = 500;
 

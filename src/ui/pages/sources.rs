@@ -4,14 +4,14 @@ use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::api::ApiError;
-use crate::api::paths::escape;
-use crate::kinds::source::{SourceSpec, SourceStatus};
-use crate::model::{Finding, Timestamp};
-use crate::ui::budget::{Excerpt, clipped};
-use crate::ui::layout::Page;
-use crate::ui::parts::{Tone, action, badge, button, duration, empty, facts, heading, known, text};
-use crate::ui::visit::{Visit, typed};
+use crate::budget::{Excerpt, clipped};
+use crate::layout::Page;
+use crate::parts::{Tone, action, badge, button, duration, empty, facts, heading, known, text};
+use crate::visit::{Visit, typed};
+use seedbed_api::ApiError;
+use seedbed_api::paths::escape;
+use seedbed_kinds::source::{SourceSpec, SourceStatus};
+use seedbed_model::{Finding, Timestamp};
 
 const SOURCES_MAX: usize = 25;
 const FINDINGS_MAX: usize = 5;

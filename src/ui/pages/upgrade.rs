@@ -3,14 +3,14 @@
 use maud::{Markup, html};
 use serde_json::json;
 
-use crate::api::maintenance::{RestartStatus, UpgradeStatus};
-use crate::api::{ApiError, paths};
-use crate::status::upgrade::{downgrade_hint, rank, state};
-use crate::ui::budget::{Excerpt, ROWS_MAX};
-use crate::ui::layout::Page;
-use crate::ui::links;
-use crate::ui::parts::{badge, heading, known, table};
-use crate::ui::visit::Visit;
+use crate::budget::{Excerpt, ROWS_MAX};
+use crate::layout::Page;
+use crate::links;
+use crate::parts::{badge, heading, known, table};
+use crate::visit::Visit;
+use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
+use seedbed_api::{ApiError, paths};
+use seedbed_status::upgrade::{downgrade_hint, rank, state};
 
 pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
     let status: UpgradeStatus = visit.get(paths::UPGRADE).await?;

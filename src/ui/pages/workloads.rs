@@ -7,17 +7,17 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::hosts::addresses;
-use crate::api::{ApiError, ObjectsReply, paths};
-use crate::kinds::Resource as _;
-use crate::kinds::instance::Instance;
-use crate::kinds::storage_volume::StorageVolume;
-use crate::model::{Key, Object, ProjectName, plural};
-use crate::status::StatusView;
-use crate::ui::budget::{Excerpt, ROWS_MAX, clipped, filter};
-use crate::ui::layout::Page;
-use crate::ui::links;
-use crate::ui::parts::{Tone, badge, empty, heading, known, search, table, text};
-use crate::ui::visit::Visit;
+use crate::budget::{Excerpt, ROWS_MAX, clipped, filter};
+use crate::layout::Page;
+use crate::links;
+use crate::parts::{Tone, badge, empty, heading, known, search, table, text};
+use crate::visit::Visit;
+use seedbed_api::{ApiError, ObjectsReply, paths};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_model::{Key, Object, ProjectName, plural};
+use seedbed_status::StatusView;
 
 /// An instance or a volume.
 #[derive(Serialize)]

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::instances::{furnish, lacking};
 use crate::lab::{Lab, with_three};
 use crate::lxc::{lxc, ok};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 /// Two projects that use the images of `default`. One of them also uses its profiles.
 const PROJECTS: &str = "

@@ -158,6 +158,7 @@ fn every_dependency_has_its_reason() {
     let tables = manifest.split("\n[").filter_map(|table| Some(table.split_once("dependencies]\n")?.1));
     let lines = tables.flat_map(str::lines).filter(|line| !line.starts_with('#'));
     let mut crates: Vec<&str> = lines.filter_map(|line| Some(line.split_once(" = ")?.0)).collect();
+    crates.retain(|name| !name.starts_with("seedbed-") && !name.ends_with(".workspace"));
     assert!(crates.contains(&"openraft"));
     crates.retain(|name| !page.contains(&format!("`{name}`")));
     assert!(crates.is_empty(), "not in docs/dependencies.md: {crates:?}");

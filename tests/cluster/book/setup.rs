@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use super::markdown::root;
 use crate::instances::{equip, lacking};
 use crate::lab::{Lab, Node, with};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 /// Runs a test on so many daemons with `fake` or `linux` hosts, in a directory that has the examples.
 pub fn with_daemons(count: usize, host: &str, test: impl FnOnce(&mut Lab)) {

@@ -5,8 +5,8 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::skip::skip;
 use crate::soak::number_of;
+use seedbed_test_support::skip;
 
 /// An image that is mounted where a member keeps its state. Unmounted with its value.
 pub struct Disk {

@@ -21,7 +21,7 @@ use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use crate::instances::{equip, furnish, lacking};
 use crate::lab::{Lab, with};
 use crate::lxc::{lxc, ok};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 /// Nothing here takes as long, however busy the machine is.
 const TIMEOUT: Duration = Duration::from_secs(45);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::lab::{Lab, wait_for, with_three};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::members::{shown, wait_role, with_members};
 use crate::book::Page;
 use crate::lxc::{lxc, ok};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 #[test]
 fn a_member_is_shown_and_changed_through_any_other() {

@@ -51,7 +51,7 @@ struct Site<'a> {
 /// Runs a test on so many members, whose hosts are `fake` or `linux`.
 fn with_site(n_members: usize, host: &str, test: impl FnOnce(&mut Site<'_>)) {
     if let Some(program) = lacking(&["lxc", "lxc-start", "busybox", "mksquashfs", "faketime"]) {
-        return crate::skip::skip(&format!("{program} is needed: make packages"));
+        return seedbed_test_support::skip(&format!("{program} is needed: make packages"));
     }
     lab::with(&["10.93.0.1", "10.93.0.2", "10.93.0.3"][..n_members], |lab| {
         let server = ImageServer::start(lab);

@@ -9,7 +9,7 @@ use tempfile::NamedTempFile;
 
 use super::{form, get, run, says, token, with_machines};
 use crate::lab::{Node, can_run};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 /// No real disk has this model.
 const MODEL: &str = "seedbed-test";

@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::book::Page;
 use crate::instances::{equip, lacking};
 use crate::lab::{Lab, Node, wait_for, with};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const FIRST: &str = "config: {core.https_address: '10.93.0.1:8443'}\ncluster: {server_name: node1, enabled: true}\n";

@@ -7,7 +7,7 @@ use crate::book::Page;
 use crate::instances::{furnish, lacking};
 use crate::lab::{Lab, wait_for, with, with_three};
 use crate::lxc::{lxc, ok};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 const EVACUATED: &str = "Unavailable due to maintenance";
 

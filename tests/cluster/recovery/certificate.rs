@@ -8,7 +8,7 @@ use super::{TIMEOUT, ok, says, start, wait_whole, with_cluster};
 use crate::book::Page;
 use crate::instances::lacking;
 use crate::lab::{Lab, Node, wait_for};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 const UPDATE: &str = "seedbed cluster update-certificate new.crt new.key";
 

@@ -6,7 +6,7 @@ use super::{
 use crate::book::Page;
 use crate::instances::{equip, lacking};
 use crate::lab::{Node, exists, wait_for, with, with_three};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 #[test]
 fn a_restore_deletes_nothing_that_is_newer_and_can_be_undone() {

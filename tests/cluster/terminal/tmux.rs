@@ -16,7 +16,7 @@ impl Terminal {
     /// A shell in the laboratory's directory, in which `seedbed` talks to this member; `None` without tmux.
     pub fn open(node: &Node, width: &str) -> Option<Self> {
         if lacking(&["tmux"]).is_some() {
-            crate::skip::skip("tmux is needed: make packages");
+            seedbed_test_support::skip("tmux is needed: make packages");
             return None;
         }
         let programs = Path::new(env!("CARGO_BIN_EXE_seedbed")).parent().expect("its directory").display();

@@ -6,7 +6,7 @@ use super::backups::files_left;
 use super::{refused, run, sh, stored};
 use crate::instances::lacking;
 use crate::lab::{Lab, with};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 const FURNITURE: &str = "
 storage_pools: [{name: data, driver: dir}]

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use crate::instances::{furnish, lacking};
 use crate::lab::{Lab, Node, with_three};
 use crate::lxc::{lxc, ok};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 /// Makes the directory `odd` with everything that is easily lost on the way.
 const ODD_FILES: &str = r#"mkdir odd; cd odd

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::{ODD_FILES, described, pool, refused, root, run, sh, stored, with_cluster};
 use crate::instances::{furnish, lacking};
 use crate::lab::{Lab, Node, exists, wait_for, with_three};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 const LIST: &str = "list --format csv --columns nsLS";
 

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::lab::{Lab, with_three};
-use crate::skip::skip;
+use seedbed_test_support::skip;
 
 /// Runs a test on a cluster with imagined machines that `site.sh` has furnished.
 fn with_site(test: impl FnOnce(&mut Lab)) {

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::api::{extensions_digest, paths};
-use crate::client::{Client, ClientError};
-use crate::kinds;
-use crate::kinds::project::FEATURES_BY_DEFAULT;
-use crate::kinds::tables::extension::{self, Required};
-use crate::model::{Declared, Desired, Finding, Key, Severity};
+use seedbed_api::{extensions_digest, paths};
+use seedbed_client::{Client, ClientError};
+use seedbed_kinds as kinds;
+use seedbed_kinds::project::FEATURES_BY_DEFAULT;
+use seedbed_kinds::tables::extension::{self, Required};
+use seedbed_model::{Declared, Desired, Finding, Key, Severity};
 
 /// Limit for the findings. The rest is only counted.
 const FINDINGS_MAX: usize = 1_000;
@@ -189,7 +189,7 @@ pub fn listed<S: AsRef<str>>(names: &[S]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::manifest::{self, Options, Source};
+    use seedbed_manifest::{self as manifest, Options, Source};
 
     fn server(name: &str, extensions: &[&str]) -> ServerExtensions {
         let extensions = extensions.iter().map(|name| (*name).to_owned()).collect();

@@ -9,22 +9,22 @@ use serde_json::Value;
 
 use super::extensions::{Info, ServerExtensions, extensions_of_members, lacking, listed};
 use super::{Comparison, merge_findings, product};
-use crate::api::paths;
-use crate::cli::input::{Input, plural};
-use crate::client::{Client, ClientError};
-use crate::kinds::network::Network;
-use crate::kinds::profile::Profile;
-use crate::kinds::project::Project;
-use crate::kinds::storage_pool::StoragePool;
-use crate::kinds::tables::capability;
-use crate::kinds::tables::dialect::Product;
-use crate::kinds::{self, Kind, Resource as _, Routes, Scope};
-use crate::model::{
+use crate::input::{Input, plural};
+use seedbed_api::paths;
+use seedbed_client::{Client, ClientError};
+use seedbed_kinds::network::Network;
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::tables::capability;
+use seedbed_kinds::tables::dialect::Product;
+use seedbed_kinds::{self as kinds, Kind, Resource as _, Routes, Scope};
+use seedbed_model::{
     Assignment, ClusterState, Condition, Config, Desired, Finding, Generation, Key, Liveness, MemberName, Object,
     Phase, Placement, PlacementPhase, ProjectName, Severity, Spec,
 };
-use crate::plan::{Context, Mode, plan};
-use crate::service::SystemRng;
+use seedbed_plan::{Context, Mode, plan};
+use seedbed_service::SystemRng;
 
 /// A manifest of Seedbed has keys for each member, a preseed of LXD only those of the member that reads it.
 const WITHOUT_MEMBER: &str = "SB064";
@@ -207,7 +207,7 @@ fn state(answers: &Answers) -> ClusterState {
             let (shared, own) = split(kind, &key.name, &spec);
             spec.set_config(&shared);
             let placed =
-                kinds::find(kind).is_some_and(|kind| kind.placement_policy() != crate::model::PlacementPolicy::Record);
+                kinds::find(kind).is_some_and(|kind| kind.placement_policy() != seedbed_model::PlacementPolicy::Record);
             let members = answers.members.iter().filter(|_| placed);
             let placements =
                 members.map(|member| (MemberName(member.clone()), placement(answers, kind, item, member, &own)));
@@ -227,9 +227,9 @@ fn key(kind: &str, project: &str, item: &Value) -> Key {
 
 fn object(key: Key, spec: Spec, placements: BTreeMap<MemberName, Placement>) -> Object {
     let placement_policy =
-        kinds::of(&key).map_or(crate::model::PlacementPolicy::Record, |kind| kind.placement_policy());
+        kinds::of(&key).map_or(seedbed_model::PlacementPolicy::Record, |kind| kind.placement_policy());
     Object {
-        uid: crate::model::Revision(1),
+        uid: seedbed_model::Revision(1),
         generation: Generation(1),
         phase: Phase::Created,
         placement_policy,

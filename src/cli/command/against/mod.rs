@@ -13,15 +13,15 @@ use serde::Deserialize;
 
 use extensions::{Info, extensions_of_members, lacking};
 
-use crate::api::{ObjectsReply, PlanRequest};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::input::{Input, plural};
-use crate::cli::remote::{RemoteArgs, address_of};
-use crate::cli::session::{self, Session, socket};
-use crate::client::{Client, ClientError};
-use crate::manifest::locate;
-use crate::model::{Finding, Key, Object, Severity};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::input::{Input, plural};
+use crate::remote::{RemoteArgs, address_of};
+use crate::session::{self, Session, socket};
+use seedbed_api::{ObjectsReply, PlanRequest};
+use seedbed_client::{Client, ClientError};
+use seedbed_manifest::locate;
+use seedbed_model::{Finding, Key, Object, Severity};
 
 /// Time limit for an answer of the cluster.
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -7,17 +7,17 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::json;
 
-use crate::api::{ClusterSection, Environment, InitOutcome, InitRequest, JoinToken, MemberConfigKey};
-use crate::cli::command::init::machine::PORT;
-use crate::cli::command::init::{join_questions, outcome_line};
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
-use crate::kinds::tables::value::address_fault;
-use crate::kinds::token::{admits, is_pattern};
-use crate::model::{Config, Key, Secret, millis, split_address};
-use crate::service::HTTPS_ADDRESS;
+use crate::command::init::machine::PORT;
+use crate::command::init::{join_questions, outcome_line};
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use seedbed_api::{ClusterSection, Environment, InitOutcome, InitRequest, JoinToken, MemberConfigKey};
+use seedbed_kinds::tables::value::address_fault;
+use seedbed_kinds::token::{admits, is_pattern};
+use seedbed_model::{Config, Key, Secret, millis, split_address};
+use seedbed_service::HTTPS_ADDRESS;
 
 /// The arguments of `seedbed cluster join`.
 #[derive(Args, Debug)]

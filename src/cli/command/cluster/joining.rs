@@ -8,14 +8,14 @@ use serde_json::json;
 
 use super::join::{self, JoinArgs};
 use super::{clustered, metadata, token};
-use crate::api::joining::JoinTokenPost;
-use crate::api::{Operation, paths};
-use crate::cli::command::database::consent;
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
-use crate::model::{MemberName, PlacementPolicy, millis};
+use crate::command::database::consent;
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use seedbed_api::joining::JoinTokenPost;
+use seedbed_api::{Operation, paths};
+use seedbed_model::{MemberName, PlacementPolicy, millis};
 
 // A doc comment would become the help text of `seedbed cluster`.
 #[derive(Subcommand, Debug)]

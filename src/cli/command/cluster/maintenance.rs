@@ -5,14 +5,14 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::upgrade::{self, UpgradeArgs};
-use crate::api::maintenance::{ClusterMemberStatePost, MemberAction};
-use crate::api::paths;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::operate;
-use crate::cli::session::Session;
-use crate::kinds::instance::EvacuationPolicy;
-use crate::kinds::records::maintenance::Evacuation;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::operate;
+use crate::session::Session;
+use seedbed_api::maintenance::{ClusterMemberStatePost, MemberAction};
+use seedbed_api::paths;
+use seedbed_kinds::instance::EvacuationPolicy;
+use seedbed_kinds::records::maintenance::Evacuation;
 
 /// The commands for maintenance.
 #[derive(Subcommand, Debug)]

@@ -5,13 +5,13 @@ use hyper::Method;
 use serde_json::{Map, Value, json};
 
 use super::{member_info, recovery};
-use crate::api::{ClusterMemberPut, paths};
-use crate::cli::command::noun::pairs;
-use crate::cli::editor::edited;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::Session;
-use crate::kinds::member::roles::is_automatic;
+use crate::command::noun::pairs;
+use crate::editor::edited;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::Session;
+use seedbed_api::{ClusterMemberPut, paths};
+use seedbed_kinds::member::roles::is_automatic;
 
 /// Fields of a member that are set like the keys of its configuration, which all have a dot.
 const PROPERTIES: [&str; 2] = ["description", "failure_domain"];

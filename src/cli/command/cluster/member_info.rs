@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use crate::api::{ClusterMember, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
-use crate::cli::status_view::spoken;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use crate::status_view::spoken;
+use seedbed_api::{ClusterMember, paths};
 
 /// Shows it. Of a member that does not answer it shows what the others know.
 ///

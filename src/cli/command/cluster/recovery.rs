@@ -7,15 +7,15 @@ use clap::Subcommand;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::api::{MemberAddressPut, paths};
-use crate::cli::command::database::consent::{ask, execute, local_dir, refused, show_under};
-use crate::cli::editor::edited;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Table;
-use crate::cli::session::{Session, failure};
-use crate::daemon::recovery::{DatabaseListing, StoppedMember, list_database};
-use crate::model::MemberName;
+use crate::command::database::consent::{ask, execute, local_dir, refused, show_under};
+use crate::editor::edited;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Table;
+use crate::session::{Session, failure};
+use seedbed_api::{MemberAddressPut, paths};
+use seedbed_daemon::recovery::{DatabaseListing, StoppedMember, list_database};
+use seedbed_model::MemberName;
 
 const RENUMBER_LIMIT: Duration = Duration::from_secs(90);
 /// Longer than a daemon with a diverged log runs, and shorter than systemd waits before it starts the next one.

@@ -5,15 +5,15 @@ use std::time::{Duration, Instant};
 use clap::{ArgGroup, Args};
 use serde_json::json;
 
-use crate::api::maintenance::{RestartStatus, UpgradePost, UpgradeStatus};
-use crate::api::paths;
-use crate::cli::duration;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::{Format, Screen, Table};
-use crate::cli::session::{Session, failure};
-use crate::kinds::instance::EvacuationPolicy;
-use crate::status::upgrade::{downgrade_hint, rank, state};
+use crate::duration;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::{Format, Screen, Table};
+use crate::session::{Session, failure};
+use seedbed_api::maintenance::{RestartStatus, UpgradePost, UpgradeStatus};
+use seedbed_api::paths;
+use seedbed_kinds::instance::EvacuationPolicy;
+use seedbed_status::upgrade::{downgrade_hint, rank, state};
 
 /// How often the progress is read.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

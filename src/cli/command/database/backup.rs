@@ -8,14 +8,14 @@ use serde_json::json;
 use tokio::fs::{File, OpenOptions};
 
 use super::consent::{local_dir, refused};
-use crate::api::paths;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Table;
-use crate::cli::session::{Session, failure};
-use crate::client::{BodyReader, body};
-use crate::daemon::recovery::{BackupInfo, stored_backups, verify_backup};
-use crate::model::MemberName;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Table;
+use crate::session::{Session, failure};
+use seedbed_api::paths;
+use seedbed_client::{BodyReader, body};
+use seedbed_daemon::recovery::{BackupInfo, stored_backups, verify_backup};
+use seedbed_model::MemberName;
 
 // A docstring here would replace the help of `seedbed backup`.
 #[derive(Subcommand, Debug)]

@@ -5,12 +5,12 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::api::{ApiError, RecoveryReport};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
-use crate::client::ClientError;
-use crate::daemon::recovery::{PreparedRecovery, StoppedMember};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use seedbed_api::{ApiError, RecoveryReport};
+use seedbed_client::ClientError;
+use seedbed_daemon::recovery::{PreparedRecovery, StoppedMember};
 
 /// The state directory, for a command that works on its files.
 ///

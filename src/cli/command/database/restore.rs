@@ -9,13 +9,13 @@ use hyper::Request;
 use hyper::header::CONTENT_TYPE;
 
 use super::consent::{ask, execute, local_dir, refused, show};
-use crate::api::{RecoveryReport, RestoreOptions, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
-use crate::client::reader_body;
-use crate::daemon::recovery::StoppedMember;
-use crate::model::MemberName;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use seedbed_api::{RecoveryReport, RestoreOptions, paths};
+use seedbed_client::reader_body;
+use seedbed_daemon::recovery::StoppedMember;
+use seedbed_model::MemberName;
 
 const RESTORE_LIMIT: Duration = Duration::from_secs(600);
 

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::cli::screen::Palette;
+use crate::screen::Palette;
 
 /// What a check has found.
 #[derive(Debug, Serialize)]

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use super::diagnosis::{CheckSeverity, Diagnosis};
-use crate::cli::input::plural;
-use crate::host::IdRange;
-use crate::host::linux::host;
+use crate::input::plural;
+use seedbed_host::IdRange;
+use seedbed_linux::host;
 
 const SUBJECT: &str = "containers: ids";
 /// The number of ids that is recommended, as LXD does.

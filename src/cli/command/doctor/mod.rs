@@ -10,11 +10,11 @@ use serde_json::json;
 
 use self::diagnosis::{CheckSeverity, Diagnosis};
 use super::check::{self, Prerequisite};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::input::plural;
-use crate::cli::screen::{Format, Screen, Table, wrapped};
-use crate::cli::session::{Session, failure};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::input::plural;
+use crate::screen::{Format, Screen, Table, wrapped};
+use crate::session::{Session, failure};
 
 /// A daemon that hangs is a finding.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);

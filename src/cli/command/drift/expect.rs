@@ -4,10 +4,10 @@ use std::path::Path;
 
 use jiff::civil::Date;
 
-use crate::api::DriftItem;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::model::Key;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use seedbed_api::DriftItem;
+use seedbed_model::Key;
 
 /// The entries of a file.
 #[derive(Debug, Default, PartialEq, Eq)]

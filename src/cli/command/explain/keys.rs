@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use crate::cli::failure::Failure;
-use crate::cli::input::plural;
-use crate::cli::screen::{Format, Screen, Table};
-use crate::kinds::tables::capability;
-use crate::kinds::tables::key_table::{self, Edit, KeyInfo, KeyScope};
-use crate::kinds::tables::meaning::{self, Meaning};
+use crate::failure::Failure;
+use crate::input::plural;
+use crate::screen::{Format, Screen, Table};
+use seedbed_kinds::tables::capability;
+use seedbed_kinds::tables::key_table::{self, Edit, KeyInfo, KeyScope};
+use seedbed_kinds::tables::meaning::{self, Meaning};
 
 /// A key as the user named it. `volume.KEY` of a pool stands for KEY of its volumes.
 pub struct NamedKey {

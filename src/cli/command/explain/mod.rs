@@ -5,11 +5,11 @@ mod keys;
 use clap::Args;
 use serde_json::json;
 
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::{Screen, Table};
-use crate::kinds::tables::key_table;
-use crate::manifest::codes::{self, RULES, Rule};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::{Screen, Table};
+use seedbed_kinds::tables::key_table;
+use seedbed_manifest::codes::{self, RULES, Rule};
 
 /// The arguments of `seedbed explain`.
 #[derive(Args, Debug)]

@@ -7,11 +7,11 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::Value;
 
-use crate::api::paths;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::session::Session;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::session::Session;
+use seedbed_api::paths;
 
 /// The arguments of `seedbed file`.
 #[derive(Args, Debug)]

@@ -12,12 +12,12 @@ use hyper::{Method, Request, Response};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::Inside;
-use crate::api::Envelope;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::session::{Session, failure};
-use crate::client::{BodyReader, body};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::session::{Session, failure};
+use seedbed_api::Envelope;
+use seedbed_client::{BodyReader, body};
 
 /// How many links are followed, one after the other.
 const LINKS_MAX: usize = 40;

@@ -5,11 +5,11 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::{DIGITS, fingerprint};
-use crate::api::{ImageAliasEntry, paths};
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::screen::Table;
-use crate::cli::session::Session;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::screen::Table;
+use crate::session::Session;
+use seedbed_api::{ImageAliasEntry, paths};
 
 /// The arguments of `seedbed image alias`.
 #[derive(Args, Debug)]

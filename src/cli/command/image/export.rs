@@ -11,13 +11,13 @@ use tokio::fs::File;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::{fingerprint, path_of};
-use crate::api::multipart::{FORM, Multipart, parameter};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::session::{Session, failure};
-use crate::client::{BodyReader, body};
-use crate::host::Fingerprint;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::session::{Session, failure};
+use seedbed_api::multipart::{FORM, Multipart, parameter};
+use seedbed_client::{BodyReader, body};
+use seedbed_host::Fingerprint;
 
 const CHUNK_BYTES: usize = 256 << 10;
 
@@ -112,7 +112,7 @@ mod tests {
     use hyper::header::HeaderValue;
 
     use super::*;
-    use crate::api::multipart::{PartHead, end_text};
+    use seedbed_api::multipart::{PartHead, end_text};
 
     #[tokio::test]
     async fn files_are_written_into_the_directory_and_nowhere_else() {

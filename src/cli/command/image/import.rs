@@ -10,14 +10,14 @@ use hyper::header::{CONTENT_TYPE, HeaderValue};
 use tokio::fs::File;
 use tokio::io::AsyncReadExt as _;
 
-use crate::api::multipart::{FORM, PartHead, end_text};
-use crate::api::paths;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::layers::variable;
-use crate::cli::session::{Session, failure};
-use crate::client::{Body, reader_body};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::layers::variable;
+use crate::session::{Session, failure};
+use seedbed_api::multipart::{FORM, PartHead, end_text};
+use seedbed_api::paths;
+use seedbed_client::{Body, reader_body};
 
 /// The arguments of `seedbed image import`.
 #[derive(Args, Debug)]

@@ -12,16 +12,16 @@ use indicatif::DecimalBytes;
 use serde_json::Value;
 
 use super::status;
-use crate::api::{Image, ImageAliasEntry, paths};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::screen::Table;
-use crate::cli::session::{Session, failure};
-use crate::cli::status_view::DisplayTime;
-use crate::kinds::Resource as _;
-use crate::kinds::image::Image as Kind;
-use crate::model::{Key, ProjectName, Timestamp};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::screen::Table;
+use crate::session::{Session, failure};
+use crate::status_view::DisplayTime;
+use seedbed_api::{Image, ImageAliasEntry, paths};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::Image as Kind;
+use seedbed_model::{Key, ProjectName, Timestamp};
 
 /// Fingerprints in tables are cut to this many digits, which are enough everywhere.
 const DIGITS: usize = 12;

@@ -6,10 +6,10 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::api::{Operation, paths};
-use crate::cli::failure::Failure;
-use crate::cli::instance::{InProject, operate, remote_source};
-use crate::cli::session::Session;
+use crate::failure::Failure;
+use crate::instance::{InProject, operate, remote_source};
+use crate::session::Session;
+use seedbed_api::{Operation, paths};
 
 /// The arguments of `seedbed image copy`.
 #[derive(Args, Debug)]

@@ -4,13 +4,13 @@ use clap::Subcommand;
 use hyper::Method;
 use serde_json::Value;
 
-use crate::api::paths;
-use crate::cli::command::noun::{self, ScopeArgs};
-use crate::cli::failure::Failure;
-use crate::cli::instance::InProject;
-use crate::cli::session::Session;
-use crate::kinds::Resource as _;
-use crate::kinds::remote_image::DeclaredImage;
+use crate::command::noun::{self, ScopeArgs};
+use crate::failure::Failure;
+use crate::instance::InProject;
+use crate::session::Session;
+use seedbed_api::paths;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::remote_image::DeclaredImage;
 
 /// The commands of `seedbed image remote`.
 #[derive(Subcommand, Debug)]

@@ -6,9 +6,9 @@ use clap::Args;
 
 use super::draft::{self, Draft};
 use super::machine::{Machine, PORT};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::model::Config;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use seedbed_model::Config;
 
 // The options of `--auto`, with the names that they have in LXD.
 #[derive(Args, Debug)]

@@ -2,15 +2,15 @@
 
 use serde_json::{Value, json};
 
-use crate::api::{ClusterSection, MemberConfigKey};
-use crate::kinds::network::Network;
-use crate::kinds::profile::Profile;
-use crate::kinds::server::TRUST_PASSWORD;
-use crate::kinds::storage_pool::{FIND, StoragePool};
-use crate::kinds::{self, Resource as _};
-use crate::manifest::{EmitOptions, emit};
-use crate::model::{Config, Declared, Desired, Key, MemberName, ProjectName, Secret, Severity, Spec};
-use crate::service::HTTPS_ADDRESS;
+use seedbed_api::{ClusterSection, MemberConfigKey};
+use seedbed_kinds::network::Network;
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_kinds::storage_pool::{FIND, StoragePool};
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_manifest::{EmitOptions, emit};
+use seedbed_model::{Config, Declared, Desired, Key, MemberName, ProjectName, Secret, Severity, Spec};
+use seedbed_service::HTTPS_ADDRESS;
 
 const HIDDEN: &str = "(hidden)";
 

@@ -5,16 +5,16 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::prompt::Prompt;
-use crate::api::joining::{JoinPreflight, PREFLIGHT};
-use crate::api::{ClusterSection, InitRequest, JoinToken, MemberConfigKey};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
-use crate::client::{ClientError, fetch_certificate, fingerprint};
-use crate::daemon::with_port;
-use crate::kinds::tables::value::{address_fault, member_name_fault};
-use crate::kinds::token::{admits, is_pattern};
-use crate::model::Secret;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use seedbed_api::joining::{JoinPreflight, PREFLIGHT};
+use seedbed_api::{ClusterSection, InitRequest, JoinToken, MemberConfigKey};
+use seedbed_client::{ClientError, fetch_certificate, fingerprint};
+use seedbed_daemon::with_port;
+use seedbed_kinds::tables::value::{address_fault, member_name_fault};
+use seedbed_kinds::token::{admits, is_pattern};
+use seedbed_model::Secret;
 
 const REACH_LIMIT: Duration = Duration::from_secs(10);
 

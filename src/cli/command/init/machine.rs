@@ -4,13 +4,13 @@ use std::net::{IpAddr, SocketAddr, TcpListener};
 
 use serde_json::Value;
 
-use crate::api::joining::{CHOICES, InitChoices};
-use crate::api::{Environment, Profile};
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
-use crate::daemon::with_port;
-use crate::kinds::tables::value::address_fault;
-use crate::model::address_covers;
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use seedbed_api::joining::{CHOICES, InitChoices};
+use seedbed_api::{Environment, Profile};
+use seedbed_daemon::with_port;
+use seedbed_kinds::tables::value::address_fault;
+use seedbed_model::address_covers;
 
 /// The port of an address without one.
 pub const PORT: u16 = 8443;

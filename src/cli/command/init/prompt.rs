@@ -4,9 +4,9 @@ use std::io;
 
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Screen;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Screen;
 
 /// Asks on standard error, and reads standard input. Every question fails when the input ends.
 #[derive(Clone, Copy)]

@@ -9,12 +9,12 @@ use super::draft::{self, Draft, bridge, pool};
 use super::join_questions;
 use super::machine::Machine;
 use super::prompt::Prompt;
-use crate::cli::failure::Failure;
-use crate::cli::session::Session;
-use crate::daemon::with_port;
-use crate::kinds::tables::value::member_name_fault;
-use crate::manifest::SecretReference;
-use crate::model::{Config, Secret};
+use crate::failure::Failure;
+use crate::session::Session;
+use seedbed_daemon::with_port;
+use seedbed_kinds::tables::value::member_name_fault;
+use seedbed_manifest::SecretReference;
+use seedbed_model::{Config, Secret};
 
 /// Asks everything. A member of a cluster is only asked for what it may still add.
 pub async fn ask(machine: &Machine, session: &Session) -> Result<Draft, Failure> {

@@ -7,10 +7,10 @@ use serde_json::{Map, Value};
 
 use super::create::capital;
 use super::{Named, ScopeArgs, pairs};
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
-use crate::kinds::Kind;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use seedbed_kinds::Kind;
 
 /// The arguments of `set`.
 #[derive(Args, Debug)]

@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 use super::shape::{driver_field, type_field};
 use super::{ScopeArgs, has_members, pairs};
-use crate::cli::failure::Failure;
-use crate::cli::session::Session;
-use crate::kinds::Kind;
+use crate::failure::Failure;
+use crate::session::Session;
+use seedbed_kinds::Kind;
 
 /// The arguments of `create`.
 #[derive(Args, Debug)]
@@ -73,7 +73,7 @@ fn body(kind: &dyn Kind, args: &CreateArgs) -> Result<Value, Failure> {
         (None, Some(_)) => {
             return Err(Failure::usage(format!(
                 "{} has no type: leave --type out",
-                crate::model::with_article(words.spoken)
+                seedbed_model::with_article(words.spoken)
             )));
         }
         (None, None) => {}

@@ -7,12 +7,12 @@ mod view;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 
-use crate::api::paths;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::Session;
-use crate::kinds::{self, Kind, Scope};
-use crate::model::PlacementPolicy;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::Session;
+use seedbed_api::paths;
+use seedbed_kinds::{self as kinds, Kind, Scope};
+use seedbed_model::PlacementPolicy;
 
 pub use change::change_config;
 pub use view::{list, show};
@@ -80,7 +80,7 @@ impl NounVerb {
 impl ScopeArgs {
     /// The option for the project, for the end of a hint.
     pub fn option(&self) -> String {
-        crate::cli::instance::InProject { project: self.project.clone() }.option()
+        crate::instance::InProject { project: self.project.clone() }.option()
     }
 
     fn query(&self) -> Vec<String> {
@@ -158,7 +158,7 @@ fn without_members(kind: &dyn Kind) -> Failure {
     let words = kind.words();
     Failure::usage(format!(
         "{} is the same for all members: --target makes no sense",
-        crate::model::with_article(words.spoken)
+        seedbed_model::with_article(words.spoken)
     ))
     .hint("leave --target out; only storage pools and networks have keys of single members")
 }

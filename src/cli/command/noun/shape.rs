@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use crate::cli::screen::Table;
-use crate::kinds::{CellFormat, Column, Kind};
-use crate::model::read_bool;
+use crate::screen::Table;
+use seedbed_kinds::{CellFormat, Column, Kind};
+use seedbed_model::read_bool;
 
 /// The field that is the second word of `create`: the one that every object must have.
 pub fn driver_field(kind: &dyn Kind) -> Option<&'static str> {
@@ -49,7 +49,7 @@ mod tests {
     fn a_list_of_pools_has_the_columns_of_lxd() {
         let pool = json!({"name": "data", "driver": "zfs", "description": "", "used_by": ["/1.0/profiles/default"],
             "status": "Pending", "config": {}, "locations": ["node1"]});
-        insta::assert_snapshot!(table(crate::kinds::find("storage-pool").expect("a kind"), &[pool]).boxed(), @r"
+        insta::assert_snapshot!(table(seedbed_kinds::find("storage-pool").expect("a kind"), &[pool]).boxed(), @r"
         +------+--------+-------------+---------+---------+
         | NAME | DRIVER | DESCRIPTION | USED BY |  STATE  |
         +------+--------+-------------+---------+---------+

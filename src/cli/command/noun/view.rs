@@ -4,12 +4,12 @@ use serde_json::Value;
 
 use super::shape::table;
 use super::{Named, ScopeArgs};
-use crate::cli::command::status;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session::Session;
-use crate::kinds::Kind;
-use crate::model::{Key, ProjectName};
+use crate::command::status;
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::session::Session;
+use seedbed_kinds::Kind;
+use seedbed_model::{Key, ProjectName};
 
 /// Prints all objects of a kind; for programs, the array of LXD's API.
 ///

@@ -3,13 +3,13 @@
 use serde_json::Value;
 
 use super::{SOURCES, path, status};
-use crate::cli::failure::Failure;
-use crate::cli::input::plural;
-use crate::cli::screen::{Format, Table};
-use crate::cli::session::{Session, failure};
-use crate::cli::status_view::{DisplayTime, rfc3339};
-use crate::kinds::source::{SourceSpec, SourceState, SourceStatus};
-use crate::model::Finding;
+use crate::failure::Failure;
+use crate::input::plural;
+use crate::screen::{Format, Table};
+use crate::session::{Session, failure};
+use crate::status_view::{DisplayTime, rfc3339};
+use seedbed_kinds::source::{SourceSpec, SourceState, SourceStatus};
+use seedbed_model::Finding;
 
 /// Prints all.
 ///

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 
-use crate::api::{ClusterMember, ClusterTime, Instance, ObjectsReply, paths};
-use crate::cli::failure::Failure;
-use crate::cli::session::{Session, failure};
-use crate::cli::status_view::{Row, Skew, State, StatusView};
-use crate::cli::time_left::StepTimer;
-use crate::client::{Client, Waited};
+use crate::failure::Failure;
+use crate::session::{Session, failure};
+use crate::status_view::{Row, Skew, State, StatusView};
+use crate::time_left::StepTimer;
+use seedbed_api::{ClusterMember, ClusterTime, Instance, ObjectsReply, paths};
+use seedbed_client::{Client, Waited};
 
 /// The pause between two polls.
 const INTERVAL: Duration = Duration::from_secs(1);

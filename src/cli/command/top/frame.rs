@@ -5,8 +5,9 @@ use std::ops::Range;
 use super::facts::Facts;
 use super::navigation::{Navigation, TABS, Tab, TabMode};
 use super::page;
-use crate::cli::failure::Failure;
-use crate::cli::screen::{ListOptions, Palette, Table, wrapped};
+use crate::failure::Failure;
+use crate::screen::{ListOptions, Palette, Table, wrapped};
+use crate::status_view::RenderStatus as _;
 
 const HELP: &str = "\
 1-4, ←, →   another tab

@@ -15,11 +15,11 @@ use self::facts::Poller;
 use self::frame::Frame;
 use self::navigation::{Navigation, Tab};
 use super::status;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::screen::Screen;
-use crate::cli::session::Session;
-use crate::cli::terminal::{self, Raw};
+use crate::exit::Exit;
+use crate::failure::Failure;
+use crate::screen::Screen;
+use crate::session::Session;
+use crate::terminal::{self, Raw};
 
 /// Shows the cluster until the user leaves. Without a terminal it prints the status once.
 ///

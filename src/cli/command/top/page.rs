@@ -3,13 +3,14 @@
 use indicatif::BinaryBytes;
 
 use super::facts::Facts;
-use crate::api::{ClusterMember, Instance};
-use crate::cli::command::list::addresses;
-use crate::cli::screen::{Palette, Table};
-use crate::cli::session::header;
-use crate::cli::status_view::{Row, State};
-use crate::cli::time_left::TimedStep;
-use crate::model::{MemberName, ProjectName};
+use crate::command::list::addresses;
+use crate::screen::{Palette, Table};
+use crate::session::header;
+use crate::status_view::RenderStatus as _;
+use crate::status_view::{Row, State};
+use crate::time_left::TimedStep;
+use seedbed_api::{ClusterMember, Instance};
+use seedbed_model::{MemberName, ProjectName};
 
 /// The members, with how many of their placements are ready.
 pub fn members(facts: &Facts, palette: Palette) -> Table {

@@ -5,8 +5,8 @@ use std::cmp::Ordering;
 use regex::Regex;
 
 use super::order::SortKey;
-use crate::cli::screen::palette::unpainted;
-use crate::cli::screen::table::Table;
+use crate::screen::palette::unpainted;
+use crate::screen::table::Table;
 
 /// A condition on a row.
 pub enum RowFilter {

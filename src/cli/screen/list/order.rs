@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::mem::discriminant;
 
-use crate::model::ByteSize;
+use seedbed_model::ByteSize;
 
 /// What a cell is sorted by.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]

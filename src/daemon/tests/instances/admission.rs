@@ -4,7 +4,7 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::{ALL, Machine, done, plain, power, status};
-use crate::kinds::{Rng as _, SeededRng};
+use seedbed_kinds::{Rng as _, SeededRng};
 
 /// Edits of a profile or an instance: good ones, and ones that no container can have.
 fn edits() -> Vec<Value> {

@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt as _;
 use tar::{Builder, EntryType};
 
 use super::*;
-use crate::host::archive::{FileFormat, form, read_metadata};
+use crate::archive::{FileFormat, form, read_metadata};
 
 const METADATA: &str = "architecture: x86_64\n";
 

@@ -6,14 +6,14 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method};
 use serde_json::Value;
 
-use crate::api::{ApiError, ImageAliasEntry, paths};
-use crate::http::server::requests::{CollectionRequest, ObjectRequest};
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::model::ProjectName;
-use crate::service::images::catalog::{self, Catalog};
-use crate::service::images::{aliases, project_of, view};
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::requests::{CollectionRequest, ObjectRequest};
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, ImageAliasEntry, paths};
+use seedbed_model::ProjectName;
+use seedbed_service::images::catalog::{self, Catalog};
+use seedbed_service::images::{aliases, project_of, view};
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// `GET /1.0/images/aliases`.
 pub async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {

@@ -12,14 +12,14 @@ use axum::response::Response;
 use tokio::io::AsyncReadExt as _;
 
 use super::find;
-use crate::api::ApiError;
-use crate::api::multipart::{FORM, PartHead, end_text};
-use crate::host::{ByteStream, Fingerprint, Host, ImagePart, archive};
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::streaming::body_of;
-use crate::kinds::image::ImageSpec;
-use crate::service::images::files;
-use crate::service::objects::records::typed;
+use crate::server::requests::ObjectRequest;
+use crate::server::streaming::body_of;
+use seedbed_api::ApiError;
+use seedbed_api::multipart::{FORM, PartHead, end_text};
+use seedbed_host::{ByteStream, Fingerprint, Host, ImagePart, archive};
+use seedbed_kinds::image::ImageSpec;
+use seedbed_service::images::files;
+use seedbed_service::objects::records::typed;
 
 /// So many bytes are enough to tell what a file is.
 const HEAD_BYTES: u64 = 512;
@@ -100,7 +100,7 @@ fn response<const N: usize>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::multipart::Multipart;
+    use seedbed_api::multipart::Multipart;
 
     fn file(text: &str, extension: &'static str) -> File {
         File { content: Box::pin(Cursor::new(text.as_bytes().to_vec())), size: text.len() as u64, extension }

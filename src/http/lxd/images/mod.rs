@@ -15,20 +15,20 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 use serde_json::{Map, Value, json};
 
-use crate::api::{ApiError, paths};
-use crate::http::server::filter::ObjectFilter;
-use crate::http::server::requests::{CollectionRequest, ObjectRequest};
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::Resource as _;
-use crate::kinds::image::{Image, PREFIX_MIN, by_fingerprint};
-use crate::model::{Key, Object, Phase, ProjectName};
-use crate::service::error::store_failed;
-use crate::service::images::update::{ImageUpdate, update};
-use crate::service::images::{no_image, project_of, view};
-use crate::service::objects::change;
-use crate::service::objects::path::ObjectPath;
-use crate::service::operations::Subject;
-use crate::service::server::Server;
+use crate::server::filter::ObjectFilter;
+use crate::server::requests::{CollectionRequest, ObjectRequest};
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, paths};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::{Image, PREFIX_MIN, by_fingerprint};
+use seedbed_model::{Key, Object, Phase, ProjectName};
+use seedbed_service::error::store_failed;
+use seedbed_service::images::update::{ImageUpdate, update};
+use seedbed_service::images::{no_image, project_of, view};
+use seedbed_service::objects::change;
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::operations::Subject;
+use seedbed_service::server::Server;
 
 /// The routes.
 pub fn routes() -> Router<Arc<Server>> {

@@ -8,15 +8,15 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 
 use super::upload::upload;
-use crate::api::{ApiError, PublishPost, PublishSource};
-use crate::http::server::forwarding;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::ApiResponse;
-use crate::service::instances::place::{self, InstanceLocation};
-use crate::service::instances::subject;
-use crate::service::peers::request_origin;
-use crate::service::transfer::publish::Publication;
-use crate::service::wire::parse;
+use crate::server::forwarding;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::ApiResponse;
+use seedbed_api::{ApiError, PublishPost, PublishSource};
+use seedbed_service::instances::place::{self, InstanceLocation};
+use seedbed_service::instances::subject;
+use seedbed_service::peers::request_origin;
+use seedbed_service::transfer::publish::Publication;
+use seedbed_service::wire::parse;
 
 /// The part of a request that tells a publication from a pull.
 #[derive(serde::Deserialize)]

@@ -7,19 +7,19 @@ use axum::extract::{Path, State};
 use serde_json::Map;
 
 use super::{find, resources};
-use crate::api::{ApiError, ImagesPost, SourceType};
-use crate::http::server::requests::{CollectionRequest, ObjectRequest};
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::image::ImageSpec;
-use crate::service::images::expiry::delete_expired;
-use crate::service::images::pull::{Pull, remote_of};
-use crate::service::images::remote::progress_text;
-use crate::service::images::update::check_profiles;
-use crate::service::objects::records::typed;
-use crate::service::operations::Subject;
-use crate::service::operations::handle::Cancel;
-use crate::service::peers::request_origin;
-use crate::service::wire::parse;
+use crate::server::requests::{CollectionRequest, ObjectRequest};
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, ImagesPost, SourceType};
+use seedbed_kinds::image::ImageSpec;
+use seedbed_service::images::expiry::delete_expired;
+use seedbed_service::images::pull::{Pull, remote_of};
+use seedbed_service::images::remote::progress_text;
+use seedbed_service::images::update::check_profiles;
+use seedbed_service::objects::records::typed;
+use seedbed_service::operations::Subject;
+use seedbed_service::operations::handle::Cancel;
+use seedbed_service::peers::request_origin;
+use seedbed_service::wire::parse;
 
 /// Where LXD's clients look for the progress.
 const SHOWN_AS: &str = "download_progress";

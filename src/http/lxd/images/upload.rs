@@ -16,19 +16,19 @@ use tokio::io::AsyncReadExt as _;
 use tokio::time::timeout;
 
 use super::{pull, resources};
-use crate::api::ApiError;
-use crate::api::multipart::{FORM, Multipart, PartHead};
-use crate::host::{ByteStream, Fingerprint, Host, ImagePart, ImageUpload};
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::http::server::streaming::{StreamedBody, stream_of, streamed};
-use crate::model::read_bool;
-use crate::service::images::add::{self, ImageRequest};
-use crate::service::images::project_of;
-use crate::service::images::update::check_profiles;
-use crate::service::machine::failed;
-use crate::service::operations::Subject;
-use crate::service::peers::request_origin;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use crate::server::streaming::{StreamedBody, stream_of, streamed};
+use seedbed_api::ApiError;
+use seedbed_api::multipart::{FORM, Multipart, PartHead};
+use seedbed_host::{ByteStream, Fingerprint, Host, ImagePart, ImageUpload};
+use seedbed_model::read_bool;
+use seedbed_service::images::add::{self, ImageRequest};
+use seedbed_service::images::project_of;
+use seedbed_service::images::update::check_profiles;
+use seedbed_service::machine::failed;
+use seedbed_service::operations::Subject;
+use seedbed_service::peers::request_origin;
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// After this pause between two pieces a client counts as gone.
@@ -142,8 +142,8 @@ mod tests {
     use axum::http::{HeaderName, HeaderValue};
 
     use super::*;
-    use crate::host::fake::FakeHost;
-    use crate::host::{ExpectedImage, ImageMetadata, Images as _};
+    use seedbed_fake::FakeHost;
+    use seedbed_host::{ExpectedImage, ImageMetadata, Images as _};
 
     #[test]
     fn headers_are_read_as_lxds_client_writes_them() {

@@ -7,24 +7,24 @@ use axum::body::Bytes;
 use axum::extract::State;
 use serde_json::{Map, Value, json};
 
-use crate::api::{ApiError, InstancesPost, SourceType, paths};
-use crate::http::server::filter::ObjectFilter;
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::CollectionRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::kinds::Resource as _;
-use crate::kinds::instance::Instance;
-use crate::model::{Key, ProjectName};
-use crate::service::access::caller::Caller;
-use crate::service::error::store_failed;
-use crate::service::instances::base_image::RemoteLaunch;
-use crate::service::instances::place::{self, member_of};
-use crate::service::instances::runtime::{self, Detail};
-use crate::service::instances::view::View;
-use crate::service::instances::{create, progress, subject};
-use crate::service::peers::request_origin;
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::filter::ObjectFilter;
+use crate::server::query::RequestQuery;
+use crate::server::requests::CollectionRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, InstancesPost, SourceType, paths};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_model::{Key, ProjectName};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::instances::base_image::RemoteLaunch;
+use seedbed_service::instances::place::{self, member_of};
+use seedbed_service::instances::runtime::{self, Detail};
+use seedbed_service::instances::view::View;
+use seedbed_service::instances::{create, progress, subject};
+use seedbed_service::peers::request_origin;
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// `GET /1.0/instances`. With `recursion=1` the instances have their status, and with `recursion=2` their addresses and
 /// what they use. `all` is the path of the collection, as the client has called it.

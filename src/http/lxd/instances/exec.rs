@@ -8,21 +8,21 @@ use serde_json::{Map, json};
 use uuid::Uuid;
 
 use super::{Here, on_its_member};
-use crate::api::{ApiError, InstanceConsolePost, InstanceExecPost, paths};
-use crate::host::{ExecRequest, Power};
-use crate::http::server::forwarding;
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::ApiResponse;
-use crate::kinds::instance::machine_name;
-use crate::model::Object;
-use crate::service::instances::exec::{self as programs, RecordedOutput, request_of, size};
-use crate::service::instances::recordings::Recordings;
-use crate::service::instances::view::View;
-use crate::service::instances::{power, subject};
-use crate::service::operations::Subject;
-use crate::service::operations::handle::{OperationHandle, Outcome};
-use crate::service::server::Server;
-use crate::service::wire::parse;
+use crate::server::forwarding;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::ApiResponse;
+use seedbed_api::{ApiError, InstanceConsolePost, InstanceExecPost, paths};
+use seedbed_host::{ExecRequest, Power};
+use seedbed_kinds::instance::machine_name;
+use seedbed_model::Object;
+use seedbed_service::instances::exec::{self as programs, RecordedOutput, request_of, size};
+use seedbed_service::instances::recordings::Recordings;
+use seedbed_service::instances::view::View;
+use seedbed_service::instances::{power, subject};
+use seedbed_service::operations::Subject;
+use seedbed_service::operations::handle::{OperationHandle, Outcome};
+use seedbed_service::server::Server;
+use seedbed_service::wire::parse;
 
 /// LXD's description of the operation.
 const EXECUTING: &str = "Executing command";

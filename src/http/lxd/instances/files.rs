@@ -8,13 +8,13 @@ use axum::response::{IntoResponse as _, Response};
 use tokio::io::AsyncReadExt as _;
 
 use super::{Here, on_its_member};
-use crate::api::ApiError;
-use crate::host::{ByteStream, FileAttributes, FoundContent, FoundFile, HostError, NewContent, NewFile};
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::ApiResponse;
-use crate::http::server::streaming::{StreamedBody, body_of, stream_of, streamed};
-use crate::kinds::instance::machine_name;
+use crate::server::query::RequestQuery;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::ApiResponse;
+use crate::server::streaming::{StreamedBody, body_of, stream_of, streamed};
+use seedbed_api::ApiError;
+use seedbed_host::{ByteStream, FileAttributes, FoundContent, FoundFile, HostError, NewContent, NewFile};
+use seedbed_kinds::instance::machine_name;
 
 /// The longest target of a link.
 const LINK_BYTES_MAX: u64 = 4096;

@@ -9,15 +9,15 @@ use axum::response::{IntoResponse as _, Response};
 
 use super::files::raw;
 use super::{Here, on_its_member};
-use crate::api::{ApiError, paths};
-use crate::host::ContainerLog;
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::ApiResponse;
-use crate::kinds::instance::machine_name;
-use crate::service::access::caller::Caller;
-use crate::service::machine::failed;
-use crate::service::server::Server;
+use crate::server::query::RequestQuery;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::ApiResponse;
+use seedbed_api::{ApiError, paths};
+use seedbed_host::ContainerLog;
+use seedbed_kinds::instance::machine_name;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::machine::failed;
+use seedbed_service::server::Server;
 
 /// The log of the engine, as LXD calls it.
 const ENGINE: &str = "lxc.log";

@@ -9,15 +9,15 @@ use serde_json::Value;
 
 use super::files::raw;
 use super::{Here, on_its_member};
-use crate::api::ApiError;
-use crate::host::archive::parse_metadata;
-use crate::host::{ImageMetadata, MetadataFile, VolumeId, VolumeKind, metadata_of};
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::ApiResponse;
-use crate::kinds::instance::machine_name;
-use crate::service::instances::view::View;
-use crate::service::machine::failed;
-use crate::service::wire::{check_match, parse, patched};
+use crate::server::requests::ObjectRequest;
+use crate::server::response::ApiResponse;
+use seedbed_api::ApiError;
+use seedbed_host::archive::parse_metadata;
+use seedbed_host::{ImageMetadata, MetadataFile, VolumeId, VolumeKind, metadata_of};
+use seedbed_kinds::instance::machine_name;
+use seedbed_service::instances::view::View;
+use seedbed_service::machine::failed;
+use seedbed_service::wire::{check_match, parse, patched};
 
 /// An instance has no more templates than this: they count against no quota.
 const TEMPLATES_MAX: usize = 256;

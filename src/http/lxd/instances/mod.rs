@@ -20,14 +20,14 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 
 use super::backups;
-use crate::api::{ApiError, paths};
-use crate::http::server::forwarding;
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::{CollectionRequest, ObjectRequest};
-use crate::model::Object;
-use crate::service::access::caller::Caller;
-use crate::service::instances::place::{self, InstanceLocation};
-use crate::service::server::Server;
+use crate::server::forwarding;
+use crate::server::query::RequestQuery;
+use crate::server::requests::{CollectionRequest, ObjectRequest};
+use seedbed_api::{ApiError, paths};
+use seedbed_model::Object;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::instances::place::{self, InstanceLocation};
+use seedbed_service::server::Server;
 
 /// The routes under both names.
 pub fn routes() -> Router<Arc<Server>> {

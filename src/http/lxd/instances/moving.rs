@@ -6,11 +6,11 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use serde_json::Map;
 
-use crate::api::{ApiError, InstancePost};
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::service::instances::{place, subject};
-use crate::service::transfer::moving::Move;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, InstancePost};
+use seedbed_service::instances::{place, subject};
+use seedbed_service::transfer::moving::Move;
 
 /// `POST /1.0/instances/NAME?target=MEMBER` with `migration`.
 pub async fn migrate(

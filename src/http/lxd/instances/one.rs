@@ -10,22 +10,22 @@ use axum::response::{IntoResponse as _, Response};
 use serde_json::Map;
 
 use super::{Here, moving, on_its_member};
-use crate::api::{ApiError, InstancePost};
-use crate::host::Power;
-use crate::http::server::forwarding;
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::ApiResponse;
-use crate::model::{Key, Object, PartialState};
-use crate::plan::{lxd, read_set};
-use crate::service::instances::place::{self, InstanceLocation};
-use crate::service::instances::runtime::{self, RuntimeState};
-use crate::service::instances::view::{View, tagged};
-use crate::service::instances::{power, progress, subject, update};
-use crate::service::objects::change;
-use crate::service::server::Server;
-use crate::service::snapshots;
-use crate::service::transfer::backups;
-use crate::service::wire::parse;
+use crate::server::forwarding;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::ApiResponse;
+use seedbed_api::{ApiError, InstancePost};
+use seedbed_host::Power;
+use seedbed_model::{Key, Object, PartialState};
+use seedbed_plan::{lxd, read_set};
+use seedbed_service::instances::place::{self, InstanceLocation};
+use seedbed_service::instances::runtime::{self, RuntimeState};
+use seedbed_service::instances::view::{View, tagged};
+use seedbed_service::instances::{power, progress, subject, update};
+use seedbed_service::objects::change;
+use seedbed_service::server::Server;
+use seedbed_service::snapshots;
+use seedbed_service::transfer::backups;
+use seedbed_service::wire::parse;
 
 /// `GET /1.0/instances/NAME`; with `recursion=1` also what it uses. Its status is Error if its member cannot be asked.
 pub async fn show(

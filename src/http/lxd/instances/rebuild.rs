@@ -8,12 +8,12 @@ use axum::response::{IntoResponse as _, Response};
 use serde_json::Map;
 
 use super::{Here, on_its_member};
-use crate::api::{ApiError, InstanceRebuildPost};
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::ApiResponse;
-use crate::service::instances::{rebuild, subject};
-use crate::service::peers::request_origin;
-use crate::service::wire::parse;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::ApiResponse;
+use seedbed_api::{ApiError, InstanceRebuildPost};
+use seedbed_service::instances::{rebuild, subject};
+use seedbed_service::peers::request_origin;
+use seedbed_service::wire::parse;
 
 /// The operation ends when the new root has taken the place of the old one.
 pub async fn rebuild(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {

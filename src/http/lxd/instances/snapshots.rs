@@ -9,17 +9,19 @@ use axum::http::HeaderMap;
 use serde_json::Map;
 
 use super::collection::in_project;
-use crate::api::{ApiError, InstanceSnapshot, InstanceSnapshotPost, InstanceSnapshotPut, InstanceSnapshotsPost, paths};
-use crate::http::server::query::RequestQuery;
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::plan::lxd::SnapshotChange;
-use crate::service::access::caller::Caller;
-use crate::service::instances::view::View;
-use crate::service::instances::{place, progress, subject};
-use crate::service::server::Server;
-use crate::service::snapshots::{begin, moment, revise};
-use crate::service::wire::{check_match, parse};
+use crate::server::query::RequestQuery;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{
+    ApiError, InstanceSnapshot, InstanceSnapshotPost, InstanceSnapshotPut, InstanceSnapshotsPost, paths,
+};
+use seedbed_plan::lxd::SnapshotChange;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::instances::view::View;
+use seedbed_service::instances::{place, progress, subject};
+use seedbed_service::server::Server;
+use seedbed_service::snapshots::{begin, moment, revise};
+use seedbed_service::wire::{check_match, parse};
 
 /// The parts of a request for one snapshot.
 type SnapshotRequest = (State<Arc<Server>>, Extension<Caller>, Path<(String, String)>, RequestQuery);

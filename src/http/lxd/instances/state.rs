@@ -7,15 +7,15 @@ use axum::response::{IntoResponse as _, Response};
 use serde_json::Map;
 
 use super::{Here, on_its_member};
-use crate::api::{ApiError, InstanceStatePut};
-use crate::http::server::forwarding;
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::ApiResponse;
-use crate::service::instances::power::{self, PowerAction};
-use crate::service::instances::view::View;
-use crate::service::instances::{runtime, subject};
-use crate::service::peers::request_origin;
-use crate::service::wire::parse;
+use crate::server::forwarding;
+use crate::server::requests::ObjectRequest;
+use crate::server::response::ApiResponse;
+use seedbed_api::{ApiError, InstanceStatePut};
+use seedbed_service::instances::power::{self, PowerAction};
+use seedbed_service::instances::view::View;
+use seedbed_service::instances::{runtime, subject};
+use seedbed_service::peers::request_origin;
+use seedbed_service::wire::parse;
 
 /// `GET /1.0/instances/NAME/state`.
 pub async fn show(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {

@@ -10,16 +10,16 @@ use axum::{Extension, Router};
 use serde_json::Map;
 
 use super::{OneRequest, ROOT, following, show_other, volume_request};
-use crate::api::{ApiError, InstanceSnapshotPost, StorageVolumeSnapshot, paths};
-use crate::http::server::requests::ObjectRequest;
-use crate::http::server::response::{ApiResponse, ApiResult};
-use crate::plan::lxd::SnapshotChange;
-use crate::service::objects::path::ObjectPath;
-use crate::service::operations::handle::OperationHandle;
-use crate::service::server::Server;
-use crate::service::snapshots::{begin, moment, revise};
-use crate::service::volumes::{VolumeRequest, snapshots};
-use crate::service::wire::{check_match, parse, patched};
+use crate::server::requests::ObjectRequest;
+use crate::server::response::{ApiResponse, ApiResult};
+use seedbed_api::{ApiError, InstanceSnapshotPost, StorageVolumeSnapshot, paths};
+use seedbed_plan::lxd::SnapshotChange;
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::operations::handle::OperationHandle;
+use seedbed_service::server::Server;
+use seedbed_service::snapshots::{begin, moment, revise};
+use seedbed_service::volumes::{VolumeRequest, snapshots};
+use seedbed_service::wire::{check_match, parse, patched};
 
 /// The parts of a request for one snapshot: the pool, the type, the volume and its own name.
 type VolumeSnapshotRequest = ObjectRequest<(String, String, String, String)>;

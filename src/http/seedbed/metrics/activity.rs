@@ -1,14 +1,14 @@
 //! The metrics of operations, warnings, sources and background loops.
 
 use super::figures::{Figures, Labels, MetricFamily, gauge, state_set};
-use crate::api::{ApiError, OperationClass, WarningStatus};
-use crate::kinds::Resource as _;
-use crate::kinds::source::SourceKind;
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
-use crate::service::sources::source_status_now;
-use crate::service::warnings::Warnings;
+use seedbed_api::{ApiError, OperationClass, WarningStatus};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::source::SourceKind;
+use seedbed_service::error::store_failed;
+use seedbed_service::replica::Replica;
+use seedbed_service::server::Server;
+use seedbed_service::sources::source_status_now;
+use seedbed_service::warnings::Warnings;
 
 const SOURCE_STATUSES: [&str; 4] = ["ready", "reconciling", "stalled", "suspended"];
 

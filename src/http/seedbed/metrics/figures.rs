@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
-use crate::model::{
+use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
+use seedbed_model::{
     AttemptMetrics, BUCKETS_MS, ClusterState, ConditionState, DurationHistogram, Key, KindName, Liveness, MemberName,
     Object, Phase, Placement, Timestamp,
 };

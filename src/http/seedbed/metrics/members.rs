@@ -1,9 +1,9 @@
 //! The members as `cluster list` shows them, under the names that Incus has for them.
 
 use super::figures::{MEMBER_LABEL, MetricFamily, gauge, state_set};
-use crate::api::ApiError;
-use crate::service::cluster::members::MembersView;
-use crate::service::replica::Replica;
+use seedbed_api::ApiError;
+use seedbed_service::cluster::members::MembersView;
+use seedbed_service::replica::Replica;
 
 const STATUSES: [&str; 8] =
     ["online", "offline", "degraded", "unknown", "blocked", "evacuating", "evacuated", "restoring"];

@@ -21,14 +21,14 @@ use axum::response::{IntoResponse, Response};
 
 use self::exposition::text;
 use self::figures::MetricsInput;
-use crate::api::ApiError;
-use crate::kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
-use crate::model::{Key, ReadSet};
-use crate::service::access::caller::Caller;
-use crate::service::blocking;
-use crate::service::error::store_failed;
-use crate::service::server::Server;
-use crate::store::Epoch;
+use seedbed_api::ApiError;
+use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
+use seedbed_model::{Key, ReadSet};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::blocking;
+use seedbed_service::error::store_failed;
+use seedbed_service::server::Server;
+use seedbed_store::Epoch;
 
 /// The content type of OpenMetrics 1.0.
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";

@@ -5,12 +5,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::figures::{MetricFamily, gauge};
-use crate::api::ApiError;
-use crate::http::lxd::machine::usage_of;
-use crate::kinds::Resource as _;
-use crate::kinds::storage_pool::StoragePool;
-use crate::service::error::store_failed;
-use crate::service::server::Server;
+use crate::lxd::machine::usage_of;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_service::error::store_failed;
+use seedbed_service::server::Server;
 
 /// A disk that hangs must not cost the whole scrape.
 const LIMIT: Duration = Duration::from_secs(3);

@@ -2,7 +2,7 @@
 
 use super::exposition::text;
 use super::figures::{MetricsInput, families};
-use crate::model::{
+use seedbed_model::{
     Assignment, AttemptMetrics, AttemptResult, ClusterState, Condition, ConditionState, Config, Generation, Key,
     KindName, LastSeen, Liveness, MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy, Revision,
     Timestamp,

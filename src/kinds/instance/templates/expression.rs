@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::scope::TemplateScope;
-use crate::host::archive::shown;
+use seedbed_host::archive::shown;
 
 /// Parentheses and calls are nested no deeper.
 const DEPTH_MAX: usize = 16;

@@ -20,11 +20,11 @@ use serde_json::{Value, json};
 
 use super::InstanceSpec;
 use super::expand::expand;
-use crate::host::archive::shown;
-use crate::host::{DesiredContainer, Host, HostError, ImageTemplate, MetadataFile, NewContent, NewFile, metadata_of};
-use crate::kinds::registry::Local;
-use crate::model::Revision;
+use crate::registry::Local;
 use scope::Budget;
+use seedbed_host::archive::shown;
+use seedbed_host::{DesiredContainer, Host, HostError, ImageTemplate, MetadataFile, NewContent, NewFile, metadata_of};
+use seedbed_model::Revision;
 
 /// What each file costs of the budget, so that there are a few hundred at most.
 const FILE_COST: usize = 32 << 10;

@@ -1,6 +1,6 @@
 //! The text of a template as a tree. Pure.
 
-use crate::host::archive::shown;
+use seedbed_host::archive::shown;
 
 /// Blocks are nested no deeper.
 const DEPTH_MAX: usize = 16;

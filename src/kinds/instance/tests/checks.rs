@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::spec;
-use crate::kinds::instance::{Instance, InstanceSpec};
-use crate::kinds::registry::seeded_rng::SeededRng;
-use crate::kinds::registry::{Completion, Kind, Problem, Resource};
-use crate::model::{ClusterState, Key, Object, Severity, Spec};
+use crate::instance::{Instance, InstanceSpec};
+use crate::registry::seeded_rng::SeededRng;
+use crate::registry::{Completion, Kind, Problem, Resource};
+use seedbed_model::{ClusterState, Key, Object, Severity, Spec};
 
 fn typed(value: Value) -> InstanceSpec {
     spec(value).read().expect("a spec")

@@ -1,10 +1,10 @@
 //! What the guest API of an instance shows, and how it stops at a halt.
 
 use super::*;
-use crate::host::{HaltPolicy, LiveSettings};
-use crate::kinds::instance::desired::desired;
-use crate::kinds::instance::live_settings::live_settings;
-use crate::kinds::registry::actuator::typed;
+use crate::instance::desired::desired;
+use crate::instance::live_settings::live_settings;
+use crate::registry::actuator::typed;
+use seedbed_host::{HaltPolicy, LiveSettings};
 
 fn settings_of(work: &Work) -> LiveSettings {
     let local = typed::<InstanceActuator>(&work.local).expect("an instance");

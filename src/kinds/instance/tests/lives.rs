@@ -3,10 +3,10 @@
 use serde_json::json;
 
 use super::*;
-use crate::host::{BridgeStep, DesiredBridge, DesiredContainer, Device, HostError, Mac, Power, VolumeKind};
-use crate::kinds::instance::InstanceSpec;
-use crate::kinds::instance::desired::desired;
-use crate::kinds::registry::Actuator;
+use crate::instance::InstanceSpec;
+use crate::instance::desired::desired;
+use crate::registry::Actuator;
+use seedbed_host::{BridgeStep, DesiredBridge, DesiredContainer, Device, HostError, Mac, Power, VolumeKind};
 
 fn typed(work: &Work) -> Local<InstanceSpec> {
     let Local { key, uid, member, spec, config, known, declared, inputs } = work.local.clone();
@@ -88,8 +88,8 @@ async fn a_lost_root_is_told_and_not_replaced_by_an_empty_one() {
     let mut work = instance(json!({"image": image}));
     let made = converge(&fake, &work).await;
     follow(&mut work, made);
-    let volume = crate::kinds::instance::desired::root(&typed(&work)).expect("a root");
-    let remove = crate::host::VolumeStep::Remove;
+    let volume = crate::instance::desired::root(&typed(&work)).expect("a root");
+    let remove = seedbed_host::VolumeStep::Remove;
     fake.host().volumes.act(&volume, &remove, &StepContext::detached()).await.expect("removed by hand");
     assert_eq!(reason(converge(&fake, &work).await), "RootLost");
     assert!(matches!(converge(&fake, &absent(&work)).await, ActOutcome::Gone));

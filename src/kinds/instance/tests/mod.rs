@@ -11,10 +11,10 @@ mod volumes;
 use serde_json::{Value, json};
 
 use super::actuator::InstanceActuator;
-use crate::host::fake::FakeHost;
-use crate::host::{DesiredPool, Fingerprint, ImageMetadata, PoolStep, StepContext};
-use crate::kinds::registry::{ActOutcome, AnyActuator, ContentInput, InputContent, Inputs, Intent, Local, Work};
-use crate::model::{Config, Key, MemberName, Revision, Spec};
+use crate::registry::{ActOutcome, AnyActuator, ContentInput, InputContent, Inputs, Intent, Local, Work};
+use seedbed_fake::FakeHost;
+use seedbed_host::{DesiredPool, Fingerprint, ImageMetadata, PoolStep, StepContext};
+use seedbed_model::{Config, Key, MemberName, Revision, Spec};
 
 fn spec(value: Value) -> Spec {
     let Value::Object(fields) = value else { panic!("a spec is an object, not {value}") };

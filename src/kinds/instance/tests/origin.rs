@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::host::{HostError, Power, VolumeKind};
+use seedbed_host::{HostError, Power, VolumeKind};
 
 /// The instance `c2`, which begins with `c1`.
 fn next_to(first: &Work, origin: Value) -> Work {

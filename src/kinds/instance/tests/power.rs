@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use super::*;
-use crate::host::{Ending, Power};
-use crate::kinds::instance::{LAST_POWER, PowerState, with_power};
+use crate::instance::{LAST_POWER, PowerState, with_power};
+use seedbed_host::{Ending, Power};
 
 /// Asks for another state, as `plan::lxd::set_power` does.
 fn ask_for(work: &mut Work, state: PowerState) {

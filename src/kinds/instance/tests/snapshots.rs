@@ -3,9 +3,9 @@
 use serde_json::json;
 
 use super::*;
-use crate::host::{DesiredVolume, HostError, Power, VolumeId, VolumeKind, VolumeStep};
-use crate::kinds::instance::{InstanceSpec, LAST_POWER, Snapshot};
-use crate::model::Timestamp;
+use crate::instance::{InstanceSpec, LAST_POWER, Snapshot};
+use seedbed_host::{DesiredVolume, HostError, Power, VolumeId, VolumeKind, VolumeStep};
+use seedbed_model::Timestamp;
 
 /// Changes what is stored of the instance, as `plan::lxd` does.
 fn revise(work: &mut Work, revise: impl FnOnce(&mut InstanceSpec)) {

@@ -3,10 +3,10 @@
 use serde_json::json;
 
 use super::*;
-use crate::host::{Device, DiskSource};
-use crate::kinds::instance::{Instance, InstanceSpec};
-use crate::kinds::registry::{Actuator, Kind};
-use crate::model::{Assignment, ClusterState, Condition, Generation, Object, Placement, PlacementPhase, Timestamp};
+use crate::instance::{Instance, InstanceSpec};
+use crate::registry::{Actuator, Kind};
+use seedbed_host::{Device, DiskSource};
+use seedbed_model::{Assignment, ClusterState, Condition, Generation, Object, Placement, PlacementPhase, Timestamp};
 
 /// The instance `c1` with the volume `home` of the pool `data`, and these keys of the device beside.
 fn with_volume(more: Value) -> Work {
@@ -28,7 +28,7 @@ fn devices(work: &Work) -> Result<Vec<String>, &'static str> {
     let Local { key, uid, member, spec, config, known, declared, inputs } = work.local.clone();
     let spec: InstanceSpec = spec.read().expect("a spec");
     let local = Local { key, uid, member, spec, config, known, declared, inputs };
-    let asked = crate::kinds::instance::desired::desired(&local).map_err(|error| error.reason)?;
+    let asked = crate::instance::desired::desired(&local).map_err(|error| error.reason)?;
     let volume = |device: &Device| match device {
         Device::Disk(disk) => match &disk.source {
             DiskSource::Volume(id) => Some(format!("{id} at {}", disk.path)),

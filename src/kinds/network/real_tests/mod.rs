@@ -18,9 +18,10 @@ use tempfile::TempDir;
 
 use super::NetworkSpec;
 use super::actuator::NetworkActuator;
-use crate::host::{BridgeFacts, BridgeMedium, Host, Lasting, Link, Reach, StepContext, linux};
-use crate::kinds::registry::{ActOutcome, Actuator, AnyActuator, Intent, Local, Work};
-use crate::model::{Config, Key, Revision, Spec};
+use crate::registry::{ActOutcome, Actuator, AnyActuator, Intent, Local, Work};
+use seedbed_host::{BridgeFacts, BridgeMedium, Host, Lasting, Link, Reach, StepContext};
+use seedbed_linux as linux;
+use seedbed_model::{Config, Key, Revision, Spec};
 
 static COUNT: AtomicU32 = AtomicU32::new(0);
 
@@ -160,7 +161,7 @@ fn work(pairs: &[(&str, &str)], intent: Intent) -> Work {
 /// Runs a test in a network namespace of its own, with nothing but a loopback interface.
 fn on_a_machine<F: Future<Output = ()>>(test: fn(Machine) -> F) {
     if let Some(lack) = lacks() {
-        crate::host::skip(lack);
+        seedbed_test_support::skip(lack);
         return;
     }
     let namespace = Namespace::new();

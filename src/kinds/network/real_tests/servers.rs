@@ -6,7 +6,7 @@ use std::net::UdpSocket;
 use std::time::Duration;
 
 use super::*;
-use crate::host::{Mac, Reservation, ServiceState};
+use seedbed_host::{Mac, Reservation, ServiceState};
 
 #[test]
 fn both_families_with_routes_and_a_server_that_answers() {
@@ -164,11 +164,20 @@ fn a_container_gets_the_address_and_the_name_that_are_kept_for_it() {
     });
 }
 
+/// A machine on which no program is installed.
+struct NoPrograms;
+
+impl linux::Runner for NoPrograms {
+    fn run(&self, mut command: linux::ToolCommand) -> linux::RunFuture<'_> {
+        command.program = "missing-program";
+        linux::Tools.run(command)
+    }
+}
+
 #[test]
 fn a_missing_program_is_named_and_the_bridge_stands_all_the_same() {
     on_a_machine(|mut machine| async move {
-        machine.host =
-            linux::host_with(machine.state.path(), std::sync::Arc::new(linux::Recorded::default().missing()));
+        machine.host = linux::host_with(machine.state.path(), std::sync::Arc::new(NoPrograms));
         assert_eq!(machine.reason(NAT).await, "MissingTool");
         assert!(machine.link("br0").await.expect("it stands").up);
         machine.restart();

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::spec;
-use crate::kinds::network::{Network, NetworkSpec, NetworkType};
-use crate::kinds::registry::{Problem, Resource};
-use crate::model::{Config, Key, MemberName, Severity};
+use crate::network::{Network, NetworkSpec, NetworkType};
+use crate::registry::{Problem, Resource};
+use seedbed_model::{Config, Key, MemberName, Severity};
 
 fn problems(name: &str, spec: &NetworkSpec, members: &[(&str, &[(&str, &str)])]) -> Vec<Problem> {
     let members: BTreeMap<MemberName, Config> =

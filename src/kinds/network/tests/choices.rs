@@ -1,9 +1,9 @@
 //! Tests of the values that the system chooses for a network.
 
 use super::spec;
-use crate::kinds::network::Network;
-use crate::kinds::registry::{Completion, Resource, Rng};
-use crate::model::{ClusterState, Generation, Key, Object, Phase, PlacementPolicy, Revision, Spec};
+use crate::network::Network;
+use crate::registry::{Completion, Resource, Rng};
+use seedbed_model::{ClusterState, Generation, Key, Object, Phase, PlacementPolicy, Revision, Spec};
 
 /// A random number generator that returns these numbers in a cycle.
 struct Loaded(Vec<u64>, usize);

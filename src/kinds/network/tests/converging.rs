@@ -1,11 +1,11 @@
 //! Tests of whole attempts on a fake host.
 
 use super::{NAT, NONE, cidr, local};
-use crate::host::fake::FakeHost;
-use crate::host::{HostError, Link, StepContext};
-use crate::kinds::network::actuator::NetworkActuator;
-use crate::kinds::registry::{ActOutcome, AnyActuator, Intent, Local, Work};
-use crate::model::{Config, Spec};
+use crate::network::actuator::NetworkActuator;
+use crate::registry::{ActOutcome, AnyActuator, Intent, Local, Work};
+use seedbed_fake::FakeHost;
+use seedbed_host::{HostError, Link, StepContext};
+use seedbed_model::{Config, Spec};
 
 fn work(pairs: &[(&str, &str)], intent: Intent) -> Work {
     let Local { key, uid, member, spec, config, known, declared, inputs } = local(pairs);
@@ -47,7 +47,7 @@ async fn failures_stop_the_attempt_and_the_next_one_goes_on() {
 async fn a_missing_or_used_port_leaves_the_rest_of_the_bridge_working() {
     let fake = FakeHost::new();
     for (port, reason) in [("eth9", "InterfaceMissing"), ("eth0", "InterfaceInUse")] {
-        let used = crate::host::LinkAddress { cidr: cidr("192.0.2.4/24"), scope: crate::host::Reach::Global };
+        let used = seedbed_host::LinkAddress { cidr: cidr("192.0.2.4/24"), scope: seedbed_host::Reach::Global };
         fake.network.plug(Link { name: "eth0".to_owned(), addresses: vec![used], ..Link::default() });
         let work = work(&[NAT, &[("bridge.external_interfaces", port)]].concat(), Intent::Present);
         let outcome = converge(&fake, &work).await;

@@ -1,9 +1,9 @@
 //! Tests of the translation from a network's settings to the configuration of the host.
 
 use super::{NAT, NONE, cidr, local};
-use crate::host::{Family, Lasting, Mode6};
-use crate::kinds::network::desired::desired;
-use crate::kinds::registry::Local;
+use crate::network::desired::desired;
+use crate::registry::Local;
+use seedbed_host::{Family, Lasting, Mode6};
 
 #[test]
 fn a_bridge_without_addresses_needs_no_programs() {

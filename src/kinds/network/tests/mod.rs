@@ -7,9 +7,9 @@ mod desired_bridges;
 mod steps;
 
 use super::NetworkSpec;
-use crate::host::Cidr;
-use crate::kinds::registry::Local;
-use crate::model::{Config, Key, Revision};
+use crate::registry::Local;
+use seedbed_host::Cidr;
+use seedbed_model::{Config, Key, Revision};
 
 fn spec(pairs: &[(&str, &str)]) -> NetworkSpec {
     NetworkSpec { config: pairs.iter().copied().collect(), ..NetworkSpec::default() }

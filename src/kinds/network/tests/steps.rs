@@ -1,10 +1,10 @@
 //! Tests of the steps from the observed to the desired state.
 
 use super::{NAT, NONE, cidr, local};
-use crate::host::{BridgeFacts, BridgeMedium, Family, Lasting, ObservedBridge, ServiceState};
-use crate::kinds::network::desired::desired;
-use crate::kinds::network::steps::steps;
-use crate::kinds::registry::Intent;
+use crate::network::desired::desired;
+use crate::network::steps::steps;
+use crate::registry::Intent;
+use seedbed_host::{BridgeFacts, BridgeMedium, Family, Lasting, ObservedBridge, ServiceState};
 
 /// The steps from a bridge in the state that `have` describes to the one that `want` describes, with `change` applied
 /// to the observation.

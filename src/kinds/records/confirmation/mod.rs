@@ -9,9 +9,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Config, Key, Management, MemberName, Object, Phase, Revision, Spec, Timestamp};
-
-old_names!(confirmation);
+use seedbed_model::{Config, Key, Management, MemberName, Object, Phase, Revision, Spec, Timestamp};
 
 /// The shortest deadline, in milliseconds.
 pub const CONFIRM_MS_MIN: u64 = 1_000;
@@ -213,7 +211,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::model::{Assignment, Condition, Generation, Placement, PlacementPhase, PlacementPolicy};
+    use seedbed_model::{Assignment, Condition, Generation, Placement, PlacementPhase, PlacementPolicy};
 
     fn object(spec: serde_json::Value, own: &[(&str, &str)]) -> Object {
         let placement = Placement {

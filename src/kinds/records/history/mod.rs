@@ -7,10 +7,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::model::PriorObject;
-use crate::model::{Key, Revision, Timestamp, is_printable};
-
-old_names!(history);
+pub use seedbed_model::PriorObject;
+use seedbed_model::{Key, Revision, Timestamp, is_printable};
 
 /// The number of applies in the history.
 pub const RECORDS_MAX: usize = 50;
@@ -46,7 +44,7 @@ pub struct ApplyRecord {
 
 /// The objects of one apply as they were before it. The store itself writes this record, see [`Change::Remember`].
 ///
-/// [`Change::Remember`]: crate::model::Change::Remember
+/// [`Change::Remember`]: seedbed_model::Change::Remember
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PriorObjects {

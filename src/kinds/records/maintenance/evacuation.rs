@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::kinds::Resource as _;
-use crate::kinds::instance::{Instance, PowerState};
-use crate::kinds::member::id_of;
-use crate::model::{ClusterState, Key, MemberId, MemberName, Object, Phase, Revision, Timestamp};
+use crate::Resource as _;
+use crate::instance::{Instance, PowerState};
+use crate::member::id_of;
+use seedbed_model::{ClusterState, Key, MemberId, MemberName, Object, Phase, Revision, Timestamp};
 
 /// The record of one member.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::kinds::member::id_of;
-use crate::model::{ClusterState, Key, MemberId, Object};
+use crate::member::id_of;
+use seedbed_model::{ClusterState, Key, MemberId, Object};
 
 /// The record of the last one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::model::{Change, Expect, Key, Timestamp};
+use seedbed_model::{Change, Expect, Key, Timestamp};
 
 /// The number of saved plans.
 pub const PLANS_MAX: usize = 50;

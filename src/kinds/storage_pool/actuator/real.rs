@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::*;
-use crate::host::StepContext;
-use crate::host::linux::{self, Runner, Tools};
-use crate::kinds::registry::{ActOutcome, AnyActuator, Work};
-use crate::model::{Key, MemberName, Revision, Spec};
+use crate::registry::{ActOutcome, AnyActuator, Work};
+use seedbed_host::StepContext;
+use seedbed_linux::{self as linux, Runner, Tools};
+use seedbed_model::{Key, MemberName, Revision, Spec};
 
 /// A state directory and a directory for sources. Both are unmounted and removed at the end.
 struct Lab {
@@ -24,7 +24,7 @@ impl Lab {
             !["/usr/sbin", "/usr/bin", "/sbin", "/bin"].iter().any(|dir| Path::new(dir).join(tool).exists())
         });
         if !is_root || lacking.is_some() {
-            crate::host::skip(&lacking.map_or("it needs root".to_owned(), |tool| format!("it needs {tool}")));
+            seedbed_test_support::skip(&lacking.map_or("it needs root".to_owned(), |tool| format!("it needs {tool}")));
             return None;
         }
         Some(Self::new())

@@ -1,10 +1,10 @@
 //! Tests of the steps for every state of a pool, and of whole life cycles on a fake host.
 
 use super::*;
-use crate::host::StepContext;
-use crate::host::fake::FakeHost;
-use crate::kinds::registry::{ActOutcome, AnyActuator, Work};
-use crate::model::{Key, MemberName, Revision, Spec};
+use crate::registry::{ActOutcome, AnyActuator, Work};
+use seedbed_fake::FakeHost;
+use seedbed_host::StepContext;
+use seedbed_model::{Key, MemberName, Revision, Spec};
 
 fn asked(driver: &str, config: Config) -> DesiredPool {
     DesiredPool { name: "data".to_owned(), uid: Revision(7), driver: driver.to_owned(), config }

@@ -2,9 +2,9 @@
 //! schemas.
 
 use super::{fits, net};
-use crate::host::ProxyAddress;
-use crate::kinds::tables::value;
-use crate::model::split_address;
+use crate::tables::value;
+use seedbed_host::ProxyAddress;
+use seedbed_model::split_address;
 
 /// The form of one value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

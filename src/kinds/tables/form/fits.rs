@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::kinds::tables::cron::Cron;
-use crate::kinds::tables::value;
+use crate::tables::cron::Cron;
+use crate::tables::value;
 
 /// Parses digits only, because the standard parser also accepts a sign.
 fn digits(text: &str) -> Option<u64> {

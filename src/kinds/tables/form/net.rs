@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use crate::host::Cidr;
-pub use crate::host::Family;
+use seedbed_host::Cidr;
+pub use seedbed_host::Family;
 
 /// A hardware address of one of these lengths in bytes, separated by colons.
 pub fn is_mac(text: &str, lengths: &[usize]) -> bool {

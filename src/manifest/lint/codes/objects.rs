@@ -1,6 +1,6 @@
 //! Rules about single files and single objects: `SB0..`.
 
-use crate::manifest::codes::{Rule, rule};
+use crate::codes::{Rule, rule};
 
 /// Ordered by code.
 pub(super) const OF_OBJECTS: &[Rule] = &[

@@ -1,6 +1,6 @@
 //! Rules about sets of files, the cluster section and dialects: `SB1..`.
 
-use crate::manifest::codes::{Rule, rule};
+use crate::codes::{Rule, rule};
 
 /// Ordered by code.
 pub(super) const OF_SETS: &[Rule] = &[

@@ -5,8 +5,8 @@ use serde_json::{Map, Value, json};
 use super::keys::{self, Definitions};
 use super::known::DocumentedKey;
 use super::values;
-use crate::kinds::device::{self, Shape};
-use crate::kinds::tables::key_table;
+use seedbed_kinds::device::{self, Shape};
+use seedbed_kinds::tables::key_table;
 
 /// A reference to the schema of one device.
 pub fn schema(definitions: &mut Definitions) -> Value {

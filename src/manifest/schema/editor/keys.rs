@@ -6,9 +6,9 @@ use serde_json::{Map, Value, json};
 
 use super::known::DocumentedKey;
 use super::{text, values};
-use crate::kinds::Resource as _;
-use crate::kinds::instance::Instance;
-use crate::kinds::tables::key_table::{self, KeyInfo, KeyScope};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::tables::key_table::{self, KeyInfo, KeyScope};
 
 /// Shared definitions of maps, by name.
 #[derive(Default)]

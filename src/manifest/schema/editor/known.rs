@@ -1,6 +1,6 @@
 //! A key of a `config` map, with its row of the key table.
 
-use crate::kinds::tables::key_table::KeyInfo;
+use seedbed_kinds::tables::key_table::KeyInfo;
 
 /// One key as it may be written, and what is known of it.
 pub struct DocumentedKey {

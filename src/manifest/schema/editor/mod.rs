@@ -14,9 +14,9 @@ use serde_json::{Map, Value, json};
 
 use super::json_schema::{allow_disk_filter, grammar};
 use super::section::{self, KindSection};
-use crate::kinds::tables::key_table::{KeyInfo, KeyScope};
-use crate::model::{PlacementPolicy, Spec};
 use keys::{Definitions, Side};
+use seedbed_kinds::tables::key_table::{KeyInfo, KeyScope};
+use seedbed_model::{PlacementPolicy, Spec};
 
 pub use draft::schema_draft_07;
 

@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::known::DocumentedKey;
-use crate::kinds::tables::form::Base;
-use crate::kinds::tables::key_table::{self, KeyInfo, KeyScope};
-use crate::kinds::tables::{meaning, value};
+use seedbed_kinds::tables::form::Base;
+use seedbed_kinds::tables::key_table::{self, KeyInfo, KeyScope};
+use seedbed_kinds::tables::{meaning, value};
 
 /// The description of a key, with its default, its scope and the products that have it.
 pub fn describe(known: &DocumentedKey) -> String {

@@ -4,9 +4,9 @@ use serde_json::{Value, json};
 
 use super::known::DocumentedKey;
 use super::text;
-use crate::kinds::tables::form::{Base, Form, Range};
-use crate::kinds::tables::key_table::KeyInfo;
-use crate::kinds::tables::meaning;
+use seedbed_kinds::tables::form::{Base, Form, Range};
+use seedbed_kinds::tables::key_table::KeyInfo;
+use seedbed_kinds::tables::meaning;
 
 /// Any text.
 pub fn free() -> Value {

@@ -1,4 +1,4 @@
-//! Writes a desired state as a manifest, the inverse of [`load`](crate::manifest::load). Pure, with a fixed order:
+//! Writes a desired state as a manifest, the inverse of [`load`](crate::load). Pure, with a fixed order:
 //! sections in the order of the registry, objects and keys by name.
 
 mod scalar;
@@ -6,8 +6,8 @@ mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::manifest::schema::section::{self, KindSection};
-use crate::model::{Config, Declared, Desired, Key, MemberName, Policy, Spec};
+use crate::schema::section::{self, KindSection};
+use seedbed_model::{Config, Declared, Desired, Key, MemberName, Policy, Spec};
 use tree::{EmitEntry, EmitNode};
 
 /// Content of a manifest in addition to the objects.

@@ -1,7 +1,7 @@
 //! Writes a text so that every YAML parser reads the same text. Parsers of YAML 1.1 turn `010` into 8 and `yes` into
 //! true.
 
-use crate::model::is_printable;
+use seedbed_model::is_printable;
 
 /// A text as a value. A long text may become a block, whose lines are indented by `indent`.
 pub fn value(text: &str, indent: usize) -> String {

@@ -1,14 +1,14 @@
 //! Makes join tokens.
 
 use super::replace;
-use crate::api::joining::JoinTokenPost;
-use crate::api::{ApiError, Operation};
-use crate::kinds::token::{TokenSpec, is_pattern};
-use crate::model::Timestamp;
-use crate::service::access::caller::Caller;
-use crate::service::access::{secrets, tokens};
-use crate::service::commit::commit_changes;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::access::{secrets, tokens};
+use crate::commit::commit_changes;
+use crate::server::Server;
+use seedbed_api::joining::JoinTokenPost;
+use seedbed_api::{ApiError, Operation};
+use seedbed_kinds::token::{TokenSpec, is_pattern};
+use seedbed_model::Timestamp;
 
 const EXPIRY_MS_MAX: i64 = 366 * 86_400_000;
 

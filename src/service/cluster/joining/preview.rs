@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::joining::{JoinPlacement, JoinPreflight, JoinPreview};
-use crate::api::{ApiError, JoinRequest, MemberConfigKey};
-use crate::kinds::records::vacancy::Vacancy;
-use crate::kinds::{self, Kind};
-use crate::model::{Config, Key, Object, Phase};
-use crate::plan::{self, read_set};
-use crate::service::cluster::agreement;
-use crate::service::error::store_failed;
-use crate::service::replica::Replica;
+use crate::cluster::agreement;
+use crate::error::store_failed;
+use crate::replica::Replica;
+use seedbed_api::joining::{JoinPlacement, JoinPreflight, JoinPreview};
+use seedbed_api::{ApiError, JoinRequest, MemberConfigKey};
+use seedbed_kinds::records::vacancy::Vacancy;
+use seedbed_kinds::{self as kinds, Kind};
+use seedbed_model::{Config, Key, Object, Phase};
+use seedbed_plan::{self as plan, read_set};
 
 /// What is wrong with the manifest of a joiner, and what it would have to make.
 ///

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use crate::api::{ApiError, Cluster, internal, paths};
-use crate::kinds::tables::value::member_name_fault;
-use crate::model::{LivenessReport, MemberName};
-use crate::plan::membership;
-use crate::service::commit::commit_changes;
-use crate::service::error::store_failed;
-use crate::service::peers::fanout;
-use crate::service::server::Server;
+use crate::commit::commit_changes;
+use crate::error::store_failed;
+use crate::peers::fanout;
+use crate::server::Server;
+use seedbed_api::{ApiError, Cluster, internal, paths};
+use seedbed_kinds::tables::value::member_name_fault;
+use seedbed_model::{LivenessReport, MemberName};
+use seedbed_plan::membership;
 
 /// How long the response waits for the members to use the new name. They do so in any case.
 const FOLLOW_LIMIT: Duration = Duration::from_secs(15);

@@ -1,19 +1,19 @@
 //! Replacing a dead member: one entry removes it and records its place, and the next join under its name takes that.
 
-use crate::api::ApiError;
-use crate::kinds::member::id_of;
-use crate::kinds::records::maintenance::Evacuation;
-use crate::kinds::records::vacancy::Vacancy;
-use crate::model::{Change, MemberName, Object, ReadSet};
-use crate::plan::membership::vacancy_of;
-use crate::service::access::caller::Caller;
-use crate::service::cluster::configuration::offline_after_ms;
-use crate::service::cluster::removal;
-use crate::service::commit::commit_once;
-use crate::service::error::store_failed;
-use crate::service::objects::records;
-use crate::service::replica::Replica;
-use crate::service::server::Server;
+use crate::access::caller::Caller;
+use crate::cluster::configuration::offline_after_ms;
+use crate::cluster::removal;
+use crate::commit::commit_once;
+use crate::error::store_failed;
+use crate::objects::records;
+use crate::replica::Replica;
+use crate::server::Server;
+use seedbed_api::ApiError;
+use seedbed_kinds::member::id_of;
+use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_kinds::records::vacancy::Vacancy;
+use seedbed_model::{Change, MemberName, Object, ReadSet};
+use seedbed_plan::membership::vacancy_of;
 
 /// Removes an offline member and keeps its place, unless that was done before; on the leader only.
 ///

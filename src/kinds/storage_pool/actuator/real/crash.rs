@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::{ActOutcome, Lab, done, failed, gone};
-use crate::host::HostError;
-use crate::host::linux::{RunFuture, Runner, ToolCommand, Tools};
-use crate::kinds::registry::Intent;
+use crate::registry::Intent;
+use seedbed_host::HostError;
+use seedbed_linux::{RunFuture, Runner, ToolCommand, Tools};
 
 fn edit_record(lab: &Lab, edit: impl FnOnce(&mut serde_json::Value)) {
     let path = lab.state().join("pools/data.json");

@@ -1,0 +1,193 @@
+//! A container as liblxc reads it: see lxc.container.conf(5). Pure: everything that the machine decides is an argument.
+
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+
+use super::cgroups::Setting;
+use super::lxcfs;
+use seedbed_host::{DesiredContainer, Disk, HostError, Nic};
+
+/// What the machine decides about a container.
+#[derive(Clone, Debug, Default)]
+pub struct Surroundings {
+    /// Where its files for the engine are.
+    pub folder: PathBuf,
+    /// Its root.
+    pub root: PathBuf,
+    /// Whether the kernel translates the owners of its files. They are those of the machine otherwise.
+    pub is_translated: bool,
+    /// The files that lxcfs offers, relative to the root directory.
+    pub lxcfs: Vec<PathBuf>,
+    /// Its limits.
+    pub limits: Vec<Setting>,
+    /// Whether the machine has AppArmor, and the program that loads its rules.
+    pub has_apparmor: bool,
+    /// Whether the kernel can refuse system calls.
+    pub has_seccomp: bool,
+}
+
+/// System calls that reach beyond a container, as LXD refuses them.
+pub const SECCOMP: &str = "2\ndenylist\nreject_force_umount\n[all]\nkexec_load errno 38\nopen_by_handle_at errno 38\n\
+                           init_module errno 38\nfinit_module errno 38\ndelete_module errno 38\n";
+
+/// The file of the hook, in the container's folder.
+pub const HOOK: &str = "hook";
+
+/// The file of the refused system calls, in the container's folder.
+pub const SECCOMP_FILE: &str = "seccomp";
+
+/// The configuration of a container.
+///
+/// # Errors
+/// When a value would end its line: what follows would be another setting.
+pub fn text(desired: &DesiredContainer, around: &Surroundings) -> Result<String, HostError> {
+    let mut lines = Lines::default();
+    let file = |name: &str| around.folder.join(name).to_string_lossy().into_owned();
+    lines.set("lxc.uts.name", &desired.hostname)?;
+    lines.set("lxc.arch", &desired.architecture)?;
+    lines.set("lxc.rootfs.path", &format!("dir:{}", around.root.display()))?;
+    // A device in its root would be one of the machine's.
+    lines.set("lxc.rootfs.options", if around.is_translated { "idmap=container,nodev" } else { "nodev" })?;
+    for kind in ["u", "g"] {
+        lines.set("lxc.idmap", &format!("{kind} 0 {} {}", desired.ids.first, desired.ids.count))?;
+    }
+    for (key, value) in [
+        ("lxc.mount.auto", "proc:rw sys:rw cgroup:mixed"),
+        ("lxc.autodev", "1"),
+        ("lxc.pty.max", "1024"),
+        ("lxc.tty.max", "0"),
+        ("lxc.cap.drop", "sys_module sys_rawio sys_time"),
+        ("lxc.console.size", "1MB"),
+        ("lxc.console.rotate", "1"),
+        ("lxc.log.level", "error"),
+        ("lxc.hook.version", "1"),
+    ] {
+        lines.set(key, value)?;
+    }
+    lines.set("lxc.console.logfile", &file("console.log"))?;
+    lines.set("lxc.log.file", &file("lxc.log"))?;
+    let hook = format!("/bin/sh {}", quoted(&file(HOOK)));
+    lines.set("lxc.hook.start-host", &hook)?;
+    lines.set("lxc.hook.post-stop", &hook)?;
+    guards(&mut lines, desired, around)?;
+    for Setting { is_v2, file, value, .. } in &around.limits {
+        lines.set(&format!("lxc.cgroup{}.{file}", if *is_v2 { "2" } else { "" }), value)?;
+    }
+    for (name, value) in &desired.environment {
+        if name.is_empty() || name.contains('=') {
+            return Err(refused(&format!("environment.{name}"), "the name of a variable is not empty and has no `=`"));
+        }
+        lines.set("lxc.environment", &format!("{name}={value}"))?;
+    }
+    mounts(&mut lines, desired, around)?;
+    nics(&mut lines, desired)?;
+    Ok(lines.0)
+}
+
+fn guards(lines: &mut Lines, desired: &DesiredContainer, around: &Surroundings) -> Result<(), HostError> {
+    lines.set("lxc.apparmor.profile", if around.has_apparmor { "generated" } else { "unconfined" })?;
+    if around.has_apparmor && desired.nesting {
+        lines.set("lxc.apparmor.allow_nesting", "1")?;
+    }
+    if around.has_apparmor {
+        // systemd mounts `proc` and other file systems to confine its services. The user namespace limits what can be mounted.
+        lines.set("lxc.apparmor.raw", "mount,")?;
+    }
+    match around.has_seccomp {
+        true => lines.set("lxc.seccomp.profile", &around.folder.join(SECCOMP_FILE).to_string_lossy()),
+        false => Ok(()),
+    }
+}
+
+fn mounts(lines: &mut Lines, desired: &DesiredContainer, around: &Surroundings) -> Result<(), HostError> {
+    for device in ["fuse", "net/tun"] {
+        lines.set("lxc.mount.entry", &format!("/dev/{device} dev/{device} none bind,create=file,optional 0 0"))?;
+    }
+    lines.set("lxc.mount.entry", "mqueue dev/mqueue mqueue rw,relatime,create=dir,optional 0 0")?;
+    if desired.nesting {
+        // The kernel lets a container mount its own only where others of the kind can be seen whole.
+        lines.set("lxc.mount.entry", "proc dev/.lxc/proc proc create=dir,optional 0 0")?;
+        lines.set("lxc.mount.entry", "sys dev/.lxc/sys sysfs create=dir,optional 0 0")?;
+    }
+    for file in &around.lxcfs {
+        let source = Path::new(lxcfs::MOUNT_POINT).join(file);
+        lines.set("lxc.mount.entry", &format!("{} {} none bind,optional 0 0", field(&source), field(file)))?;
+    }
+    Ok(())
+}
+
+/// Where a disk is, from the container's root.
+///
+/// # Errors
+/// When that is not below the root.
+pub fn inner_path<'a>(name: &str, disk: &'a Disk) -> Result<&'a Path, HostError> {
+    let at = Path::new(&disk.path);
+    let inner = at.strip_prefix("/").ok().filter(|inner| {
+        let is_plain = inner.components().all(|part| matches!(part, std::path::Component::Normal(_)));
+        is_plain && !inner.as_os_str().is_empty()
+    });
+    let Some(inner) = inner else {
+        let why = format!("`{}` is no absolute path of a file or directory in the container", disk.path.escape_debug());
+        return Err(refused(&format!("{name}.path"), &why));
+    };
+    Ok(inner)
+}
+
+fn nics(lines: &mut Lines, desired: &DesiredContainer) -> Result<(), HostError> {
+    if desired.nics().next().is_none() {
+        return lines.set("lxc.net.0.type", "empty");
+    }
+    for (number, nic) in desired.nics().enumerate() {
+        let Nic { name, bridge, host_name, hwaddr, mtu } = nic;
+        let mut set = |key: &str, value: &str| lines.set(&format!("lxc.net.{number}.{key}"), value);
+        set("type", "veth")?;
+        set("flags", "up")?;
+        set("link", bridge)?;
+        set("name", name)?;
+        set("veth.pair", host_name)?;
+        set("hwaddr", &hwaddr.to_string())?;
+        if let Some(mtu) = mtu {
+            set("mtu", &mtu.to_string())?;
+        }
+    }
+    Ok(())
+}
+
+/// The lines of a configuration.
+#[derive(Default)]
+struct Lines(String);
+
+impl Lines {
+    /// Adds a setting. The engine strips the quotes, and what stands around a value that has none.
+    fn set(&mut self, key: &str, value: &str) -> Result<(), HostError> {
+        match value.chars().any(char::is_control) {
+            // The value may be secret.
+            true => Err(refused(key, "its value has a line end or another control character")),
+            false => {
+                let _never_fails = writeln!(self.0, "{key} = \"{value}\"");
+                Ok(())
+            }
+        }
+    }
+}
+
+fn refused(setting: &str, why: &str) -> HostError {
+    HostError::lasting("configure a container", "SettingRefused", format!("{setting}: {why}")).hinting("change it")
+}
+
+/// One word of a shell.
+fn quoted(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "'\\''"))
+}
+
+/// One field of a line of fstab(5).
+fn field(path: &Path) -> String {
+    let escape = |character: char| match character {
+        ' ' | '\t' | '\n' | '\\' => format!("\\{:03o}", u32::from(character)),
+        other => other.to_string(),
+    };
+    path.to_string_lossy().chars().map(escape).collect()
+}
+
+#[cfg(test)]
+mod tests;

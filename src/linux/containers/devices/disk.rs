@@ -1,0 +1,121 @@
+//! Mounts disks in a starting or running container, and unmounts them.
+
+use std::path::PathBuf;
+
+use crate::bind_mount::BindMount;
+use crate::containers::LinuxContainers;
+use crate::containers::config::inner_path;
+use crate::containers::inside::Inside;
+use crate::containers::record::Folder;
+use crate::process::Process;
+use crate::{Doing, io_failure, namespaces};
+use seedbed_host::{DesiredContainer, Disk, HostError, IdRange};
+
+/// What a disk device shows.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MountSource {
+    /// Its path on the machine.
+    pub path: PathBuf,
+    /// Its device and inode when it was checked. The path may lead elsewhere by the time it is mounted.
+    pub identity: (u64, u64),
+    /// Whether it is a file rather than a directory.
+    pub is_file: bool,
+    /// Whether the kernel is to translate the owners of its files.
+    pub is_translated: bool,
+}
+
+impl MountSource {
+    /// Mounts it at a path of the container whose first process is `init`.
+    pub async fn mount(
+        self,
+        (at, read_only): (PathBuf, bool),
+        ids: IdRange,
+        init: Process,
+        doing: &str,
+    ) -> Result<(), HostError> {
+        let root = PathBuf::from(format!("/proc/{}/root", init.pid));
+        // Opening the namespace below proves that this was still the root of `init`.
+        let (inside, is_file) = (Inside::running(&root, ids).doing("open", &root)?, self.is_file);
+        let prepared = tokio::task::spawn_blocking(move || {
+            let mount = if read_only { BindMount::read_only(&self.path) } else { BindMount::of(&self.path) }?;
+            if mount.identity()? != self.identity {
+                return Err(std::io::Error::other("its source was replaced while it was mounted"));
+            }
+            if self.is_translated {
+                mount.translate(&namespaces::of(init, "user")?)?;
+            }
+            Ok((mount, namespaces::of(init, "mnt")?))
+        });
+        let prepared: std::io::Result<_> =
+            prepared.await.map_err(|cause| HostError::passing(doing, "Panicked", cause))?;
+        let (mount, mounts) = prepared.map_err(|cause| io_failure(doing, &cause))?;
+        let mounted = inside.with(doing.to_owned(), move |inside| {
+            let place = inside.mount_point(&at, is_file)?;
+            namespaces::enter_mounts(&mounts)?;
+            mount.mount_on(place)
+        });
+        mounted.await
+    }
+}
+
+/// A disk device whose source is checked and belongs to the container.
+pub struct PreparedDisk<'a> {
+    /// The name of the device.
+    pub name: &'a str,
+    /// The device.
+    pub disk: &'a Disk,
+    at: PathBuf,
+    source: MountSource,
+}
+
+impl PreparedDisk<'_> {
+    /// Mounts it in the container whose first process is `init`.
+    pub async fn mount(self, folder: &Folder, ids: IdRange, init: Process, doing: &str) -> Result<(), HostError> {
+        folder.remember_source(self.name, self.source.identity)?;
+        self.source.mount((self.at, self.disk.read_only), ids, init, doing).await
+    }
+}
+
+impl LinuxContainers {
+    /// Checks a disk and gives its volume to the container; `None` for one that is missing and not required.
+    pub(in crate::containers) async fn prepare_disk<'a>(
+        &self,
+        container: &DesiredContainer,
+        (name, disk): (&'a str, &'a Disk),
+        doing: &str,
+    ) -> Result<Option<PreparedDisk<'a>>, HostError> {
+        let at = inner_path(name, disk)?.to_owned();
+        Ok(self.source(disk, container, doing).await?.map(|source| PreparedDisk { name, disk, at, source }))
+    }
+
+    /// Mounts a disk in the container whose first process is `init`.
+    pub(super) async fn mount(
+        &self,
+        folder: &Folder,
+        started: &DesiredContainer,
+        device: (&str, &Disk),
+        init: Process,
+        doing: &str,
+    ) -> Result<(), HostError> {
+        let Some(disk) = self.prepare_disk(started, device, doing).await? else { return Ok(()) };
+        disk.mount(folder, started.ids, init, doing).await
+    }
+
+    /// Unmounts a disk, if it is where it was put. Programs keep the files that they have open.
+    pub(super) async fn unmount(
+        &self,
+        folder: &Folder,
+        (name, disk): (&str, &Disk),
+        init: Process,
+        doing: &str,
+    ) -> Result<(), HostError> {
+        let Some(source) = folder.source(name) else { return Ok(()) };
+        let mounts = namespaces::of(init, "mnt").map_err(|cause| io_failure(doing, &cause))?;
+        let at = PathBuf::from(&disk.path);
+        let unmounted = self.inside(&folder.name, doing)?.with(doing.to_owned(), move |inside| {
+            namespaces::enter_mounts(&mounts)?;
+            inside.unmount(&at, source)
+        });
+        unmounted.await
+    }
+}

@@ -1,0 +1,131 @@
+//! Devices that come and go while a container runs.
+//!
+//! A device is written down before it is attached, and struck out after it is detached. In between it is listed as unfinished:
+//! whoever finds it so after a crash detaches what there is of it, and begins again. An attempt that fails leaves nothing.
+
+mod bandwidth;
+mod disk;
+mod nat;
+mod nic;
+mod proxy;
+
+use super::LinuxContainers;
+use super::record::{Folder, Running};
+use seedbed_host::{DesiredContainer, Device, DeviceChanges, HostError, ProxyMode};
+
+pub use disk::{MountSource, PreparedDisk};
+
+impl LinuxContainers {
+    /// Whether a running container has the devices that are asked for, and nothing is left of those of one that has ended.
+    pub(super) async fn has_devices(&self, folder: &Folder, desired: &DesiredContainer, runs: bool) -> bool {
+        match folder.started() {
+            Some(started) if runs => {
+                started.devices == desired.devices && self.broken(folder, &started).await.is_empty()
+            }
+            Some(started) => started.devices.values().all(Device::is_of_engine),
+            None => true,
+        }
+    }
+
+    /// Lets a running container have the devices that are asked for. One that fails does not keep the others away.
+    pub(super) async fn plug(
+        &self,
+        folder: &Folder,
+        desired: &DesiredContainer,
+        running: Running,
+    ) -> Result<(), HostError> {
+        let Some(started) = folder.started() else { return Ok(()) };
+        let broken = self.broken(folder, &started).await;
+        let DeviceChanges { detach, attach } = DeviceChanges::between(&started.devices, &desired.devices, &broken);
+        for (name, device) in detach {
+            self.detach(folder, name, device, Some(running)).await?;
+        }
+        let mut outcome = Ok(());
+        for (name, device) in attach {
+            outcome = outcome.and(self.attach(folder, &started, name, device, running).await);
+        }
+        outcome
+    }
+
+    /// Removes what the devices of a container that has ended have left on the machine.
+    pub(super) async fn unplug(&self, folder: &Folder) -> Result<(), HostError> {
+        self.guest_sockets.close(folder);
+        let devices = folder.started().map(|started| started.devices).unwrap_or_default();
+        for (name, device) in devices.iter().filter(|(_, device)| !device.is_of_engine()) {
+            self.detach(folder, name, device, None).await?;
+        }
+        nic::remove_added(&self.kernel, folder).await
+    }
+
+    /// The devices that are written down and do not work.
+    async fn broken(&self, folder: &Folder, started: &DesiredContainer) -> Vec<String> {
+        let mut broken = folder.unfinished();
+        broken.retain(|name| started.devices.contains_key(name));
+        for (name, device) in &started.devices {
+            let works = match device {
+                Device::Proxy(it) if it.mode == ProxyMode::Nat => nat::is_loaded(&*self.runner, folder, name).await,
+                Device::Proxy(_) => proxy::find(folder, name).inspect(|it| self.exit_watch.watch(*it)).is_some(),
+                Device::Disk(_) | Device::Nic(_) | Device::Bandwidth(_) => true,
+            };
+            broken.extend((!works).then(|| name.clone()));
+        }
+        broken
+    }
+
+    async fn attach(
+        &self,
+        folder: &Folder,
+        started: &DesiredContainer,
+        name: &str,
+        device: &Device,
+        Running { init, .. }: Running,
+    ) -> Result<(), HostError> {
+        let doing = &format!("add the device `{name}` to the container `{}`", folder.name);
+        self.must_be_its_own(folder, device, doing).await?;
+        folder.begin_device(name, device)?;
+        let attached = match device {
+            Device::Disk(disk) => self.mount(folder, started, (name, disk), init, doing).await,
+            Device::Nic(nic) => nic::attach(&self.kernel, folder, nic, init, doing).await,
+            Device::Bandwidth(limits) => bandwidth::limit(&*self.runner, &self.kernel, limits, doing).await,
+            Device::Proxy(it) if it.mode == ProxyMode::Nat => nat::load(&*self.runner, folder, (name, it), doing).await,
+            Device::Proxy(it) => proxy::start(folder, (name, it), init, started.ids, doing).await,
+        };
+        folder.end_device(name, attached.is_ok()).and(attached)
+    }
+
+    /// Refuses an interface of somebody else before it is written down: what is written down is removed one day.
+    async fn must_be_its_own(&self, folder: &Folder, device: &Device, doing: &str) -> Result<(), HostError> {
+        match device {
+            Device::Nic(nic) => self.must_be_free(nic, doing).await,
+            Device::Bandwidth(limits)
+                if !folder.started().is_some_and(|it| it.nics().any(|nic| *nic == limits.nic)) =>
+            {
+                Err(HostError::passing(doing, "OutOfOrder", "its interface is not there"))
+            }
+            Device::Bandwidth(_) | Device::Disk(_) | Device::Proxy(_) => Ok(()),
+        }
+    }
+
+    async fn detach(
+        &self,
+        folder: &Folder,
+        name: &str,
+        device: &Device,
+        running: Option<Running>,
+    ) -> Result<(), HostError> {
+        let doing = &format!("remove the device `{name}` from the container `{}`", folder.name);
+        folder.begin_device(name, device)?;
+        match (device, running) {
+            (Device::Disk(disk), Some(running)) => self.unmount(folder, (name, disk), running.init, doing).await?,
+            (Device::Nic(nic), Some(_)) => self.kernel.delete_named(&nic.host_name).await?,
+            (Device::Disk(_) | Device::Nic(_), None) => {}
+            (Device::Bandwidth(limits), Some(_)) => bandwidth::lift(&*self.runner, &self.kernel, limits).await?,
+            (Device::Bandwidth(limits), None) => self.kernel.delete_named(&bandwidth::queue_name(limits)).await?,
+            (Device::Proxy(it), _) if it.mode == ProxyMode::Nat => {
+                nat::remove(&*self.runner, folder, name, doing).await?
+            }
+            (Device::Proxy(it), _) => proxy::stop(&self.exit_watch, folder, (name, it)).await?,
+        }
+        folder.end_device(name, false)
+    }
+}

@@ -1,0 +1,53 @@
+//! The interfaces of a container, as it sees them itself.
+
+use std::fs::File;
+use std::os::fd::AsFd;
+
+use rtnetlink::LinkUnspec;
+use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+
+use crate::network::{Handle, links_through, open_netlink};
+use crate::process::Process;
+use seedbed_host::{HostError, Link};
+
+/// The interfaces that a process sees.
+pub async fn links_of(pid: i32) -> Result<Vec<Link>, HostError> {
+    let [links, addresses] = sockets_of(pid).await?;
+    links_through(&links, &addresses).await
+}
+
+/// Switches on an interface of the container whose first process is `init`.
+pub async fn bring_up(init: Process, name: &str, doing: &str) -> Result<(), HostError> {
+    let [links, _] = sockets_of(init.pid).await?;
+    if !init.runs() {
+        return Err(HostError::passing(doing, "NotRunning", "it has just ended"));
+    }
+    let request = links.link().set(LinkUnspec::new_with_name(name).up().build());
+    request.execute().await.map_err(|cause| HostError::passing(doing, "NetlinkFailed", cause))
+}
+
+async fn sockets_of(pid: i32) -> Result<[Handle; 2], HostError> {
+    let (answer, answered) = tokio::sync::oneshot::channel();
+    let runtime = tokio::runtime::Handle::current();
+    // A socket belongs to the network that its thread is in when it is opened. No other work may meet this thread there.
+    let opened = std::thread::Builder::new().name("container-network".to_owned()).spawn(move || {
+        let _entered = runtime.enter();
+        let _nobody_waits = answer.send(open(pid));
+    });
+    let failed = |cause: &dyn std::fmt::Display| HostError::passing(doing(pid), "NetlinkFailed", cause);
+    opened.map_err(|cause| failed(&cause))?;
+    answered.await.map_err(|cause| failed(&cause))?
+}
+
+fn open(pid: i32) -> Result<[Handle; 2], HostError> {
+    let enter = || -> std::io::Result<()> {
+        let network = File::open(format!("/proc/{pid}/ns/net"))?;
+        Ok(move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network))?)
+    };
+    enter().map_err(|cause| HostError::passing(doing(pid), "NetlinkFailed", cause))?;
+    Ok([open_netlink()?, open_netlink()?])
+}
+
+fn doing(pid: i32) -> String {
+    format!("look at the interfaces of process {pid}")
+}

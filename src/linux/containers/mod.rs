@@ -1,0 +1,351 @@
+//! Containers of this machine, on the command-line tools of liblxc.
+//!
+//! The desired state of a container is written down in its folder; the engine's configuration is made from that each time it is
+//! started. The engine's own process keeps it from then on, and two hooks write down who runs and how it ended, so that a daemon
+//! that comes later knows as much as the one that started it.
+
+mod boot;
+mod cgroups;
+mod config;
+mod devices;
+mod engine;
+mod exec;
+mod exit_watch;
+mod guest_sockets;
+mod inside;
+mod interfaces;
+mod logs;
+mod lxcfs;
+mod observe;
+mod pause;
+mod power;
+mod prepare;
+mod record;
+mod start;
+mod tail;
+mod terminal;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use tokio::sync::{OnceCell, mpsc};
+
+use super::network::Kernel;
+use super::volumes::Drivers;
+use super::{Doing, Runner};
+use cgroups::Cgroups;
+use exit_watch::ExitWatch;
+use guest_sockets::GuestSockets;
+use inside::{Belongings, Found, Inside};
+use logs::{clear_log, read_log};
+use observe::medium;
+use record::{Folder, Running};
+use seedbed_host::Locks;
+use seedbed_host::{
+    ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers, DesiredContainer, Disturbance,
+    Engine, ExecRequest, Execution, FoundContent, FoundFile, GuestSocket, HostError, HostFuture, IdRange, LiveSettings,
+    NewContent, NewFile, ObservedContainer, TerminalSize,
+};
+
+pub use pause::Pause;
+pub use record::user_of;
+
+/// The containers of this machine.
+pub struct LinuxContainers {
+    state: PathBuf,
+    runner: Arc<dyn Runner>,
+    kernel: Arc<Kernel>,
+    drivers: Arc<Drivers>,
+    cgroups: Cgroups,
+    locks: Locks,
+    exit_watch: Arc<ExitWatch>,
+    guest_sockets: GuestSockets,
+    /// What the engine has said of itself, once it has nothing missing.
+    engine: OnceCell<Engine>,
+    /// The numbers of every container by its name, once they were read. Two are never given the same ones, however many are
+    /// configured at once.
+    ids: Mutex<Option<BTreeMap<String, IdRange>>>,
+    /// Whether the kernel translates the owners of files, by pool: trying it out takes time.
+    translates: Mutex<BTreeMap<String, bool>>,
+}
+
+impl LinuxContainers {
+    /// Keeps what belongs to containers below `state_dir`. Programs are run through `runner`.
+    pub fn new(state_dir: &Path, runner: Arc<dyn Runner>, kernel: Arc<Kernel>, drivers: Arc<Drivers>) -> Self {
+        Self {
+            state: state_dir.to_owned(),
+            runner,
+            kernel,
+            drivers,
+            cgroups: Cgroups::new(Path::new("/")),
+            locks: Locks::default(),
+            exit_watch: Arc::default(),
+            guest_sockets: GuestSockets::default(),
+            engine: OnceCell::new(),
+            ids: Mutex::default(),
+            translates: Mutex::default(),
+        }
+    }
+
+    async fn engine_now(&self) -> Engine {
+        if let Some(engine) = self.engine.get() {
+            return engine.clone();
+        }
+        let engine = engine::engine(self.runner.as_ref(), &self.cgroups).await;
+        if engine.missing.is_none() {
+            let _somebody_was_faster = self.engine.set(engine.clone());
+        }
+        engine
+    }
+
+    async fn act_now(&self, desired: &DesiredContainer, step: &ContainerStep) -> Result<(), HostError> {
+        let folder = Folder::of(&self.state, &desired.name)?;
+        let doing = format!("{step} (container `{}`)", desired.name);
+        let _held = self.locks.hold(&desired.name).await;
+        let (recorded, running) = (folder.desired(), folder.running());
+        medium(desired, recorded.as_ref(), &folder).refuse(&doing)?;
+        let desired = &desired.with_ids_of(recorded.as_ref());
+        match (step, running) {
+            (ContainerStep::Configure, _) => self.configure(&folder, desired, &doing),
+            (ContainerStep::Start | ContainerStep::Plug, Some(running)) => self.plug(&folder, desired, running).await,
+            (ContainerStep::Start, None) => self.start(&folder, desired, &doing).await,
+            (ContainerStep::Remove, None) => self.unplug(&folder).await.and_then(|()| self.remove(&folder)),
+            (ContainerStep::Remove, Some(_)) => {
+                Err(HostError::lasting(doing, "StillRunning", "it runs").hinting("stop it first"))
+            }
+            (ContainerStep::Limit, Some(running)) => self.limit(&folder, desired, running, &doing),
+            (ContainerStep::Stop { within }, Some(running)) => {
+                self.unfreeze(&folder, running, &doing).await?;
+                self.expecting_the_end(running, power::stop(running, *within, &doing)).await?;
+                self.unplug(&folder).await
+            }
+            (ContainerStep::Kill, Some(running)) => {
+                self.unfreeze(&folder, running, &doing).await?;
+                self.expecting_the_end(running, power::kill(running, &doing)).await?;
+                self.unplug(&folder).await
+            }
+            (ContainerStep::Freeze, Some(_)) => power::freeze(self.runner.as_ref(), &folder, true, &doing).await,
+            (ContainerStep::Unfreeze, Some(running)) => self.unfreeze(&folder, running, &doing).await,
+            (ContainerStep::Freeze, None) => Err(not_running(doing)),
+            (_, None) => self.unplug(&folder).await,
+        }
+    }
+
+    /// Ends a container. Nobody has to be told of that.
+    async fn expecting_the_end(
+        &self,
+        running: Running,
+        ending: impl Future<Output = Result<(), HostError>>,
+    ) -> Result<(), HostError> {
+        self.exit_watch.forget(running.monitor);
+        let ended = ending.await;
+        if ended.is_err() {
+            self.exit_watch.watch(running.monitor);
+        }
+        ended
+    }
+
+    fn configure(&self, folder: &Folder, desired: &DesiredContainer, doing: &str) -> Result<(), HostError> {
+        let mut ids = self.ids.lock();
+        let ids = match &mut *ids {
+            Some(ids) => ids,
+            unread => {
+                let recorded = record::all(&self.state)?.into_iter().filter_map(|folder| folder.desired());
+                unread.insert(recorded.map(|recorded| (recorded.name, recorded.ids)).collect())
+            }
+        };
+        let others = || ids.iter().filter(|(name, _)| **name != desired.name);
+        let taken: Vec<IdRange> = others().map(|(_, taken)| *taken).collect();
+        let Some(own) = desired.ids.chosen(engine::machine_ids(), &taken) else {
+            return Err(IdRange::exhausted(doing));
+        };
+        if let Some((name, taken)) = others().find(|(_, taken)| taken.overlaps(own)) {
+            let cause = format!("the container `{name}` has the numbers {taken} for its users");
+            return Err(HostError::lasting(doing, "IdsInUse", cause).hinting("give it other numbers"));
+        }
+        folder.set_desired(&DesiredContainer { ids: own, ..desired.clone() })?;
+        ids.insert(desired.name.clone(), own);
+        Ok(())
+    }
+
+    fn remove(&self, folder: &Folder) -> Result<(), HostError> {
+        let mut ids = self.ids.lock();
+        folder.forget()?;
+        ids.as_mut().map(|ids| ids.remove(&folder.name));
+        Ok(())
+    }
+
+    async fn unfreeze(&self, folder: &Folder, running: Running, doing: &str) -> Result<(), HostError> {
+        match power::is_frozen(&self.cgroups, running) {
+            true => power::freeze(self.runner.as_ref(), folder, false, doing).await,
+            false => Ok(()),
+        }
+    }
+
+    fn running(&self, name: &str, doing: &str) -> Result<(Folder, Running), HostError> {
+        let folder = Folder::of(&self.state, name)?;
+        let running = folder.running().filter(|running| running.init.runs());
+        running.map(|running| (folder, running)).ok_or_else(|| not_running(format!("{doing} the container `{name}`")))
+    }
+
+    /// The files of a container: as it sees them while it runs, and as they are on disk while it does not.
+    fn inside(&self, name: &str, doing: &str) -> Result<Inside, HostError> {
+        let folder = Folder::of(&self.state, name)?;
+        let Some(desired) = folder.desired() else {
+            return Err(HostError::lasting(doing, "ContainerMissing", format!("there is no container `{name}`")));
+        };
+        if let Some(running) = folder.running().filter(|running| running.init.runs()) {
+            let root = PathBuf::from(format!("/proc/{}/root", running.init.pid));
+            let ids = folder.started().map_or(desired.ids, |started| started.ids);
+            let inside = Inside::running(&root, ids).doing("open", &root)?;
+            // Another process may have the number by now, and the machine's root.
+            let ended = || HostError::passing(doing, "NotRunning", "it has just ended");
+            return running.init.runs().then_some(inside).ok_or_else(ended);
+        }
+        let root = super::volumes::files_of(&self.state, &desired.root)?;
+        Inside::new(&root, super::volumes::shifted(&self.state, &desired.root)).doing("open", &root)
+    }
+
+    async fn write_now(&self, name: &str, path: &str, file: NewFile) -> Result<(), HostError> {
+        let doing = format!("write `{path}` of the container `{name}`");
+        let inside = self.inside(name, &doing)?;
+        let NewFile { uid, gid, mode, content } = file;
+        let (at, belongings) = (PathBuf::from(path), Belongings { uid, gid, mode });
+        match content {
+            NewContent::Directory => inside.with(doing, move |inside| inside.make_directory(&at, belongings)).await,
+            NewContent::Symlink(to) => inside.with(doing, move |inside| inside.link(&at, &to, belongings)).await,
+            NewContent::File { bytes, append } => {
+                let to = inside::upload::UploadTarget { path: at, append, belongings };
+                inside::upload::receive(|| self.inside(name, &doing), to, bytes, &doing).await
+            }
+        }
+    }
+
+    fn log_path(&self, name: &str, log: ContainerLog) -> Result<PathBuf, HostError> {
+        Ok(Folder::of(&self.state, name)?.path(match log {
+            ContainerLog::Console => "console.log",
+            ContainerLog::Engine => "lxc.log",
+        }))
+    }
+}
+
+fn not_running(doing: String) -> HostError {
+    HostError::lasting(doing, "NotRunning", "it does not run").hinting("start it first")
+}
+
+impl Containers for LinuxContainers {
+    fn engine(&self) -> HostFuture<'_, Engine> {
+        Box::pin(async { Ok(self.engine_now().await) })
+    }
+
+    fn list(&self) -> HostFuture<'_, Vec<ContainerEntry>> {
+        Box::pin(async {
+            let entry = |folder: Folder| {
+                let power = self.power(folder.running());
+                ContainerEntry { uid: folder.desired().map(|recorded| recorded.uid), name: folder.name, power }
+            };
+            Ok(record::all(&self.state)?.into_iter().map(entry).collect())
+        })
+    }
+
+    fn observe<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
+        Box::pin(self.observe_now(container))
+    }
+
+    fn act<'a>(&'a self, container: &'a DesiredContainer, step: &'a ContainerStep) -> HostFuture<'a, ()> {
+        Box::pin(self.act_now(container, step))
+    }
+
+    fn state<'a>(&'a self, name: &'a str) -> HostFuture<'a, ContainerState> {
+        Box::pin(self.state_now(name))
+    }
+
+    fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution> {
+        Box::pin(async move {
+            let (folder, _) = self.running(name, "run a program in")?;
+            let environment = folder.desired().map(|recorded| recorded.environment).unwrap_or_default();
+            exec::exec(&folder, program, &environment)
+        })
+    }
+
+    fn console<'a>(&'a self, name: &'a str, size: TerminalSize) -> HostFuture<'a, Execution> {
+        Box::pin(async move { exec::console(&self.running(name, "attach to")?.0, size) })
+    }
+
+    fn log<'a>(&'a self, name: &'a str, log: ContainerLog) -> HostFuture<'a, Vec<u8>> {
+        Box::pin(async move { Ok(read_log(&self.log_path(name, log)?)) })
+    }
+
+    fn clear_log<'a>(&'a self, name: &'a str, log: ContainerLog) -> HostFuture<'a, ()> {
+        Box::pin(async move { clear_log(&self.log_path(name, log)?) })
+    }
+
+    fn read_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, FoundFile> {
+        Box::pin(async move {
+            let (doing, at) = (format!("read `{path}` of the container `{name}`"), PathBuf::from(path));
+            let (attributes, found) = self.inside(name, &doing)?.with(doing, move |inside| inside.read(&at)).await?;
+            let content = match found {
+                Found::File(file, size) => {
+                    FoundContent::File { size, bytes: Box::pin(tokio::fs::File::from_std(file)) as ByteStream }
+                }
+                Found::Directory(names) => FoundContent::Directory(names),
+                Found::Symlink(to) => FoundContent::Symlink(to),
+            };
+            Ok(FoundFile { attributes, content })
+        })
+    }
+
+    fn write_file<'a>(&'a self, name: &'a str, path: &'a str, file: NewFile) -> HostFuture<'a, ()> {
+        Box::pin(self.write_now(name, path, file))
+    }
+
+    fn delete_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            let (doing, at) = (format!("remove `{path}` of the container `{name}`"), PathBuf::from(path));
+            self.inside(name, &doing)?.with(doing, move |inside| inside.remove(&at)).await
+        })
+    }
+
+    fn disturbed(&self) -> Disturbance<'_> {
+        Box::pin(self.exit_watch.next())
+    }
+
+    fn has_settings(&self, name: &str, settings: &LiveSettings) -> bool {
+        Folder::of(&self.state, name).is_ok_and(|folder| folder.has_settings(settings))
+    }
+
+    fn set_settings<'a>(&'a self, name: &'a str, settings: &'a LiveSettings) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            let folder = Folder::of(&self.state, name)?;
+            let _held = self.locks.hold(name).await;
+            folder.set_settings(settings)?;
+            folder.running().map_or(Ok(()), |_| self.guest_sockets.update(&folder))
+        })
+    }
+
+    fn shutdown_timeout(&self, name: &str) -> std::time::Duration {
+        let settings = Folder::of(&self.state, name).ok().and_then(|folder| folder.settings());
+        std::time::Duration::from_secs(settings.unwrap_or_default().halt.timeout_s.into())
+    }
+
+    fn users_of(&self, volume: &seedbed_host::VolumeId) -> Vec<String> {
+        record::users_of(&self.state, volume).collect()
+    }
+
+    fn guest_sockets(&self) -> Option<mpsc::UnboundedReceiver<GuestSocket>> {
+        self.guest_sockets.take(record::all(&self.state).unwrap_or_default())
+    }
+
+    fn has_booted(&self) -> bool {
+        boot::has_booted(&self.state)
+    }
+
+    fn finish_boot(&self) {
+        boot::finish(&self.state);
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,76 @@
+//! The observed state of containers, from their records and their processes.
+
+use super::pause;
+use super::record::{Folder, Running};
+use super::{LinuxContainers, interfaces, power};
+use seedbed_host::{ContainerMedium, ContainerState, DesiredContainer, HostError, ObservedContainer, Power};
+
+impl LinuxContainers {
+    pub(super) fn power(&self, running: Option<Running>) -> Power {
+        // An earlier daemon may have started it, and mounted them for itself alone.
+        if running.is_some()
+            && let Err(error) = self.cgroups.must_be_there()
+        {
+            tracing::debug!(%error, "a frozen container looks like one that runs");
+        }
+        match running {
+            None => Power::Stopped,
+            Some(running) if power::is_frozen(&self.cgroups, running) => Power::Frozen,
+            Some(_) => Power::Running,
+        }
+    }
+
+    pub(super) async fn observe_now(&self, desired: &DesiredContainer) -> Result<Option<ObservedContainer>, HostError> {
+        let folder = Folder::of(&self.state, &desired.name)?;
+        if !folder.exists() {
+            return Ok(None);
+        }
+        let running = folder.running();
+        if let Some(running) = running {
+            self.exit_watch.watch(running.monitor);
+        }
+        let (recorded, started) = (folder.desired(), folder.started().filter(|_| running.is_some()));
+        let desired = &desired.with_ids_of(recorded.as_ref());
+        let needs_restart = started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
+        Ok(Some(ObservedContainer {
+            medium: medium(desired, recorded.as_ref(), &folder),
+            root: recorded.as_ref().map(|recorded| recorded.root.clone()),
+            power: if running.is_some() && pause::is_paused(&folder) { Power::Running } else { self.power(running) },
+            is_configured: recorded.as_ref() == Some(desired),
+            is_limited: started.is_none_or(|started| started.limits == desired.limits),
+            has_devices: self.has_devices(&folder, desired, running.is_some()).await,
+            needs_restart: needs_restart.into_iter().map(str::to_owned).collect(),
+            ended: if running.is_none() { folder.ended() } else { None },
+        }))
+    }
+
+    pub(super) async fn state_now(&self, name: &str) -> Result<ContainerState, HostError> {
+        let running = Folder::of(&self.state, name)?.running();
+        let Some(running) = running else { return Ok(ContainerState::default()) };
+        let pid = running.init.pid;
+        let links = interfaces::links_of(pid).await;
+        if !running.init.runs() {
+            return Ok(ContainerState::default());
+        }
+        Ok(ContainerState {
+            power: self.power(Some(running)),
+            pid,
+            processes: self.cgroups.processes_of(pid),
+            cpu_ns: self.cgroups.cpu_ns_of(pid),
+            memory: self.cgroups.memory_of(pid),
+            links: links?,
+        })
+    }
+}
+
+/// Whether what is recorded under the name of a container was made for this very instance.
+pub fn medium(desired: &DesiredContainer, recorded: Option<&DesiredContainer>, folder: &Folder) -> ContainerMedium {
+    match recorded {
+        Some(recorded) if recorded.uid != desired.uid => ContainerMedium::Foreign {
+            what: format!("an earlier container `{}` is still there", desired.name),
+            hint: format!("once nobody needs it, stop it and remove `{}`", folder.path("").display()),
+        },
+        // Without a record, something was only begun.
+        Some(_) | None => ContainerMedium::Ours,
+    }
+}

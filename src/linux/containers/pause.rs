@@ -1,0 +1,86 @@
+//! Freezes a container while its files are copied. To the instance's own loop it runs on, so that nobody thaws it.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use super::cgroups::Cgroups;
+use super::power;
+use super::record::Folder;
+use crate::Runner;
+use crate::files::gone;
+use crate::process::Process;
+use seedbed_host::HostError;
+
+/// The file with the daemon that has paused the container. After that daemon's end, the container counts as frozen.
+const PAUSED_BY: &str = "paused.json";
+
+/// A container that is frozen until this is ended or dropped.
+pub struct Pause {
+    /// `None` once it has ended.
+    folder: Option<Folder>,
+    runner: Arc<dyn Runner>,
+}
+
+/// Whether a running daemon has paused a container.
+pub fn is_paused(folder: &Folder) -> bool {
+    let text = std::fs::read_to_string(folder.path(PAUSED_BY)).unwrap_or_default();
+    serde_json::from_str::<Process>(&text).is_ok_and(Process::runs)
+}
+
+fn is_frozen(folder: &Folder) -> Option<bool> {
+    folder.running().map(|running| power::is_frozen(&Cgroups::new(Path::new("/")), running))
+}
+
+async fn thaw(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
+    let doing = format!("thaw the container `{}` after its files were copied", folder.name);
+    let thawed = match is_frozen(folder) {
+        Some(_) => power::freeze(runner, folder, false, &doing).await,
+        None => Ok(()),
+    };
+    let forgotten = gone(std::fs::remove_file(folder.path(PAUSED_BY)));
+    thawed.and(forgotten.map_err(|cause| HostError::passing(doing, "IoFailed", cause)))
+}
+
+impl Pause {
+    /// Freezes a container; `None` when it is stopped or frozen already.
+    pub async fn begin(state: &Path, name: &str, runner: &Arc<dyn Runner>) -> Result<Option<Self>, HostError> {
+        let folder = Folder::of(state, name)?;
+        if is_frozen(&folder) != Some(false) {
+            return Ok(None);
+        }
+        let daemon = Process::find(std::process::id().cast_signed());
+        folder.write(PAUSED_BY, &serde_json::json!(daemon).to_string())?;
+        let pause = Self { folder: Some(folder.clone()), runner: Arc::clone(runner) };
+        power::freeze(runner.as_ref(), &folder, true, &format!("freeze the container `{name}` to copy its files"))
+            .await?;
+        Ok(Some(pause))
+    }
+
+    /// Thaws the container.
+    ///
+    /// # Errors
+    /// Also when it did not stay frozen, because somebody has stopped or restarted it.
+    pub async fn end(mut self) -> Result<(), HostError> {
+        let Some(folder) = self.folder.clone() else { return Ok(()) };
+        let was_frozen = is_frozen(&folder) == Some(true);
+        let thawed = thaw(self.runner.as_ref(), &folder).await;
+        self.folder = None;
+        if was_frozen {
+            return thawed;
+        }
+        let doing = format!("copy the files of the container `{}`", folder.name);
+        Err(HostError::passing(doing, "SourceRuns", "it was stopped or restarted meanwhile"))
+    }
+}
+
+impl Drop for Pause {
+    fn drop(&mut self) {
+        let (Some(folder), Ok(runtime)) = (self.folder.take(), tokio::runtime::Handle::try_current()) else { return };
+        let runner = Arc::clone(&self.runner);
+        runtime.spawn(async move {
+            if let Err(error) = thaw(runner.as_ref(), &folder).await {
+                tracing::warn!(%error, "a container stays frozen until its next reconcile");
+            }
+        });
+    }
+}

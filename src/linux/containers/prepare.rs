@@ -1,0 +1,169 @@
+//! Everything that a container needs of the machine before it starts, and the limits that it has while it runs.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::fs::{CWD, Mode, OFlags, ResolveFlags, openat2};
+use tokio::time::sleep;
+
+use super::config::{self, HOOK, SECCOMP, SECCOMP_FILE, Surroundings};
+use super::devices::{MountSource, PreparedDisk};
+use super::engine::{self, has_apparmor, has_seccomp};
+use super::record::{self, Folder, Running};
+use super::{LinuxContainers, lxcfs, user_of};
+use crate::volumes;
+use seedbed_host::{Cpus, DesiredContainer, Device, Disk, DiskSource, HostError, Nic, VolumeId};
+
+/// Written into the container's folder, so that it is the same for as long as the container runs.
+const HOOK_TEXT: &str = include_str!("hook.sh");
+
+/// So long the kernel may take to remove the interface of a container that has just ended.
+const INTERFACE_STEPS: u32 = 200;
+const STEP: Duration = Duration::from_millis(10);
+
+impl LinuxContainers {
+    /// Writes the files that the engine starts a container from. Returns the disks to mount, outer ones first.
+    pub(super) async fn prepare<'a>(
+        &self,
+        folder: &Folder,
+        desired: &'a DesiredContainer,
+        doing: &str,
+    ) -> Result<Vec<PreparedDisk<'a>>, HostError> {
+        engine::must_fit(&self.engine_now().await, doing)?;
+        self.cgroups.must_be_there()?;
+        for nic in desired.nics() {
+            self.must_be_free(nic, doing).await?;
+        }
+        let is_translated = self.give(&desired.root, desired, doing).await?;
+        let mut started = desired.clone();
+        started.devices.retain(|_, device| device.is_of_engine());
+        let mut disks = Vec::new();
+        for (name, device) in Device::in_order(&desired.devices) {
+            if let Device::Disk(disk) = device {
+                disks.extend(self.prepare_disk(desired, (name, disk), doing).await?);
+            }
+        }
+        let cpus = self.chosen_cpus(desired)?;
+        let around = Surroundings {
+            folder: folder.path(""),
+            root: volumes::files_of(&self.state, &desired.root)?,
+            is_translated,
+            lxcfs: lxcfs::files(Path::new(lxcfs::MOUNT_POINT)),
+            limits: self.cgroups.settings(&desired.limits, cpus.as_ref(), false),
+            has_apparmor: has_apparmor(),
+            has_seccomp: has_seccomp(),
+        };
+        folder.begin()?;
+        folder.write(HOOK, HOOK_TEXT)?;
+        folder.write(SECCOMP_FILE, SECCOMP)?;
+        folder.write("config", &config::text(desired, &around)?)?;
+        folder.start(&started)?;
+        Ok(disks)
+    }
+
+    /// Lets a running container have the limits that are asked for.
+    pub(super) fn limit(
+        &self,
+        folder: &Folder,
+        desired: &DesiredContainer,
+        running: Running,
+        doing: &str,
+    ) -> Result<(), HostError> {
+        let cpus = self.chosen_cpus(desired)?;
+        for setting in self.cgroups.settings(&desired.limits, cpus.as_ref(), true) {
+            self.cgroups.set(running.init.pid, &setting, doing)?;
+        }
+        let Some(started) = folder.started() else { return Ok(()) };
+        folder.start(&DesiredContainer { limits: desired.limits.clone(), ..started })
+    }
+
+    /// The processors of a container; those that are only counted are those that other running ones have least.
+    fn chosen_cpus(&self, desired: &DesiredContainer) -> Result<Option<BTreeSet<u32>>, HostError> {
+        let Some(cpus) = &desired.limits.cpus else { return Ok(None) };
+        let others = record::all(&self.state)?.into_iter().filter(|other| other.name != desired.name);
+        let others = others.filter_map(|other| self.cgroups.cpus_of(other.running()?.init.pid));
+        let others: Vec<BTreeSet<u32>> = others.collect();
+        Ok(Some(Cpus::choose(cpus, &self.cgroups.cpus(), &others)))
+    }
+
+    /// Gives the files of a volume to the container. Returns whether the kernel translates their owners.
+    async fn give(&self, id: &VolumeId, desired: &DesiredContainer, doing: &str) -> Result<bool, HostError> {
+        self.drivers.open(id).await?;
+        let lock = || self.translates.lock();
+        let known = lock().get(&id.pool).copied();
+        if known != Some(true)
+            && volumes::shifted(&self.state, id).is_some_and(|ids| ids != desired.ids)
+            && let Some(other) = user_of(&self.state, id)
+        {
+            let cause =
+                format!("the container `{other}` runs with the volume `{id}`, which can belong to one of them only");
+            return Err(HostError::lasting(doing, "VolumeInUse", cause)
+                .hinting("keep it in a pool whose file system can translate owners"));
+        }
+        let translates = volumes::give(&self.state, id, desired.ids, known).await?;
+        lock().insert(id.pool.clone(), translates);
+        Ok(translates)
+    }
+
+    /// What a disk device shows; `None` for what is missing and not required.
+    pub(super) async fn source(
+        &self,
+        disk: &Disk,
+        desired: &DesiredContainer,
+        doing: &str,
+    ) -> Result<Option<MountSource>, HostError> {
+        let (path, is_translated): (PathBuf, bool) = match &disk.source {
+            DiskSource::Volume(id) => match self.give(id, desired, doing).await {
+                Err(error)
+                    if matches!(error.reason, "VolumeMissing" | "PoolMissing" | "PoolNotMounted") && !disk.required =>
+                {
+                    return Ok(None);
+                }
+                given => (volumes::files_of(&self.state, id)?, given?),
+            },
+            DiskSource::Path { path, shift, .. } => (path.clone(), *shift),
+        };
+        let refuses_links = matches!(disk.source, DiskSource::Path { refuses_links: true, .. });
+        let found = if refuses_links { metadata_without_links(&path) } else { std::fs::metadata(&path) };
+        match found {
+            Ok(found) => Ok(Some(MountSource {
+                identity: (found.dev(), found.ino()),
+                is_file: !found.is_dir(),
+                path,
+                is_translated,
+            })),
+            Err(cause) if refuses_links && cause.raw_os_error() == Some(libc::ELOOP) => {
+                let cause = format!("`{}` has a symbolic link, which its project may not follow", path.display());
+                Err(HostError::lasting(doing, "SourceRefused", cause).hinting("name the path that it leads to"))
+            }
+            Err(_) if !disk.required => Ok(None),
+            Err(cause) => {
+                let cause = format!("`{}`, which it is to see at `{}`: {cause}", path.display(), disk.path);
+                Err(HostError::lasting(doing, "SourceMissing", cause).hinting("make it, or set `required` to false"))
+            }
+        }
+    }
+
+    /// incus#3521, lxd#12546: the other end of an interface was left behind, or had the name of somebody else's.
+    pub(super) async fn must_be_free(&self, nic: &Nic, doing: &str) -> Result<(), HostError> {
+        if self.kernel.find(&nic.bridge).await?.is_none_or(|bridge| bridge.kind != "bridge") {
+            let cause = format!("there is no bridge `{}` (yet)", nic.bridge);
+            return Err(HostError::passing(doing, "BridgeMissing", cause));
+        }
+        for _ in 0..INTERFACE_STEPS {
+            if self.kernel.find(&nic.host_name).await?.is_none() {
+                return Ok(());
+            }
+            sleep(STEP).await;
+        }
+        let cause = format!("there is already an interface `{}`", nic.host_name);
+        Err(HostError::lasting(doing, "InterfaceTaken", cause).hinting("give it another `host_name`"))
+    }
+}
+
+fn metadata_without_links(path: &Path) -> std::io::Result<std::fs::Metadata> {
+    let opened = openat2(CWD, path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), ResolveFlags::NO_SYMLINKS)?;
+    std::fs::File::from(opened).metadata()
+}

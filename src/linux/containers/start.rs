@@ -1,0 +1,77 @@
+//! The start of a container: its files are written, liblxc sets it up, its disks are mounted, and its init runs.
+
+mod apparmor;
+mod gate;
+
+use std::pin::pin;
+
+use super::devices::PreparedDisk;
+use super::record::{Folder, Running};
+use super::{LinuxContainers, power};
+use crate::io_failure;
+use gate::StartGate;
+use seedbed_host::{DesiredContainer, HostError};
+
+impl LinuxContainers {
+    /// Starts a container with its devices, or completes a start that an earlier daemon has begun.
+    pub(super) async fn start(
+        &self,
+        folder: &Folder,
+        desired: &DesiredContainer,
+        doing: &str,
+    ) -> Result<(), HostError> {
+        if folder.desired().as_ref() != Some(desired) {
+            return Err(HostError::passing(doing, "OutOfOrder", "it is not configured as it is to be started"));
+        }
+        let running = match power::settle(folder).await? {
+            Some(running) => running,
+            None => {
+                self.unplug(folder).await?;
+                let disks = self.prepare(folder, desired, doing).await?;
+                // A failed start must not look like a container that has halted by itself: that one stays off.
+                let ending = folder.ending_record();
+                match self.launch(folder, desired, disks, doing).await {
+                    Ok(running) => running,
+                    Err(error) => return folder.set_ending_record(&ending).and(Err(error)),
+                }
+            }
+        };
+        apparmor::strip_profile(folder);
+        self.exit_watch.watch(running.monitor);
+        self.plug(folder, desired, running).await
+    }
+
+    async fn launch(
+        &self,
+        folder: &Folder,
+        desired: &DesiredContainer,
+        disks: Vec<PreparedDisk<'_>>,
+        doing: &str,
+    ) -> Result<Running, HostError> {
+        let failed = |cause| io_failure(doing, &cause);
+        let mut gate = StartGate::new(folder).map_err(failed)?;
+        let mut started = pin!(power::start(self.runner.as_ref(), folder, doing));
+        let paused = tokio::select! {
+            ended_early = &mut started => return ended_early,
+            paused = gate.paused() => paused,
+        };
+        let mounted = async {
+            let init = paused.map_err(failed)?;
+            self.guest_sockets.attach(folder, desired.ids, init, &format!("{doing}: mount the guest API")).await?;
+            for disk in disks {
+                let (doing, is_required) = (format!("{doing}: mount the disk `{}`", disk.name), disk.disk.required);
+                match disk.mount(folder, desired.ids, init, &doing).await {
+                    Err(error) if !is_required => tracing::warn!(%error, "an optional disk is left out"),
+                    mounted => mounted?,
+                }
+            }
+            gate.open().await.map_err(failed)
+        };
+        if let Err(error) = mounted.await {
+            drop(gate);
+            let _fails_at_the_closed_gate = started.await;
+            return Err(error);
+        }
+        started.await
+    }
+}

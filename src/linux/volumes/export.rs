@@ -1,0 +1,185 @@
+//! A volume as an archive, which a thread writes while it is read.
+
+use std::io::{self, BufWriter, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use tokio::sync::oneshot;
+
+use super::drivers::Driver;
+use super::mark::{Mark, Owners};
+use super::pack::Packer;
+use super::pipe::{CHUNK_BYTES, PipeWriter, pipe};
+use super::place::{VolumePaths, VolumeSlot, files};
+use super::step::StepGuard;
+use super::still::Still;
+use crate::background::in_background;
+use crate::containers::user_of;
+use crate::io_failure;
+use seedbed_host::Held;
+use seedbed_host::archive::{ArchiveEntry, EntryKind, Section, Writer};
+use seedbed_host::transfer::VolumeExport;
+use seedbed_host::{
+    ByteStream, DesiredVolume, HostError, ImageMetadata, MetadataFile, StepContext, VolumeId, VolumeKind,
+};
+
+const METADATA: &str = "metadata.yaml";
+
+/// How the files of a volume are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExportMode {
+    /// As an archive, while a container may write them.
+    Live,
+    /// As an archive of one moment.
+    Still,
+    /// As streams of `zfs send`.
+    Datasets,
+}
+
+/// Begins to write the stream. `held` keeps the volume and its snapshots where they are until it is written.
+pub async fn export(
+    (state, driver): (&Path, Arc<Driver>),
+    desired: &DesiredVolume,
+    (export, mode): (VolumeExport, ExportMode),
+    held: Held,
+) -> Result<ByteStream, HostError> {
+    let place = VolumePaths::of(state, &desired.id)?;
+    let job = Export { state: state.to_owned(), id: desired.id.clone(), root: place.main(), place, export };
+    // Once the stream has begun, another member only learns that it broke off.
+    for section in job.export.sections.iter().chain([&Section::volume("")]) {
+        let slot = job.slot(section)?;
+        if !driver.exists(&slot).await? {
+            return Err(job.missing(&slot));
+        }
+    }
+    if driver.read_mark(&job.root).await?.uid != desired.uid {
+        super::foreign(&desired.id, &job.root.path, true).refuse(job.doing())?;
+    }
+    job.must_be_unused()?;
+    let (writer, reader) = pipe();
+    tokio::spawn(async move {
+        let (context, id) = (StepContext::detached(), job.id.clone());
+        let written = job.run(&driver, mode, &writer, &StepGuard { context: &context, held }).await;
+        if let Err(error) = written {
+            tracing::warn!(volume = %id, %error, "an archive was not written to its end");
+            writer.fail(io::Error::other(error)).await;
+        }
+    });
+    Ok(Box::pin(reader))
+}
+
+struct Export {
+    state: PathBuf,
+    id: VolumeId,
+    place: VolumePaths,
+    /// Where the volume itself is read.
+    root: VolumeSlot,
+    export: VolumeExport,
+}
+
+impl Export {
+    async fn run(
+        mut self,
+        driver: &Driver,
+        mode: ExportMode,
+        into: &PipeWriter,
+        guard: &StepGuard<'_>,
+    ) -> Result<(), HostError> {
+        let names: Vec<String> = self.export.sections.iter().filter_map(|section| section.snapshot.clone()).collect();
+        if let Some(pool) = driver.zfs().filter(|_| mode == ExportMode::Datasets) {
+            return pool.send(&self.root, &names, into, || self.must_be_unused()).await;
+        }
+        for name in &names {
+            driver.open(&self.place.snapshot(name)?).await?;
+        }
+        let still = match mode == ExportMode::Still && names.len() < self.export.sections.len() {
+            true => Still::begin(&self.state, driver, self.root, guard).await?,
+            false => Still::of(self.root),
+        };
+        self.root = still.slot().clone();
+        let (place, writer) = (self.place.clone(), into.clone());
+        let ((files_read, await_files), (verdict, await_verdict)) = (oneshot::channel::<()>(), oneshot::channel());
+        // The archive gets its end, which says that it is whole, only if the files have stayed still.
+        let has_stayed_still = move || {
+            drop(files_read);
+            await_verdict.blocking_recv().unwrap_or_default()
+        };
+        let write = in_background(guard.context, "packing the files", move |_| self.write(writer, has_stayed_still));
+        let end = async {
+            let _closed = await_files.await;
+            let ended = still.end(driver, guard).await;
+            let _the_writer_may_have_failed = verdict.send(ended.is_ok());
+            ended
+        };
+        let (written, ended) = tokio::join!(write, end);
+        written.and(ended).and(driver.close_snapshots(&place).await)
+    }
+
+    fn write(&self, into: PipeWriter, may_finish: impl FnOnce() -> bool) -> Result<(), HostError> {
+        let failed = |cause| io_failure(self.doing(), &cause);
+        let mut archive = Writer::new(BufWriter::with_capacity(CHUNK_BYTES, into), self.export.compressor);
+        for (path, text) in &self.export.texts {
+            archive.text(path, text).map_err(failed)?;
+        }
+        for section in &self.export.sections {
+            self.write_section(section, &mut archive)?;
+        }
+        self.must_be_unused()?;
+        if may_finish() { archive.finish().map(drop).map_err(failed) } else { Ok(()) }
+    }
+
+    fn write_section(&self, section: &Section, archive: &mut Writer<impl Write>) -> Result<(), HostError> {
+        let slot = self.slot(section)?;
+        let (mark, at) = (Mark::read(&slot.path).ok_or_else(|| self.missing(&slot))?, slot.path);
+        let shifted = match (mark.owners, mark.becoming) {
+            (Owners::Machine(ids), _) | (_, Some(Owners::Machine(ids))) => Some(ids),
+            (Owners::Inside, _) => None,
+        };
+        let (prefix, files) = (&section.prefix, files(self.id.kind));
+        if self.id.kind == VolumeKind::Custom {
+            return Packer::new(archive, &at.join(files), prefix, shifted)?.add("");
+        }
+        let begun = match &self.export.image {
+            Some(image_metadata) => {
+                metadata(&at, image_metadata).and_then(|text| archive.text(&prefix.join(METADATA), &text))
+            }
+            None => archive.begin(&ArchiveEntry::of_root(prefix, EntryKind::Directory, 0o700)),
+        };
+        begun.map_err(|cause| io_failure(self.doing(), &cause))?;
+        // Without the record, templates would be rendered once more after a move. Instances of an image begin without one.
+        let rendered = MetadataFile::rendered();
+        let own = [METADATA, rendered.name()].into_iter().filter(|_| self.export.image.is_none());
+        let mut packer = Packer::new(archive, &at, prefix, shifted)?;
+        own.chain([MetadataFile::TEMPLATES, files]).try_for_each(|top| packer.add(top))
+    }
+
+    fn slot(&self, section: &Section) -> Result<VolumeSlot, HostError> {
+        section.snapshot.as_ref().map_or_else(|| Ok(self.root.clone()), |name| self.place.snapshot(name))
+    }
+
+    fn missing(&self, slot: &VolumeSlot) -> HostError {
+        HostError::lasting(self.doing(), "VolumeMissing", format!("`{}` is not there", slot.path.display()))
+    }
+
+    fn must_be_unused(&self) -> Result<(), HostError> {
+        let user = self.export.must_be_unused.then(|| user_of(&self.state, &self.id)).flatten();
+        let Some(name) = user else { return Ok(()) };
+        let cause = format!("`{name}` runs, and would write while its files are copied one by one");
+        Err(HostError::lasting(self.doing(), "SourceRuns", cause).hinting("stop it, or take a snapshot of it instead"))
+    }
+
+    fn doing(&self) -> String {
+        format!("pack the volume `{}`", self.id)
+    }
+}
+
+/// What the new image says of itself.
+fn metadata(volume: &Path, image_metadata: &ImageMetadata) -> io::Result<String> {
+    let mut own: ImageMetadata = match std::fs::read_to_string(volume.join(METADATA)) {
+        Err(cause) if cause.kind() == io::ErrorKind::NotFound => ImageMetadata::default(),
+        text => serde_saphyr::from_str(&text?).map_err(|_| io::Error::other("its `metadata.yaml` cannot be read"))?,
+    };
+    own.properties.extend(image_metadata.properties.clone());
+    let all = ImageMetadata { properties: own.properties, templates: own.templates, ..image_metadata.clone() };
+    serde_saphyr::to_string(&all).map_err(io::Error::other)
+}

@@ -1,0 +1,298 @@
+//! Volumes of this machine: directories, subvolumes, data sets and logical volumes of its storage pools. A volume appears
+//! as a whole or not at all: it is made beside its place, and then given its name. A step returns when what it has
+//! changed is on the disk.
+
+mod change;
+mod drivers;
+mod export;
+mod import;
+mod make;
+mod mark;
+mod metadata;
+mod ownership;
+mod pack;
+mod pipe;
+mod place;
+mod rebuild;
+mod snapshots;
+mod step;
+mod still;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::containers::user_of;
+use crate::{Runner as _, ToolCommand, Tools};
+use drivers::Driver;
+use export::ExportMode;
+use mark::Mark;
+use place::{VolumePaths, VolumeSlot};
+use seedbed_host::Locks;
+use seedbed_host::transfer::{StreamFormat, VolumeExport, VolumeImport};
+use seedbed_host::{
+    ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
+    VolumeKind, VolumeMedium, VolumeStep, Volumes,
+};
+use step::StepGuard;
+
+pub use drivers::Drivers;
+pub use mark::is_marked;
+pub use metadata::LinuxMetadata;
+pub use ownership::{give, shifted};
+pub use place::files_of;
+
+/// A plan waits for this.
+const MEASURE_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(3);
+
+/// The volumes of this machine.
+pub struct LinuxVolumes {
+    state: PathBuf,
+    drivers: Arc<Drivers>,
+    locks: Locks,
+}
+
+/// One volume, while a step has its lock.
+struct VolumeContext<'a> {
+    state: &'a Path,
+    drivers: &'a Drivers,
+    locks: &'a Locks,
+    desired: &'a DesiredVolume,
+    driver: Arc<Driver>,
+    place: VolumePaths,
+    guard: StepGuard<'a>,
+}
+
+impl LinuxVolumes {
+    /// The volumes of the pools below `state_dir`.
+    pub fn new(state_dir: &Path, drivers: Arc<Drivers>) -> Self {
+        Self { state: state_dir.to_owned(), drivers, locks: Locks::default() }
+    }
+
+    async fn site<'a>(
+        &'a self,
+        desired: &'a DesiredVolume,
+        context: &'a StepContext,
+    ) -> Result<VolumeContext<'a>, HostError> {
+        let (place, driver) = (VolumePaths::of(&self.state, &desired.id)?, self.drivers.of(&desired.id.pool)?);
+        let guard = StepGuard { context, held: self.locks.hold(&desired.id.to_string()).await };
+        Ok(VolumeContext {
+            state: &self.state,
+            drivers: &self.drivers,
+            locks: &self.locks,
+            desired,
+            driver,
+            place,
+            guard,
+        })
+    }
+
+    async fn observe_now(&self, desired: &DesiredVolume) -> Result<Option<ObservedVolume>, HostError> {
+        let place = VolumePaths::of(&self.state, &desired.id)?;
+        // Where the pool does not exist, an empty directory would look like a lost volume.
+        let driver = self.drivers.of(&desired.id.pool)?;
+        let at = place.volume();
+        if !driver.open(&place.main()).await? {
+            let is_begun = driver.exists(&place.staging()).await? || place.snapshots().is_some_and(|at| at.exists());
+            return Ok(is_begun.then(ObservedVolume::default));
+        }
+        let mark = Mark::read(&at);
+        let medium = match &mark {
+            Some(mark) if is_for(mark, desired) => VolumeMedium::Ours,
+            mark => foreign(&desired.id, &at, mark.is_some()),
+        };
+        let (size, fulfilled) = mark.map(|mark| (mark.size, mark.fulfilled)).unwrap_or_default();
+        let snapshots = driver.snapshot_names(&place).await?;
+        Ok(Some(ObservedVolume { is_made: true, medium, size, snapshots, fulfilled }))
+    }
+
+    async fn act_now(
+        &self,
+        desired: &DesiredVolume,
+        step: &VolumeStep,
+        context: &StepContext,
+    ) -> Result<(), HostError> {
+        let site = &self.site(desired, context).await?;
+        site.must_be_ours(step).await?;
+        site.must_be_unused(step)?;
+        // Under the lock, whatever stands there was left by a crash.
+        site.driver.remove(&site.place.staging(), &site.guard).await?;
+        let done = match step {
+            VolumeStep::Make(source) => make::make(site, source).await,
+            VolumeStep::Resize => change::resize(site).await,
+            VolumeStep::Rename { from } => change::rename(site, from).await,
+            VolumeStep::Remove => change::remove(site).await,
+            VolumeStep::Snapshot { name, request } => snapshots::make(site, name, *request).await,
+            VolumeStep::Restore { snapshot, request } => snapshots::restore(site, snapshot, *request).await,
+            VolumeStep::Rebuild { image, request } => rebuild::rebuild(site, image.as_ref(), *request).await,
+            VolumeStep::RenameSnapshot { from, to } => snapshots::rename(site, from, to).await,
+            VolumeStep::RemoveSnapshot { name } => snapshots::remove(site, name).await,
+        };
+        if done.is_err() {
+            site.driver.discard(&site.place.staging(), &site.guard).await;
+        }
+        done
+    }
+
+    async fn export_now(
+        &self,
+        volume: &DesiredVolume,
+        export: VolumeExport,
+        mode: ExportMode,
+    ) -> Result<ByteStream, HostError> {
+        let driver = self.drivers.of(&volume.id.pool)?;
+        let held = self.locks.hold(&volume.id.to_string()).await;
+        export::export((&self.state, driver), volume, (export, mode), held).await
+    }
+}
+
+impl<'a> VolumeContext<'a> {
+    fn doing(&self, step: &VolumeStep) -> String {
+        format!("{step} (volume `{}`)", self.desired.id)
+    }
+
+    /// Waits for the lock of another volume, which the step reads or takes over.
+    async fn lock_other(&self, other: &VolumeSlot) -> Result<StepGuard<'a>, HostError> {
+        if other.id == self.desired.id {
+            return Err(other.missing());
+        }
+        Ok(StepGuard { context: self.guard.context, held: self.locks.hold(&other.id.to_string()).await })
+    }
+
+    /// Marks what is staged as this volume, with the rest of `mark`, and writes it to the disk.
+    async fn finish_staging(&self, mark: Mark) -> Result<(), HostError> {
+        let staging = self.place.staging();
+        Mark { uid: self.desired.uid, size: self.desired.size, ..mark }.write(&staging.path)?;
+        make::close(&staging.path)?;
+        self.driver.sync(&staging, self.guard.context).await
+    }
+
+    // Making and renaming look for themselves.
+    async fn must_be_ours(&self, step: &VolumeStep) -> Result<(), HostError> {
+        let at = self.place.main();
+        if matches!(step, VolumeStep::Make(_) | VolumeStep::Rename { .. }) || !self.driver.open(&at).await? {
+            return Ok(());
+        }
+        match Mark::read(&at.path) {
+            Some(mark) if is_for(&mark, self.desired) => Ok(()),
+            mark => foreign(&self.desired.id, &at.path, mark.is_some()).refuse(self.doing(step)),
+        }
+    }
+
+    /// Refuses to take a volume away from under a running container.
+    fn must_be_unused(&self, step: &VolumeStep) -> Result<(), HostError> {
+        let id = match step {
+            VolumeStep::Remove | VolumeStep::Restore { .. } | VolumeStep::Rebuild { .. } => self.desired.id.clone(),
+            VolumeStep::Rename { from } => VolumeId { name: from.clone(), ..self.desired.id.clone() },
+            _ => return Ok(()),
+        };
+        match user_of(self.state, &id) {
+            None => Ok(()),
+            Some(name) => {
+                let cause = format!("the container `{name}` runs with it");
+                Err(HostError::lasting(self.doing(step), "VolumeInUse", cause).hinting("stop the container first"))
+            }
+        }
+    }
+}
+
+/// Whether a volume was made for this object. Unpacked images were made for whoever came first.
+fn is_for(mark: &Mark, desired: &DesiredVolume) -> bool {
+    mark.uid == desired.uid || desired.id.kind == VolumeKind::Image
+}
+
+fn foreign(id: &VolumeId, at: &Path, is_marked: bool) -> VolumeMedium {
+    let whose = if is_marked { "was made for an earlier object of this name" } else { "was not made by this daemon" };
+    VolumeMedium::Foreign {
+        what: format!("the volume `{id}` {whose}"),
+        hint: format!("once nobody needs what is in it, remove `{}`", at.display()),
+    }
+}
+
+impl Volumes for LinuxVolumes {
+    fn wait_until_idle<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            drop(self.locks.hold(&volume.to_string()).await);
+            Ok(())
+        })
+    }
+
+    fn measure<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
+        Box::pin(async move {
+            if let Some(bytes) = self.usage(volume).await? {
+                return Ok(Some(bytes));
+            }
+            let at = VolumePaths::of(&self.state, volume)?.volume();
+            let du = ToolCommand::new("du", ["-sxB1", &*at.to_string_lossy()]).within(MEASURE_TIME_MAX);
+            Ok(Tools.run(du).await?.stdout.split_whitespace().next().and_then(|bytes| bytes.parse().ok()))
+        })
+    }
+
+    fn abilities<'a>(&'a self, pool: &'a str) -> HostFuture<'a, VolumeAbilities> {
+        Box::pin(async move { Ok(self.drivers.of(pool)?.abilities()) })
+    }
+
+    fn list<'a>(&'a self, pool: &'a str) -> HostFuture<'a, Vec<VolumeId>> {
+        Box::pin(async move { self.drivers.of(pool)?.list(pool).await })
+    }
+
+    fn observe<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>> {
+        Box::pin(self.observe_now(volume))
+    }
+
+    fn act<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        step: &'a VolumeStep,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        Box::pin(self.act_now(volume, step, context))
+    }
+
+    fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream> {
+        Box::pin(self.export_now(volume, export, ExportMode::Live))
+    }
+
+    fn import<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        import: VolumeImport,
+        archive: ByteStream,
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        self.receive(volume, import, (StreamFormat::Tar, archive), context)
+    }
+
+    fn native_format(&self, pool: &str) -> StreamFormat {
+        if self.drivers.of(pool).is_ok_and(|it| it.zfs().is_some()) { StreamFormat::Zfs } else { StreamFormat::Tar }
+    }
+
+    fn send<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        export: VolumeExport,
+        format: StreamFormat,
+    ) -> HostFuture<'a, ByteStream> {
+        let mode = if format == StreamFormat::Zfs { ExportMode::Datasets } else { ExportMode::Still };
+        Box::pin(self.export_now(volume, export, mode))
+    }
+
+    fn receive<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        import: VolumeImport,
+        (format, stream): (StreamFormat, ByteStream),
+        context: &'a StepContext,
+    ) -> HostFuture<'a, ()> {
+        Box::pin(async move { import::import(&self.site(volume, context).await?, import, format, stream).await })
+    }
+
+    fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
+        Box::pin(async move {
+            let (at, driver) = (VolumePaths::of(&self.state, volume)?.main(), self.drivers.of(&volume.pool)?);
+            if driver.open(&at).await? { driver.usage(&at).await } else { Ok(None) }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

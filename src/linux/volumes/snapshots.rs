@@ -1,0 +1,62 @@
+//! Snapshots of volumes. One is made as a whole; one that is restored takes the volume's place in one go.
+
+use super::VolumeContext;
+use super::make::make_snapshots;
+use super::mark::Mark;
+use seedbed_host::{HostError, VolumeStep};
+use seedbed_model::Revision;
+
+/// Keeps how the volume is now.
+pub async fn make(site: &VolumeContext<'_>, name: &str, request: Revision) -> Result<(), HostError> {
+    let (driver, volume, at) = (&site.driver, site.place.main(), site.place.snapshot(name)?);
+    let size = driver.read_mark(&volume).await?.size;
+    if !driver.exists(&at).await? {
+        make_snapshots(site).await?;
+        driver.remove(&at.staging(), &site.guard).await?;
+        if let Err(error) = driver.snapshot(&volume, &at, size, site.guard.context).await {
+            // Its request may be taken back, and then nobody would free the disk that it has filled.
+            driver.discard(&at.staging(), &site.guard).await;
+            return Err(error);
+        }
+    }
+    match driver.save_mark(&volume, Mark { fulfilled: request, ..driver.read_mark(&volume).await? }).await {
+        // A volume at its quota takes no mark. The snapshot itself shows that the request was fulfilled.
+        Err(error) if error.reason == "DiskFull" => Ok(()),
+        saved => saved,
+    }
+}
+
+/// Brings back how the volume was.
+pub async fn restore(site: &VolumeContext<'_>, snapshot: &str, request: Revision) -> Result<(), HostError> {
+    let (driver, place) = (&site.driver, &site.place);
+    let from = place.snapshot(snapshot)?;
+    if !driver.exists(&from).await? || !driver.exists(&place.main()).await? {
+        let doing = site.doing(&VolumeStep::Restore { snapshot: snapshot.to_owned(), request });
+        return Err(HostError::lasting(doing, "SnapshotMissing", format!("there is no snapshot `{snapshot}`")));
+    }
+    let then = driver.read_mark(&from).await?;
+    let copied = driver.copy(&from, &place.staging(), site.desired.size, site.guard.context).await;
+    driver.close_snapshots(place).await.and(copied)?;
+    site.finish_staging(Mark { fulfilled: request, ..then }).await?;
+    driver.replace(place, &site.guard).await
+}
+
+/// Gives a snapshot another name.
+pub async fn rename(site: &VolumeContext<'_>, from: &str, to: &str) -> Result<(), HostError> {
+    let (from, to) = (site.place.snapshot(from)?, site.place.snapshot(to)?);
+    if !site.driver.exists(&to).await? {
+        return site.driver.rename(&from, &to).await;
+    }
+    if !site.driver.exists(&from).await? {
+        return Ok(());
+    }
+    let doing = format!("rename a snapshot to `{}`", to.path.display());
+    Err(HostError::lasting(doing, "SnapshotExists", "there is already one of this name"))
+}
+
+/// Removes a snapshot.
+pub async fn remove(site: &VolumeContext<'_>, name: &str) -> Result<(), HostError> {
+    let at = site.place.snapshot(name)?;
+    site.driver.remove(&at.staging(), &site.guard).await?;
+    site.driver.remove(&at, &site.guard).await
+}

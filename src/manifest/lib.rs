@@ -1,0 +1,50 @@
+//! Manifests: from YAML text to a validated desired state.
+//!
+//! [`load`] takes all sources at once and never fails. Every problem becomes a [`Finding`](seedbed_model::Finding) with
+//! a place, and one broken file does not hide the findings in the others. The modules, in the order of processing:
+//! - `yaml`: from text to a tree with positions
+//! - `schema`: validation against the JSON Schema, which is derived from the Rust types
+//! - `set`: the objects of all documents, with layers and the `cluster:` section
+//! - `lint`: rules beyond the schema, and comments that suppress findings
+//! - `report`: the findings in the formats of people and programs
+
+mod dialect;
+mod files;
+#[doc(hidden)]
+pub mod linked_dir;
+mod lint;
+mod load;
+mod loaded;
+mod regular;
+pub mod report;
+mod schema;
+mod set;
+mod source;
+mod token;
+mod yaml;
+
+pub use dialect::Dialect;
+pub use files::{Sources, read_bounded, read_paths};
+pub use lint::codes;
+pub use lint::suppress::SuppressedFinding;
+pub use load::{load, load_layers, load_layers_with_progress};
+pub use loaded::{Counts, InputLimits, Loaded, Options};
+pub use regular::{open_regular, open_regular_below, read_at_most, stray};
+pub use report::locate::locate;
+pub use report::render::{Colour, render};
+pub use schema::editor::{schema, schema_draft_07};
+pub use seedbed_model::SecretReference;
+pub use set::cluster::{DeclaredCluster, MemberConfig, MemberSection};
+pub use source::{Layers, Source};
+pub use yaml::emit::{EmitOptions, emit};
+pub use yaml::encoding::decode;
+pub use yaml::substitute::Variables;
+
+/// The published schemas by file name; the schema of manifests comes first.
+pub fn schemas() -> [(&'static str, serde_json::Value); 3] {
+    [
+        ("seedbed.schema.json", schema()),
+        ("seedbed.draft-07.schema.json", schema_draft_07()),
+        ("report.schema.json", report::report_schema()),
+    ]
+}

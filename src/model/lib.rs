@@ -1,0 +1,55 @@
+//! The data types of Seedbed's domain. They use no input or output, no clock and no randomness, so every other layer
+//! may import them.
+
+mod audit;
+mod command;
+mod condition;
+mod config;
+mod desired;
+mod finding;
+#[doc(hidden)]
+pub mod format_0;
+mod freshness;
+mod health;
+mod key;
+mod liveness;
+mod log_fault;
+mod management;
+mod name;
+mod number;
+mod object;
+#[doc(hidden)]
+pub mod program;
+mod read_set;
+mod spec;
+mod state;
+mod tally;
+mod text;
+mod waves;
+
+pub use audit::{AuditCheck, AuditEntry, AuditedAction, AuditedChange, BrokenEntry, ChainedEntry, Origin};
+pub use command::{Change, Command, Expect, FailedPrecondition, PlacementReport, Put, Reply, Report, Stage, Write};
+pub use condition::{Condition, ConditionState};
+pub use config::Config;
+pub use desired::{Declared, Desired, Selection, own_of};
+pub use finding::{Finding, Label, Place, Severity, pointer, steps_of};
+pub use freshness::{Outdated, SILENT_MS_MAX, StaleReason};
+pub use health::{DiskSpace, HealthSample, MemberCondition, MemberConditionReason, MemberConditions};
+pub use key::Key;
+pub use liveness::{LastSeen, Liveness, LivenessReport, MemberLiveness};
+pub use log_fault::LogFault;
+pub use management::{ApplyMode, Heal, Management, Policy, SyncPolicy};
+pub use name::{KindName, MemberName, ProjectName};
+pub use number::{Generation, Level, MemberId, Revision, Term, Timestamp, Version};
+pub use object::{Assignment, Object, Phase, Placement, PlacementPhase, PlacementPolicy, PriorObject};
+pub use read_set::{PartialState, ReadSet};
+pub use spec::Spec;
+pub use state::ClusterState;
+pub use tally::{AttemptMetrics, AttemptResult, BUCKETS_MS, DurationHistogram};
+#[doc(hidden)]
+pub use text::with_article;
+pub use text::{
+    ByteSize, ByteSizeError, Secret, SecretReference, address_covers, is_printable, is_sha256_hex, is_wildcard, millis,
+    plural, printable, printable_json, read_bool, read_duration, split_address, with_causes, written_out,
+};
+pub use waves::{Canary, KeptContent, Waves};

@@ -1,0 +1,26 @@
+//! The version of the running program, and the commit that it was built from.
+//!
+//! `main` declares the commit. As a constant of this crate, it would rebuild all others after every commit.
+
+use std::sync::OnceLock;
+
+static COMMIT: OnceLock<&'static str> = OnceLock::new();
+static FULL_VERSION: OnceLock<String> = OnceLock::new();
+
+/// Declares the commit, if the build knew it. The first declaration stays.
+pub fn declare_commit(commit: Option<&'static str>) {
+    if let Some(commit) = commit {
+        COMMIT.get_or_init(|| commit);
+        FULL_VERSION.get_or_init(|| format!("{} ({commit})", env!("CARGO_PKG_VERSION")));
+    }
+}
+
+/// The declared commit.
+pub fn commit() -> Option<&'static str> {
+    COMMIT.get().copied()
+}
+
+/// The version with the commit, such as `0.2.0 (38faa77c)`.
+pub fn full_version() -> &'static str {
+    FULL_VERSION.get().map_or(env!("CARGO_PKG_VERSION"), String::as_str)
+}

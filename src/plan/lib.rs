@@ -1,0 +1,98 @@
+//! Planning: computes the changes that turn the stored state into the desired state. Pure functions: a plan is a value,
+//! computed from values.
+//!
+//! [`plan`] is a three-way comparison per key between the declaration, the last applied declaration
+//! ([`Object::applied`](seedbed_model::Object::applied)) and the stored state. A key that has left the manifest is
+//! unset. A key that no manifest has declared does not count as a difference, and neither does a value that the system
+//! has chosen. Planning is idempotent: after an apply, the same manifest gives an empty plan.
+//!
+//! Types that several modules share import no algorithm:
+//! - `context`: the input of a plan in addition to the two states
+//! - `change`, `report`: one planned change, and the plan as a value
+//!
+//! Algorithms:
+//! - `compute`: the plan itself
+//! - `diff`: the comparison of one object, with `merge` for the shared spec and `placement` for the keys of single
+//!   members
+//! - `rules`: ownership, references, restrictions, pruning
+//! - `impact`: interruptions, users of a changed object, members that a change may cut off
+//! - `rollout`: the waves in which members take up the changes, their progress, and the turns of restarts and rebuilds
+//! - `succession`: renames, and moves of volumes
+//! - `secrets`, `masked_text`: what a plan does not show
+//! - `rollback`: the history of applies and the plans that revert them
+//! - [`lxd`]: requests of LXD's API, with LXD's rules and messages
+//! - [`maintenance`]: the steps of evacuations and rolling restarts
+//! - [`projects`]: the limits and restrictions of a project, over all that is in it
+//! - `copies`: the members that keep an object which one of them has already
+//! - [`join`]: the declarations of a joining member and the placements that it gets
+//! - [`membership`]: a new name for a member, and the place of a dead one
+//! - `resume_pending`: creates that were waiting for an offline member
+//! - [`export`]: from the stored state to a manifest
+//! - [`read_set`]: the part of the state that each of these reads
+
+mod change;
+mod compute;
+mod context;
+mod copies;
+mod diff;
+mod digest;
+mod drift;
+mod export;
+mod headline;
+mod impact;
+pub mod join;
+pub mod lxd;
+pub mod maintenance;
+mod masked_text;
+pub mod membership;
+pub mod projects;
+pub mod read_set;
+mod render;
+mod report;
+mod resume_pending;
+pub mod roles;
+mod rollback;
+mod rollout;
+mod rules;
+mod saved;
+mod scheduler;
+mod secrets;
+mod select;
+mod succession;
+mod text_diff;
+
+pub use change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
+pub use compute::{plan, preview};
+pub use context::{Context, Mode};
+pub use copies::{copies, further_copies};
+pub use diff::declared::{ComparedField, adopted, compared_fields};
+#[doc(hidden)]
+pub use diff::fields::OWNER;
+pub use digest::seed_of;
+#[doc(hidden)]
+pub use drift::last_desired;
+pub use drift::{drift, last_desired_of};
+pub use export::{ExportedManifest, export};
+pub use impact::consequence::{Consequence, ConsequenceKind};
+pub use impact::lockout::CUT_OFF;
+pub use render::{RenderOptions, Style};
+pub use report::{OfflineMember, Plan, Summary};
+pub use resume_pending::{PendingCreates, resume_pending};
+#[doc(hidden)]
+pub use rollback::applied_changes::changes as changes_of_apply;
+pub use rollback::applied_changes::{AppliedChange, applied_changes};
+pub use rollback::commit_confirm::{Confirm, Rollback, expect_no_pending, roll_back};
+pub use rollback::history::Occasion;
+pub use rollback::revert::{PriorState, applies_since, of_revert, revert};
+#[doc(hidden)]
+pub use rollout::parts::PlanPart;
+pub use rollout::planned_waves::PlannedWaves;
+pub use rollout::progress::{RolloutProgress, may_act};
+#[doc(hidden)]
+pub use rollout::turns;
+#[doc(hidden)]
+pub use rules::effective;
+pub use rules::ownership::{HELD, with_management};
+pub use rules::prune::NOT_PRUNED;
+pub use rules::references::{meant, users};
+pub use select::{Selected, of_selection, select};

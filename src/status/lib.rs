@@ -1,0 +1,292 @@
+//! The status of every object on every member, as a value that `status`, `apply` and the web page show.
+
+mod cell;
+mod notice;
+pub mod upgrade;
+mod wire;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_api::{ObjectsReply, RunningStep};
+use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::{self as kinds, Export};
+use seedbed_model::{
+    Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase, PlacementPolicy,
+    Revision, Timestamp,
+};
+use seedbed_plan::RolloutProgress;
+
+pub use cell::{Cell, State};
+pub use notice::StatusNotice;
+pub use time::{DisplayTime, Skew, rfc3339, spoken};
+
+/// The objects of one answer of a daemon.
+#[derive(Clone, Debug)]
+pub struct StatusView {
+    /// The revision of the state.
+    pub revision: Revision,
+    /// The members, in the order of their names.
+    pub members: Vec<MemberName>,
+    /// Members that do not answer, with the time of their last sign of life.
+    pub silent: BTreeMap<MemberName, Timestamp>,
+    /// Those of them that have been silent for `cluster.offline_threshold`.
+    pub offline: BTreeSet<MemberName>,
+    /// Why the data is outdated, if it is.
+    pub outdated: Option<Outdated>,
+    /// Members that answer, with trouble in their log.
+    pub log_faults: BTreeMap<MemberName, LogFault>,
+    /// The conditions of the members' machines; only in a view of all objects.
+    pub conditions: MemberConditions,
+    /// One row for each object.
+    pub rows: Vec<Row>,
+    /// Further notices; only in a view of all objects.
+    pub notices: Vec<StatusNotice>,
+    /// The long steps of the members at these objects: see [`Self::with_steps`].
+    pub steps: Vec<RunningStep>,
+}
+
+/// One object.
+#[derive(Clone, Debug)]
+pub struct Row {
+    /// Its key.
+    pub key: Key,
+    /// Its phase: where it is on its way from defined to created.
+    pub phase: Phase,
+    /// Its generation, which counts its changes.
+    pub generation: Generation,
+    /// Whether it is a record, which no member realises.
+    pub is_record: bool,
+    /// Whether the data of the row is current.
+    pub is_known: bool,
+    /// Whether there is nothing left to do.
+    pub is_converged: bool,
+    /// Its status on each member that holds it.
+    pub cells: BTreeMap<MemberName, Cell>,
+    /// The progress of its rollout, if that is in waves.
+    pub waves: Option<WaveProgress>,
+}
+
+/// A rollout in waves of members.
+#[derive(Clone, Debug)]
+pub struct WaveProgress {
+    /// The members of each wave.
+    pub order: Vec<Vec<MemberName>>,
+    /// The log entry that started it.
+    pub id: Revision,
+    /// The current wave, counted from 0.
+    pub wave: usize,
+    /// How many members may fail before it stops.
+    pub max_failures: usize,
+    /// The members that have failed.
+    pub failed: Vec<MemberName>,
+    /// Whether it has stopped: no other member starts.
+    pub is_stopped: bool,
+}
+
+/// Whether the status of all objects includes this one. `cluster` lists members and certificates; internal records are
+/// not listed. An object of unknown kind is listed if members hold it.
+fn is_listed(object: &Object) -> bool {
+    match kinds::of(&object.key) {
+        Some(known) => !known.words().section.is_empty() && known.handling().export == Export::Always,
+        None => object.placement_policy != PlacementPolicy::Record,
+    }
+}
+
+impl StatusView {
+    /// The view of a reply: only of these objects if `keys` is not empty.
+    pub fn of(reply: &ObjectsReply, keys: &[Key]) -> Self {
+        let silent = silent(&reply.liveness);
+        let wanted: BTreeSet<&Key> = keys.iter().collect();
+        let is_wanted = |object: &&Object| {
+            if keys.is_empty() {
+                is_listed(object)
+            } else {
+                wanted.contains(&object.key) || wanted.contains(&object.key.unlocated())
+            }
+        };
+        let waves = RolloutProgress::of_all(&reply.objects);
+        let outdated = reply.outdated.clone();
+        let here = outdated.as_ref().map(|outdated| &outdated.member);
+        let stopped = stopped_turns(&reply.objects, &silent);
+        let row = |object| Row::of(object, &silent, &waves).with_follow_up(object, &stopped).known_on(here);
+        let rows = reply.objects.iter().filter(is_wanted).map(row).collect::<Vec<_>>();
+        let mut members: Vec<MemberName> = reply.liveness.keys().cloned().collect();
+        members.extend(rows.iter().flat_map(|row| row.cells.keys().cloned()));
+        members.sort();
+        members.dedup();
+        let notices = if keys.is_empty() { StatusNotice::of(&reply.objects, &reply.liveness) } else { Vec::new() };
+        let log_faults = reply.log_faults.clone();
+        let conditions = if keys.is_empty() { reply.conditions.clone() } else { MemberConditions::new() };
+        let (revision, offline, steps) = (reply.revision, reply.offline.clone(), Vec::new());
+        Self { revision, members, silent, offline, outdated, log_faults, conditions, rows, notices, steps }
+    }
+
+    /// The same view with those of these steps that concern its objects. They are not part of the stored state.
+    #[must_use]
+    pub fn with_steps(mut self, mut steps: Vec<RunningStep>) -> Self {
+        steps.retain(|step| self.rows.iter().any(|row| row.key == step.key));
+        self.steps = steps;
+        self
+    }
+
+    /// Whether a member may be at work on one of the objects.
+    pub fn is_in_progress(&self) -> bool {
+        self.outdated.is_none()
+            && self.rows.iter().flat_map(|row| row.cells.values()).any(|cell| cell.state.may_progress())
+    }
+
+    /// The number of converged rows.
+    pub fn converged(&self) -> usize {
+        self.rows.iter().filter(|row| row.is_converged).count()
+    }
+
+    /// Whether everything has converged, according to current data.
+    pub fn is_converged(&self) -> bool {
+        self.outdated.is_none() && self.converged() == self.rows.len()
+    }
+
+    /// The same view without the converged rows.
+    pub fn open(&self) -> Self {
+        Self { rows: self.rows.iter().filter(|row| !row.is_converged).cloned().collect(), ..self.clone() }
+    }
+
+    /// Whether all that is left to do waits for a member to come back, or for a person to act.
+    pub fn is_blocked(&self) -> bool {
+        if self.outdated.is_some() {
+            return true;
+        }
+        let mut open = self.rows.iter().filter(|row| !row.is_converged).peekable();
+        open.peek().is_some() && open.all(Row::is_blocked)
+    }
+
+    /// The notices that are still valid at a moment.
+    pub fn notices_at(&self, display_time: &DisplayTime) -> impl Iterator<Item = &StatusNotice> {
+        self.notices.iter().filter(|notice| !notice.is_over(display_time))
+    }
+
+    /// The number of placements that are done, and of all placements.
+    pub fn placements(&self) -> (usize, usize) {
+        let cells = || self.rows.iter().flat_map(|row| row.cells.values());
+        (cells().filter(|cell| cell.is_settled).count(), cells().count())
+    }
+}
+
+/// The status of an object that was created and fails on some member now.
+pub const DEGRADED: &str = "Degraded";
+/// The status of an object with outdated data.
+const UNKNOWN: &str = "unknown";
+
+impl Row {
+    fn of(
+        object: &Object,
+        silent: &BTreeMap<MemberName, Timestamp>,
+        progress: &BTreeMap<Revision, RolloutProgress<'_>>,
+    ) -> Self {
+        let waves = WaveProgress::of(object, progress);
+        let is_stopped = waves.as_ref().is_some_and(|waves| waves.is_stopped);
+        let cell = |member: &MemberName| Cell::of(object, member, silent.get(member).copied(), is_stopped);
+        Self {
+            key: object.key.clone(),
+            phase: object.phase,
+            generation: object.generation,
+            is_record: object.placement_policy == PlacementPolicy::Record,
+            is_known: true,
+            is_converged: object.is_converged(),
+            cells: object.placements.keys().filter_map(|member| Some((member.clone(), cell(member)?))).collect(),
+            waves,
+        }
+    }
+
+    /// The status in one word.
+    pub fn status(&self) -> &'static str {
+        let fails = |cell: &Cell| !cell.is_settled && matches!(cell.state, State::Stalled | State::Reconciling);
+        match self.phase {
+            _ if !self.is_known => UNKNOWN,
+            Phase::Created if self.cells.values().any(fails) => DEGRADED,
+            phase => phase.status(),
+        }
+    }
+
+    /// The same row with what the apply has left to do. `stopped` has the first wave that has failed in each rollout.
+    fn with_follow_up(mut self, object: &Object, stopped: &BTreeMap<Revision, usize>) -> Self {
+        if !FollowUp::is_open(&object.spec) {
+            return self;
+        }
+        let (state, message) = match InstanceTurn::of(&object.spec) {
+            Some(turn) if stopped.get(&turn.rollout).is_some_and(|wave| *wave < turn.wave) => {
+                (State::Stopped, "it is not restarted or rebuilt, because an instance of an earlier wave is not ready")
+            }
+            Some(_) => (State::Waiting, "it is restarted or rebuilt in its wave"),
+            None => (State::Waiting, "the volume that it replaces is still to be deleted"),
+        };
+        for cell in self.cells.values_mut().filter(|cell| cell.is_settled) {
+            cell.is_settled = false;
+            if cell.state != State::Offline {
+                (cell.state, cell.reason, cell.message) = (state, "FollowUp".to_owned(), message.to_owned());
+            }
+        }
+        Self { is_converged: false, ..self }
+    }
+
+    /// The same row with outdated data, in which only the status on `here` is known.
+    fn known_on(mut self, here: Option<&MemberName>) -> Self {
+        let Some(here) = here else { return self };
+        for (_, cell) in self.cells.iter_mut().filter(|(member, _)| *member != here) {
+            (cell.state, cell.is_settled) = (State::Unknown, false);
+        }
+        (self.is_known, self.is_converged) = (false, false);
+        self
+    }
+
+    fn is_blocked(&self) -> bool {
+        // Failed members try again, and the others do not start: that may take for ever.
+        let is_stopped = self.waves.as_ref().is_some_and(|waves| waves.is_stopped);
+        self.phase == Phase::Pending
+            || is_stopped
+            || self.open().any(|_| true) && self.open().all(|(_, cell)| cell.state.is_blocked())
+    }
+
+    /// The placements that are not done.
+    pub fn open(&self) -> impl Iterator<Item = (&MemberName, &Cell)> {
+        self.cells.iter().filter(|(_, cell)| !cell.is_settled)
+    }
+}
+
+impl WaveProgress {
+    fn of(object: &Object, all: &BTreeMap<Revision, RolloutProgress<'_>>) -> Option<Self> {
+        let waves = object.management.waves.as_ref()?;
+        let progress = all.get(&waves.id)?;
+        Some(Self {
+            order: waves.order.clone(),
+            id: waves.id,
+            wave: progress.wave(),
+            max_failures: waves.max_failures,
+            failed: progress.failed().into_iter().cloned().collect(),
+            is_stopped: progress.is_stopped(),
+        })
+    }
+}
+
+/// For each rollout of restarts and rebuilds, the first wave with an instance that waits for a person or a member.
+fn stopped_turns(objects: &[Object], silent: &BTreeMap<MemberName, Timestamp>) -> BTreeMap<Revision, usize> {
+    let mut stopped = BTreeMap::new();
+    for (object, turn) in objects.iter().filter_map(|object| Some((object, InstanceTurn::of(&object.spec)?))) {
+        let mut cells =
+            object.assigned().filter_map(|(member, _)| Cell::of(object, member, silent.get(member).copied(), false));
+        if cells.any(|cell| cell.state == State::Offline || turn.is_due && cell.state.is_blocked()) {
+            stopped
+                .entry(turn.rollout)
+                .and_modify(|wave: &mut usize| *wave = turn.wave.min(*wave))
+                .or_insert(turn.wave);
+        }
+    }
+    stopped
+}
+
+fn silent(liveness: &BTreeMap<MemberName, LastSeen>) -> BTreeMap<MemberName, Timestamp> {
+    let silent = liveness.iter().filter(|(_, seen)| !seen.reachable);
+    silent.map(|(member, seen)| (member.clone(), seen.heard)).collect()
+}
+
+pub mod diagnosis;
+pub mod time;

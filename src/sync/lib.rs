@@ -1,0 +1,32 @@
+//! Watched directories and git checkouts: when to read them, how to read them whole, and what they then declare.
+//!
+//! [`Tracker`] makes the decisions and has no effects, `tree` reads a consistent snapshot of a tree, `hints` receives
+//! the kernel's notifications, and [`Follower`] connects the three. A set that is invalid, half written, empty or
+//! missing is never applied: the last good set stays in force.
+
+pub mod child_protocol;
+mod follower;
+pub mod git;
+mod hints;
+mod ignored;
+mod program;
+mod resolve;
+#[doc(hidden)]
+pub mod round;
+mod scan;
+mod secret;
+mod set;
+mod tracker;
+mod tree;
+
+pub use follower::{Follower, FollowerEvent, Roots};
+pub use program::RunAs;
+#[doc(hidden)]
+pub use secret::fetch as fetch_secret;
+pub use secret::{Exec, Resolver, SecretFiles, SecretNames, resolve as resolve_secrets};
+pub use set::{Recipe, load, load_with_progress};
+pub use tracker::{Elapsed, Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
+pub use tree::{Digest, RawSource, ReadOutcome, Tree, TreeRead};
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,214 @@
+//! Reads a tree of manifests as a consistent snapshot, or not at all.
+//!
+//! The roots are resolved and listed twice, before and after their files are read. If the two lists differ in a name,
+//! an inode, a size or a time, the tree has changed in the meantime and the read does not count.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use data_encoding::HEXLOWER;
+use sha2::{Digest as _, Sha256};
+
+use super::scan::{Failed, FileStamp, Root, Scan, ScanFailure};
+use seedbed_manifest::{open_regular, open_regular_below, read_at_most};
+use seedbed_model::is_sha256_hex;
+
+/// Limit for all files of a set together.
+const BYTES_MAX: u64 = 64 << 20;
+/// Limit for a `.git` file, which is one line with the name of a directory.
+const GIT_FILE_BYTES_MAX: u64 = 4096;
+
+/// The content of a set of roots: SHA-256 over the names and the bytes of all files.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Digest(String);
+
+/// The result of one read.
+#[derive(Debug)]
+pub struct TreeRead {
+    /// The real directories to watch.
+    pub watch: BTreeSet<PathBuf>,
+    /// The outcome.
+    pub outcome: ReadOutcome,
+}
+
+/// The outcome of a read.
+#[derive(Debug)]
+pub enum ReadOutcome {
+    /// A consistent snapshot.
+    Whole(Tree),
+    /// The files are changing, with the reason.
+    Moving(String),
+    /// There is nothing to load, with the reason.
+    Nothing(String),
+}
+
+/// The manifests of all roots, not parsed yet.
+#[derive(Clone, Debug)]
+pub struct Tree {
+    /// The digest of the content.
+    pub digest: Digest,
+    /// The files of each root, in the order of the roots.
+    pub roots: Vec<Vec<RawSource>>,
+}
+
+/// The bytes of a file, which may not be text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RawSource {
+    /// Its path as the user writes it.
+    pub path: String,
+    /// Its content.
+    pub bytes: Vec<u8>,
+}
+
+impl Digest {
+    /// The digest of some bytes.
+    pub fn of_bytes(bytes: &[u8]) -> Self {
+        Self::finish(Sha256::new().chain_update(bytes))
+    }
+
+    /// Parses a digest from its text form.
+    pub fn read(text: &str) -> Option<Self> {
+        is_sha256_hex(text).then(|| Self(text.to_owned()))
+    }
+
+    fn finish(hash: Sha256) -> Self {
+        Self(HEXLOWER.encode(&hash.finalize()))
+    }
+
+    /// The first characters, enough to tell revisions apart on a screen.
+    pub fn short(&self) -> &str {
+        &self.0[..12]
+    }
+}
+
+impl fmt::Display for Digest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&self.0)
+    }
+}
+
+impl fmt::Debug for Digest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.short())
+    }
+}
+
+impl Tree {
+    /// The reason why this set must not prune objects: an empty file is probably being written, and everything that it
+    /// declared would be deleted meanwhile.
+    pub(crate) fn half_written(&self) -> Option<String> {
+        let empty = self.roots.iter().flatten().find(|source| source.bytes.is_empty())?;
+        Some(format!(
+            "`{}` is empty and looks half written: this source deletes objects that are no longer declared; remove the file, or leave a comment in it",
+            empty.path
+        ))
+    }
+
+    /// Makes the paths relative to `dir`: users know the repository, but not the directory of its checkout.
+    #[must_use]
+    pub fn shown_below(mut self, dir: &Path) -> Self {
+        for source in self.roots.iter_mut().flatten() {
+            if let Ok(below) = Path::new(&source.path).strip_prefix(dir) {
+                source.path = below.to_string_lossy().into_owned();
+            }
+        }
+        self
+    }
+}
+
+impl From<ScanFailure> for ReadOutcome {
+    fn from(unread: ScanFailure) -> Self {
+        match unread {
+            ScanFailure::Moving(why) => Self::Moving(why),
+            ScanFailure::Nothing(why) => Self::Nothing(why),
+        }
+    }
+}
+
+/// Reads all manifests below these roots (directories or files) as one snapshot. A file outside of `top` is never read,
+/// not even through links. Without `top`, the limit is each root that is a directory. Blocks.
+pub fn scan(roots: &[PathBuf], top: Option<&Path>) -> TreeRead {
+    match try_scan(roots, top) {
+        Ok((watch, tree)) => TreeRead { watch, outcome: ReadOutcome::Whole(tree) },
+        Err((watch, unread)) => TreeRead { watch, outcome: unread.into() },
+    }
+}
+
+fn try_scan(roots: &[PathBuf], top: Option<&Path>) -> Result<(BTreeSet<PathBuf>, Tree), Failed> {
+    let before = Scan::of(roots, top)?;
+    let watch = before.watch();
+    let fail = |unread| (watch.clone(), unread);
+    if let Some(busy) = before.roots.iter().find_map(|root| git_at_work(&root.way.real)) {
+        return Err(fail(ScanFailure::Moving(format!("git is at work: {} exists", busy.display()))));
+    }
+    if let Some(empty) = before.roots.iter().position(|root| root.files.is_empty()) {
+        let text =
+            format!("`{}` contains no manifest: a file whose name ends in .yaml or .yml", roots[empty].display());
+        return Err(fail(ScanFailure::Nothing(text)));
+    }
+    let tree = read(roots, &before).map_err(fail)?;
+    // The second list shows what changed during the read. Later changes raise a notification.
+    match Scan::of(roots, top) {
+        Ok(after) if after == before => Ok((watch, tree)),
+        Ok(_) | Err(_) => Err(fail(ScanFailure::Moving("files changed while they were read".to_owned()))),
+    }
+}
+
+fn read(roots: &[PathBuf], scan: &Scan) -> Result<Tree, ScanFailure> {
+    let bytes: u64 = scan.roots.iter().flat_map(|root| root.files.values()).map(|mark| mark.size).sum();
+    let mut left = BYTES_MAX.checked_sub(bytes).map(|_| BYTES_MAX).ok_or_else(too_large)?;
+    let mut hash = Sha256::new();
+    let mut tree = Tree { digest: Digest(String::new()), roots: Vec::new() };
+    for (path, root) in roots.iter().zip(&scan.roots) {
+        let mut sources = Vec::with_capacity(root.files.len());
+        hash.update([0]);
+        for (below, mark) in &root.files {
+            let shown = if below.as_os_str().is_empty() { path.clone() } else { path.join(below) };
+            let content = content(root, mark, &shown, left)?;
+            left -= u64::try_from(content.len()).unwrap_or(left);
+            // Each part is preceded by its length, so that two sets cannot give the same input.
+            for part in [below.as_os_str().as_encoded_bytes(), &content] {
+                hash.update(u64::try_from(part.len()).unwrap_or(u64::MAX).to_be_bytes());
+                hash.update(part);
+            }
+            sources.push(RawSource { path: shown.to_string_lossy().into_owned(), bytes: content });
+        }
+        tree.roots.push(sources);
+    }
+    tree.digest = Digest::finish(hash);
+    Ok(tree)
+}
+
+// The file may have grown since its size was read.
+fn content(root: &Root, mark: &FileStamp, shown: &Path, left: u64) -> Result<Vec<u8>, ScanFailure> {
+    let read = open_regular_below(&root.bound, &mark.real).and_then(|file| read_at_most(file, left));
+    match read {
+        Ok(Some(content)) => Ok(content),
+        Ok(None) => Err(too_large()),
+        Err(cause) if cause.kind() == io::ErrorKind::NotFound => {
+            Err(ScanFailure::Moving(format!("`{}` has just gone", shown.display())))
+        }
+        Err(cause) => Err(ScanFailure::Nothing(format!("cannot read `{}`: {cause}", shown.display()))),
+    }
+}
+
+fn too_large() -> ScanFailure {
+    ScanFailure::Nothing(format!("the manifests are larger than {} MiB together", BYTES_MAX >> 20))
+}
+
+/// The lock file of git in the repository around `real`, if git is changing files: a checkout is many writes.
+fn git_at_work(real: &Path) -> Option<PathBuf> {
+    let top = real.ancestors().map(|dir| dir.join(".git")).find(|git| git.exists())?;
+    // In a linked worktree `.git` is a file that names its directory.
+    let git = match top.is_dir() {
+        true => top,
+        false => {
+            let bytes = read_at_most(open_regular(&top).ok()?, GIT_FILE_BYTES_MAX).ok()??;
+            let text = String::from_utf8(bytes).ok()?;
+            top.parent()?.join(text.strip_prefix("gitdir:")?.trim())
+        }
+    };
+    Some(git.join("index.lock")).filter(|lock| lock.exists())
+}

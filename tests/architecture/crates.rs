@@ -1,0 +1,44 @@
+//! What the manifests of the workspace's crates may name.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::process::Command;
+
+use serde_json::Value;
+
+use super::root;
+
+/// Libraries that few crates keep to themselves, so that they can be exchanged.
+const CONFINED: &[(&str, &[&str])] = &[
+    ("bzip2", &["host"]),
+    ("clap", &["cli"]),
+    ("granit-parser", &["manifest"]),
+    ("lzma-rust2", &["host"]),
+    ("maud", &["ui"]),
+    ("openraft", &["store"]),
+    ("rtnetlink", &["linux"]),
+    ("rusqlite", &["store"]),
+    ("ruzstd", &["host"]),
+];
+
+/// Each crate below `src`, by its folder, with the packages that it is built from. Those of its tests are left out.
+pub fn dependencies() -> BTreeMap<String, BTreeSet<String>> {
+    let mut cargo = Command::new(env!("CARGO"));
+    let output = cargo.args(["metadata", "--no-deps", "--format-version", "1"]).current_dir(root()).output();
+    let metadata: Value = serde_json::from_slice(&output.expect("cargo runs").stdout).expect("metadata");
+    let name = |package: &Value| package["name"].as_str().expect("a name").to_owned();
+    let of_folder = |package: &Value| {
+        let folder = name(package).strip_prefix("seedbed-")?.to_owned();
+        let shipped = package["dependencies"].as_array()?.iter().filter(|dependency| dependency["kind"].is_null());
+        root().join("src").join(&folder).is_dir().then(|| (folder, shipped.map(name).collect()))
+    };
+    metadata["packages"].as_array().expect("packages").iter().filter_map(of_folder).collect()
+}
+
+#[test]
+fn a_confined_library_is_used_by_exactly_its_crates() {
+    let crates = dependencies();
+    for (library, homes) in CONFINED {
+        let users: Vec<&String> = crates.iter().filter(|(_, uses)| uses.contains(*library)).map(|it| it.0).collect();
+        assert_eq!(users, *homes, "the users of `{library}`");
+    }
+}
