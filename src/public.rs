@@ -152,16 +152,24 @@ pub mod watch {
 
 /// The application layer of a member.
 pub mod service {
-    pub use seedbed_service::{
-        ApplyOptions, ApplyOutcome, Bodies, CLUSTER_ADDRESS, CLUSTER_CERTIFICATE, CLUSTER_ID, Caller, Channel,
-        ClusterLifecycle, ConnectionLimits, Credentials, EXTENSIONS, Events, Failpoint, Failpoints, HTTPS_ADDRESS,
-        HeardReport, LeaveReason, LifecycleFuture, LocalMember, METRICS_ADDRESS, Operations, Pair, Peers, PlanOptions,
-        Recordings, Release, Replica, Server, SinceSource, Strangers, SystemRng, TraceExporter, Trust, WebhookMessage,
-        apply, barred, changes_of_trust, check_agreement, cluster_disabled, commit_once, configuration,
-        follow_shared_certificate, hand_over, hide_secrets, lifecycle_events, listen_keys, offline_after_ms,
-        renew_shared_certificate, rfc3339, set_source_status, set_webhook_status, settle, since_source, source_status,
-        step_down, store_failed, typed, unreachable,
+    pub use seedbed_daemon::released::{
+        ClusterLifecycle, LifecycleFuture, Server, follow_shared_certificate, renew_shared_certificate,
     };
+    pub use seedbed_http::server::bodies::Bodies;
+    pub use seedbed_http::server::connection_limits::ConnectionLimits;
+    pub use seedbed_membership::form::LeaveReason;
+    pub use seedbed_membership::{check_agreement, step_down};
+    pub use seedbed_service::{
+        ApplyOptions, ApplyOutcome, CLUSTER_ADDRESS, CLUSTER_CERTIFICATE, CLUSTER_ID, Caller, Channel, Credentials,
+        EXTENSIONS, Events, Failpoint, Failpoints, HTTPS_ADDRESS, HeardReport, LocalMember, METRICS_ADDRESS,
+        Operations, Pair, Peers, PlanOptions, Release, Replica, SinceSource, Strangers, SystemRng, TraceExporter,
+        Trust, apply, barred, changes_of_trust, cluster_disabled, commit_once, configuration, hide_secrets,
+        lifecycle_events, listen_keys, offline_after_ms, rfc3339, settle, since_source, store_failed, typed,
+        unreachable,
+    };
+    pub use seedbed_sources::{hand_over, set_source_status, source_status};
+    pub use seedbed_webhooks::{WebhookMessage, set_webhook_status};
+    pub use seedbed_workloads::Recordings;
 }
 
 pub use seedbed_status as status;
@@ -169,17 +177,27 @@ pub use seedbed_ui as ui;
 
 /// The HTTP server.
 pub mod http {
-    pub use seedbed_http::{SNAPSHOT, TO, metrics_router, router, serve_tls, serve_unix};
+    pub use seedbed_daemon::released::{metrics_router, router, serve_tls, serve_unix};
+    pub use seedbed_membership::{SNAPSHOT, TO};
 
     old_names!(http);
 }
 
 /// The composition root of a member.
 pub mod daemon {
-    pub use seedbed_daemon::{Daemon, DaemonError, DaemonOptions, HostChoice, SourceReading, recovery, run, with_port};
+    pub use seedbed_daemon::{Daemon, DaemonError, DaemonOptions, HostChoice, SourceReading, run};
+    pub use seedbed_model::with_port;
     pub use seedbed_service::{Failpoint, Failpoints};
 
     old_names!(daemon);
+
+    /// Backups and recoveries of the database, without a daemon.
+    pub mod recovery {
+        pub use seedbed_recovery::{
+            BackupInfo, DatabaseListing, DatabaseMember, PreparedRecovery, StoppedMember, list_database,
+            stored_backups, verify_backup,
+        };
+    }
 }
 
 /// The command line.

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use super::error::DaemonError;
-use super::state_dir;
 use seedbed_linux as linux;
+use seedbed_membership::error::DaemonError;
+use seedbed_membership::state_dir;
 use seedbed_service::machine::failed;
 
 /// Stops the containers of a state directory in order. The database is not opened, so this works without a quorum.

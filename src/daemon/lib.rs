@@ -1,41 +1,19 @@
 //! The composition root: picks the real or the fake host, connects all parts, and starts and stops them.
 
-mod certificate;
-mod durable;
-mod error;
-mod events;
-mod form;
-mod format_0;
+mod assembly;
 mod halt;
-mod images;
-mod listen;
-mod liveness;
 mod loops;
-mod machine;
 mod notify;
 mod options;
-mod peer_runtime;
-mod ports;
-pub mod recovery;
-mod renew;
-mod restart;
+pub mod released;
 mod run;
-mod shared_certificate;
-mod sources;
-mod state_dir;
-mod tls;
-mod transport;
-mod webhooks;
 
-pub use error::DaemonError;
 pub use halt::stop_containers;
-pub use listen::with_port;
-pub use options::{DaemonOptions, HostChoice, SourceReading};
+pub use options::{DaemonOptions, HostChoice};
 pub use run::{Daemon, run};
+pub use seedbed_membership::error::DaemonError;
 pub use seedbed_service::{Failpoint, Failpoints};
+pub use seedbed_sources::SourceReading;
 
-mod context;
-mod initial_records;
-mod removal_check;
 #[cfg(test)]
 mod tests;

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use seedbed_service::{Failpoints, TraceExporter};
+use seedbed_sources::SourceReading;
 use seedbed_store::Timing;
 
 /// The options of the command line.
@@ -24,20 +25,6 @@ pub struct DaemonOptions {
     pub sources: SourceReading,
     /// Where a test crashes this daemon.
     pub crash: Failpoints,
-}
-
-/// Which process parses the manifests of sources.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SourceReading {
-    /// The daemon itself, when it runs inside another program.
-    Here,
-    /// A process for each set.
-    ChildProcess {
-        /// Its user; one without rights when none is named.
-        user: Option<String>,
-        /// Bytes of address space that it may have.
-        memory_bytes: u64,
-    },
 }
 
 /// Which machine the daemon works on.

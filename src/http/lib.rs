@@ -1,19 +1,17 @@
-//! The HTTP server with LXD's API and Seedbed's own, for clients and for other members.
+//! The HTTP server: connections, authentication, the envelope of responses, streaming, and the routes that all kinds share.
 //!
-//! It has the routes, the envelope of responses, authentication and streaming. [`service`](seedbed_service) carries
-//! requests out.
+//! A feature builds its routes from the parts in [`server`], and the daemon hands them to [`router`].
 
-mod guest;
 mod internal;
 mod lxd;
-mod maintenance;
 mod openapi;
 mod seedbed;
-mod server;
+pub mod server;
 mod ui;
 
-pub use guest::serve_guests;
-pub use internal::raft::TO_CONVERTED;
-pub use internal::raft::{SNAPSHOT, TO};
+pub use seedbed::metrics::figures;
+pub use server::frontend::Frontend;
+pub use server::ports::Ports;
 pub use server::router::{metrics_router, router};
 pub use server::serve::{serve_tls, serve_unix};
+pub use ui::sessions::Sessions;

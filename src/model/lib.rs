@@ -46,10 +46,10 @@ pub use read_set::{PartialState, ReadSet};
 pub use spec::Spec;
 pub use state::ClusterState;
 pub use tally::{AttemptMetrics, AttemptResult, BUCKETS_MS, DurationHistogram};
-#[doc(hidden)]
-pub use text::with_article;
 pub use text::{
     ByteSize, ByteSizeError, Secret, SecretReference, address_covers, is_printable, is_sha256_hex, is_wildcard, millis,
     plural, printable, printable_json, read_bool, read_duration, split_address, with_causes, written_out,
 };
+#[doc(hidden)]
+pub use text::{with_article, with_default_port, with_port};
 pub use waves::{Canary, KeptContent, Waves};

@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 
 use super::error::store_failed;
 use super::peers::fanout;
-use super::server::Server;
+use super::server::ServerCore;
 use seedbed_api::{ApiError, AuditOfMember, AuditVerdict, internal};
 use seedbed_model::{AuditCheck, MemberName, Revision};
 
@@ -19,7 +19,7 @@ const CATCH_UP_LIMIT: Duration = Duration::from_secs(2);
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
-pub async fn check_chain(server: &Server, from: Revision, to: Revision) -> Result<AuditCheck, ApiError> {
+pub async fn check_chain(server: &ServerCore, from: Revision, to: Revision) -> Result<AuditCheck, ApiError> {
     let store = server.replica.store();
     // Reading the whole chain is slow and must not delay other requests.
     let walked = tokio::task::spawn_blocking(move || store.audit_check(from, to)).await;
@@ -28,7 +28,7 @@ pub async fn check_chain(server: &Server, from: Revision, to: Revision) -> Resul
 
 /// Checks all members, again until each has applied what was acknowledged before the request, or the limit is over.
 /// Returns the checks and the revision that all members must have.
-pub async fn check_current(server: &Server) -> Result<(Checks, Revision), ApiError> {
+pub async fn check_current(server: &ServerCore) -> Result<(Checks, Revision), ApiError> {
     let acknowledged = server.replica.store().read_index().await;
     let until = Instant::now() + CATCH_UP_LIMIT;
     loop {
@@ -45,7 +45,7 @@ pub async fn check_current(server: &Server) -> Result<(Checks, Revision), ApiErr
 
 type Checks = Vec<(MemberName, Result<AuditCheck, String>)>;
 
-pub async fn check_members(server: &Server, from: Revision, to: Revision) -> Result<Checks, ApiError> {
+pub async fn check_members(server: &ServerCore, from: Revision, to: Revision) -> Result<Checks, ApiError> {
     let path = format!("{}?from={from}&to={to}", internal::AUDIT);
     fanout::get(server, &path, LIMIT, check_chain(server, from, to)).await
 }

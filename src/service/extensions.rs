@@ -157,7 +157,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ("entity_description", "src/daemon/tests/lxd_api.rs", "a_put_replaces_a_patch_merges_and_null_unsets"),
     ("etag", "src/daemon/tests/commits.rs", "of_two_puts_with_one_tag_one_is_refused"),
     ("event_lifecycle", "src/daemon/tests/events.rs", "every_committed_change_is_told_as_lxd_does_whoever_made_it"),
-    ("event_lifecycle_requestor_address", "src/service/lifecycle.rs", "who_asked_is_named_as_lxd_does"),
+    ("event_lifecycle_requestor_address", "src/service/events/lifecycle.rs", "who_asked_is_named_as_lxd_does"),
     ("event_location", "src/daemon/tests/events.rs", "operations_of_every_member_are_heard_once_on_any"),
     ("event_project", "src/daemon/tests/events.rs", "a_listener_hears_of_its_project_and_of_the_types_that_it_wants"),
     ("file_append", "src/daemon/tests/instances.rs", "files_directories_and_links_are_written_read_and_deleted"),
@@ -177,7 +177,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ("image_force_refresh", "tests/cluster/images/pulls.rs", "both_clients_launch_copy_and_refresh_images_of_servers"),
     (
         "image_profiles",
-        "src/service/instances/create.rs",
+        "src/workloads/instances/create.rs",
         "profiles_are_those_of_the_request_then_those_of_the_image_then_the_usual_ones",
     ),
     ("instance_all_projects", "src/daemon/tests/instances.rs", "lists_are_filtered_and_have_as_much_as_is_asked_for"),

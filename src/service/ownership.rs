@@ -5,7 +5,7 @@ use super::commit::commit_changes;
 use super::error::store_failed;
 use super::objects::records;
 use super::replica::Replica;
-use super::server::Server;
+use super::server::ServerCore;
 use seedbed_api::{ApiError, ManageRequest};
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
@@ -43,7 +43,7 @@ pub fn management_after(object: &Object, request: &ManageRequest) -> Management 
 ///
 /// # Errors
 /// 400 for a request that asks nothing, 404 for a missing object or source, 409 for an object that is being removed.
-pub async fn manage(server: &Server, caller: &Caller, request: &ManageRequest) -> Result<(), ApiError> {
+pub async fn manage(server: &ServerCore, caller: &Caller, request: &ManageRequest) -> Result<(), ApiError> {
     if request.keys.is_empty() || (request.source.is_none() && request.protect.is_none()) {
         return Err(ApiError::bad_request("this names no object, or nothing to change of it"));
     }

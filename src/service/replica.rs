@@ -6,11 +6,11 @@ use std::time::Instant;
 
 use tokio::sync::watch;
 
-use super::background::status::LoopStatuses;
 use super::error::store_failed;
 use seedbed_api::ApiError;
 use seedbed_host::{Clock, ClusterClock};
 use seedbed_model::{Key, LivenessReport, MemberId, MemberName, Object, Phase, Timestamp};
+use seedbed_reconcile::background::LoopStatuses;
 use seedbed_store::Store;
 
 /// The field of the member list's record that holds the id of the cluster.
@@ -77,6 +77,21 @@ impl Replica {
     /// Its store now.
     pub fn store(&self) -> Store {
         self.node.borrow().store.clone()
+    }
+
+    /// A future that ends when an object of these kinds changes from now on, or when the store is replaced. It does not keep the
+    /// store open.
+    #[doc(hidden)]
+    pub fn next_change(&self, kinds: &[&str]) -> impl Future<Output = ()> + Send + use<> {
+        let mut nodes = self.node.subscribe();
+        let mut changes = nodes.borrow_and_update().store.changes(kinds);
+        changes.mark_seen();
+        async move {
+            tokio::select! {
+                Ok(()) = changes.changed() => {}
+                _ = nodes.changed() => {}
+            }
+        }
     }
 
     /// The time on the clock that all members share.

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::peers::fanout;
-use super::server::Server;
+use super::server::ServerCore;
 use seedbed_api::{ApiError, RunningStep, paths};
 
 /// The time limit for the response of another member. The steps of a slower one are left out.
 const LIMIT: Duration = Duration::from_secs(1);
 
 /// The long steps of this member, by object.
-pub fn here(server: &Server) -> Vec<RunningStep> {
+pub fn here(server: &ServerCore) -> Vec<RunningStep> {
     let member = server.replica.node().name.clone();
     let under_way = server.steps.borrow().clone();
     let steps = under_way.into_iter().map(|(key, progress)| RunningStep {
@@ -27,7 +27,7 @@ pub fn here(server: &Server) -> Vec<RunningStep> {
 ///
 /// # Errors
 /// When the members cannot be read.
-pub async fn everywhere(server: &Server) -> Result<Vec<RunningStep>, ApiError> {
+pub async fn everywhere(server: &ServerCore) -> Result<Vec<RunningStep>, ApiError> {
     let responses = fanout::get::<Vec<RunningStep>>(server, paths::STEPS, LIMIT, async { Ok(here(server)) }).await?;
     let mut steps = Vec::new();
     for (member, response) in responses {

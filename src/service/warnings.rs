@@ -12,7 +12,7 @@ use super::events::rfc3339;
 use super::objects::address::address;
 use super::objects::records;
 use super::replica::Replica;
-use super::server::Server;
+use super::server::ServerCore;
 use seedbed_api::{ApiError, Warning, WarningPut, WarningStatus};
 use seedbed_kinds::records::warning_marks::{WarningMark, WarningMarks};
 use seedbed_kinds::{self as kinds, Scope};
@@ -122,7 +122,7 @@ impl Warnings {
 /// # Errors
 /// 404, and those of `edit`.
 pub async fn set_status(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     uuid: &str,
     edit: impl Fn(&WarningStatus) -> Result<WarningPut, ApiError> + Send + Sync,
@@ -140,7 +140,7 @@ pub async fn set_status(
 ///
 /// # Errors
 /// 404.
-pub async fn remove(server: &Server, caller: &Caller, uuid: &str) -> Result<(), ApiError> {
+pub async fn remove(server: &ServerCore, caller: &Caller, uuid: &str) -> Result<(), ApiError> {
     let hide = || Warnings::read(&server.replica)?.mark(uuid, Some(WarningMark::Deleted));
     commit_changes(server, &caller.audit(), hide).await?;
     Ok(())

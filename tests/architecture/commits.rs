@@ -27,6 +27,6 @@ fn a_route_that_commits_is_caught() {
         ("use seedbed_service::commit::host_check::check_here;", 0),
     ] {
         assert_eq!(planted(http_commits_nothing, "src/http/lxd/root.rs", text), count, "{text}");
-        assert_eq!(planted(http_commits_nothing, "src/service/sources.rs", text), 0, "{text}");
+        assert_eq!(planted(http_commits_nothing, "src/sources/requests.rs", text), 0, "{text}");
     }
 }

@@ -5,5 +5,5 @@ pub use {
     seedbed_plan as plan,
 };
 
-#[path = "../../src/service/images/simplestreams.rs"]
+#[path = "../../src/workloads/images/simplestreams.rs"]
 pub mod simplestreams;

@@ -139,8 +139,9 @@ async fn a_removal_is_refused_when_the_member_has_got_a_volume_since_it_was_chec
         ("/1.0/storage-pools/default/volumes?target=node3", serde_json::json!({"name": "home", "type": "custom"}));
     machines[0].client.post::<serde_json::Value>(path, &volume).await.expect("a volume");
     let caller = seedbed_service::Caller::Member("node1".into());
-    let refused =
-        seedbed_service::cluster::removal::forget(server, &caller, &checked).await.expect_err("it is outdated");
+    let refused = seedbed_membership::forget_member(&machines[0].daemon.membership, &caller, &checked)
+        .await
+        .expect_err("it is outdated");
     assert_eq!(refused.status, 409);
     server.replica.member(&name).expect("still a member");
 }

@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 use serde_json::{Value, json};
 
 use super::three;
-use crate::certificate;
 use seedbed_client::{Client, Identity, fingerprint};
+use seedbed_membership::certificate;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_address_of_a_client_is_in_the_audit_log_whichever_member_it_asks() {

@@ -6,9 +6,9 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{Machine, three};
-use crate::certificate;
 use seedbed_api::{JoinEnd, JoinHello, JoinOffer, JoinProof, JoinRequest, JoinUndo, JoinWelcome, internal};
 use seedbed_client::{Client, ClientError, Force, Identity, fingerprint};
+use seedbed_membership::certificate;
 use seedbed_model::{Desired, Key, MemberName, Secret};
 use seedbed_service::access::trust::CLUSTER_CERTIFICATE;
 use seedbed_service::objects::records;

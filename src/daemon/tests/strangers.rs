@@ -12,10 +12,10 @@ use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 
 use super::Machine;
-use crate::certificate;
+use crate::released::router;
 use seedbed_api::{JoinHello, JoinProof, JoinRequest, internal};
 use seedbed_client::{Body, BufferedResponse, Client, Force, Identity, body, fingerprint};
-use seedbed_http::router;
+use seedbed_membership::certificate;
 use seedbed_model::{Desired, Key, MemberName, Revision, Secret};
 use seedbed_service::objects::records;
 use seedbed_service::{EXTENSIONS, Pair, commit_once};

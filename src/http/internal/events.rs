@@ -10,7 +10,7 @@ use futures_util::{SinkExt as _, StreamExt as _};
 use crate::server::requests::CollectionRequest;
 use crate::server::websocket::accept;
 use seedbed_api::{ApiError, EventPosition, Socket, SocketMessage};
-use seedbed_service::event_backlog::EventBacklog;
+use seedbed_service::events::backlog::EventBacklog;
 
 /// `GET /internal/events?waited_ms=N[&run=R&number=N]`: a websocket. `run` and `number` are the position of the last
 /// event that the other member has received; without one, `waited_ms` is how long it has tried to connect.

@@ -11,16 +11,16 @@ use crate::server::response::{ApiResponse, ApiResult};
 use seedbed_api::internal;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::host_check::{ProposedObject, check_here};
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
 /// The route.
-pub fn routes() -> Router<Arc<Server>> {
+pub fn routes() -> Router<Arc<ServerCore>> {
     Router::new().route(internal::HOST_CHECK, post(check))
 }
 
 /// `POST /internal/judge`: the changes that this member's host would reject.
-async fn check(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+async fn check(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
     caller.member()?;
     let candidates: Vec<ProposedObject> = parse(&body)?;
     ApiResponse::of(&check_here(&server, &candidates).await)

@@ -10,12 +10,12 @@ use axum::http::{HeaderMap, Method};
 use crate::server::response::{ApiResponse, ApiResult};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::certificate_changes;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::{check_match, parse, patched};
 
 /// `PUT` and `PATCH /1.0/certificates/FINGERPRINT`: only administrators get here.
 pub async fn replace(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     Path(fingerprint): Path<String>,
     method: Method,

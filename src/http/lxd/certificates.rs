@@ -12,7 +12,7 @@ use seedbed_api::CertificateAdd;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::certificates::{COLLECTION, find, to_api, visible};
 use seedbed_service::access::{certificate_changes, client_tokens};
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
 /// `GET /1.0/certificates`.
@@ -24,7 +24,7 @@ pub async fn list((State(server), Extension(caller), query): CollectionRequest) 
 
 /// `GET /1.0/certificates/FINGERPRINT`; the first digits are enough.
 pub async fn show(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     Path(fingerprint): Path<String>,
 ) -> ApiResult {
@@ -35,7 +35,11 @@ pub async fn show(
 
 /// `POST /1.0/certificates`: an administrator adds any certificate or makes a token. A stranger needs the trust password
 /// or a token.
-pub async fn add(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+pub async fn add(
+    State(server): State<Arc<ServerCore>>,
+    Extension(caller): Extension<Caller>,
+    body: Bytes,
+) -> ApiResult {
     let request: CertificateAdd = parse(&body)?;
     if request.token {
         caller.trusted()?;
@@ -47,7 +51,7 @@ pub async fn add(State(server): State<Arc<Server>>, Extension(caller): Extension
 
 /// `DELETE /1.0/certificates/FINGERPRINT`.
 pub async fn remove(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     Path(fingerprint): Path<String>,
 ) -> ApiResult {

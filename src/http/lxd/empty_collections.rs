@@ -14,14 +14,14 @@ use seedbed_kinds::{self as kinds, Kind, Provenance};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::projects::visibility::require_visible;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 
 /// The collections, each with the name of its objects.
 const COLLECTIONS: [(&str, &str); 3] =
     [("virtual-machines", "Instance"), ("network-acls", "Network ACL"), ("network-zones", "Network zone")];
 
 /// The routes of these collections. Objects cannot be added.
-pub fn routes() -> Router<Arc<Server>> {
+pub fn routes() -> Router<Arc<ServerCore>> {
     let mut router = Router::new();
     for (collection, noun) in COLLECTIONS {
         let all = get(empty).post(move |caller| not_supported(noun, caller));

@@ -20,14 +20,14 @@ use seedbed_service::error::store_failed;
 use seedbed_service::machine::{INTERFACE_BYTES_MAX, failed};
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::projects::visibility::require_visible;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 
 /// `GET /1.0/storage-pools/X/resources`.
 pub async fn resources(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
     on_target(&StoragePool, parts, request, usage).await
 }
 
-async fn usage(server: Arc<Server>, path: ObjectPath) -> ApiResult {
+async fn usage(server: Arc<ServerCore>, path: ObjectPath) -> ApiResult {
     let pool = path.object(&server.replica.store())?;
     ApiResponse::of(&usage_of(&server, &pool).await?)
 }
@@ -36,7 +36,7 @@ async fn usage(server: Arc<Server>, path: ObjectPath) -> ApiResult {
 ///
 /// # Errors
 /// When the pool cannot be inspected.
-pub async fn usage_of(server: &Server, pool: &Object) -> Result<Value, ApiError> {
+pub async fn usage_of(server: &ServerCore, pool: &Object) -> Result<Value, ApiError> {
     let me = server.replica.node().name.clone();
     let own = pool.placements.get(&me).map(|placement| placement.config.clone()).unwrap_or_default();
     let desired = DesiredPool {
@@ -57,7 +57,7 @@ pub async fn state(parts: ObjectRequest, request: Request) -> Result<Response, A
     on_target(&Network, parts, request, link).await
 }
 
-async fn link(server: Arc<Server>, path: ObjectPath) -> ApiResult {
+async fn link(server: Arc<ServerCore>, path: ObjectPath) -> ApiResult {
     let (store, name) = (server.replica.store(), &path.name);
     let stored = store.get(&path.key(&store)?).map_err(store_failed)?;
     require_visible(&store, &path, if stored.is_some() { Provenance::Managed } else { Provenance::Unmanaged })?;
@@ -76,7 +76,7 @@ pub async fn leases(parts: ObjectRequest, request: Request) -> Result<Response, 
     on_target(&Network, parts, request, leased).await
 }
 
-async fn leased(server: Arc<Server>, path: ObjectPath) -> ApiResult {
+async fn leased(server: Arc<ServerCore>, path: ObjectPath) -> ApiResult {
     require_visible(&server.replica.store(), &path, Provenance::Managed)?;
     let name = path.object(&server.replica.store())?.key.name;
     let me = server.replica.node().name.clone();
@@ -98,7 +98,7 @@ async fn on_target<F: Future<Output = ApiResult>>(
     kind: &'static dyn Kind,
     (State(server), Extension(caller), Path(name), query): ObjectRequest,
     request: Request,
-    here: impl FnOnce(Arc<Server>, ObjectPath) -> F,
+    here: impl FnOnce(Arc<ServerCore>, ObjectPath) -> F,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
     let Some(target) = query.target().filter(|target| *target != server.replica.node().name) else {

@@ -28,11 +28,11 @@ use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::view;
 use seedbed_service::projects;
 use seedbed_service::projects::visibility::{Visibility, require_allowed_name, require_visible};
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::{check_match, parse};
 
 /// One collection and one object path for each kind.
-pub fn routes() -> Router<Arc<Server>> {
+pub fn routes() -> Router<Arc<ServerCore>> {
     let mut router = Router::new();
     for kind in kinds::all().iter().copied() {
         let words = kind.words();
@@ -55,7 +55,7 @@ pub fn routes() -> Router<Arc<Server>> {
 
 async fn list(
     kind: &'static dyn Kind,
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     query: RequestQuery,
 ) -> ApiResult {
@@ -140,7 +140,7 @@ fn tagged(shown: &Value) -> Result<Response, ApiError> {
 
 async fn create(
     kind: &'static dyn Kind,
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     query: RequestQuery,
     body: Bytes,
@@ -214,7 +214,7 @@ async fn remove(kind: &'static dyn Kind, one: ObjectRequest) -> ApiResult {
 fn resolve(
     kind: &'static dyn Kind,
     one: ObjectRequest,
-) -> Result<(Arc<Server>, Caller, RequestQuery, ObjectPath), ApiError> {
+) -> Result<(Arc<ServerCore>, Caller, RequestQuery, ObjectPath), ApiError> {
     let (State(server), Extension(caller), Path(name), query) = one;
     caller.trusted()?;
     let path = ObjectPath::new(kind, query.project(), &name);

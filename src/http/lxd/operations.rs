@@ -20,7 +20,7 @@ use seedbed_service::access::caller::Caller;
 use seedbed_service::access::tokens;
 use seedbed_service::operations::id::member_of;
 use seedbed_service::peers::fanout;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 
 /// The time limit for the list of another member. A slower one is left out.
 const LIST_LIMIT: Duration = Duration::from_secs(2);
@@ -29,7 +29,7 @@ const LIST_LIMIT: Duration = Duration::from_secs(2);
 const PROJECT_ONLY: &str = "project-only";
 
 /// The parts of a request for one operation.
-type OperationRequest = (State<Arc<Server>>, Extension<Caller>, Path<String>);
+type OperationRequest = (State<Arc<ServerCore>>, Extension<Caller>, Path<String>);
 
 /// `GET /1.0/operations`: the operations of all members and the join tokens, grouped by status as in LXD. Another
 /// member only gets those of this one.
@@ -140,13 +140,13 @@ pub async fn websocket(
 }
 
 /// The token that an operation stands for. Only administrators see tokens.
-fn token(server: &Server, caller: &Caller, id: &str) -> Result<Option<Operation>, ApiError> {
+fn token(server: &ServerCore, caller: &Caller, id: &str) -> Result<Option<Operation>, ApiError> {
     if caller.scope().is_restricted() { Ok(None) } else { tokens::find_operation(server, id) }
 }
 
 /// The other member that runs an operation; `None` when it runs here and the caller has access to it.
 /// Forwarded requests are never forwarded again.
-fn elsewhere(server: &Server, caller: &Caller, id: &str) -> Result<Option<MemberName>, ApiError> {
+fn elsewhere(server: &ServerCore, caller: &Caller, id: &str) -> Result<Option<MemberName>, ApiError> {
     let is_here = server.operations.find(id).is_ok() || matches!(caller, Caller::Forwarded { .. });
     let Some(member) = member_of(id).filter(|member| !is_here && *member != server.replica.node().id) else {
         server.operations.require_within(id, caller.scope())?;
@@ -155,7 +155,7 @@ fn elsewhere(server: &Server, caller: &Caller, id: &str) -> Result<Option<Member
     Ok(Some(named(server, member)?))
 }
 
-fn named(server: &Server, id: MemberId) -> Result<MemberName, ApiError> {
+fn named(server: &ServerCore, id: MemberId) -> Result<MemberName, ApiError> {
     let found = server.replica.members()?.into_iter().find(|member| id_of(member) == id);
     found.map(|member| MemberName(member.key.name)).ok_or_else(|| ApiError::not_found("Operation not found"))
 }

@@ -20,10 +20,10 @@ use seedbed_model::MemberName;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::failed;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 
 /// The routes.
-pub fn routes() -> Router<Arc<Server>> {
+pub fn routes() -> Router<Arc<ServerCore>> {
     Router::new()
         .route(paths::RESOURCES, get(show))
         .route(&format!("{}/{{name}}/state", paths::MEMBERS), get(member_state))
@@ -45,7 +45,7 @@ async fn show(
 /// `GET /1.0/cluster/members/X/state`: the load of a member and the usage of its pools, as later versions of LXD have
 /// them.
 async fn member_state(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<MemberName>,
     request: Request,
@@ -58,7 +58,7 @@ async fn member_state(
     Ok(own_state(&server).await?.into_response())
 }
 
-async fn own_state(server: &Server) -> ApiResult {
+async fn own_state(server: &ServerCore) -> ApiResult {
     let load = server.host.hardware.load().await.map_err(failed)?;
     let mut pools = BTreeMap::new();
     for pool in server.replica.store().list(StoragePool::KIND).map_err(store_failed)? {

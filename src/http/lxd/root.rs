@@ -21,7 +21,7 @@ use seedbed_service::cluster::configure;
 use seedbed_service::cluster::listen::listen_keys;
 use seedbed_service::error::store_failed;
 use seedbed_service::extensions::EXTENSIONS;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::{check_match, parse};
 
 /// `GET /`: the versions of the API.
@@ -100,7 +100,7 @@ fn info(auth: &str) -> ServerInfo {
     }
 }
 
-fn environment(server: &Server, query: &RequestQuery) -> Result<Environment, ApiError> {
+fn environment(server: &ServerCore, query: &RequestQuery) -> Result<Environment, ApiError> {
     let node = server.replica.node();
     let listening = configuration(&server.replica, &node.name)?.value("core.https_address").map(str::to_owned);
     let mut drivers: Vec<String> = node

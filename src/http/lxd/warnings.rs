@@ -11,12 +11,12 @@ use axum::{Extension, Router};
 use crate::server::requests::{CollectionRequest, ObjectRequest};
 use crate::server::response::{ApiResponse, ApiResult, url};
 use seedbed_api::paths;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::warnings::{self, Warnings};
 use seedbed_service::wire::{check_match, parse};
 
 /// The routes.
-pub fn routes() -> Router<Arc<Server>> {
+pub fn routes() -> Router<Arc<ServerCore>> {
     let one = get(show).put(replace).patch(replace).delete(remove);
     Router::new().route(paths::WARNINGS, get(list)).route(&format!("{}/{{uuid}}", paths::WARNINGS), one)
 }

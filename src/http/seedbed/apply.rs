@@ -1,4 +1,4 @@
-//! `/1.0/seedbed`: stored objects with their placements, plans, applies, and forming clusters from a manifest.
+//! `/1.0/seedbed`: stored objects with their placements, plans and applies.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,15 +11,15 @@ use axum::extract::State;
 use crate::server::query::RequestQuery;
 use crate::server::requests::CollectionRequest;
 use crate::server::response::{ApiResponse, ApiResult};
-use seedbed_api::{ApiError, ClusterTime, InitRequest, ObjectsReply};
+use seedbed_api::{ApiError, ClusterTime, ObjectsReply};
 use seedbed_kinds as kinds;
 use seedbed_model::{Generation, Key, MemberName, Object, ReadSet, Revision};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::blocking;
 use seedbed_service::error::store_failed;
-use seedbed_service::instances::inherited::lacks_inherited;
+use seedbed_service::objects::inherited::lacks_inherited;
 use seedbed_service::plans::requests;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 use seedbed_store::{ChangesSince, Store};
 
@@ -48,7 +48,7 @@ pub async fn named_objects((State(server), Extension(caller), query): Collection
 }
 
 /// Responds with the state, whether it has changed or not.
-async fn objects_reply(server: &Server, query: &RequestQuery, keys: &BTreeSet<Key>) -> ApiResult {
+async fn objects_reply(server: &ServerCore, query: &RequestQuery, keys: &BTreeSet<Key>) -> ApiResult {
     let after = query.number("after").map(Revision);
     if let Some(after) = after {
         wait_for_changes(server, query, after).await;
@@ -69,7 +69,7 @@ async fn objects_reply(server: &Server, query: &RequestQuery, keys: &BTreeSet<Ke
     })
 }
 
-async fn wait_for_changes(server: &Server, query: &RequestQuery, after: Revision) {
+async fn wait_for_changes(server: &ServerCore, query: &RequestQuery, after: Revision) {
     let limit = query.number("timeout_ms").unwrap_or(30_000).min(WAIT_MS_MAX);
     let mut applied = server.replica.store().applied();
     let newer = applied.wait_for(|revision| *revision > after);
@@ -109,12 +109,12 @@ fn changed_objects(changed: ChangesSince, since: Option<Revision>, keys: &BTreeS
 }
 
 /// The objects with these keys, or all of them, as the API shows them.
-pub fn stored_objects(server: &Server, keys: &BTreeSet<Key>) -> Result<ObjectsReply, ApiError> {
+pub fn stored_objects(server: &ServerCore, keys: &BTreeSet<Key>) -> Result<ObjectsReply, ApiError> {
     completed(server, all_objects(&server.replica.store(), keys)?)
 }
 
 /// The objects without secrets, and with the liveness of the members.
-fn completed(server: &Server, reply: ObjectsReply) -> Result<ObjectsReply, ApiError> {
+fn completed(server: &ServerCore, reply: ObjectsReply) -> Result<ObjectsReply, ApiError> {
     // The liveness report is up to 500 ms old: a member may have been removed since.
     let members = server.replica.members()?;
     let is_member = |name: &MemberName| members.iter().any(|member| member.key.name == name.as_str());
@@ -140,7 +140,7 @@ fn completed(server: &Server, reply: ObjectsReply) -> Result<ObjectsReply, ApiEr
 }
 
 /// `GET /1.0/seedbed/clock`: the shared clock, which decides about all deadlines.
-pub async fn clock(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
+pub async fn clock(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>) -> ApiResult {
     caller.trusted()?;
     ApiResponse::of(&ClusterTime { now: server.replica.now() })
 }
@@ -158,13 +158,6 @@ pub async fn apply((State(server), Extension(caller), query): CollectionRequest,
     let request = blocking::plan(|| parse(&body)).await?;
     let wait = query.is_set("wait").then(|| query.number("timeout_ms").unwrap_or(WAIT_MS).min(WAIT_MS_MAX));
     ApiResponse::of(&requests::apply(&server, request, &caller.audit(), wait.map(Duration::from_millis)).await?)
-}
-
-/// `POST /1.0/seedbed/init`.
-pub async fn init(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
-    caller.trusted()?;
-    let request: InitRequest = parse(&body)?;
-    ApiResponse::of(&server.lifecycle.init(request, &caller.audit()).await?)
 }
 
 fn secrets(object: &Object) -> Vec<String> {

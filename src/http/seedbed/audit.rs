@@ -14,11 +14,11 @@ use seedbed_model::Revision;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::audit::{check_chain, check_current, check_members, common_range, verdict};
 use seedbed_service::error::store_failed;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_store::AuditQuery;
 
 /// The routes of the audit log.
-pub fn routes() -> Router<Arc<Server>> {
+pub fn routes() -> Router<Arc<ServerCore>> {
     Router::new()
         .route(paths::AUDIT, get(list))
         .route(paths::AUDIT_VERIFY, get(verify))
@@ -48,7 +48,7 @@ async fn check((State(server), Extension(caller), query): CollectionRequest) -> 
 }
 
 /// `GET /1.0/seedbed/audit/verify`.
-async fn verify(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
+async fn verify(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>) -> ApiResult {
     caller.trusted()?;
     // The first round finds the range that all members have, the second one compares it.
     let (found, must_have) = check_current(&server).await?;

@@ -10,21 +10,22 @@ use axum::{Extension, Router};
 use crate::server::requests::CollectionRequest;
 use crate::server::response::{ApiResponse, ApiResult};
 use seedbed_api::{DRIFT_FORMAT, DriftReport, DriftRequest, DriftResolution, internal, paths};
-use seedbed_model::Key;
+use seedbed_kinds::source::SourceKind;
+use seedbed_model::{Key, ProjectName};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
+use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::peers::fanout;
 use seedbed_service::plans::drift::{
     DriftScope, LIMIT, add_edits, add_host_drift, add_missing, add_pending, inspect_host,
 };
 use seedbed_service::plans::resolve_drift;
-use seedbed_service::server::Server;
-use seedbed_service::sources;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 use seedbed_store::AuditQuery;
 
 /// The routes for drift.
-pub fn routes() -> Router<Arc<Server>> {
+pub fn routes() -> Router<Arc<ServerCore>> {
     Router::new()
         .route(paths::DRIFT, post(drift))
         .route(paths::DRIFT_ADOPT, post(adopt))
@@ -40,12 +41,12 @@ async fn host_drift((State(server), Extension(caller), query): CollectionRequest
 }
 
 /// `POST /1.0/seedbed/drift`.
-async fn drift(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+async fn drift(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let request: DriftRequest = parse(&body)?;
     server.replica.store().read_index().await.map_err(store_failed)?;
     if let Some(name) = &request.source {
-        sources::find(&server.replica.store(), name)?;
+        ObjectPath::new(&SourceKind, ProjectName::default(), name).object(&server.replica.store())?;
     }
     let only = request.desired.as_ref().filter(|it| it.objects.len() == 1).and_then(|it| it.objects.keys().next());
     let path = format!("{}?key={}", internal::DRIFT, paths::escape(&only.map(Key::to_string).unwrap_or_default()));
@@ -64,7 +65,7 @@ async fn drift(State(server): State<Arc<Server>>, Extension(caller): Extension<C
 }
 
 /// `POST /1.0/seedbed/drift/adopt`.
-async fn adopt(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+async fn adopt(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let request: DriftResolution = parse(&body)?;
     resolve_drift::adopt(&server, &request, &caller.audit()).await?;
@@ -72,7 +73,7 @@ async fn adopt(State(server): State<Arc<Server>>, Extension(caller): Extension<C
 }
 
 /// `POST /1.0/seedbed/drift/revert`.
-async fn revert(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+async fn revert(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let request: DriftResolution = parse(&body)?;
     resolve_drift::revert(&server, &request, &caller.audit()).await?;

@@ -16,10 +16,10 @@ use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::records;
 use seedbed_service::plans::history::{before, not_remembered, past, records, to_api};
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 
 /// `GET /1.0/seedbed/history`: the newest first.
-pub async fn list(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
+pub async fn list(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>) -> ApiResult {
     caller.trusted()?;
     let mut records = records(&server.replica)?;
     records.sort_by_key(|record| std::cmp::Reverse(record.uid));
@@ -30,7 +30,7 @@ pub async fn list(State(server): State<Arc<Server>>, Extension(caller): Extensio
 
 /// `GET /1.0/seedbed/history/REVISION`: one apply with its changes.
 pub async fn show(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     Path(revision): Path<u64>,
     query: RequestQuery,

@@ -12,12 +12,12 @@ use crate::server::requests::CollectionRequest;
 use crate::server::response::{ApiResponse, ApiResult};
 use seedbed_api::{ApiError, LogLevel, paths};
 use seedbed_model::Timestamp;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::telemetry::log_buffer::LogFilter;
 use seedbed_service::telemetry::logs;
 
 /// The route.
-pub fn routes() -> Router<Arc<Server>> {
+pub fn routes() -> Router<Arc<ServerCore>> {
     Router::new().route(paths::LOGS, get(list))
 }
 

@@ -10,11 +10,15 @@ use crate::server::response::{ApiResponse, ApiResult};
 use seedbed_api::ManageRequest;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::ownership;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
 /// `POST /1.0/seedbed/manage`.
-pub async fn manage(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+pub async fn manage(
+    State(server): State<Arc<ServerCore>>,
+    Extension(caller): Extension<Caller>,
+    body: Bytes,
+) -> ApiResult {
     caller.trusted()?;
     let request: ManageRequest = parse(&body)?;
     ownership::manage(&server, &caller, &request).await?;

@@ -18,11 +18,11 @@ use seedbed_service::events::rfc3339;
 use seedbed_service::objects::records;
 use seedbed_service::plans::saved::{file, find, records, usable};
 use seedbed_service::plans::{confirm, saved_requests};
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
 /// The routes of saved plans.
-pub fn routes() -> Router<Arc<Server>> {
+pub fn routes() -> Router<Arc<ServerCore>> {
     let one = format!("{}/{{name}}", paths::PLANS);
     Router::new()
         .route(paths::PLANS, get(list).post(save))
@@ -32,7 +32,7 @@ pub fn routes() -> Router<Arc<Server>> {
 }
 
 /// `GET /1.0/seedbed/plans`.
-async fn list(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>) -> ApiResult {
+async fn list(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>) -> ApiResult {
     caller.trusted()?;
     let now = server.replica.now();
     let shown = |record: &Object| {
@@ -53,14 +53,14 @@ async fn list(State(server): State<Arc<Server>>, Extension(caller): Extension<Ca
 }
 
 /// `POST /1.0/seedbed/plans`: makes and saves a plan. The response is the plan file.
-async fn save(State(server): State<Arc<Server>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
+async fn save(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
     caller.trusted()?;
     ApiResponse::of(&saved_requests::save(&server, &caller, parse(&body)?).await?)
 }
 
 /// `GET /1.0/seedbed/plans/NAME`: the plan file.
 async fn show(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
 ) -> ApiResult {
@@ -71,7 +71,7 @@ async fn show(
 
 /// `DELETE /1.0/seedbed/plans/NAME`.
 async fn forget(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
 ) -> ApiResult {
@@ -82,7 +82,7 @@ async fn forget(
 
 /// `POST /1.0/seedbed/plans/NAME/apply`: applies the plan. The optional body is the plan file, which must be unchanged.
 async fn apply(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
     query: RequestQuery,
@@ -96,7 +96,7 @@ async fn apply(
 
 /// `POST /1.0/seedbed/plans/NAME/check`: whether the apply would be refused, for instance because the file was changed.
 async fn check(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
     body: Bytes,

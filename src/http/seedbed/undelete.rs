@@ -14,12 +14,12 @@ use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::removal_check::check_here;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
 /// `POST /internal/removal`: the obstacles to a removal on this host.
 pub async fn removal_check(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     body: Bytes,
 ) -> ApiResult {
@@ -30,7 +30,7 @@ pub async fn removal_check(
 
 /// `POST /1.0/seedbed/undelete`: cancels removals. Parts that are gone already are created again.
 pub async fn undelete(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,
     body: Bytes,
 ) -> ApiResult {

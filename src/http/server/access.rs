@@ -20,14 +20,14 @@ use axum::response::{IntoResponse as _, Response};
 use hyper::body::Body as _;
 use tokio::time::Instant;
 
+use super::bodies::BodyLimit;
 use super::lingering::Lingering;
+use crate::server::frontend::Frontend;
 use seedbed_api::{ApiError, internal, paths};
-use seedbed_service::access::bodies::BodyLimit;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::format_0;
-use seedbed_service::access::strangers::{is_open, is_open_to_joiner};
-use seedbed_service::push_hook;
-use seedbed_service::server::Server;
+use seedbed_service::access::strangers::{is_open, is_open_to_joiner, is_push_hook};
+use seedbed_service::server::ServerCore;
 
 /// Paths that stay open during a join: those of other members, and the progress of the join itself.
 const OPEN: [&str; 3] = [internal::PREFIX, paths::OPERATIONS, paths::EVENTS];
@@ -38,20 +38,23 @@ const BODY_BYTES_MAX: usize = 64 << 20;
 const READ_AHEAD_BYTES_MAX: u64 = 64 << 10;
 /// The largest body of a stranger: a certificate with a password or a token.
 const STRANGER_BYTES_MAX: usize = 64 << 10;
+/// The largest message of a git server.
+const PUSH_HOOK_BYTES_MAX: usize = 1 << 20;
 const STRANGER_TIME_MAX: Duration = Duration::from_secs(10);
 const JOINER_TIME_MAX: Duration = Duration::from_secs(60);
 /// Responses within this time need no second check of the caller.
 const AT_ONCE: Duration = Duration::from_millis(20);
 
 /// Checks a request and runs it, or refuses it.
-pub async fn control(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
-    match admit(&server, request, next).await {
+pub async fn control(State(frontend): State<Arc<Frontend>>, request: Request, next: Next) -> Response {
+    match admit(&frontend, request, next).await {
         Ok(answer) => answer,
         Err(error) => error.into_response(),
     }
 }
 
-async fn admit(server: &Arc<Server>, request: Request, next: Next) -> Result<Response, ApiError> {
+async fn admit(frontend: &Arc<Frontend>, request: Request, next: Next) -> Result<Response, ApiError> {
+    let server = &frontend.server;
     let caller = request.extensions().get::<Caller>().cloned().unwrap_or(Caller::Stranger { certificate: None });
     let limit = limit(server, &caller, &request)?;
     refuse_foreign_page(&request)?;
@@ -59,7 +62,7 @@ async fn admit(server: &Arc<Server>, request: Request, next: Next) -> Result<Res
     let only_reads = request.method() == Method::GET || request.uri().path() == paths::OBJECTS;
     if server.peers.is_isolated && !only_reads && request.uri().path() != paths::PLAN {
         // A client that is still sending would see a broken connection instead of the reason.
-        let _unwanted = server.bodies.read(request.into_body(), limit).await;
+        let _unwanted = frontend.bodies.read(request.into_body(), limit).await;
         return Err(ApiError::conflict("this is a copy of a backup, made for inspection: it can only be read"));
     }
     if request.body().is_end_stream() {
@@ -68,13 +71,13 @@ async fn admit(server: &Arc<Server>, request: Request, next: Next) -> Result<Res
     let (mut head, body) = request.into_parts();
     let is_small = body.size_hint().upper().is_some_and(|bytes| bytes <= READ_AHEAD_BYTES_MAX);
     if is_small || !caller.is_trusted() {
-        let arrived = server.bodies.read(body, limit).await?;
+        let arrived = frontend.bodies.read(body, limit).await?;
         let request = Request::from_parts(head, Body::from(arrived.bytes.clone()));
         let answer = while_trusted(server, &caller, only_reads, next.run(request)).await;
         drop(arrived);
         return answer;
     }
-    let (body, control) = server.bodies.limit(Body::new(Lingering(body)), limit, trust_check(server, &caller));
+    let (body, control) = frontend.bodies.limit(Body::new(Lingering(body)), limit, trust_check(server, &caller));
     head.extensions.insert(Arc::clone(&control));
     let request = Request::from_parts(head, Body::new(body));
     let answer = while_trusted(server, &caller, only_reads, next.run(request)).await;
@@ -83,7 +86,7 @@ async fn admit(server: &Arc<Server>, request: Request, next: Next) -> Result<Res
 }
 
 /// The limits for the body; an error when the caller may not send this request.
-fn limit(server: &Server, caller: &Caller, request: &Request) -> Result<BodyLimit, ApiError> {
+fn limit(server: &ServerCore, caller: &Caller, request: &Request) -> Result<BodyLimit, ApiError> {
     let (method, path) = (request.method(), request.uri().path());
     let large = BodyLimit { bytes_max: BODY_BYTES_MAX, time_max: None, is_budgeted: true };
     let join = BodyLimit { time_max: Some(JOINER_TIME_MAX), ..large };
@@ -98,7 +101,7 @@ fn limit(server: &Server, caller: &Caller, request: &Request) -> Result<BodyLimi
             // A join request contains a manifest and may be large.
             if !matches!(path, internal::JOIN_OFFER | internal::JOIN_PREVIEW) {
                 return Ok(BodyLimit {
-                    bytes_max: if push_hook::is_path(path) { push_hook::BODY_BYTES_MAX } else { STRANGER_BYTES_MAX },
+                    bytes_max: if is_push_hook(path) { PUSH_HOOK_BYTES_MAX } else { STRANGER_BYTES_MAX },
                     time_max: Some(STRANGER_TIME_MAX),
                     is_budgeted: true,
                 });
@@ -122,7 +125,7 @@ fn refuse_foreign_page(request: &Request) -> Result<(), ApiError> {
     Err(ApiError::forbidden_because("the request comes from a page of another site"))
 }
 
-fn refuse_while_joining(server: &Server, caller: &Caller, request: &Request) -> Result<(), ApiError> {
+fn refuse_while_joining(server: &ServerCore, caller: &Caller, request: &Request) -> Result<(), ApiError> {
     let path = request.uri().path();
     if OPEN.iter().any(|open| path.starts_with(open)) {
         return Ok(());
@@ -142,7 +145,7 @@ fn refuse_while_joining(server: &Server, caller: &Caller, request: &Request) -> 
 /// Runs a request, and discards the response when the caller is no longer trusted by then: a request may wait for a
 /// long time.
 async fn while_trusted(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     only_reads: bool,
     answer: impl Future<Output = Response>,
@@ -162,7 +165,7 @@ async fn while_trusted(
 }
 
 /// Whether the caller is still trusted, for as long as its body arrives.
-fn trust_check(server: &Arc<Server>, caller: &Caller) -> impl Fn() -> bool + Send + use<> {
+fn trust_check(server: &Arc<ServerCore>, caller: &Caller) -> impl Fn() -> bool + Send + use<> {
     let (server, caller) = (Arc::clone(server), caller.clone());
     move || !may_lose_trust(&caller) || server.trust.is_still_trusted(&caller, &server.replica)
 }

@@ -22,7 +22,7 @@ use seedbed_service::access::permission::{Permission, segments};
 use seedbed_service::access::scope::AccessScope;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::projects::policy::ProjectPolicy;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
 /// Runs a request if its caller and its project allow it.
@@ -30,7 +30,7 @@ use seedbed_service::wire::parse;
 /// # Errors
 /// 403 with what is lacking.
 pub async fn authorize(
-    State(server): State<Arc<Server>>,
+    State(server): State<Arc<ServerCore>>,
     query: RequestQuery,
     mut request: Request,
     next: Next,
@@ -49,7 +49,12 @@ pub async fn authorize(
     Ok(next.run(request).await)
 }
 
-fn check_head(server: &Server, scope: &AccessScope, query: &RequestQuery, request: &Request) -> Result<(), ApiError> {
+fn check_head(
+    server: &ServerCore,
+    scope: &AccessScope,
+    query: &RequestQuery,
+    request: &Request,
+) -> Result<(), ApiError> {
     if query.is_set("all-projects") {
         return Err(ApiError::forbidden_because("this certificate is restricted: ask for one project at a time"));
     }
@@ -68,12 +73,17 @@ fn check_head(server: &Server, scope: &AccessScope, query: &RequestQuery, reques
 }
 
 /// A project without a feature uses the objects of `default`. That is no permission to change them.
-fn require_owner(server: &Server, scope: &AccessScope, kind: &'static dyn Kind, project: &str) -> Result<(), ApiError> {
+fn require_owner(
+    server: &ServerCore,
+    scope: &AccessScope,
+    kind: &'static dyn Kind,
+    project: &str,
+) -> Result<(), ApiError> {
     scope.require(project)?;
     scope.require(ObjectPath::new(kind, project.into(), "").key(&server.replica.store())?.project.as_str())
 }
 
-async fn check_body(server: &Server, scope: &AccessScope, request: Request) -> Result<Request, ApiError> {
+async fn check_body(server: &ServerCore, scope: &AccessScope, request: Request) -> Result<Request, ApiError> {
     let path = request.uri().path();
     let Permission::Objects(kind) = Permission::of(request.method(), path) else { return Ok(request) };
     let is_content = matches!(
@@ -125,7 +135,7 @@ async fn with_fields(request: Request) -> Result<(Request, Map<String, Value>), 
 }
 
 /// What a restricted project forbids to do. What it forbids to have is checked when a change is committed.
-fn check_policy(server: &Server, caller: &Caller, query: &RequestQuery, path: &str) -> Result<(), ApiError> {
+fn check_policy(server: &ServerCore, caller: &Caller, query: &RequestQuery, path: &str) -> Result<(), ApiError> {
     let policy = || ProjectPolicy::read(&server.replica.store(), query.project());
     let chooses_member = || {
         let is_restricted = matches!(caller, Caller::Client { scope, .. } if scope.is_restricted());

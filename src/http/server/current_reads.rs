@@ -12,7 +12,7 @@ use axum::response::{IntoResponse as _, Response};
 use seedbed_api::{ApiError, paths};
 use seedbed_model::{SILENT_MS_MAX, StaleReason};
 use seedbed_service::access::caller::Caller;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_store::Freshness;
 
 /// The longest wait for the leader.
@@ -29,7 +29,7 @@ const FIRST_CONTACT: Duration = Duration::from_secs(2);
 const DIAGNOSTIC: [&str; 3] = [paths::CLUSTER, paths::OPERATIONS, "/1.0/seedbed/"];
 
 /// Catches up with the leader before a read of a trusted caller.
-pub async fn catch_up(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
+pub async fn catch_up(State(server): State<Arc<ServerCore>>, request: Request, next: Next) -> Response {
     let path = request.uri().path();
     let is_diagnostic = path == paths::SERVER || DIAGNOSTIC.iter().any(|prefix| path.starts_with(prefix));
     let reads = is_about_the_state(&request);
@@ -47,14 +47,14 @@ pub async fn catch_up(State(server): State<Arc<Server>>, request: Request, next:
     response
 }
 
-async fn is_confirmed(server: &Server) -> bool {
+async fn is_confirmed(server: &ServerCore) -> bool {
     let store = server.replica.store();
     let has_leader = store.leadership().borrow().leader.is_some();
     has_leader && matches!(tokio::time::timeout(wait_max(&store.freshness()), store.read_index()).await, Ok(Ok(_)))
 }
 
 /// A member that comes back gets what it has missed before it serves: LXD's clients do not see that an answer is old.
-async fn wait_for_missed_entries(server: &Server) -> Result<(), ApiError> {
+async fn wait_for_missed_entries(server: &ServerCore) -> Result<(), ApiError> {
     let store = server.replica.store();
     let mut copy = store.freshness();
     if copy.age.is_none() && copy.open_for < FIRST_CONTACT {

@@ -19,14 +19,14 @@ use seedbed_api::ApiError;
 use seedbed_model::MemberName;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::peers::forward;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 
 /// Forwards a request to a member, and returns its response.
 ///
 /// # Errors
 /// 503 when the member is offline, or goes offline meanwhile.
 pub async fn to_member(
-    server: &Arc<Server>,
+    server: &Arc<ServerCore>,
     member: &MemberName,
     caller: &Caller,
     mut request: Request,
@@ -52,7 +52,7 @@ pub async fn read(request: Request) -> Result<(Parts, Bytes), ApiError> {
 
 /// Relays bytes between a client and a member until one of them closes the connection, the member is offline, or the client
 /// is no longer trusted.
-fn relay(server: Arc<Server>, caller: Caller, client: OnUpgrade, (name, member): (MemberName, OnUpgrade)) {
+fn relay(server: Arc<ServerCore>, caller: Caller, client: OnUpgrade, (name, member): (MemberName, OnUpgrade)) {
     tokio::spawn(async move {
         let (Ok(client), Ok(member)) = tokio::join!(client, member) else { return };
         let (mut client, mut member) = (TokioIo::new(client), TokioIo::new(member));

@@ -9,10 +9,10 @@ use axum::response::Response;
 
 use seedbed_api::{internal, paths};
 use seedbed_service::access::caller::Caller;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 
 /// Adds the header for trusted callers while the replica is outdated.
-pub async fn add(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
+pub async fn add(State(server): State<Arc<ServerCore>>, request: Request, next: Next) -> Response {
     let may_know = request.extensions().get::<Caller>().is_some_and(Caller::is_trusted)
         && !request.uri().path().starts_with(internal::PREFIX);
     let mut response = next.run(request).await;

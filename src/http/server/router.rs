@@ -1,4 +1,4 @@
-//! The routes of the API and their handlers.
+//! The routes that belong to no feature, and the middleware of all routes.
 
 use std::sync::Arc;
 
@@ -6,57 +6,38 @@ use axum::Router;
 use axum::extract::DefaultBodyLimit;
 use axum::http::Uri;
 use axum::middleware::{from_fn, from_fn_with_state, map_response};
-use axum::routing::{get, post, put};
+use axum::routing::{get, post};
 
-use super::{access, authorization, current_reads, outdated_header, response, uncancelled};
-use crate::internal::{self, events as events_of_member, host_check, join, liveness, raft, resign};
+use super::frontend::Frontend;
+use super::{access, authorization, blocked, current_reads, outdated_header, response, uncancelled};
+use crate::internal::{events as events_of_member, host_check};
 use crate::lxd::{
-    certificate_names, certificates, cluster, cluster_certificate, cluster_groups, empty_collections, events, images,
-    instances, machine, members, objects, operations, resources, root, tokens, volumes, warnings,
+    certificate_names, certificates, empty_collections, events, machine, objects, operations, resources, root, warnings,
 };
-use crate::maintenance::{self, blocked};
-use crate::openapi;
-use crate::seedbed::{
-    apply, audit, confirm, drift, history, logs, metrics, ownership, plans, recovery, sources, steps, undelete,
-    webhooks,
-};
-use crate::ui;
-use seedbed_api::{self as api, ApiError, paths};
-use seedbed_service::server::Server;
+use crate::seedbed::{apply, audit, confirm, drift, history, logs, metrics, ownership, plans, steps, undelete};
+use crate::{openapi, ui};
+use seedbed_api::{ApiError, internal, paths};
+use seedbed_service::ServerCore;
 
-/// The router for the whole API and the web page.
-pub fn router(server: &Arc<Server>) -> Router {
-    ui::beside(server, api_router(server))
+/// The router for the whole API and the web page. `features` has the routes of all features.
+pub fn router(frontend: &Arc<Frontend>, features: Router) -> Router {
+    ui::beside(frontend, api_router(frontend, features))
 }
 
-fn api_router(server: &Arc<Server>) -> Router {
-    Router::new()
-        .route("/", get(root::versions))
-        .route(paths::SERVER, get(root::show).put(root::replace).patch(root::replace))
-        .merge(cluster_routes())
-        .merge(objects::routes())
-        .route("/1.0/storage-pools/{name}/resources", get(machine::resources))
-        .route("/1.0/networks/{name}/state", get(machine::state))
-        .route("/1.0/networks/{name}/leases", get(machine::leases))
-        .route("/1.0/projects/{name}/state", get(objects::project_state))
-        .merge(warnings::routes())
-        .merge(resources::routes())
-        .merge(maintenance::routes())
-        .merge(images::routes())
-        .merge(instances::routes())
-        .merge(volumes::routes())
-        .merge(empty_collections::routes())
+fn api_router(frontend: &Arc<Frontend>, features: Router) -> Router {
+    let server = &frontend.server;
+    let of_frontend = ui::links::routes().route(paths::METRICS, get(metrics::show));
+    lxd_routes()
         .merge(own_routes())
-        .merge(sources::routes())
-        .merge(webhooks::routes())
-        .merge(plans::routes())
-        .merge(internal_routes())
+        .with_state(Arc::clone(server))
+        .merge(of_frontend.with_state(Arc::clone(frontend)))
+        .merge(features)
         .fallback(unknown)
         .method_not_allowed_fallback(not_allowed)
         // The outermost comes first. They are one layer because axum clones all inner layers at each layer of each request.
         .layer((
             from_fn_with_state(Arc::clone(server), outdated_header::add),
-            from_fn_with_state(Arc::clone(server), access::control),
+            from_fn_with_state(Arc::clone(frontend), access::control),
             from_fn_with_state(Arc::clone(server), authorization::authorize),
             from_fn(uncancelled::run_to_end),
             from_fn_with_state(Arc::clone(server), blocked::refuse),
@@ -65,30 +46,25 @@ fn api_router(server: &Arc<Server>) -> Router {
             DefaultBodyLimit::disable(),
             map_response(response::enveloped),
         ))
-        .with_state(Arc::clone(server))
 }
 
 /// The router for `core.metrics_address`.
-pub fn metrics_router(server: &Arc<Server>) -> Router {
+pub fn metrics_router(frontend: &Arc<Frontend>) -> Router {
+    let server = &frontend.server;
     Router::new()
         .route("/", get(root::versions))
         .route(paths::METRICS, get(metrics::show))
         .fallback(unknown)
         .layer(from_fn_with_state(Arc::clone(server), authorization::authorize))
-        .layer(from_fn_with_state(Arc::clone(server), access::control))
+        .layer(from_fn_with_state(Arc::clone(frontend), access::control))
         .layer(from_fn_with_state(Arc::clone(server), outdated_header::add))
-        .with_state(Arc::clone(server))
+        .with_state(Arc::clone(frontend))
 }
 
-fn cluster_routes() -> Router<Arc<Server>> {
-    let member =
-        get(members::show).put(members::replace).patch(members::replace).post(members::rename).delete(members::remove);
+fn lxd_routes() -> Router<Arc<ServerCore>> {
     Router::new()
-        .route(paths::CLUSTER, get(cluster::show).put(cluster::put))
-        .route(paths::CLUSTER_CERTIFICATE, put(cluster_certificate::replace))
-        .route(paths::MEMBERS, get(members::list).post(tokens::add))
-        .route(&format!("{}/{{name}}", paths::MEMBERS), member)
-        .merge(cluster_groups::routes())
+        .route("/", get(root::versions))
+        .route(paths::SERVER, get(root::show).put(root::replace).patch(root::replace))
         .route(paths::CERTIFICATES, get(certificates::list).post(certificates::add))
         .route(
             &format!("{}/{{fingerprint}}", paths::CERTIFICATES),
@@ -102,55 +78,36 @@ fn cluster_routes() -> Router<Arc<Server>> {
         .route(&format!("{}/{{id}}/wait", paths::OPERATIONS), get(operations::wait))
         .route(&format!("{}/{{id}}/websocket", paths::OPERATIONS), get(operations::websocket))
         .route(paths::EVENTS, get(events::stream))
+        .merge(objects::routes())
+        .route("/1.0/storage-pools/{name}/resources", get(machine::resources))
+        .route("/1.0/networks/{name}/state", get(machine::state))
+        .route("/1.0/networks/{name}/leases", get(machine::leases))
+        .route("/1.0/projects/{name}/state", get(objects::project_state))
+        .merge(warnings::routes())
+        .merge(resources::routes())
+        .merge(empty_collections::routes())
 }
 
-fn own_routes() -> Router<Arc<Server>> {
+fn own_routes() -> Router<Arc<ServerCore>> {
     Router::new()
-        .route(paths::METRICS, get(metrics::show))
         .route(paths::OPENAPI, get(openapi::show))
         .route(paths::OBJECTS, get(apply::objects).post(apply::named_objects))
         .merge(audit::routes())
         .merge(confirm::routes())
         .merge(drift::routes())
         .merge(logs::routes())
-        .merge(recovery::routes())
-        .merge(ui::links::routes())
+        .merge(plans::routes())
         .merge(steps::routes())
         .merge(host_check::routes())
-        .merge(internal::images::routes())
-        .merge(internal::instances::routes())
-        .merge(internal::volumes::routes())
         .route(paths::HISTORY, get(history::list))
         .route(&format!("{}/{{revision}}", paths::HISTORY), get(history::show))
-        .route(paths::INIT, post(apply::init))
-        .merge(crate::seedbed::init::routes())
         .route(paths::PLAN, post(apply::plan))
         .route(paths::APPLY, post(apply::apply))
         .route(paths::MANAGE, post(ownership::manage))
         .route(paths::CLOCK, get(apply::clock))
         .route(paths::UNDELETE, post(undelete::undelete))
-}
-
-fn internal_routes() -> Router<Arc<Server>> {
-    Router::new()
-        .route(api::internal::JOIN_CHALLENGE, get(join::challenge))
-        .route(api::internal::JOIN_HELLO, post(join::hello))
-        .route(api::internal::JOIN_PREVIEW, post(join::preview))
-        .route(api::internal::JOIN_OFFER, post(join::offer))
-        .route(api::internal::JOIN_COMMIT, post(join::commit))
-        .route(api::internal::JOIN_UNDO, post(join::undo))
-        .route(api::internal::SHARED_CERTIFICATE, get(cluster_certificate::show))
-        .route(&format!("{}{{id}}", api::internal::MEMBERSHIP), get(liveness::membership))
-        .route(api::internal::RESET, post(liveness::reset))
-        .route(api::internal::EVENTS, get(events_of_member::stream))
-        .route(api::internal::REMOVAL_CHECK, post(undelete::removal_check))
-        .route(api::internal::RESIGN, post(resign::resign))
-        .route(api::internal::STOPPING, put(resign::stopping))
-        .route(api::internal::SHUTDOWN, put(resign::shutdown))
-        .route(api::internal::HEALTH, get(liveness::health))
-        .route(api::internal::LIVENESS, put(liveness::set_liveness).get(liveness::liveness))
-        .route(&format!("{}/{{name}}", api::internal::RAFT), post(raft::call))
-        .route(api::internal::RAFT_SNAPSHOT, post(raft::snapshot))
+        .route(internal::EVENTS, get(events_of_member::stream))
+        .route(internal::REMOVAL_CHECK, post(undelete::removal_check))
 }
 
 async fn unknown(uri: Uri) -> ApiError {

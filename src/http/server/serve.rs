@@ -21,16 +21,17 @@ use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
 use tower::ServiceExt;
 
+use super::connection_limits::Slot;
+use super::frontend::Frontend;
 use super::main_runtime::AbortOnDrop;
 use seedbed_api::{MEMBER_NAME, internal};
 use seedbed_model::Origin;
 use seedbed_service::access::caller::{Caller, PeerCertificate};
-use seedbed_service::access::connection_limits::Slot;
 use seedbed_service::access::format_0::Format0Caller;
 use seedbed_service::access::summary::EventSummary;
 use seedbed_service::peers::connections::ON_BEHALF;
 use seedbed_service::peers::request_origin;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 
 /// The time limit for a TLS handshake.
 const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
@@ -46,7 +47,12 @@ enum ConnectionInfo {
 }
 
 /// Serves the unix socket until `stop` turns true.
-pub async fn serve_unix(server: Arc<Server>, router: Router, listener: UnixListener, mut stop: watch::Receiver<bool>) {
+pub async fn serve_unix(
+    server: Arc<ServerCore>,
+    router: Router,
+    listener: UnixListener,
+    mut stop: watch::Receiver<bool>,
+) {
     loop {
         let accepted = tokio::select! {
             accepted = listener.accept() => accepted,
@@ -67,7 +73,7 @@ pub async fn serve_unix(server: Arc<Server>, router: Router, listener: UnixListe
 /// Serves HTTPS until `stop` turns true. The runtime of Raft accepts connections and serves those of members. The
 /// runtime `clients` serves all other connections, and all requests except those between stores.
 pub async fn serve_tls(
-    server: Arc<Server>,
+    frontend: Arc<Frontend>,
     (router, clients): (Router, Handle),
     listener: TcpListener,
     config: Arc<ServerConfig>,
@@ -86,18 +92,18 @@ pub async fn serve_tls(
                 continue;
             }
         };
-        let is_member = server.trust.is_member_at(address.ip());
-        let Some(slot) = server.connections.enter(address.ip(), is_member) else {
+        let is_member = frontend.server.trust.is_member_at(address.ip());
+        let Some(slot) = frontend.connections.enter(address.ip(), is_member) else {
             refused.note(Some(address.ip()));
             continue;
         };
-        let (server, config, stop) = (Arc::clone(&server), Arc::clone(&config), stop.clone());
+        let (frontend, config, stop) = (Arc::clone(&frontend), Arc::clone(&config), stop.clone());
         let service = (router.clone(), clients.clone());
-        let runtime = if is_member { &server.peer_runtime } else { &clients };
+        let runtime = if is_member { &frontend.peer_runtime } else { &clients };
         runtime.clone().spawn(async move {
-            let outcome = timeout(HANDSHAKE_LIMIT, handshake(&server, config, stream, address)).await;
+            let outcome = timeout(HANDSHAKE_LIMIT, handshake(&frontend.server, config, stream, address)).await;
             match outcome {
-                Ok(Ok(stream)) => serve_one(server, service, stream, (slot, address), stop),
+                Ok(Ok(stream)) => serve_one(&frontend, service, stream, (slot, address), stop),
                 Ok(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),
                 Err(_) => tracing::debug!(%address, "a TLS handshake did not come to its end"),
             }
@@ -106,7 +112,7 @@ pub async fn serve_tls(
 }
 
 async fn handshake(
-    server: &Server,
+    server: &ServerCore,
     config: Arc<ServerConfig>,
     stream: TcpStream,
     from: SocketAddr,
@@ -128,12 +134,13 @@ fn is_certificate_refused(error: &io::Error) -> bool {
 }
 
 fn serve_one(
-    server: Arc<Server>,
+    frontend: &Frontend,
     (router, clients): (Router, Handle),
     stream: TlsStream<TcpStream>,
     (mut slot, address): (Slot, SocketAddr),
     stop: watch::Receiver<bool>,
 ) {
+    let server = Arc::clone(&frontend.server);
     let chain = stream.get_ref().1.peer_certificates();
     let certificate = chain.and_then(|chain| chain.first()).map(|it| Arc::new(PeerCertificate::of(it)));
     let caller = certificate.as_ref().map(|it| server.trust.caller(it, &server.replica.store(), server.replica.now()));
@@ -143,7 +150,7 @@ fn serve_one(
     }
     // A member may connect from another address than the one that it listens on.
     let is_member = caller.is_some_and(|caller| caller.member().is_ok());
-    let (runtime, elsewhere) = if is_member { (server.peer_runtime.clone(), Some(clients)) } else { (clients, None) };
+    let (runtime, elsewhere) = if is_member { (frontend.peer_runtime.clone(), Some(clients)) } else { (clients, None) };
     let is_for_member = stream.get_ref().1.server_name() == Some(MEMBER_NAME);
     let connection_info = ConnectionInfo::Tls { certificate, address: address.to_string(), is_for_member };
     runtime.spawn(async move {
@@ -153,19 +160,19 @@ fn serve_one(
 }
 
 /// Waits until the server is to stop. The guard of the channel must not be held across an await.
-pub(crate) async fn stopped(stop: &mut watch::Receiver<bool>) {
+pub async fn stopped(stop: &mut watch::Receiver<bool>) {
     drop(stop.wait_for(|stop| *stop).await);
 }
 
 /// Logs a failure to accept, and waits: when descriptors have run out, connections must end first.
-pub(crate) async fn pause(what: &str, error: &io::Error) {
+pub async fn pause(what: &str, error: &io::Error) {
     tracing::warn!(%error, "cannot accept a connection on {what}; trying again");
     tokio::time::sleep(ACCEPT_AGAIN).await;
 }
 
 /// Serves one connection. With another runtime, all requests except those between stores run there.
 async fn serve<S>(
-    server: Arc<Server>,
+    server: Arc<ServerCore>,
     (router, elsewhere): (Router, Option<Handle>),
     stream: S,
     connection_info: ConnectionInfo,
@@ -213,7 +220,7 @@ async fn serve<S>(
     }
 }
 
-fn caller_of(server: &Server, connection_info: &ConnectionInfo, request: &Request) -> Caller {
+fn caller_of(server: &ServerCore, connection_info: &ConnectionInfo, request: &Request) -> Caller {
     match connection_info {
         ConnectionInfo::Unix { uid } => Caller::Local { uid: *uid },
         ConnectionInfo::Tls { certificate: None, .. } => Caller::Stranger { certificate: None },

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::{FromRequest, Request};
 
+use super::bodies::BodyControl;
 use seedbed_client::{BodyReader, reader_body};
 use seedbed_host::ByteStream;
-use seedbed_service::access::bodies::BodyControl;
 
 /// A body that the handler does not keep. It may have any size, but it has to keep coming.
 pub struct StreamedBody(pub Body);

@@ -22,7 +22,7 @@ use seedbed_service::access::caller::Caller;
 use seedbed_service::access::scope::AccessScope;
 use seedbed_service::blocking;
 use seedbed_service::error::store_failed;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 use seedbed_ui::Backend;
 
 /// The kinds that restricted visitors see in their projects. The API lets them read these, too.
@@ -30,7 +30,7 @@ const OF_TENANTS: [&str; 4] = [Instance::KIND, Network::KIND, Profile::KIND, Sto
 
 /// The API of this member, for one caller.
 pub struct RouterBackend {
-    pub server: Arc<Server>,
+    pub server: Arc<ServerCore>,
     pub api: Router,
     pub caller: Caller,
 }
@@ -73,7 +73,7 @@ fn failed(cause: impl std::fmt::Display) -> ApiError {
 }
 
 /// What a scope may see of the objects with these keys, or of all. A field of the reply that is not named here is withheld.
-fn readable(server: &Server, scope: &AccessScope, mut keys: BTreeSet<Key>) -> Result<ObjectsReply, ApiError> {
+fn readable(server: &ServerCore, scope: &AccessScope, mut keys: BTreeSet<Key>) -> Result<ObjectsReply, ApiError> {
     if !scope.is_restricted() {
         return stored_objects(server, &keys);
     }

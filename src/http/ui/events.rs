@@ -11,22 +11,22 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 
 use super::visitor::Visitor;
+use crate::server::frontend::Frontend;
 use seedbed_service::replica::Replica;
-use seedbed_service::server::Server;
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// Then the browser connects again: no stream outlives a port that was closed for long.
 const EVENTS_MAX: u32 = 120;
 
 /// The events, for as long as the visitor is let in.
-pub fn stream(server: Arc<Server>, visitor: Visitor) -> Response {
-    let events = futures_util::stream::unfold((server, visitor, 0_u32), |(server, visitor, sent)| async move {
+pub fn stream(frontend: Arc<Frontend>, visitor: Visitor) -> Response {
+    let events = futures_util::stream::unfold((frontend, visitor, 0_u32), |(frontend, visitor, sent)| async move {
         tokio::time::sleep(INTERVAL).await;
-        if sent == EVENTS_MAX || !visitor.is_let_in(&server) {
+        if sent == EVENTS_MAX || !visitor.is_let_in(&frontend) {
             return None;
         }
-        let event = format!("retry: 500\ndata: {}\n\n", version(&server.replica));
-        Some((Ok::<String, Infallible>(event), (server, visitor, sent + 1)))
+        let event = format!("retry: 500\ndata: {}\n\n", version(&frontend.server.replica));
+        Some((Ok::<String, Infallible>(event), (frontend, visitor, sent + 1)))
     });
     ([(CONTENT_TYPE, "text/event-stream")], Body::from_stream(events)).into_response()
 }

@@ -7,6 +7,7 @@ mod backend;
 mod events;
 pub mod links;
 mod protection;
+pub mod sessions;
 mod visitor;
 
 use std::sync::Arc;
@@ -22,10 +23,10 @@ use axum::routing::any;
 use axum::{Json, Router};
 use percent_encoding::percent_decode_str;
 
+use crate::server::frontend::Frontend;
 use backend::RouterBackend;
 use seedbed_api::ApiError;
 use seedbed_service::access::scope::AccessScope;
-use seedbed_service::server::Server;
 use seedbed_status::DisplayTime;
 use seedbed_ui::links::{EVENTS, HOME, SIGN_IN, SIGN_OUT};
 use seedbed_ui::{self as ui, Fields, Page, Visit};
@@ -36,13 +37,13 @@ const FORM_TIME_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Clone)]
 struct Site {
-    server: Arc<Server>,
+    frontend: Arc<Frontend>,
     api: Router,
 }
 
 /// The API with the page beside it.
-pub fn beside(server: &Arc<Server>, api: Router) -> Router {
-    let site = Site { server: Arc::clone(server), api: api.clone() };
+pub fn beside(frontend: &Arc<Frontend>, api: Router) -> Router {
+    let site = Site { frontend: Arc::clone(frontend), api: api.clone() };
     let pages: Router = Router::new()
         .route(HOME, any(serve))
         .route("/ui/", any(serve))
@@ -63,24 +64,24 @@ async fn serve(State(site): State<Site>, request: Request) -> Response {
 
 async fn respond(site: &Site, head: &Parts, body: Body) -> Result<Response, ApiError> {
     protection::check(head)?;
-    let (server, path, is_post) = (&site.server, head.uri.path(), head.method == Method::POST);
+    let (frontend, path, is_post) = (&site.frontend, head.uri.path(), head.method == Method::POST);
     if let Some((media_type, content)) = path.strip_prefix("/ui/").and_then(ui::asset) {
         return Ok(([(CONTENT_TYPE, media_type)], content).into_response());
     }
     if path == SIGN_IN && is_post {
-        server.strangers.count()?;
+        frontend.server.strangers.count()?;
         let fields = form(body).await?;
-        return Ok(home_with(visitor::sign_in(server, fields.text("secret"))?));
+        return Ok(home_with(visitor::sign_in(frontend, fields.text("secret"))?));
     }
     if path == SIGN_IN {
         return Ok(Html(ui::sign_in(query(head).text("secret"))).into_response());
     }
-    let visitor = Visitor::of(server, head)?;
+    let visitor = Visitor::of(frontend, head)?;
     if path == SIGN_OUT && is_post {
-        return Ok(home_with(visitor.sign_out(server)));
+        return Ok(home_with(visitor.sign_out(frontend)));
     }
     if path == EVENTS {
-        return Ok(events::stream(Arc::clone(server), visitor));
+        return Ok(events::stream(Arc::clone(frontend), visitor));
     }
     let fields = if is_post { form(body).await? } else { query(head) };
     let visit = visit_of(site, visitor, path, fields);
@@ -109,7 +110,7 @@ fn rendered(head: &Parts, visit: &Visit, status: StatusCode, page: Page) -> Resp
 }
 
 fn visit_of(site: &Site, visitor: Visitor, path: &str, fields: Fields) -> Visit {
-    let (replica, scope) = (&site.server.replica, visitor.caller.scope().clone());
+    let (replica, scope) = (&site.frontend.server.replica, visitor.caller.scope().clone());
     let below = path.strip_prefix("/ui/").unwrap_or_default();
     Visit {
         visitor: visitor.caller.audit(),
@@ -126,7 +127,7 @@ fn visit_of(site: &Site, visitor: Visitor, path: &str, fields: Fields) -> Visit 
         path: percent_decode_str(below).decode_utf8_lossy().into_owned(),
         fields,
         backend: Box::new(RouterBackend {
-            server: Arc::clone(&site.server),
+            server: Arc::clone(&site.frontend.server),
             api: site.api.clone(),
             caller: visitor.caller,
         }),

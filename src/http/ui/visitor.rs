@@ -6,11 +6,12 @@ use axum::http::header::COOKIE;
 use axum::http::request::Parts;
 use tokio::time::Instant;
 
+use crate::server::frontend::Frontend;
 use seedbed_api::ApiError;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::scope::AccessScope;
 use seedbed_service::peers::request_origin;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 
 const ATTRIBUTES: &str = "Path=/; Secure; HttpOnly; SameSite=Strict";
 
@@ -27,21 +28,23 @@ impl Visitor {
     ///
     /// # Errors
     /// 403 for all others.
-    pub fn of(server: &Server, head: &Parts) -> Result<Self, ApiError> {
+    pub fn of(frontend: &Frontend, head: &Parts) -> Result<Self, ApiError> {
+        let server = &frontend.server;
         let address = address();
         let by_session = cookie(server, head).and_then(|secret| {
-            let caller = server.sessions.caller(&secret, address, Instant::now())?;
+            let caller = frontend.sessions.caller(&secret, address, Instant::now())?;
             Some(Self { caller, session: Some(secret), address })
         });
         let by_connection =
             head.extensions.get::<Caller>().cloned().map(|caller| Self { caller, session: None, address });
-        let found = [by_session, by_connection].into_iter().flatten().find(|visitor| visitor.is_let_in(server));
+        let found = [by_session, by_connection].into_iter().flatten().find(|visitor| visitor.is_let_in(frontend));
         found.ok_or_else(|| ApiError::new(403, "This page needs a link or a certificate."))
     }
 
     /// Whether the visitor is let in now. A session ends with the trust in whoever made its link.
-    pub fn is_let_in(&self, server: &Server) -> bool {
-        let is_open = |secret: &String| server.sessions.caller(secret, self.address, Instant::now()).is_some();
+    pub fn is_let_in(&self, frontend: &Frontend) -> bool {
+        let server = &frontend.server;
+        let is_open = |secret: &String| frontend.sessions.caller(secret, self.address, Instant::now()).is_some();
         matches!(self.caller, Caller::Local { .. } | Caller::Client { .. })
             && *self.caller.scope() != AccessScope::Metrics
             && self.session.as_ref().is_none_or(is_open)
@@ -54,9 +57,10 @@ impl Visitor {
     }
 
     /// Ends the session, and returns the cookie that makes the browser forget it.
-    pub fn sign_out(&self, server: &Server) -> String {
+    pub fn sign_out(&self, frontend: &Frontend) -> String {
+        let server = &frontend.server;
         if let Some(secret) = &self.session {
-            server.sessions.end(secret);
+            frontend.sessions.end(secret);
         }
         format!("{}; {ATTRIBUTES}; Max-Age=0", cookie_prefix(server))
     }
@@ -66,20 +70,21 @@ impl Visitor {
 ///
 /// # Errors
 /// 403 for a link that is not good, 429 after too many of those.
-pub fn sign_in(server: &Server, link: &str) -> Result<String, ApiError> {
+pub fn sign_in(frontend: &Frontend, link: &str) -> Result<String, ApiError> {
+    let server = &frontend.server;
     server.strangers.count_attempt()?;
     let secret =
-        server.sessions.redeem(link, address(), Instant::now()).inspect_err(|_| server.strangers.attempt_failed())?;
+        frontend.sessions.redeem(link, address(), Instant::now()).inspect_err(|_| server.strangers.attempt_failed())?;
     server.strangers.attempt_succeeded();
     Ok(format!("{}{secret}; {ATTRIBUTES}", cookie_prefix(server)))
 }
 
 /// Cookies know no ports, and several members may be behind one host name, as with tunnels.
-fn cookie_prefix(server: &Server) -> String {
+fn cookie_prefix(server: &ServerCore) -> String {
     format!("__Host-seedbed-{}=", server.replica.node().id)
 }
 
-fn cookie(server: &Server, head: &Parts) -> Option<String> {
+fn cookie(server: &ServerCore, head: &Parts) -> Option<String> {
     let (prefix, cookies) = (cookie_prefix(server), String::from_utf8_lossy(head.headers.get(COOKIE)?.as_bytes()));
     cookies.split(';').find_map(|cookie| cookie.trim().strip_prefix(prefix.as_str()).map(str::to_owned))
 }

@@ -1,7 +1,5 @@
 //! The actuator of instances: it finds the observed state of one, and does the steps.
 
-use std::time::Duration;
-
 use super::InstanceSpec;
 use super::autostart::Autostart;
 use super::desired::{bare, bare_other, desired, doing, reservations, root};
@@ -24,9 +22,6 @@ use seedbed_host::{
     ObservedContainer, Power, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image, shut_down,
 };
 use seedbed_model::{Condition, Config, Key, MemberName, Object};
-
-/// The loop has heard of a new generation within this time.
-const CANCELLED_WITHIN: Duration = Duration::from_secs(5);
 
 /// Creates, changes and removes instances on one member.
 pub struct InstanceActuator;
@@ -116,10 +111,7 @@ impl Actuator for InstanceActuator {
         match step {
             Step::Resolve => {
                 let next = local.spec.due_turn().and_then(|turn| turn.rebuild);
-                host.image_catalog.resolve(&local.key, next.as_ref().unwrap_or(&local.spec.image), context).await?;
-                // The instance has changed, which cancels this attempt. To end it before would count as a failure.
-                tokio::time::sleep(CANCELLED_WITHIN).await;
-                Ok(())
+                host.image_catalog.resolve(&local.key, next.as_ref().unwrap_or(&local.spec.image), context).await
             }
             Step::Fetch(image) => fetch(host, image, context).await,
             Step::Root(volume, step @ VolumeStep::Rebuild { image, .. }) => {
@@ -187,6 +179,10 @@ impl Actuator for InstanceActuator {
                 | Step::Root(_, VolumeStep::Make(_) | VolumeStep::Rebuild { .. })
                 | Step::Container(ContainerStep::Stop { .. })
         )
+    }
+
+    fn changes_object(&self, step: &Step) -> bool {
+        matches!(step, Step::Resolve)
     }
 
     fn start_order(&self, local: &Local<InstanceSpec>) -> Option<StartOrder> {

@@ -95,6 +95,13 @@ pub trait Actuator: Send + Sync + 'static {
         false
     }
 
+    /// Whether the object has a new generation once the step has succeeded. The attempt then ends without a report, and the
+    /// next one works on that generation.
+    fn changes_object(&self, step: &Self::Step) -> bool {
+        let _ = step;
+        false
+    }
+
     /// The exclusive resources of the host that the object uses, such as a block device or an interface, under names
     /// that all objects share. Another object gets such a resource only after the removal of this one has finished.
     fn occupies(&self, local: &Local<Self::Spec>) -> Vec<String> {
@@ -348,6 +355,9 @@ async fn drive<A: Actuator>(
             () = context.cancelled(), if actuator.is_cancellable(step) => return Ok(ActOutcome::Cancelled),
         }
         host.after_step.iter().for_each(|hook| hook(&format!("{}: {step}", local.key)));
+        if actuator.changes_object(step) {
+            return Ok(ActOutcome::Cancelled);
+        }
     }
     if !steps.is_empty() {
         have = actuator.observe(host, &local).await?;

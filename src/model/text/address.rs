@@ -40,6 +40,20 @@ pub fn address_covers(listen: &str, address: &str) -> bool {
     listen == address || split_address(listen).is_some_and(same_port)
 }
 
+/// An address with its port: 8443 when none is given.
+pub fn with_port(address: &str) -> String {
+    with_default_port(address, 8443)
+}
+
+/// An address with its port: `port` when none is given.
+pub fn with_default_port(address: &str, port: u16) -> String {
+    match split_address(address) {
+        Some((host, None)) if host.contains(':') => format!("[{host}]:{port}"),
+        Some((host, None)) => format!("{host}:{port}"),
+        Some((_, Some(_))) | None => address.to_owned(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

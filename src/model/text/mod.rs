@@ -11,7 +11,7 @@ mod secret;
 mod sha256;
 mod size;
 
-pub use address::{address_covers, is_wildcard, split_address};
+pub use address::{address_covers, is_wildcard, split_address, with_default_port, with_port};
 pub use boolean::read_bool;
 pub use causes::with_causes;
 pub use duration::{millis, read_duration};

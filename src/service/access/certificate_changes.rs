@@ -7,7 +7,7 @@ use super::client_tokens;
 use crate::commit::{Changes, commit_changes};
 use crate::error::store_failed;
 use crate::objects::records;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, Certificate, CertificateAdd};
 use seedbed_client::{der_of, pem_of};
 use seedbed_kinds::certificate::{CertificateSpec, CertificateUsage};
@@ -17,7 +17,7 @@ use seedbed_model::{Change, Key};
 ///
 /// # Errors
 /// 403 without them, 400 for a certificate that cannot be used, 409 when it is trusted already.
-pub async fn add(server: &Server, caller: &Caller, mut request: CertificateAdd) -> Result<String, ApiError> {
+pub async fn add(server: &ServerCore, caller: &Caller, mut request: CertificateAdd) -> Result<String, ApiError> {
     let mut token = None;
     if !caller.is_trusted() {
         token = client_tokens::redeem(server, &mut request).await?;
@@ -73,7 +73,7 @@ pub async fn add(server: &Server, caller: &Caller, mut request: CertificateAdd) 
 /// # Errors
 /// Those of `edit`, 404, and when the type or the certificate itself would change.
 pub async fn replace(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     fingerprint: &str,
     edit: impl Fn(&Certificate) -> Result<CertificateAdd, ApiError> + Send + Sync,
@@ -108,7 +108,7 @@ pub async fn replace(
 ///
 /// # Errors
 /// When the digits do not name one certificate, or it is protected.
-pub async fn remove(server: &Server, caller: &Caller, fingerprint: &str) -> Result<(), ApiError> {
+pub async fn remove(server: &ServerCore, caller: &Caller, fingerprint: &str) -> Result<(), ApiError> {
     if fingerprint.len() < PREFIX_MIN {
         let text = format!("{PREFIX_MIN} digits of a fingerprint are needed to name a certificate");
         return Err(ApiError::bad_request(text));

@@ -8,7 +8,7 @@ use super::key_derivation::Requester;
 use crate::cluster::configuration::configuration;
 use crate::error::store_failed;
 use crate::objects::records;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, Certificate, CertificateAdd};
 use seedbed_kinds::certificate::{CertificateSpec, CertificateUsage};
 use seedbed_kinds::project::Project;
@@ -24,7 +24,7 @@ pub const COLLECTION: &str = "certificates";
 /// certificate later.
 pub const PREFIX_MIN: usize = 12;
 
-pub async fn check_password(server: &Server, request: &CertificateAdd) -> Result<(), ApiError> {
+pub async fn check_password(server: &ServerCore, request: &CertificateAdd) -> Result<(), ApiError> {
     let config = configuration(&server.replica, &server.replica.node().name)?;
     let stored = config.value(kinds::server::TRUST_PASSWORD);
     let Some(stored) = stored.filter(|_| !request.password.is_empty()) else { return Err(ApiError::forbidden()) };

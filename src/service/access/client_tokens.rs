@@ -14,7 +14,7 @@ use crate::commit::commit_changes;
 use crate::error::store_failed;
 use crate::machine::failed;
 use crate::objects::records;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, CertificateAdd, CertificateToken, Operation};
 use seedbed_host::Reach;
 use seedbed_kinds::Resource as _;
@@ -33,7 +33,7 @@ pub const PORT: u16 = 8443;
 ///
 /// # Errors
 /// What is wrong with the request, and that the server does not listen on the network.
-pub async fn issue(server: &Server, caller: &Caller, request: CertificateAdd) -> Result<Operation, ApiError> {
+pub async fn issue(server: &ServerCore, caller: &Caller, request: CertificateAdd) -> Result<Operation, ApiError> {
     let CertificateAdd { kind, name, certificate, restricted, projects, .. } = request;
     if name.is_empty() || !certificate.is_empty() || !matches!(kind.as_str(), "" | "client") {
         return Err(ApiError::bad_request("a token needs a name and the type client, and takes no certificate"));
@@ -63,7 +63,7 @@ pub async fn issue(server: &Server, caller: &Caller, request: CertificateAdd) ->
 }
 
 /// Where a client reaches the cluster, or this server. A wildcard stands for the addresses of the machine.
-pub async fn addresses(server: &Server, config: &Config) -> Result<Vec<String>, ApiError> {
+pub async fn addresses(server: &ServerCore, config: &Config) -> Result<Vec<String>, ApiError> {
     if server.replica.is_clustered()? {
         return tokens::addresses(&server.replica);
     }
@@ -83,7 +83,7 @@ pub async fn addresses(server: &Server, config: &Config) -> Result<Vec<String>, 
 ///
 /// # Errors
 /// 403 for a token that is not valid, and 429 after too many of them.
-pub async fn redeem(server: &Server, request: &mut CertificateAdd) -> Result<Option<Key>, ApiError> {
+pub async fn redeem(server: &ServerCore, request: &mut CertificateAdd) -> Result<Option<Key>, ApiError> {
     let decoded = STANDARD.decode(request.password.reveal()).unwrap_or_default();
     let Ok(given) = serde_json::from_slice::<CertificateToken>(&decoded) else { return Ok(None) };
     server.strangers.count_attempt()?;
@@ -99,7 +99,7 @@ pub async fn redeem(server: &Server, request: &mut CertificateAdd) -> Result<Opt
     Ok(Some(key))
 }
 
-fn find(server: &Server, secret: &str) -> Result<Option<(Key, InvitedClient)>, ApiError> {
+fn find(server: &ServerCore, secret: &str) -> Result<Option<(Key, InvitedClient)>, ApiError> {
     let wanted = tokens::hash(secret);
     for token in server.replica.store().list(Token::KIND).map_err(store_failed)? {
         let spec: TokenSpec = records::typed(&token)?;

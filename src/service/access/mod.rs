@@ -1,21 +1,19 @@
 //! Access: authentication of callers, and limits for those that are not trusted.
 
-pub mod bodies;
 pub mod caller;
 pub mod certificate_changes;
 pub mod certificate_names;
 pub mod certificates;
 pub mod client_tokens;
-pub mod connection_limits;
 pub mod credentials;
 pub mod format_0;
 pub mod key_derivation;
+pub mod misdirected_calls;
 pub mod password;
 pub mod permission;
 pub mod rate_limit;
 pub mod scope;
 pub mod secrets;
-pub mod sessions;
 pub mod signature;
 pub mod strangers;
 pub mod summary;

@@ -10,11 +10,10 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::format_0::Format0Members;
+use super::misdirected_calls::MisdirectedCalls;
 use super::rate_limit::{Rate, RateLimit};
 use super::summary::EventSummary;
-use crate::health::misdirected_calls::MisdirectedCalls;
 use crate::peers::request_origin;
-use crate::push_hook;
 use seedbed_api::{ApiError, internal, paths};
 
 /// The requests of a join.
@@ -65,14 +64,20 @@ pub fn is_open(method: &Method, path: &str) -> bool {
                 || path.starts_with(internal::MEMBERSHIP)
                 || path.starts_with(internal::EPOCH)
         }
-        Method::POST => path == paths::CERTIFICATES || JOIN.contains(&path) || push_hook::is_path(path),
+        Method::POST => path == paths::CERTIFICATES || JOIN.contains(&path) || is_push_hook(path),
         _ => false,
     }
 }
 
+/// Whether a path is that of the push hook of a source.
+pub fn is_push_hook(path: &str) -> bool {
+    let name = path.strip_prefix("/1.0/sources/").and_then(|rest| rest.strip_suffix("/hook"));
+    name.is_some_and(|name| !name.is_empty() && !name.contains('/'))
+}
+
 /// Whether a member that is still joining may send this request: only those of the join.
 pub fn is_open_to_joiner(method: &Method, path: &str) -> bool {
-    is_open(method, path) && path != paths::CERTIFICATES && !push_hook::is_path(path)
+    is_open(method, path) && path != paths::CERTIFICATES && !is_push_hook(path)
 }
 
 impl Strangers {

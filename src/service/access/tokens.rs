@@ -15,7 +15,7 @@ use crate::error::store_failed;
 use crate::events::rfc3339;
 use crate::objects::records;
 use crate::replica::Replica;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, Operation, OperationClass, OperationStatus};
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::tables::value::read_expiry_ms;
@@ -62,7 +62,7 @@ pub fn changes_for(replica: &Replica, spec: &TokenSpec) -> Result<Changes, ApiEr
 
 /// The valid tokens as operations, as LXD shows them. The secret is only in the response to the request that made the
 /// token: the cluster does not store it.
-pub fn operations(server: &Server) -> Result<Vec<Operation>, ApiError> {
+pub fn operations(server: &ServerCore) -> Result<Vec<Operation>, ApiError> {
     let specs = server.replica.store().list(KIND).map_err(store_failed)?;
     let specs: Vec<TokenSpec> = specs.iter().map(records::typed).collect::<Result<_, _>>()?;
     let now = server.replica.now();
@@ -70,12 +70,12 @@ pub fn operations(server: &Server) -> Result<Vec<Operation>, ApiError> {
 }
 
 /// The operation of a token; `None` when the id belongs to no token.
-pub fn find_operation(server: &Server, id: &str) -> Result<Option<Operation>, ApiError> {
+pub fn find_operation(server: &ServerCore, id: &str) -> Result<Option<Operation>, ApiError> {
     Ok(operations(server)?.into_iter().find(|operation| operation.id == id))
 }
 
 /// Waits until the token is used, revoked or expired, for at most this many seconds.
-pub async fn wait(server: &Server, token: Operation, seconds: Option<u64>) -> Result<Operation, ApiError> {
+pub async fn wait(server: &ServerCore, token: Operation, seconds: Option<u64>) -> Result<Operation, ApiError> {
     let mut changes = server.replica.store().changes(&[KIND]);
     let deadline = Instant::now() + Duration::from_secs(seconds.unwrap_or(u64::MAX).min(u32::MAX.into()));
     while find_operation(server, &token.id)?.is_some() {
@@ -90,7 +90,7 @@ pub async fn wait(server: &Server, token: Operation, seconds: Option<u64>) -> Re
 }
 
 /// Revokes the token of this operation. Returns false when there is none.
-pub async fn revoke(server: &Server, operation: &str, by: &str) -> Result<bool, ApiError> {
+pub async fn revoke(server: &ServerCore, operation: &str, by: &str) -> Result<bool, ApiError> {
     let revoked = commit_changes(server, by, || {
         let all = server.replica.store().list(KIND).map_err(store_failed)?;
         let Some(token) = all.into_iter().find(|token| token.spec.text("operation") == operation) else {
@@ -101,7 +101,7 @@ pub async fn revoke(server: &Server, operation: &str, by: &str) -> Result<bool, 
     Ok(revoked.await?.is_some())
 }
 
-pub fn operation(server: &Server, spec: &TokenSpec, secret: &str) -> Result<Operation, ApiError> {
+pub fn operation(server: &ServerCore, spec: &TokenSpec, secret: &str) -> Result<Operation, ApiError> {
     Ok(Operation {
         id: spec.operation.clone(),
         class: OperationClass::Token,
@@ -182,7 +182,7 @@ pub fn check_name(replica: &Replica, name: &MemberName) -> Result<(), ApiError> 
     Ok(())
 }
 
-fn metadata(server: &Server, spec: &TokenSpec, secret: &str) -> Result<Map<String, Value>, ApiError> {
+fn metadata(server: &ServerCore, spec: &TokenSpec, secret: &str) -> Result<Map<String, Value>, ApiError> {
     let fingerprint = server.credentials.fingerprint()?;
     let mut text = json!({
         "secret": secret,

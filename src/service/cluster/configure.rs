@@ -6,7 +6,7 @@ use crate::access::key_derivation::Requester;
 use crate::commit::{Consistency, Decide, Decision, commit, entry};
 use crate::error::store_failed;
 use crate::objects::records;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds as kinds;
 use seedbed_manifest::SecretReference;
@@ -19,14 +19,19 @@ pub type ConfigEdit<'a> = &'a (dyn Fn(&Config) -> Result<Config, ApiError> + Sen
 ///
 /// # Errors
 /// What is wrong with the new one, in LXD's words; 404 when there is no such member.
-pub async fn set(server: &Server, caller: &Caller, member: &MemberName, edit: ConfigEdit<'_>) -> Result<(), ApiError> {
+pub async fn set(
+    server: &ServerCore,
+    caller: &Caller,
+    member: &MemberName,
+    edit: ConfigEdit<'_>,
+) -> Result<(), ApiError> {
     let mut change = ConfigChange { server, caller, member, edit, ports: None };
     let outcome = commit(server, Consistency::Linearizable, &mut change).await.map(drop);
     MovedPorts::finish(change.ports, outcome).await
 }
 
 struct ConfigChange<'a> {
-    server: &'a Server,
+    server: &'a ServerCore,
     caller: &'a Caller,
     member: &'a MemberName,
     edit: ConfigEdit<'a>,
@@ -75,7 +80,7 @@ fn own_config(object: &Object, member: &MemberName) -> Config {
 
 /// The shared keys and the member's own after the edit; `None` when it changes nothing.
 async fn edited(
-    server: &Server,
+    server: &ServerCore,
     member: &MemberName,
     object: &Object,
     edit: ConfigEdit<'_>,
@@ -103,7 +108,7 @@ async fn edited(
 }
 
 /// Replaces a password by its hash; the same password keeps the hash that is stored.
-pub async fn hide_password(server: &Server, shared: &mut Config, stored: &Object) -> Result<(), ApiError> {
+pub async fn hide_password(server: &ServerCore, shared: &mut Config, stored: &Object) -> Result<(), ApiError> {
     let key = kinds::server::TRUST_PASSWORD;
     let Some(given) = shared.value(key).map(Secret::new) else { return Ok(()) };
     if SecretReference::parse(given.reveal()).is_some() {
@@ -145,7 +150,7 @@ fn check(object: &Object, member: &MemberName, shared: &Config, own: &Config) ->
     Err(ApiError::bad_request(text.join("; ")).with_findings(wrong))
 }
 
-fn check_cluster_address(server: &Server, own: &Config, new: &Config) -> Result<(), ApiError> {
+fn check_cluster_address(server: &ServerCore, own: &Config, new: &Config) -> Result<(), ApiError> {
     if server.replica.is_clustered()? && own.value(CLUSTER_ADDRESS) != new.value(CLUSTER_ADDRESS) {
         return Err(ApiError::bad_request("Changing cluster.https_address is currently not supported"));
     }

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::Groups;
+use super::maintenance_status::Maintenance;
 use super::member_records::MemberRecords;
+use super::roles::RoleAssignment;
 use crate::events::rfc3339;
-use crate::maintenance::status::Maintenance;
 use crate::objects::records;
 use crate::replica::Replica;
-use crate::roles::assignment::RoleAssignment;
 use seedbed_api::{ApiError, ClusterMember, ClusterMemberPut};
 use seedbed_kinds::member::Member;
 use seedbed_kinds::member::roles::{CLIENT, CONTROL_PLANE, LEADER, STANDBY, VOTER, is_automatic};

@@ -8,7 +8,7 @@ use futures_util::future::BoxFuture;
 use super::entry::{Changes, Submitted, entry, submit};
 use super::host_check;
 use crate::error::store_failed;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_model::{Key, Revision, Write};
 
@@ -75,7 +75,7 @@ where
 /// # Errors
 /// Those of the decision, of the store and of the members' hosts; 409 when other writes get in between every time.
 pub async fn commit<D: Decide>(
-    server: &Server,
+    server: &ServerCore,
     consistency: Consistency,
     decision: &mut D,
 ) -> Result<(Option<Revision>, D::Output), ApiError> {
@@ -105,7 +105,7 @@ pub async fn commit<D: Decide>(
 /// # Errors
 /// See [`commit`].
 pub async fn commit_changes(
-    server: &Server,
+    server: &ServerCore,
     by: &str,
     mut decide: impl FnMut() -> Result<Changes, ApiError> + Send,
 ) -> Result<Option<Revision>, ApiError> {
@@ -121,7 +121,7 @@ pub async fn commit_changes(
 /// # Errors
 /// Those of [`commit`], and that this member has lost touch with its cluster.
 pub fn commit_object<'a>(
-    server: &'a Server,
+    server: &'a ServerCore,
     decision: &'a mut (dyn FnMut() -> Decision<Key> + Send),
 ) -> BoxFuture<'a, Result<Key, ApiError>> {
     Box::pin(async move {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::error::store_failed;
 use crate::peers::request_origin;
 use crate::replica::Replica;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_model::{Change, Command, Expect, FailedPrecondition, Key, PlacementPolicy, Reply, Revision, Write};
 use seedbed_plan::lxd::Stamp;
@@ -36,7 +36,7 @@ pub fn entry(replica: &Replica, by: &str, (expect, changes): Changes) -> Write {
 ///
 /// # Errors
 /// When the cluster takes no writes, when a project forbids the entry, and when it would break an instance.
-pub async fn submit(server: &Server, mut write: Write) -> Result<Submitted, ApiError> {
+pub async fn submit(server: &ServerCore, mut write: Write) -> Result<Submitted, ApiError> {
     refer_to_members(&server.replica, &mut write)?;
     super::instance_check::admit(&server.replica.store(), &mut write)?;
     let _turn = server.admission.admit(&server.replica.store(), &mut write).await?;
@@ -70,7 +70,7 @@ fn refer_to_members(replica: &Replica, write: &mut Write) -> Result<(), ApiError
 ///
 /// # Errors
 /// 409 when something has changed since it was read, and those of [`submit`].
-pub async fn commit_once(server: &Server, by: &str, changes: Changes) -> Result<Revision, ApiError> {
+pub async fn commit_once(server: &ServerCore, by: &str, changes: Changes) -> Result<Revision, ApiError> {
     match submit(server, entry(&server.replica, by, changes)).await? {
         Submitted::Applied(revision) => Ok(revision),
         Submitted::Refused(faults) => {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::peers::fanout;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, internal};
 use seedbed_host::RejectedSetting;
 use seedbed_kinds::{self as kinds, Local};
@@ -37,7 +37,7 @@ pub struct Rejection {
 ///
 /// # Errors
 /// The changes that a host rejects, with its member.
-pub async fn check(server: &Server, changes: &[Change]) -> Result<(), ApiError> {
+pub async fn check(server: &ServerCore, changes: &[Change]) -> Result<(), ApiError> {
     let candidates: Vec<ProposedObject> = changes.iter().filter_map(|change| candidate(server, change)).collect();
     if candidates.is_empty() {
         return Ok(());
@@ -56,7 +56,7 @@ pub async fn check(server: &Server, changes: &[Change]) -> Result<(), ApiError> 
     if texts.is_empty() { Ok(()) } else { Err(ApiError::bad_request(texts.join("; "))) }
 }
 
-fn candidate(server: &Server, change: &Change) -> Option<ProposedObject> {
+fn candidate(server: &ServerCore, change: &Change) -> Option<ProposedObject> {
     let Change::Put(Put { key, placement_policy, stage, spec, placements, .. }) = change else { return None };
     let kind = kinds::of(key).filter(|_| *stage == Stage::Live && *placement_policy != PlacementPolicy::Record)?;
     let stored = server.replica.store().get(key).ok().flatten();
@@ -71,7 +71,7 @@ fn candidate(server: &Server, change: &Change) -> Option<ProposedObject> {
 
 /// `raw.dnsmasq was not taken: dnsmasq on node1: bad option …. Nothing was changed; br1 serves as before on all
 /// members.`
-fn text_of(server: &Server, key: &Key, rejected: &RejectedSetting, members: &[MemberName]) -> String {
+fn text_of(server: &ServerCore, key: &Key, rejected: &RejectedSetting, members: &[MemberName]) -> String {
     let names: Vec<&str> = members.iter().map(MemberName::as_str).collect();
     let RejectedSetting { setting, program, why, hint, .. } = rejected;
     let stored = server.replica.store().get(key).ok().flatten();
@@ -87,7 +87,7 @@ fn text_of(server: &Server, key: &Key, rejected: &RejectedSetting, members: &[Me
 }
 
 /// Tries the changes out on this member's host, without changing anything, and returns those that it rejects.
-pub async fn check_here(server: &Server, candidates: &[ProposedObject]) -> Vec<Rejection> {
+pub async fn check_here(server: &ServerCore, candidates: &[ProposedObject]) -> Vec<Rejection> {
     let node = server.replica.node();
     let (me, store) = (&node.name, &node.store);
     let mut rejections = Vec::new();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::peers::connections::Channel;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, internal};
 use seedbed_kinds::{self as kinds, Intent, Work};
 use seedbed_model::{ClusterState, Key, MemberName, Object, Phase};
@@ -20,7 +20,7 @@ const LIMIT: Duration = Duration::from_secs(20);
 ///
 /// # Errors
 /// The obstacles on all members. Nothing was changed.
-pub async fn check(server: &Server, objects: &[Object]) -> Result<(), ApiError> {
+pub async fn check(server: &ServerCore, objects: &[Object]) -> Result<(), ApiError> {
     let held: Vec<&Object> = objects.iter().filter(|object| is_on_hosts(object)).collect();
     let placed: BTreeSet<&MemberName> = held.iter().flat_map(|object| object.placements.keys()).collect();
     let (me, liveness) = (server.replica.node().name.clone(), server.replica.liveness());
@@ -47,7 +47,7 @@ pub async fn check(server: &Server, objects: &[Object]) -> Result<(), ApiError> 
 ///
 /// # Errors
 /// See [`check`].
-pub async fn check_plan(server: &Server, plan: &Plan, state: &ClusterState) -> Result<(), ApiError> {
+pub async fn check_plan(server: &ServerCore, plan: &Plan, state: &ClusterState) -> Result<(), ApiError> {
     let deleted = plan.changes.iter().filter(|change| change.action == Action::Delete);
     let objects: Vec<Object> = deleted.filter_map(|change| state.get(&change.key).cloned()).collect();
     if objects.is_empty() { Ok(()) } else { check(server, &objects).await }
@@ -58,7 +58,7 @@ fn is_on_hosts(object: &Object) -> bool {
     object.phase != Phase::Pending && kinds::of(&object.key).is_some_and(|kind| kind.actuator().is_some())
 }
 
-async fn check_on(server: &Server, member: &MemberName, objects: &[Object]) -> Result<Vec<String>, ApiError> {
+async fn check_on(server: &ServerCore, member: &MemberName, objects: &[Object]) -> Result<Vec<String>, ApiError> {
     let address = server.replica.member(member)?.spec.text("address").to_owned();
     let client = server.peers.client(&address, Channel::Calls)?.with_timeout(LIMIT);
     client.post::<Vec<String>>(internal::REMOVAL_CHECK, &objects).await.map_err(|error| {
@@ -68,7 +68,7 @@ async fn check_on(server: &Server, member: &MemberName, objects: &[Object]) -> R
 }
 
 /// The obstacles to a removal on this host. Nothing is changed.
-pub async fn check_here(server: &Server, objects: &[Object]) -> Vec<String> {
+pub async fn check_here(server: &ServerCore, objects: &[Object]) -> Vec<String> {
     let node = server.replica.node();
     let mut obstacles = Vec::new();
     for object in objects {

@@ -7,7 +7,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::progress::{Progress, progress};
 use crate::error::store_failed;
-use crate::instances::inherited::lacks_inherited;
+use crate::objects::inherited::lacks_inherited;
 use seedbed_api::ApiError;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_model::{Key, Object, ReadSet, Revision};

@@ -15,7 +15,7 @@ use crate::commit::removal_check::{self, undelete_hint};
 use crate::commit::{self, Decision, Progress, progress, progress_on, stamp};
 use crate::error::store_failed;
 use crate::rng::SystemRng;
-use crate::server::Server;
+use crate::server::ServerCore;
 use crate::wire::{check_match, merged};
 use seedbed_api::ApiError;
 use seedbed_kinds::instance::{PowerState, StopRequest};
@@ -63,7 +63,7 @@ pub enum CreateMode {
 
 /// Creates an object, or defines it on one member. Returns its key.
 pub async fn create(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     path: &ObjectPath,
     spec: &Spec,
@@ -78,7 +78,7 @@ pub async fn create(
 
 /// The same without waiting for the members.
 pub async fn begin_create(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     path: &ObjectPath,
     spec: &Spec,
@@ -137,7 +137,7 @@ impl ObjectUpdate<'_> {
 
 /// Replaces an object's content, or one member's keys.
 pub async fn update(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     path: &ObjectPath,
     update: &ObjectUpdate<'_>,
@@ -163,7 +163,7 @@ pub async fn update(
 /// Changes an object to what `revise` makes of it, without waiting for the members. `requested` has the fields that may
 /// change. Returns the object's key.
 pub async fn begin_update(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     path: &ObjectPath,
     requested: &Spec,
@@ -179,7 +179,7 @@ pub async fn begin_update(
 
 /// Asks for an instance to run, to stop or to freeze, without waiting for its member. Returns its key.
 pub async fn begin_power(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     path: &ObjectPath,
     state: PowerState,
@@ -192,7 +192,7 @@ pub async fn begin_power(
 /// Commits what `decide` makes of an object, without waiting for its members. `extent` selects the state that it is given.
 /// Returns the object's key.
 pub async fn begin(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     path: &ObjectPath,
     extent: &(dyn Fn(&Key, &PartialState) -> ReadSet + Sync),
@@ -241,7 +241,7 @@ fn keep_secrets(kind: &dyn Kind, object: &Object, fields: &mut Map<String, Value
 }
 
 /// Removes an object and waits until all members have removed it. Returns its key.
-pub async fn delete(server: &Server, caller: &Caller, path: &ObjectPath) -> Result<Key, ApiError> {
+pub async fn delete(server: &ServerCore, caller: &Caller, path: &ObjectPath) -> Result<Key, ApiError> {
     let removed = begin_delete(server, caller, path).await?;
     wait_until_gone(server, &removed).await?;
     Ok(removed.0)
@@ -251,7 +251,7 @@ pub async fn delete(server: &Server, caller: &Caller, path: &ObjectPath) -> Resu
 pub type Removed = (Key, Option<Revision>);
 
 /// Begins to remove an object, without waiting for the members.
-pub async fn begin_delete(server: &Server, caller: &Caller, path: &ObjectPath) -> Result<Removed, ApiError> {
+pub async fn begin_delete(server: &ServerCore, caller: &Caller, path: &ObjectPath) -> Result<Removed, ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_removal(key, known);
     removal_check::check(server, &removal_candidates(server, path).await?).boxed().await?;
     let mut uid = None;
@@ -264,7 +264,7 @@ pub async fn begin_delete(server: &Server, caller: &Caller, path: &ObjectPath) -
 }
 
 /// Waits until all members have removed an object.
-pub async fn wait_until_gone(server: &Server, (key, uid): &Removed) -> Result<(), ApiError> {
+pub async fn wait_until_gone(server: &ServerCore, (key, uid): &Removed) -> Result<(), ApiError> {
     let store = server.replica.store();
     commit::wait(&store, std::slice::from_ref(key), WAIT, |now| match now {
         None => Some(Ok(())),
@@ -278,7 +278,7 @@ pub async fn wait_until_gone(server: &Server, (key, uid): &Removed) -> Result<()
 }
 
 /// The objects of a removal that the rules allow, and that hosts may have a part of. Only these are checked on the hosts.
-async fn removal_candidates(server: &Server, path: &ObjectPath) -> Result<Vec<Object>, ApiError> {
+async fn removal_candidates(server: &ServerCore, path: &ObjectPath) -> Result<Vec<Object>, ApiError> {
     if path.kind.actuator().is_none() {
         return Ok(Vec::new());
     }
@@ -294,7 +294,7 @@ async fn removal_candidates(server: &Server, path: &ObjectPath) -> Result<Vec<Ob
 }
 
 /// Cancels a removal and waits until all members have the object again, unless one of them is offline.
-pub async fn undelete(server: &Server, caller: &Caller, path: &ObjectPath) -> Result<(), ApiError> {
+pub async fn undelete(server: &ServerCore, caller: &Caller, path: &ObjectPath) -> Result<(), ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_removal(key, known);
     let decide = |request: &ApiRequest<'_>| lxd::undelete(request).map_err(refused);
     let key = commit(server, caller, path, &extent, decide).await?;
@@ -306,7 +306,7 @@ pub async fn undelete(server: &Server, caller: &Caller, path: &ObjectPath) -> Re
 }
 
 /// The error when only offline members still hold the object: the removal is not waited for.
-fn held_by_offline_members(server: &Server, object: &Object) -> Option<Result<(), ApiError>> {
+fn held_by_offline_members(server: &ServerCore, object: &Object) -> Option<Result<(), ApiError>> {
     let (me, liveness) = (server.replica.node().name.clone(), server.replica.liveness());
     let mut left = object.placements.keys();
     if left.any(|member| *member == me || liveness.is_reachable(member)) {
@@ -322,7 +322,7 @@ fn held_by_offline_members(server: &Server, object: &Object) -> Option<Result<()
 }
 
 /// Renames an object. Returns its new key.
-pub async fn rename(server: &Server, caller: &Caller, path: &ObjectPath, name: &str) -> Result<Key, ApiError> {
+pub async fn rename(server: &ServerCore, caller: &Caller, path: &ObjectPath, name: &str) -> Result<Key, ApiError> {
     let extent = |key: &Key, known: &PartialState| read_set::of_rename(key, name, known);
     let old = commit(server, caller, path, &extent, |request| lxd::rename(request, name).map_err(refused)).await?;
     let new = Key { name: name.to_owned(), ..old };
@@ -332,7 +332,7 @@ pub async fn rename(server: &Server, caller: &Caller, path: &ObjectPath, name: &
 
 /// Commits what `decide` returns for the state that `extent` selects. Returns the object's key.
 async fn commit(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     path: &ObjectPath,
     extent: &(dyn Fn(&Key, &PartialState) -> ReadSet + Sync),
@@ -343,7 +343,7 @@ async fn commit(
 }
 
 fn decided(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     path: &ObjectPath,
     extent: &dyn Fn(&Key, &PartialState) -> ReadSet,
@@ -368,7 +368,7 @@ fn refused(refusal: Refusal) -> ApiError {
 }
 
 /// Waits until all members, or only `target`, have made the object, or one has reported a failure.
-pub async fn wait_until_done(server: &Server, key: &Key, target: Option<&MemberName>) -> Result<(), ApiError> {
+pub async fn wait_until_done(server: &ServerCore, key: &Key, target: Option<&MemberName>) -> Result<(), ApiError> {
     // A record has no parts on hosts.
     if kinds::of(key).is_some_and(|kind| kind.placement_policy() == PlacementPolicy::Record) {
         return Ok(());

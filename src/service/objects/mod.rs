@@ -2,6 +2,9 @@
 
 pub mod address;
 pub mod change;
+pub mod inherited;
+pub mod lost_revisions;
 pub mod path;
 pub mod records;
 pub mod view;
+pub mod volume;

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::connections::Channel;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_model::MemberName;
 
@@ -19,7 +19,7 @@ pub type Answers<T> = Vec<(MemberName, Result<T, String>)>;
 /// # Errors
 /// When the members cannot be read.
 pub async fn get<T: DeserializeOwned>(
-    server: &Server,
+    server: &ServerCore,
     path: &str,
     limit: Duration,
     here: impl Future<Output = Result<T, ApiError>>,
@@ -32,7 +32,7 @@ pub async fn get<T: DeserializeOwned>(
 /// # Errors
 /// When the members cannot be read.
 pub async fn post<T: DeserializeOwned>(
-    server: &Server,
+    server: &ServerCore,
     path: &str,
     body: Value,
     limit: Duration,
@@ -46,7 +46,7 @@ pub async fn post<T: DeserializeOwned>(
 /// # Errors
 /// When the members cannot be read.
 pub async fn get_of<T: DeserializeOwned>(
-    server: &Server,
+    server: &ServerCore,
     only: &[String],
     path: &str,
     limit: Duration,
@@ -56,7 +56,7 @@ pub async fn get_of<T: DeserializeOwned>(
 }
 
 async fn send<T: DeserializeOwned>(
-    server: &Server,
+    server: &ServerCore,
     only: &[String],
     path: &str,
     body: Option<Value>,

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use super::connections::{ForwardError, PeerRequest, PeerResponse};
 use crate::access::caller::Caller;
 use crate::cluster::freshness::outdated_error;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_client as client;
 use seedbed_model::MemberName;
@@ -25,7 +25,7 @@ const REACH_LIMIT: Duration = Duration::from_secs(8);
 
 /// Forwards a request to a member. Fails at once when it is offline.
 pub async fn to_member(
-    server: &Server,
+    server: &ServerCore,
     member: &MemberName,
     caller: &Caller,
     request: PeerRequest,
@@ -45,7 +45,7 @@ pub async fn to_member(
 }
 
 /// Returns when a member is offline.
-pub async fn until_offline(server: &Server, member: &MemberName) {
+pub async fn until_offline(server: &ServerCore, member: &MemberName) {
     while server.replica.liveness().is_reachable(member) {
         sleep(POLL_INTERVAL).await;
     }
@@ -54,7 +54,7 @@ pub async fn until_offline(server: &Server, member: &MemberName) {
 /// Forwards a request to the leader; `None` when this member leads. When the leader changes meanwhile, the request is
 /// sent to the next one, unless it may have arrived and is not safe to repeat.
 pub async fn to_leader(
-    server: &Server,
+    server: &ServerCore,
     method: Method,
     path: &str,
     by: &str,
@@ -112,7 +112,7 @@ async fn changed(store: &Store, leader: Option<&Peer>) {
 }
 
 /// Waits until the leader changes or goes offline: then it may never respond.
-async fn lost(server: &Server, store: &Store, leader: &Peer) {
+async fn lost(server: &ServerCore, store: &Store, leader: &Peer) {
     let silent = async {
         while server.replica.outdated().is_none() {
             sleep(POLL_INTERVAL).await;

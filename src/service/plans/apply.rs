@@ -11,7 +11,7 @@ use crate::cluster::listen::MovedPorts;
 use crate::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
 use crate::error::store_failed;
 use crate::peers::request_origin;
-use crate::server::Server;
+use crate::server::ServerCore;
 use crate::telemetry::traces::TracedApply;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history;
@@ -53,7 +53,7 @@ pub struct ApplyOutcome {
 
 /// Plans and commits a desired state. The ports that it declares for this member are opened first.
 pub async fn apply(
-    server: &Server,
+    server: &ServerCore,
     desired: &Desired,
     plan: PlanOptions<'_>,
     options: ApplyOptions<'_>,
@@ -70,7 +70,7 @@ pub async fn apply(
 /// # Errors
 /// 412 when the plan is not the expected one, and those of the plan.
 pub async fn commit_plan<P>(
-    server: &Server,
+    server: &ServerCore,
     plan: P,
     why: &str,
     options: ApplyOptions<'_>,
@@ -98,7 +98,7 @@ where
 
 /// Commits a plan as one entry. One that is too large for that is returned in parts instead.
 async fn commit_entry<P>(
-    server: &Server,
+    server: &ServerCore,
     plan: P,
     why: &str,
     options: ApplyOptions<'_>,
@@ -120,7 +120,7 @@ where
 }
 
 struct PlanCommit<'a, P> {
-    server: &'a Server,
+    server: &'a ServerCore,
     plan: P,
     why: &'a str,
     options: ApplyOptions<'a>,
@@ -167,7 +167,7 @@ where
 /// 400 for a reason that is no short line; 423 while another apply waits to be confirmed;
 /// 409 when a member could not take its part of a removal down.
 pub async fn plan_entry(
-    server: &Server,
+    server: &ServerCore,
     plan: &Plan,
     state: &ClusterState,
     why: &str,

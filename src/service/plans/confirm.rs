@@ -9,7 +9,7 @@ use crate::events::rfc3339;
 use crate::objects::records;
 use crate::peers::request_origin;
 use crate::replica::Replica;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, ConfirmState, LeftApply, LeftObject, PendingApply};
 use seedbed_kinds::records::confirmation::{
     AppliedObjects, CONFIRM_MS_MAX, CONFIRM_MS_MIN, GIVEN_UP, IncompleteRollback, PendingConfirmation, UNCONFIRMED,
@@ -125,7 +125,7 @@ fn taken_back(replica: &Replica) -> Result<Option<Revision>, ApiError> {
 ///
 /// # Errors
 /// 404 when none waits, 409 over the connection that it came over.
-pub async fn confirm_pending(server: &Server, caller: &Caller) -> Result<PendingApply, ApiError> {
+pub async fn confirm_pending(server: &ServerCore, caller: &Caller) -> Result<PendingApply, ApiError> {
     let (record, pending) = require_pending(&server.replica).await?;
     let from = request_origin::now().map(|origin| origin.address).unwrap_or_default();
     if !from.is_empty() && from == pending.from {
@@ -143,7 +143,7 @@ pub async fn confirm_pending(server: &Server, caller: &Caller) -> Result<Pending
 ///
 /// # Errors
 /// 404 when none waits.
-pub async fn revert_pending(server: &Server, caller: &Caller) -> Result<PendingApply, ApiError> {
+pub async fn revert_pending(server: &ServerCore, caller: &Caller) -> Result<PendingApply, ApiError> {
     let (record, pending) = require_pending(&server.replica).await?;
     let pending_apply = pending_apply(&server.replica, &pending)?;
     let given_up = PendingConfirmation { given_up_by: caller.audit(), ..pending };
@@ -156,7 +156,7 @@ pub async fn revert_pending(server: &Server, caller: &Caller) -> Result<PendingA
 ///
 /// # Errors
 /// 404 when there is none.
-pub async fn dismiss_report(server: &Server, caller: &Caller) -> Result<(), ApiError> {
+pub async fn dismiss_report(server: &ServerCore, caller: &Caller) -> Result<(), ApiError> {
     commit_changes(server, &caller.audit(), || {
         let found = server.replica.store().get(&IncompleteRollback::key()).map_err(store_failed)?;
         let record = found.ok_or_else(|| ApiError::not_found("nothing was left of an apply that was taken back"))?;

@@ -8,7 +8,7 @@ use futures_util::{StreamExt, stream};
 use crate::blocking;
 use crate::error::store_failed;
 use crate::rng::SystemRng;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember};
 use seedbed_kinds::{self as kinds, Intent, Work};
 use seedbed_model::{
@@ -24,7 +24,7 @@ pub const LIMIT: Duration = Duration::from_secs(60);
 /// The number of placements that are inspected in parallel.
 const PARALLEL_MAX: usize = 8;
 
-pub async fn inspect_host(server: &Server, only: Option<&Key>) -> Result<Vec<HostFinding>, ApiError> {
+pub async fn inspect_host(server: &ServerCore, only: Option<&Key>) -> Result<Vec<HostFinding>, ApiError> {
     if server.host.containers.has_booted() {
         return Err(ApiError::unavailable("its machine has booted, and it is still bringing its objects back"));
     }
@@ -61,7 +61,7 @@ fn is_made(object: &Object, member: &MemberName) -> bool {
     !matches!(object.phase, Phase::Pending | Phase::Deleting) && object.placements.get(member).is_some_and(made)
 }
 
-fn work_of(server: &Server, object: &Object, me: &MemberName) -> Option<Work> {
+fn work_of(server: &ServerCore, object: &Object, me: &MemberName) -> Option<Work> {
     let local = kinds::local_of(object, me, |key| server.replica.store().get(key)).ok()??;
     Some(Work { local, intent: Intent::Present })
 }
@@ -105,7 +105,7 @@ pub struct SinceSource {
 ///
 /// # Errors
 /// Where the store cannot be read.
-pub fn since_source(server: &Server, source: &str, known: &BTreeSet<Key>) -> Result<SinceSource, StoreError> {
+pub fn since_source(server: &ServerCore, source: &str, known: &BTreeSet<Key>) -> Result<SinceSource, StoreError> {
     let extent = |read: &PartialState| {
         let mut extent = read_set::of_drift(source, read);
         extent.keys.extend(known.iter().cloned());
@@ -121,13 +121,17 @@ pub fn since_source(server: &Server, source: &str, known: &BTreeSet<Key>) -> Res
 }
 
 /// The last applied declarations of the objects of a source.
-pub fn last_of_source(server: &Server, source: &str) -> Result<seedbed_model::Desired, StoreError> {
+pub fn last_of_source(server: &ServerCore, source: &str) -> Result<seedbed_model::Desired, StoreError> {
     let state = blocking::block_in_place(|| server.replica.store().part(&|read| read_set::of_drift(source, read)))?;
     let owned = state.objects.values().filter(|object| object.management.source.as_deref() == Some(source));
     Ok(plan::last_desired(owned, &state))
 }
 
-fn edited<'a>(server: &Server, state: &ClusterState, objects: impl Iterator<Item = &'a Object>) -> Vec<PlannedChange> {
+fn edited<'a>(
+    server: &ServerCore,
+    state: &ClusterState,
+    objects: impl Iterator<Item = &'a Object>,
+) -> Vec<PlannedChange> {
     let node = server.replica.node();
     let liveness = server.replica.liveness();
     let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
@@ -136,7 +140,7 @@ fn edited<'a>(server: &Server, state: &ClusterState, objects: impl Iterator<Item
 
 /// Adds the changes that other clients have made in the store.
 pub fn add_edits(
-    server: &Server,
+    server: &ServerCore,
     state: &ClusterState,
     scope: &DriftScope<'_>,
     history: &[ChainedEntry],

@@ -8,7 +8,7 @@ use crate::error::store_failed;
 use crate::events::rfc3339;
 use crate::objects::records;
 use crate::replica::Replica;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
 use seedbed_model::{ClusterState, Object, Revision, SyncPolicy};
@@ -39,7 +39,11 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
 }
 
 /// Reverts to a revision.
-pub async fn apply(server: &Server, revision: Revision, options: ApplyOptions<'_>) -> Result<ApplyOutcome, ApiError> {
+pub async fn apply(
+    server: &ServerCore,
+    revision: Revision,
+    options: ApplyOptions<'_>,
+) -> Result<ApplyOutcome, ApiError> {
     let why = format!("back to revision {revision}");
     commit_plan(server, || planned(&server.replica, revision, options.expect), &why, options).await
 }

@@ -4,7 +4,7 @@ use crate::cluster::configure;
 use crate::error::store_failed;
 use crate::replica::Replica;
 use crate::rng::SystemRng;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds::SeededRng;
 use seedbed_model::{ClusterState, Desired, Finding, Key, Selection, SyncPolicy};
@@ -23,7 +23,7 @@ pub struct PlanOptions<'a> {
 }
 
 /// Replaces secrets in a desired state by their stored form.
-pub async fn hide_secrets(server: &Server, desired: &mut Desired) -> Result<(), ApiError> {
+pub async fn hide_secrets(server: &ServerCore, desired: &mut Desired) -> Result<(), ApiError> {
     let Some(declared) = desired.objects.get_mut(&Key::server()) else { return Ok(()) };
     let Some(stored) = server.replica.store().get(&Key::server()).map_err(store_failed)? else { return Ok(()) };
     let mut config = declared.spec.config();

@@ -10,7 +10,7 @@ use crate::blocking;
 use crate::commit::{settle_applied, stamp};
 use crate::error::store_failed;
 use crate::replica::Replica;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::profile::is_heritable;
 use seedbed_manifest::{self as manifest, Source};
@@ -21,7 +21,7 @@ use seedbed_plan::{Mode, Occasion, Plan, read_set, users};
 ///
 /// # Errors
 /// Findings, and failures of the store.
-pub async fn planned(server: &Server, request: PlanRequest, shows_secrets: bool) -> Result<Plan, ApiError> {
+pub async fn planned(server: &ServerCore, request: PlanRequest, shows_secrets: bool) -> Result<Plan, ApiError> {
     let (mut plan, state) = compared(server, request).await?;
     if shows_secrets {
         plan.reveal(&state);
@@ -32,7 +32,7 @@ pub async fn planned(server: &Server, request: PlanRequest, shows_secrets: bool)
 }
 
 /// The plan, and the state that it was made on.
-async fn compared(server: &Server, request: PlanRequest) -> Result<(Plan, ClusterState), ApiError> {
+async fn compared(server: &ServerCore, request: PlanRequest) -> Result<(Plan, ClusterState), ApiError> {
     let PlanRequest { desired, merge, selection, sync_policy, back_to, whole } = request;
     let (replica, sync_policy) = (&server.replica, of_selection(sync_policy, &selection));
     catch_up(replica).await?;
@@ -76,7 +76,7 @@ fn with_users(replica: &Replica, plan: Plan) -> Result<Plan, ApiError> {
 /// # Errors
 /// Findings, a stale plan, and failures of the store.
 pub async fn apply(
-    server: &Server,
+    server: &ServerCore,
     request: ApplyRequest,
     by: &str,
     wait: Option<Duration>,

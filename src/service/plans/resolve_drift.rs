@@ -7,7 +7,7 @@ use crate::objects::records;
 use crate::ownership::find;
 use crate::replica::Replica;
 use crate::rng::SystemRng;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, DriftResolution};
 use seedbed_model::{Change, ClusterState, Key, Object, Put, SyncPolicy};
 use seedbed_plan::{self as plan, Context, Mode, Plan, read_set};
@@ -16,7 +16,7 @@ use seedbed_plan::{self as plan, Context, Mode, Plan, read_set};
 ///
 /// # Errors
 /// 409 without drift or when a member could be cut off, 412 for another generation, and the refusals of an apply.
-pub async fn revert(server: &Server, request: &DriftResolution, by: &str) -> Result<(), ApiError> {
+pub async fn revert(server: &ServerCore, request: &DriftResolution, by: &str) -> Result<(), ApiError> {
     server.replica.store().read_index().await.map_err(store_failed)?;
     let safe = || -> Result<(Plan, ClusterState), ApiError> {
         let (_, plan, state) = planned(&server.replica, request)?;
@@ -34,7 +34,7 @@ pub async fn revert(server: &Server, request: &DriftResolution, by: &str) -> Res
 ///
 /// # Errors
 /// 409 without drift or for an object of a source, 412 for another generation.
-pub async fn adopt(server: &Server, request: &DriftResolution, by: &str) -> Result<(), ApiError> {
+pub async fn adopt(server: &ServerCore, request: &DriftResolution, by: &str) -> Result<(), ApiError> {
     commit_changes(server, by, || {
         let (mut object, plan, _) = planned(&server.replica, request)?;
         let key = &request.key;

@@ -14,7 +14,7 @@ use crate::error::store_failed;
 use crate::events::rfc3339;
 use crate::objects::records;
 use crate::replica::Replica;
-use crate::server::Server;
+use crate::server::ServerCore;
 use crate::telemetry::traces::TracedApply;
 use crate::wire::parse;
 use seedbed_api::{ApiError, ApplyReply, paths};
@@ -49,7 +49,7 @@ pub fn make_room(replica: &Replica, name: &str, now: Timestamp) -> Result<Change
     Ok((vec![expect.unwrap_or_else(|| records::absent(&SavedPlan::key(name)))], changes))
 }
 
-pub async fn usable(server: &Server, name: &str, body: &Bytes) -> Result<(Object, SavedPlan, Plan), ApiError> {
+pub async fn usable(server: &ServerCore, name: &str, body: &Bytes) -> Result<(Object, SavedPlan, Plan), ApiError> {
     server.replica.store().read_index().await.map_err(store_failed)?;
     let given: Option<Value> = if body.is_empty() { None } else { Some(parse(body)?) };
     if let Some(given) = &given {
@@ -70,7 +70,7 @@ pub async fn usable(server: &Server, name: &str, body: &Bytes) -> Result<(Object
 /// # Errors
 /// 412 when the state has changed since, 409 when the plan was used or deleted just now.
 pub async fn commit(
-    server: &Server,
+    server: &ServerCore,
     plan: &Plan,
     record: &Object,
     saved: SavedPlan,
@@ -87,7 +87,7 @@ pub async fn commit(
 }
 
 async fn submit_once(
-    server: &Server,
+    server: &ServerCore,
     plan: &Plan,
     record: &Object,
     saved: SavedPlan,
@@ -189,12 +189,12 @@ pub fn own_address(plan: &Plan, me: &MemberName) -> Option<Config> {
 }
 
 /// The file of a saved plan: the plan, the identity of its record, and the cluster's signature of both.
-pub fn file(server: &Server, (name, uid): (&str, Revision), saved: &SavedPlan) -> Result<Value, ApiError> {
+pub fn file(server: &ServerCore, (name, uid): (&str, Revision), saved: &SavedPlan) -> Result<Value, ApiError> {
     signed_file(server, name, Some(uid), saved)
 }
 
 /// A file of format 0 has no uid.
-fn signed_file(server: &Server, name: &str, uid: Option<Revision>, saved: &SavedPlan) -> Result<Value, ApiError> {
+fn signed_file(server: &ServerCore, name: &str, uid: Option<Revision>, saved: &SavedPlan) -> Result<Value, ApiError> {
     let mut file = saved.plan.clone();
     file["saved"] = json!({
         "name": name,
@@ -212,7 +212,7 @@ fn signed_file(server: &Server, name: &str, uid: Option<Revision>, saved: &Saved
 
 /// Refuses a file that differs from the current file of this record. The signature alone only proves that the cluster
 /// made it once.
-fn check_file(server: &Server, record: &Object, saved: &SavedPlan, given: &Value) -> Result<(), ApiError> {
+fn check_file(server: &ServerCore, record: &Object, saved: &SavedPlan, given: &Value) -> Result<(), ApiError> {
     let name = record.key.name.as_str();
     let own = signed_file(server, name, given["saved"].get("uid").map(|_| record.uid), saved)?;
     if is_same(own.to_string().as_bytes(), given.to_string().as_bytes()) {
@@ -226,7 +226,7 @@ fn check_file(server: &Server, record: &Object, saved: &SavedPlan, given: &Value
     }
 }
 
-fn check_signature(server: &Server, mut file: Value) -> Result<(), ApiError> {
+fn check_signature(server: &ServerCore, mut file: Value) -> Result<(), ApiError> {
     let cluster = file["saved"]["cluster"].as_str().unwrap_or_default().to_owned();
     let signature = file.as_object_mut().and_then(|file| file.remove("signature"));
     let signature = signature.as_ref().and_then(Value::as_str).unwrap_or_default();

@@ -12,7 +12,7 @@ use crate::access::caller::Caller;
 use crate::cluster::listen::MovedPorts;
 use crate::commit::commit_changes;
 use crate::objects::records;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, ApplyReply, PlanRequest, SavePlanRequest};
 use seedbed_kinds::records::saved_plan::{EXPIRES_MS, SavedPlan, SavedWork};
 use seedbed_model::{Change, Timestamp};
@@ -21,7 +21,7 @@ use seedbed_model::{Change, Timestamp};
 ///
 /// # Errors
 /// Those of planning and of [`make_room`].
-pub async fn save(server: &Server, caller: &Caller, request: SavePlanRequest) -> Result<Value, ApiError> {
+pub async fn save(server: &ServerCore, caller: &Caller, request: SavePlanRequest) -> Result<Value, ApiError> {
     let SavePlanRequest { request, name, title, expires_ms } = request;
     // A plan with errors cannot be saved.
     let plan = requests::planned(server, PlanRequest { whole: false, ..request }, false).await?;
@@ -57,7 +57,7 @@ pub async fn save(server: &Server, caller: &Caller, request: SavePlanRequest) ->
 ///
 /// # Errors
 /// 404.
-pub async fn forget(server: &Server, caller: &Caller, name: &str) -> Result<(), ApiError> {
+pub async fn forget(server: &ServerCore, caller: &Caller, name: &str) -> Result<(), ApiError> {
     commit_changes(server, &caller.audit(), || {
         let record = find(&server.replica, name)?;
         Ok((vec![records::unchanged(&record)], vec![Change::Forget { key: record.key }]))
@@ -71,7 +71,7 @@ pub async fn forget(server: &Server, caller: &Caller, name: &str) -> Result<(), 
 /// # Errors
 /// When the plan is missing, used, expired or stale, or its file was changed.
 pub async fn apply(
-    server: &Server,
+    server: &ServerCore,
     caller: &Caller,
     name: &str,
     body: &Bytes,

@@ -5,9 +5,9 @@ use std::time::Duration;
 use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 
+use crate::objects::volume::volume_of;
 use crate::peers::fanout;
-use crate::server::Server;
-use crate::transfer::volume::volume_of;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, internal};
 use seedbed_model::Key;
 use seedbed_plan::{Plan, PlannedChange};
@@ -17,7 +17,7 @@ const LIMIT: Duration = Duration::from_secs(5);
 const PARALLEL_MAX: usize = 8;
 
 /// Adds the sizes to the consequences of a plan, as far as the members tell them.
-pub async fn add(server: &Server, plan: &mut Plan) {
+pub async fn add(server: &ServerCore, plan: &mut Plan) {
     let stored_key = |key: &Key| plan.changes.iter().find(|change| change.key == *key).map(PlannedChange::stored_key);
     let keys: Vec<Option<Key>> =
         plan.consequences.iter().map(|it| stored_key(&it.key).filter(|_| it.depends_on_size())).collect();
@@ -39,12 +39,12 @@ pub async fn add(server: &Server, plan: &mut Plan) {
 }
 
 /// The bytes of those of the objects that this member has.
-pub async fn measure_here(server: &Server, keys: &[Key]) -> Vec<(Key, u64)> {
+pub async fn measure_here(server: &ServerCore, keys: &[Key]) -> Vec<(Key, u64)> {
     let measured: Vec<_> = keys.iter().map(|key| measure(server, key)).collect();
     stream::iter(measured).buffered(PARALLEL_MAX).collect::<Vec<_>>().await.into_iter().flatten().collect()
 }
 
-async fn measure(server: &Server, key: &Key) -> Option<(Key, u64)> {
+async fn measure(server: &ServerCore, key: &Key) -> Option<(Key, u64)> {
     let node = server.replica.node();
     let object = node.store.get(key).ok()?.filter(|it| it.assigned().any(|(member, _)| *member == node.name))?;
     let volume = volume_of(server, &object).await.ok()?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::capture::LOG;
 use super::log_buffer::LogFilter;
 use crate::peers::fanout;
-use crate::server::Server;
+use crate::server::ServerCore;
 use seedbed_api::{ApiError, MemberLog, paths};
 use seedbed_model::Timestamp;
 
@@ -13,7 +13,7 @@ use seedbed_model::Timestamp;
 const LIMIT: Duration = Duration::from_secs(5);
 
 /// The log of this member. Its times follow the clock of the cluster, so that the logs of all can be merged.
-pub fn here(server: &Server, filter: &LogFilter<'_>) -> MemberLog {
+pub fn here(server: &ServerCore, filter: &LogFilter<'_>) -> MemberLog {
     let (replica, member) = (&server.replica, server.replica.node().name.clone());
     let ahead_ms = replica.now().0 - replica.machine_time().0;
     let since = filter.since.map(|since| Timestamp(since.0.saturating_sub(ahead_ms)));
@@ -28,7 +28,7 @@ pub fn here(server: &Server, filter: &LogFilter<'_>) -> MemberLog {
 /// # Errors
 /// When the members cannot be read.
 pub async fn everywhere(
-    server: &Server,
+    server: &ServerCore,
     only: &[String],
     query: &str,
     own: MemberLog,

@@ -14,8 +14,8 @@ use crate::failure::Failure;
 use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::{MemberAddressPut, paths};
-use seedbed_daemon::recovery::{DatabaseListing, StoppedMember, list_database};
 use seedbed_model::MemberName;
+use seedbed_recovery::{DatabaseListing, StoppedMember, list_database};
 
 const RENUMBER_LIMIT: Duration = Duration::from_secs(90);
 /// Longer than a daemon with a diverged log runs, and shorter than systemd waits before it starts the next one.

@@ -14,8 +14,8 @@ use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_client::{BodyReader, body};
-use seedbed_daemon::recovery::{BackupInfo, stored_backups, verify_backup};
 use seedbed_model::MemberName;
+use seedbed_recovery::{BackupInfo, stored_backups, verify_backup};
 
 // A docstring here would replace the help of `seedbed backup`.
 #[derive(Subcommand, Debug)]

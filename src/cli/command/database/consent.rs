@@ -10,7 +10,7 @@ use crate::failure::Failure;
 use crate::session::{Session, failure};
 use seedbed_api::{ApiError, RecoveryReport};
 use seedbed_client::ClientError;
-use seedbed_daemon::recovery::{PreparedRecovery, StoppedMember};
+use seedbed_recovery::{PreparedRecovery, StoppedMember};
 
 /// The state directory, for a command that works on its files.
 ///

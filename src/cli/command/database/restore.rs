@@ -14,8 +14,8 @@ use crate::failure::Failure;
 use crate::session::{Session, failure};
 use seedbed_api::{RecoveryReport, RestoreOptions, paths};
 use seedbed_client::reader_body;
-use seedbed_daemon::recovery::StoppedMember;
 use seedbed_model::MemberName;
+use seedbed_recovery::StoppedMember;
 
 const RESTORE_LIMIT: Duration = Duration::from_secs(600);
 

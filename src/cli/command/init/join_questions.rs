@@ -11,10 +11,10 @@ use crate::session::{Session, failure};
 use seedbed_api::joining::{JoinPreflight, PREFLIGHT};
 use seedbed_api::{ClusterSection, InitRequest, JoinToken, MemberConfigKey};
 use seedbed_client::{ClientError, fetch_certificate, fingerprint};
-use seedbed_daemon::with_port;
 use seedbed_kinds::tables::value::{address_fault, member_name_fault};
 use seedbed_kinds::token::{admits, is_pattern};
 use seedbed_model::Secret;
+use seedbed_model::with_port;
 
 const REACH_LIMIT: Duration = Duration::from_secs(10);
 

@@ -11,9 +11,9 @@ use super::machine::Machine;
 use super::prompt::Prompt;
 use crate::failure::Failure;
 use crate::session::Session;
-use seedbed_daemon::with_port;
 use seedbed_kinds::tables::value::member_name_fault;
 use seedbed_manifest::SecretReference;
+use seedbed_model::with_port;
 use seedbed_model::{Config, Secret};
 
 /// Asks everything. A member of a cluster is only asked for what it may still add.

@@ -1,22 +1,16 @@
-//! The metrics of operations, warnings, sources and background loops.
+//! The metrics of operations, warnings and background loops.
 
-use super::figures::{Figures, Labels, MetricFamily, gauge, state_set};
+use super::figures::{Figures, Labels, MetricFamily, gauge};
 use seedbed_api::{ApiError, OperationClass, WarningStatus};
-use seedbed_kinds::Resource as _;
-use seedbed_kinds::source::SourceKind;
-use seedbed_service::error::store_failed;
 use seedbed_service::replica::Replica;
-use seedbed_service::server::Server;
-use seedbed_service::sources::source_status_now;
+use seedbed_service::server::ServerCore;
 use seedbed_service::warnings::Warnings;
-
-const SOURCE_STATUSES: [&str; 4] = ["ready", "reconciling", "stalled", "suspended"];
 
 /// The metrics.
 ///
 /// # Errors
 /// When the replica cannot be read.
-pub fn families(server: &Server) -> Result<Vec<MetricFamily>, ApiError> {
+pub fn families(server: &ServerCore) -> Result<Vec<MetricFamily>, ApiError> {
     let loops = server.replica.loops.all();
     let label = |name: &str| ("loop", name.to_owned());
     let rounds = loops.iter().flat_map(|(name, status)| {
@@ -33,11 +27,10 @@ pub fn families(server: &Server) -> Result<Vec<MetricFamily>, ApiError> {
         gauge("seedbed_loop_failures", "The rounds that have failed since the last success.", failures.collect()),
         gauge("seedbed_operations", "The operations that run on this member.", operations(server)),
         gauge("seedbed_warnings", "The warnings that nobody has acknowledged.", warnings(&server.replica)?),
-        gauge("seedbed_source_status", "1 for the status of the source, 0 for all others.", sources(&server.replica)?),
     ])
 }
 
-fn operations(server: &Server) -> Vec<(Labels, f64)> {
+fn operations(server: &ServerCore) -> Vec<(Labels, f64)> {
     let all = server.operations.list(|_| true);
     let samples = [("task", OperationClass::Task), ("websocket", OperationClass::Websocket)].map(|(word, class)| {
         let running = all.iter().filter(|it| it.class == class && !it.status_code.is_final());
@@ -52,13 +45,4 @@ fn warnings(replica: &Replica) -> Result<Vec<(Labels, f64)>, ApiError> {
         (vec![("severity", severity.to_owned())], new.iter().filter(|it| it.severity == severity).count() as f64)
     });
     Ok(samples.into())
-}
-
-fn sources(replica: &Replica) -> Result<Vec<(Labels, f64)>, ApiError> {
-    let mut samples = Vec::new();
-    for source in replica.store().list(SourceKind::KIND).map_err(store_failed)? {
-        let status = format!("{:?}", source_status_now(replica, &source)?.state);
-        samples.extend(state_set(&vec![("name", source.key.name)], "status", &SOURCE_STATUSES, &[status]));
-    }
-    Ok(samples)
 }

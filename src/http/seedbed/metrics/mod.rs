@@ -5,7 +5,7 @@
 
 mod activity;
 mod exposition;
-mod figures;
+pub mod figures;
 mod members;
 mod pools;
 #[cfg(test)]
@@ -21,13 +21,13 @@ use axum::response::{IntoResponse, Response};
 
 use self::exposition::text;
 use self::figures::MetricsInput;
+use crate::server::frontend::Frontend;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
 use seedbed_model::{Key, ReadSet};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::blocking;
 use seedbed_service::error::store_failed;
-use seedbed_service::server::Server;
 use seedbed_store::Epoch;
 
 /// The content type of OpenMetrics 1.0.
@@ -41,9 +41,10 @@ fn measured() -> ReadSet {
 
 /// `GET /1.0/metrics`.
 pub async fn show(
-    State(server): State<Arc<Server>>,
+    State(frontend): State<Arc<Frontend>>,
     Extension(caller): Extension<Caller>,
 ) -> Result<Response, ApiError> {
+    let server = &frontend.server;
     caller.trusted()?;
     let node = server.replica.node();
     let leadership = node.store.leadership().borrow().clone();
@@ -66,6 +67,9 @@ pub async fn show(
     let mut families = figures::families(&snapshot);
     families.extend(blocking::block_in_place(|| members::families(&server.replica))?);
     families.extend(blocking::block_in_place(|| activity::families(&server))?);
+    for of_feature in &frontend.metrics {
+        families.extend(blocking::block_in_place(|| of_feature(&server.replica))?);
+    }
     families.extend(pools::families(&server).await?);
     let text = text(families).map_err(|cause| ApiError::failed(format!("cannot write the metrics: {cause}")))?;
     let mut response = text.into_response();

@@ -10,7 +10,7 @@ use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_service::error::store_failed;
-use seedbed_service::server::Server;
+use seedbed_service::server::ServerCore;
 
 /// A disk that hangs must not cost the whole scrape.
 const LIMIT: Duration = Duration::from_secs(3);
@@ -19,7 +19,7 @@ const LIMIT: Duration = Duration::from_secs(3);
 ///
 /// # Errors
 /// When the replica cannot be read.
-pub async fn families(server: &Server) -> Result<Vec<MetricFamily>, ApiError> {
+pub async fn families(server: &ServerCore) -> Result<Vec<MetricFamily>, ApiError> {
     let pools = server.replica.store().list(StoragePool::KIND).map_err(store_failed)?;
     let calls: Vec<_> = pools.iter().map(|pool| tokio::time::timeout(LIMIT, usage_of(server, pool))).collect();
     let usages = join_all(calls).await;

@@ -1,0 +1,105 @@
+//! Puts a member together from its features.
+
+use std::sync::Arc;
+
+use axum::Router;
+use tokio::sync::{Mutex, watch};
+
+use crate::loops;
+use crate::options::{DaemonOptions, HostChoice};
+use seedbed_fake::FakeHost;
+use seedbed_host::{ClusterClock, Host};
+use seedbed_http::server::connection_limits::ConnectionLimits;
+use seedbed_http::{Frontend, Ports};
+use seedbed_linux::{self as linux, SystemClock, limits};
+use seedbed_membership::error::DaemonError;
+use seedbed_membership::state::Membership;
+use seedbed_membership::state_dir::StateDir;
+use seedbed_membership::{HttpsTransport, PeerRuntime, StoreOpener, machine, startup};
+use seedbed_service::{Events, Operations, Peers, Replica, ServerCore, Trust};
+use seedbed_sources::{Loader, UserError};
+use seedbed_workloads::{ImageQueue, Workloads};
+
+/// The states of a member's features.
+pub struct Assembly {
+    pub membership: Arc<Membership>,
+    pub workloads: Arc<Workloads>,
+    pub frontend: Arc<Frontend>,
+    /// The whole API with the web page.
+    pub router: Router,
+}
+
+/// Opens the state directory and the store. No port is open yet, and no loop runs.
+pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> {
+    let dir = StateDir::open(&options.state_dir)?;
+    let (loader, host) = (Arc::new(loader(options)?), host(options, &dir));
+    let (credentials, trust) = (Arc::new(startup::credentials(&dir)?), Arc::new(Trust::default()));
+    let peers = Arc::new(Peers::new(Arc::clone(&credentials), Arc::clone(&trust), dir.is_for_inspection()));
+    let transport = Arc::new(HttpsTransport::new(Arc::clone(&peers)));
+    let stores = StoreOpener { timing: options.timing.clone(), peer_runtime: PeerRuntime::start()?, transport };
+    let node = stores.open_place(&dir, credentials.server(), host.clock.as_ref()).await?;
+    let clock = Arc::new(ClusterClock::new(Arc::clone(&host.clock)));
+    let replica = Arc::new(Replica::new(node, Arc::clone(&clock), Arc::clone(&host.clock)));
+    let image_queue = Arc::new(ImageQueue::new(Arc::clone(&replica)));
+    let (events, ports) = (Arc::new(Events::default()), Arc::new(Ports::default()));
+    let server = Arc::new(ServerCore {
+        host: seedbed_workloads::in_cluster(host, &replica, &peers, Arc::clone(&image_queue)),
+        replica,
+        joining: watch::Sender::new(None),
+        undecided: watch::Sender::new(None),
+        trust,
+        credentials,
+        peers,
+        operations: Operations::new(Arc::clone(&events), clock),
+        ports: Mutex::default(),
+        listeners: Arc::clone(&ports) as _,
+        admission: Default::default(),
+        events,
+        strangers: Default::default(),
+        passwords: Default::default(),
+        traces: options.traces.clone(),
+        tally: watch::Sender::default(),
+        steps: watch::Sender::default(),
+        environment: machine::environment(),
+        crash: options.crash,
+    });
+    let frontend = Arc::new(Frontend {
+        server: Arc::clone(&server),
+        sessions: Arc::default(),
+        connections: ConnectionLimits::new(limits::files_max()),
+        bodies: Arc::default(),
+        peer_runtime: stores.peer_runtime.handle().clone(),
+        metrics: vec![seedbed_sources::metrics],
+    });
+    let (recordings, backup_locks) = Default::default();
+    let workloads = Arc::new(Workloads { server: Arc::clone(&server), recordings, backup_locks, image_queue });
+    let start_loops = loops::of_features(Arc::clone(&workloads), loader);
+    let membership = Arc::new(Membership::new(server, dir, stores, start_loops));
+    let router = seedbed_http::router(&frontend, routes(&membership, &workloads));
+    ports.serve(&frontend, router.clone());
+    Ok(Assembly { membership, workloads, frontend, router })
+}
+
+fn routes(membership: &Arc<Membership>, workloads: &Arc<Workloads>) -> Router {
+    seedbed_sources::routes()
+        .merge(seedbed_webhooks::routes())
+        .with_state(Arc::clone(&membership.server))
+        .merge(seedbed_membership::routes(membership))
+        .merge(seedbed_recovery::routes(membership))
+        .merge(seedbed_workloads::routes(workloads))
+}
+
+fn host(options: &DaemonOptions, dir: &StateDir) -> Host {
+    let host = match options.host {
+        HostChoice::Linux if !dir.is_for_inspection() => linux::host(&options.state_dir),
+        HostChoice::Linux | HostChoice::Fake => FakeHost::kept_in(&options.state_dir).host_with(Arc::new(SystemClock)),
+    };
+    Host { after_step: options.crash.after_step(&options.state_dir), ..host }
+}
+
+fn loader(options: &DaemonOptions) -> Result<Loader, DaemonError> {
+    Loader::new(&options.sources, &options.state_dir).map_err(|error| match error {
+        UserError::Unknown(name) => DaemonError::NoUser(name),
+        UserError::Unreadable(cause) => DaemonError::disk("read", "/etc/passwd", cause),
+    })
+}

@@ -1,0 +1,149 @@
+//! The whole member as one value, as release a5b9871b offers it to other programs. The features do not use it.
+
+mod lifecycle;
+
+use std::ops::Deref;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use axum::Router;
+use rustls::ServerConfig;
+use tokio::net::{TcpListener, UnixListener};
+use tokio::runtime::Handle;
+use tokio::sync::{Mutex, Notify, watch};
+
+use crate::assembly::Assembly;
+use seedbed_api::ApiError;
+use seedbed_host::{ByteStream, Locks};
+use seedbed_http::server::bodies::Bodies;
+use seedbed_http::server::connection_limits::ConnectionLimits;
+use seedbed_http::{Frontend, Sessions};
+use seedbed_membership::shared_certificate;
+use seedbed_membership::state::Membership;
+use seedbed_service::{Pair, ServerCore};
+use seedbed_workloads::Recordings;
+
+pub use lifecycle::{ClusterLifecycle, LifecycleFuture};
+
+/// A running member. It dereferences to the parts that all features share, such as `replica`, `peers` and `host`.
+pub struct Server {
+    /// Wakes the loop that keeps the liveness report current.
+    pub members_changed: Arc<Notify>,
+    /// Makes the daemon stop, as a signal does.
+    pub shutdown_requested: Arc<Notify>,
+    /// Locked while a member is removed.
+    pub removals: Arc<Mutex<()>>,
+    /// Whether the last scheduled backup of the database has failed.
+    pub backup_has_failed: Arc<AtomicBool>,
+    /// What programs in this member's instances have written for later.
+    pub recordings: Arc<Recordings>,
+    /// Held by its name while a backup is written or imported on this member.
+    pub backup_locks: Arc<Locks>,
+    /// The runtime for Raft and the calls between stores.
+    pub peer_runtime: Handle,
+    /// The links and sessions of the web page.
+    pub sessions: Arc<Sessions>,
+    /// The number of connections to the HTTPS port.
+    pub connections: Arc<ConnectionLimits>,
+    /// The memory that request bodies take.
+    pub bodies: Arc<Bodies>,
+    /// Forms, joins and leaves clusters.
+    pub lifecycle: Arc<dyn ClusterLifecycle>,
+    /// Backs up the database, and changes the address of this member.
+    pub recovery: Arc<RecoveryControl>,
+    membership: Arc<Membership>,
+    frontend: Arc<Frontend>,
+    router: Router,
+}
+
+impl Server {
+    pub(crate) fn of(Assembly { membership, workloads, frontend, router }: Assembly) -> Self {
+        Self {
+            members_changed: Arc::clone(&membership.members_changed),
+            shutdown_requested: Arc::clone(&membership.shutdown_requested),
+            removals: Arc::clone(&membership.removals),
+            backup_has_failed: Arc::clone(&membership.backup_has_failed),
+            recordings: Arc::clone(&workloads.recordings),
+            backup_locks: Arc::clone(&workloads.backup_locks),
+            peer_runtime: frontend.peer_runtime.clone(),
+            sessions: Arc::clone(&frontend.sessions),
+            connections: Arc::clone(&frontend.connections),
+            bodies: Arc::clone(&frontend.bodies),
+            lifecycle: Arc::new(Arc::clone(&membership)),
+            recovery: Arc::new(RecoveryControl(Arc::clone(&membership))),
+            membership,
+            frontend,
+            router,
+        }
+    }
+
+    /// The subject of an operation that this member runs.
+    pub fn subject(&self, description: &'static str) -> seedbed_service::operations::Subject {
+        self.membership.server.subject(description)
+    }
+}
+
+impl Deref for Server {
+    type Target = Arc<ServerCore>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.membership.server
+    }
+}
+
+/// The requests of recovery.
+pub struct RecoveryControl(Arc<Membership>);
+
+impl RecoveryControl {
+    /// A backup of the database.
+    pub fn backup(&self) -> LifecycleFuture<'_, ByteStream> {
+        Box::pin(seedbed_recovery::backup(&self.0))
+    }
+
+    /// Moves this member to another address.
+    pub fn renumber(&self, address: String, by: String) -> LifecycleFuture<'_, ()> {
+        Box::pin(async move { seedbed_recovery::renumber(&self.0.dir, &self.0.server, &address, &by).await })
+    }
+}
+
+/// The router for the whole API and the web page.
+pub fn router(server: &Arc<Server>) -> Router {
+    server.router.clone()
+}
+
+/// The router for `core.metrics_address`.
+pub fn metrics_router(server: &Arc<Server>) -> Router {
+    seedbed_http::metrics_router(&server.frontend)
+}
+
+/// Serves a unix socket until `stop` turns true.
+pub async fn serve_unix(server: Arc<Server>, router: Router, listener: UnixListener, stop: watch::Receiver<bool>) {
+    seedbed_http::serve_unix(Arc::clone(&server.membership.server), router, listener, stop).await;
+}
+
+/// Serves HTTPS until `stop` turns true. The handle is that of the runtime for clients.
+pub async fn serve_tls(
+    server: Arc<Server>,
+    service: (Router, Handle),
+    listener: TcpListener,
+    config: Arc<ServerConfig>,
+    stop: watch::Receiver<bool>,
+) {
+    seedbed_http::serve_tls(Arc::clone(&server.frontend), service, listener, config, stop).await;
+}
+
+/// Fetches the pair of the shared certificate from another member. Returns whether this member uses it now.
+///
+/// # Errors
+/// When the store cannot be read, or the certificate cannot be kept.
+pub async fn follow_shared_certificate(server: &Server) -> Result<bool, ApiError> {
+    shared_certificate::follow(&server.membership).await
+}
+
+/// Replaces the shared certificate, and removes the join tokens.
+///
+/// # Errors
+/// When the entry cannot be committed.
+pub async fn renew_shared_certificate(server: &Server, by: &str, pair: Pair) -> Result<(), ApiError> {
+    shared_certificate::renew(&server.membership, by, pair).await
+}

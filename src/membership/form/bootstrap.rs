@@ -1,0 +1,176 @@
+//! Bootstraps a cluster of this member: one entry names it, enables clustering and contains every declared object.
+
+use crate::cluster::shared_certificate;
+use seedbed_service as service;
+use seedbed_service::cluster::listen::listen_on;
+use std::sync::Arc;
+
+use super::super::state_dir::DatabaseOwner;
+use super::apply::limit;
+use super::part::MemberFormation;
+use crate::error::failed;
+use crate::initial_records::{self, Clustering};
+use crate::state::Membership;
+use seedbed_api::{ApiError, InitOutcome, InitReply};
+use seedbed_kinds::member::Member;
+use seedbed_model::{
+    Change, ClusterState, Command, Config, Desired, Expect, Key, MemberName, Reply, Revision, SyncPolicy, Write,
+};
+use seedbed_plan::{Context, Mode, Plan, plan};
+use seedbed_service::objects::records;
+use seedbed_service::{LocalMember, Pair, ServerCore, SystemRng, store_failed};
+use seedbed_store::{MemoryState, Peer};
+
+/// Forms the cluster, or leaves everything as it was.
+pub async fn bootstrap(
+    membership: &Arc<Membership>,
+    part: &MemberFormation,
+    mut desired: Desired,
+    by: &str,
+    timeout_ms: Option<u64>,
+) -> Result<InitReply, ApiError> {
+    let server = &membership.server;
+    service::hide_secrets(server, &mut desired).await?;
+    let node = server.replica.node();
+    let state = node.store.state().map_err(store_failed)?;
+    let shared = shared_certificate::new_pair()?;
+    let naming = naming(server, part, &node, (&state, &shared), by)?;
+    let plan = dry_run(server, part, &desired, state, &naming)?;
+    let listen = listen_keys(&desired, part);
+    listen_on(server, &listen).await?;
+    membership.dir.set_pair("cluster", Some(&shared)).map_err(failed)?;
+    let outcome = commit(membership, part, &node, naming, &plan, listen).await;
+    match outcome {
+        Ok(revision) => {
+            server.credentials.set_cluster(Some(shared));
+            super::removal_notice::clear(&membership.dir)?;
+            let keys: Vec<Key> = plan.changes.into_iter().map(|change| change.key).collect();
+            service::settle(&server.replica.store(), &keys, limit(timeout_ms)).await?;
+            Ok(InitReply {
+                outcome: InitOutcome::Bootstrapped,
+                server_name: part.name.clone(),
+                revision: Some(revision),
+            })
+        }
+        Err(error) => {
+            membership.dir.set_pair("cluster", None).map_err(failed)?;
+            listen_on(server, &service::configuration(&server.replica, &node.name)?).await?;
+            Err(error)
+        }
+    }
+}
+
+/// The addresses of this member in the file; by default the one at which the others will reach it.
+fn listen_keys(desired: &Desired, part: &MemberFormation) -> Config {
+    let own = desired.objects.get(&Key::server()).map(|server| server.of(&part.name)).unwrap_or_default();
+    Config::from([(service::HTTPS_ADDRESS, part.address.as_str())]).overlaid(&service::listen_keys(&own))
+}
+
+/// The write that turns the standalone member into a cluster of one, under its new name.
+fn naming(
+    server: &ServerCore,
+    part: &MemberFormation,
+    node: &LocalMember,
+    (state, shared): (&ClusterState, &Pair),
+    by: &str,
+) -> Result<Write, ApiError> {
+    let missing = || ApiError::failed("the first records of this member are missing: restart the daemon");
+    let old = state.get(&Key::member(&node.name)).ok_or_else(missing)?;
+    let list = state.get(&Key::membership()).ok_or_else(missing)?;
+    let member = Member {
+        address: part.address.clone(),
+        failure_domain: part.declared.failure_domain.clone(),
+        description: part.declared.description.clone(),
+        groups: part.declared.groups.clone(),
+        roles: part.declared.roles.clone(),
+        config: part.declared.config.clone(),
+        ..initial_records::member(node.id, server.credentials.server())
+    };
+    let (mut expect, mut changes) = seedbed_plan::membership::rename_in_records(&node.name, &part.name, state);
+    expect.extend([records::unchanged(old), records::unchanged(list)]);
+    if part.name != node.name {
+        changes.push(Change::Forget { key: old.key.clone() });
+        changes.push(Change::RenameMember { from: node.name.clone(), to: part.name.clone() });
+    }
+    changes.push(records::record(Key::member(&part.name), records::spec_of(&member)?));
+    changes
+        .push(records::record(Key::membership(), initial_records::membership(Clustering::On(shared)).map_err(failed)?));
+    Ok(Write {
+        request: uuid::Uuid::new_v4().to_string(),
+        at: server.replica.now(),
+        by: by.to_owned(),
+        origin: None,
+        expect,
+        changes,
+    })
+}
+
+/// Plans the manifest as if the member were named already, so that errors show before anything is changed.
+fn dry_run(
+    server: &ServerCore,
+    part: &MemberFormation,
+    desired: &Desired,
+    state: ClusterState,
+    naming: &Write,
+) -> Result<Plan, ApiError> {
+    let revision = Revision(state.revision.0 + 1);
+    let mut memory = MemoryState::default();
+    memory.state = state;
+    memory.apply(revision, &Command::Write(naming.clone()));
+    let liveness = server.replica.liveness();
+    let context =
+        Context { here: &part.name, liveness: &liveness, mode: Mode::Merge, sync_policy: Some(&SyncPolicy::default()) };
+    plan(desired, &memory.state, &context, &mut SystemRng).map_err(|findings| {
+        ApiError::bad_request("the manifest cannot be applied: nothing was changed").with_findings(findings)
+    })
+}
+
+async fn commit(
+    membership: &Arc<Membership>,
+    part: &MemberFormation,
+    node: &Arc<LocalMember>,
+    naming: Write,
+    plan: &Plan,
+    listen: Config,
+) -> Result<Revision, ApiError> {
+    let peer = Peer { id: node.id, address: part.address.clone() };
+    node.store.set_address(peer.clone()).await.map_err(store_failed)?;
+    let owner = DatabaseOwner { id: node.id, address: peer.address, name: Some(part.name.clone()), listen };
+    membership.dir.set_owner(&membership.dir.database(), &owner).map_err(failed)?;
+    let command = in_one_entry(naming, plan);
+    match node.store.submit(command).await.map_err(store_failed)? {
+        Reply::Applied { revision } => {
+            node.store.sync().await.map_err(store_failed)?;
+            take_name(membership, node, &part.name).await;
+            Ok(revision)
+        }
+        Reply::Refused { .. } => Err(ApiError::conflict("changed by somebody else in between; try again")),
+        Reply::Nothing => Err(ApiError::failed("the log took no command")),
+    }
+}
+
+/// Joins the naming and the plan in one entry. Preconditions of the plan on records that the naming changes are left
+/// out: the plan was made after that change.
+fn in_one_entry(naming: Write, plan: &Plan) -> Command {
+    let Write { request, at, by, origin, mut expect, mut changes } = naming;
+    let changed: Vec<Key> = expect.iter().map(|it| it.key.clone()).collect();
+    let named = |key: &Key| key.kind.as_str() == Key::MEMBER || key.location.is_some() || changed.contains(key);
+    if let Command::Write(planned) = plan.write(request.clone(), at, by.clone()) {
+        expect.extend(planned.expect.into_iter().filter(|it: &Expect| !named(&it.key)));
+        changes.extend(planned.changes);
+    }
+    Command::Write(Write { request, at, by, origin, expect, changes })
+}
+
+async fn take_name(membership: &Arc<Membership>, node: &Arc<LocalMember>, name: &MemberName) {
+    let server = &membership.server;
+    server.replica.node.send_replace(Arc::new(LocalMember {
+        store: node.store.clone(),
+        name: name.clone(),
+        id: node.id,
+    }));
+    if let Some((_, known_as)) = membership.loops.lock().await.as_ref() {
+        known_as.send_replace(name.clone());
+    }
+    server.trust.refresh(&node.store);
+}

@@ -1,0 +1,61 @@
+//! The joiner's part of the preflight check: it tries out on its host what it would have to make.
+
+use crate::cluster::agreement::{CANNOT_JOIN, DIFFERS};
+use seedbed_api::ApiError;
+use seedbed_api::joining::JoinPlacement;
+use seedbed_host::{Host, HostError, Lasting};
+use seedbed_kinds::storage_pool::{StoragePool, joining};
+use seedbed_kinds::{self as kinds, Inputs, Local, Resource};
+use seedbed_model::{Finding, MemberName, Spec};
+
+/// The code of what a machine lacks.
+pub const LACKS: &str = "SB141";
+
+/// Everything that the host lacks. Nothing is changed.
+pub async fn check(host: &Host, me: &MemberName, placements: &[JoinPlacement]) -> Vec<Finding> {
+    let (mut findings, mut disks) = (Vec::new(), Vec::new());
+    for placement in placements {
+        if !placement.is_required {
+            continue;
+        }
+        for error in lacking(host, &local(placement, me), &mut disks).await {
+            let finding = Finding::error(LACKS, format!("{}: {}", placement.key, error.cause));
+            findings.push(Finding { help: error.hint.into_iter().collect(), ..finding });
+        }
+    }
+    findings
+}
+
+async fn lacking(host: &Host, local: &Local<Spec>, disks: &mut Vec<String>) -> Vec<HostError> {
+    let Some(actuator) = kinds::of(&local.key).and_then(|kind| kind.actuator()) else { return Vec::new() };
+    let mut errors = Vec::new();
+    if is_pool(local) {
+        errors = joining::lacking(host, local, disks).await.unwrap_or_else(|error| vec![error]);
+    }
+    match actuator.preflight(host, local, None).await {
+        Ok(rejected) => errors.extend(rejected.map(HostError::from)),
+        Err(error) if errors.iter().any(|known| known.reason == error.reason) => {}
+        Err(error) => errors.push(error),
+    }
+    // The member's loop tries the rest again.
+    errors.retain(|error| error.lasting == Lasting::UntilMended);
+    errors
+}
+
+/// Whether the object is a storage pool.
+pub fn is_pool(local: &Local<Spec>) -> bool {
+    local.key.kind.as_str() == <StoragePool as Resource>::KIND
+}
+
+/// A placement as the actuators take it.
+pub fn local(placement: &JoinPlacement, me: &MemberName) -> Local<Spec> {
+    let JoinPlacement { key, uid, spec, config, .. } = placement.clone();
+    Local { key, uid, member: me.clone(), spec, config, known: false, declared: None, inputs: Inputs::default() }
+}
+
+/// The refusal of a join with all that prevents it.
+pub fn refusal(findings: Vec<Finding>) -> ApiError {
+    let only_differs = findings.iter().all(|finding| finding.code == DIFFERS);
+    let text = if only_differs { CANNOT_JOIN } else { "this member cannot join: the preflight check has failed" };
+    ApiError::bad_request(format!("{text}; nothing was changed, here or there")).with_findings(findings)
+}

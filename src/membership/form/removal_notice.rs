@@ -1,0 +1,33 @@
+//! The notice that a member was removed by force. It is a file, because it outlives the database.
+
+use crate::durable;
+use crate::error::failed;
+use crate::state_dir::StateDir;
+use seedbed_api::ApiError;
+use seedbed_model::MemberName;
+
+const FILE: &str = "removed.txt";
+
+/// Leaves the notice.
+pub fn write(dir: &StateDir, name: &MemberName) -> Result<(), ApiError> {
+    let text = format!(
+        "{name} was removed from its cluster, and stands alone now. Its containers were stopped.\n\
+         Its data is kept in {}: database.removed*, images.removed*, backups.removed*, and the volumes in storage-pools.\n\
+         To join again: `seedbed cluster add {name}` on a member, then `seedbed cluster join TOKEN` here. Old volumes \
+         are then kept as NAME.removed-N.\n\
+         To stay alone: delete {FILE} in that directory.\n",
+        dir.path("").display()
+    );
+    tracing::error!("{}", text.trim_end().replace('\n', " "));
+    durable::write(&dir.path(FILE), &text, 0o600).map_err(failed)
+}
+
+/// The notice, if there is one.
+pub fn read(dir: &StateDir) -> Result<Option<String>, ApiError> {
+    Ok(durable::read(&dir.path(FILE)).map_err(failed)?.map(|text| text.trim_end().to_owned()))
+}
+
+/// Removes it.
+pub fn clear(dir: &StateDir) -> Result<(), ApiError> {
+    durable::remove(&dir.path(FILE)).map_err(failed)
+}

@@ -1,0 +1,32 @@
+//! The measurements of this member.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use crate::state::Membership;
+use seedbed_client::der_of;
+use seedbed_model::{HealthSample, Timestamp};
+use seedbed_service::access::caller::Validity;
+use seedbed_service::access::credentials::Pair;
+
+/// Measures now.
+pub async fn measure(membership: &Arc<Membership>) -> HealthSample {
+    let server = &membership.server;
+    // The database may have a disk of its own.
+    let disk = server.host.hardware.disk_space(server.host.dirs.state.join("database")).await;
+    let (own, presented) = (server.credentials.server(), server.credentials.presented());
+    // A member of its own cluster may not have heard yet that this machine has replaced another.
+    let claimed_by = server.strangers.misdirected.recent_caller().filter(|from| !server.trust.is_member_at(*from));
+    HealthSample {
+        claimed_by,
+        backup_has_failed: membership.backup_has_failed.load(Ordering::Relaxed),
+        clock: server.replica.machine_time(),
+        disk: disk.inspect_err(|error| tracing::debug!(%error, "the free space is unknown")).ok(),
+        member_certificate_until: valid_until(own),
+        cluster_certificate_until: valid_until(&presented).filter(|_| presented.certificate != own.certificate),
+    }
+}
+
+fn valid_until(pair: &Pair) -> Option<Timestamp> {
+    der_of(&pair.certificate).map(|der| Validity::of(&der).until)
+}

@@ -1,0 +1,101 @@
+//! The loop that carries evacuations and restores out. Every member runs it, but only the leader acts.
+
+use std::time::Duration;
+
+use super::situation;
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase};
+use seedbed_model::{Command, Key};
+use seedbed_plan::maintenance::{Situation, next_step};
+use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
+use seedbed_service::commit::commit_once;
+use seedbed_service::error::store_failed;
+use seedbed_service::loop_context::LoopContext;
+use seedbed_service::server::ServerCore;
+use seedbed_store::TopicSubscription;
+
+/// How often liveness and time limits are checked while a member is evacuated.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Reports come in bursts.
+const SETTLE: Duration = Duration::from_millis(20);
+/// For how long a request that was decided before the evacuation may still place an instance.
+const LATECOMERS_MS: u64 = 60_000;
+
+/// The loop.
+pub struct Evacuator {
+    context: LoopContext,
+    /// The changes of instances, while a member is evacuated.
+    instances: Option<TopicSubscription>,
+}
+
+impl Evacuator {
+    /// A loop that has done nothing yet.
+    pub fn new(context: LoopContext) -> Self {
+        Self { context, instances: None }
+    }
+}
+
+impl BackgroundLoop for Evacuator {
+    const SCHEDULE: Schedule =
+        Schedule { settle: SETTLE, follows_leadership: true, is_cancellable: true, ..Schedule::named("evacuations") };
+
+    fn changes(&self) -> Option<TopicSubscription> {
+        Some(self.context.node.store.changes(&[Evacuation::KIND]))
+    }
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.context;
+        let keys = node.store.keys(Evacuation::KIND, None).map_err(store_failed)?;
+        self.instances = (!keys.is_empty()).then(|| node.store.changes(&[Instance::KIND]));
+        let mut outcome = Ok(if keys.is_empty() { NextRound::OnChange } else { NextRound::After(POLL_INTERVAL) });
+        let is_leader = node.store.leadership().borrow().is_me;
+        for key in if is_leader { keys } else { Vec::new() } {
+            outcome = advance(server, &key).await.and(outcome);
+        }
+        outcome
+    }
+
+    async fn woken(&mut self) {
+        let has_changed = async { self.instances.as_mut()?.changed().await.ok() };
+        if has_changed.await.is_none() {
+            std::future::pending().await
+        }
+    }
+}
+
+async fn advance(server: &ServerCore, key: &Key) -> Result<(), ApiError> {
+    if is_at_rest(server, key)? {
+        return Ok(());
+    }
+    let now = situation::read(&server.replica, Situation::of_instances, "")?;
+    let Some(evacuation) = stored(&now, key) else { return Ok(()) };
+    let Some(step) = next_step(&now, &evacuation) else { return Ok(()) };
+    let (mut expect, mut changes) = situation::replace(&now, key.clone(), step.evacuation.as_ref())?;
+    if let Some(Command::Write(write)) = step.command {
+        expect.extend(write.expect);
+        changes.extend(write.changes);
+    }
+    commit_once(server, &evacuation.by, (expect, changes)).await.map(drop)
+}
+
+/// A member may stay evacuated for weeks: this tells so without reading the instances of all others.
+fn is_at_rest(server: &ServerCore, key: &Key) -> Result<bool, ApiError> {
+    let now = situation::read(&server.replica, Situation::of_members, "")?;
+    let Some(evacuation) = stored(&now, key) else { return Ok(true) };
+    let Some(name) = now.name_of(evacuation.member) else { return Ok(false) };
+    if evacuation.phase != EvacuationPhase::Evacuated {
+        let is_away = now.is_offline(&name) && evacuation.current.is_none() && evacuation.mode != Evacuation::SKIP;
+        return Ok(is_away || evacuation.failure().is_some());
+    }
+    if now.state.get(key).is_some_and(|record| now.stamp.at.since_ms(record.updated_at) < LATECOMERS_MS) {
+        return Ok(false);
+    }
+    let placed = server.replica.store().work(&name).map_err(store_failed)?;
+    Ok(!placed.iter().any(|object| evacuation.is_due(object, &name)))
+}
+
+fn stored(now: &Situation, key: &Key) -> Option<Evacuation> {
+    now.state.get(key)?.spec.read().ok()
+}

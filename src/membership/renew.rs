@@ -1,0 +1,98 @@
+//! Updates the member record after an upgrade, because it contains the version that the member runs.
+
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+use seedbed_api::ApiError;
+use seedbed_kinds::member::id_of;
+use seedbed_model::{Key, Object, Phase, Revision, Spec};
+use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
+use seedbed_service::loop_context::LoopContext;
+use seedbed_service::objects::records;
+use seedbed_service::{EXTENSIONS, LocalMember, Release, ServerCore, commit_once};
+
+/// The pause before a retry. A cluster without a leader accepts no write, so there is no hurry.
+const AGAIN: Duration = Duration::from_secs(5);
+
+/// Runs until the record matches this program.
+pub struct RecordRenewal {
+    context: LoopContext,
+    applied: watch::Receiver<Revision>,
+}
+
+impl RecordRenewal {
+    pub fn new(context: LoopContext) -> Self {
+        Self { applied: context.node.store.applied(), context }
+    }
+}
+
+impl BackgroundLoop for RecordRenewal {
+    const SCHEDULE: Schedule = Schedule::named("member-record");
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let LoopContext { server, node } = &self.context;
+        self.applied.mark_unchanged();
+        // After a downgrade, an old copy may lack the entry in which the newer program has named itself.
+        let is_fresh = server.replica.outdated().is_none();
+        let is_done = match own(node) {
+            Some(record) if is_current(&record.spec) => is_fresh,
+            Some(record) => renewed(server, &record).await,
+            None => false,
+        };
+        Ok(if is_done { NextRound::Never } else { NextRound::After(AGAIN) })
+    }
+
+    // The record may not exist yet, or may have changed while it was being written.
+    async fn woken(&mut self) {
+        if self.applied.changed().await.is_err() {
+            std::future::pending().await
+        }
+    }
+}
+
+fn own(node: &LocalMember) -> Option<Object> {
+    let members = node.store.list(Key::MEMBER).ok()?;
+    members.into_iter().find(|member| id_of(member) == node.id && member.phase == Phase::Created)
+}
+
+fn is_current(spec: &Spec) -> bool {
+    Release::of(spec) == *Release::running() && spec.text("extensions_digest") == EXTENSIONS.digest
+}
+
+async fn renewed(server: &ServerCore, record: &Object) -> bool {
+    let mut spec = record.spec.clone();
+    // The leader passes this on to Raft: see `reconcile::levels`.
+    Release::running().write(&mut spec);
+    spec.0.insert("api_extensions".to_owned(), EXTENSIONS.count.into());
+    spec.0.insert("extensions_digest".to_owned(), EXTENSIONS.digest.clone().into());
+    let change = records::revised(record, spec, Default::default());
+    match commit_once(server, "daemon", (vec![records::unchanged(record)], vec![change])).await {
+        Ok(_) => true,
+        Err(error) => {
+            tracing::debug!(error = %error.message, "the record of this member is not renewed yet");
+            false
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use seedbed_model::Spec;
+
+    const SCHEMA: u64 = seedbed_model::Level::NEWEST.0;
+
+    #[test]
+    fn a_record_of_another_version_or_level_or_without_its_extensions_is_not_current() {
+        let spec = |version: &str, digest: &str, schema: u64| {
+            let fields = [("version", version.into()), ("extensions_digest", digest.into()), ("schema", schema.into())];
+            Spec(fields.into_iter().map(|(field, value)| (field.to_owned(), value)).collect())
+        };
+        let ours = env!("CARGO_PKG_VERSION");
+        assert!(is_current(&spec(ours, &EXTENSIONS.digest, SCHEMA)));
+        assert!(!is_current(&spec("0.0.1", &EXTENSIONS.digest, SCHEMA)));
+        assert!(!is_current(&spec(ours, "", SCHEMA)));
+        assert!(!is_current(&spec(ours, &EXTENSIONS.digest, SCHEMA - 1)));
+    }
+}

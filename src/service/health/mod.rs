@@ -1,6 +1,0 @@
-//! The health of the machines: each member measures its own, and the leader turns the samples into conditions, which
-//! reach the others with its liveness report.
-
-pub mod misdirected_calls;
-pub mod monitor;
-pub mod sample;

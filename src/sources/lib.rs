@@ -1,0 +1,20 @@
+//! Sources: the directories and repositories that a cluster follows by itself. The crate `sync` has the round that they share
+//! with `seedbed watch`.
+
+mod access;
+mod healing;
+mod loader;
+mod metrics;
+mod push_hook;
+mod reader;
+mod requests;
+mod round;
+mod routes;
+mod source_loop;
+mod unread;
+
+pub use loader::{Loader, SourceReading, UserError};
+pub use metrics::metrics;
+pub use requests::{hand_over, set_source_status, source_status};
+pub use routes::routes;
+pub use source_loop::SourceLoop;

@@ -1,0 +1,368 @@
+//! Reads one source, as long as it is unchanged and assigned to this member.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
+
+use super::access;
+use super::healing::{DriftCheck, Healing};
+use super::loader::Loader;
+use super::round::{Round, is_open};
+use crate::requests::{set_source_status, source_status};
+use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
+use seedbed_model::{Desired, Generation, Heal, Object};
+use seedbed_service::{ServerCore, last_of_source};
+use seedbed_sync::git::{self, Checkout, GitError, GitRemote};
+use seedbed_sync::round::verdict_of;
+use seedbed_sync::{Digest, Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
+
+/// The pause before a status is written again.
+const RETRY: Duration = Duration::from_secs(1);
+/// How often drift is checked at least. This costs nothing while the state is unchanged.
+const HEAL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Reads one source.
+pub struct Reader {
+    server: Arc<ServerCore>,
+    loader: Arc<Loader>,
+    name: String,
+    generation: Generation,
+    spec: SourceSpec,
+    home: PathBuf,
+    requests: watch::Receiver<u64>,
+    /// The status of the source, as this reader last wrote it.
+    status: SourceStatus,
+    /// The status after the last set that was evaluated. It is restored when that set is back.
+    evaluated: SourceStatus,
+    /// The drift of this source's objects.
+    healing: Healing,
+    /// The set that this reader has applied last, for repairs while newer ones cannot be applied.
+    last_good: Option<Desired>,
+}
+
+impl Reader {
+    /// A reader that has done nothing yet.
+    pub fn new(
+        server: Arc<ServerCore>,
+        loader: Arc<Loader>,
+        object: &Object,
+        spec: SourceSpec,
+        home: PathBuf,
+        requests: watch::Receiver<u64>,
+    ) -> Self {
+        let (name, generation) = (object.key.name.clone(), object.generation);
+        let status = SourceStatus::default();
+        let healing = Healing::default();
+        Self {
+            server,
+            loader,
+            name,
+            generation,
+            spec,
+            home,
+            requests,
+            evaluated: status.clone(),
+            status,
+            healing,
+            last_good: None,
+        }
+    }
+
+    /// Reads until it is aborted.
+    pub async fn run(mut self) {
+        self.status = source_status(&self.server.replica.store(), &self.name).unwrap_or_default();
+        self.suspended().await;
+        // A set that an earlier reader has applied needs no second round; an unfinished one does.
+        let is_known = self.status.observed == self.generation && self.status.state == SourceState::Ready;
+        if is_known {
+            self.evaluated = self.status.clone();
+        }
+        match self.spec.git.is_empty() {
+            true => self.follow_path(is_known).await,
+            false => self.follow_git(is_known).await,
+        }
+    }
+
+    /// Reports that it is unknown which member has the directory, instead of reading it.
+    pub async fn lost(mut self) {
+        self.status = source_status(&self.server.replica.store(), &self.name).unwrap_or_default();
+        let members = self.server.replica.members().unwrap_or_default();
+        let names: Vec<String> = members.iter().map(|member| member.key.name.clone()).collect();
+        let why =
+            format!("no member is named that has `{}`: set `member` to one of {}", self.spec.path, names.join(", "));
+        self.set_state(self.status.clone(), SourceState::Stalled, Reason::SourceMissing, &why).await;
+    }
+
+    async fn suspended(&mut self) {
+        let Some(until) = self.spec.suspended_until else { return };
+        let left = u64::try_from(until.0 - self.server.replica.now().0).unwrap_or(0);
+        if left > 0 {
+            let mut status = self.status.clone();
+            status.observed = self.generation;
+            let status =
+                status.state(SourceState::Suspended, Reason::Suspended, "nobody reads it", self.server.replica.now());
+            self.write(status).await;
+            sleep(Duration::from_millis(left)).await;
+        }
+    }
+
+    async fn follow_path(&mut self, is_known: bool) {
+        let poll = Duration::from_millis(self.spec.interval_ms());
+        let known = Digest::read(&self.status.digest).filter(|_| is_known);
+        let top = PathBuf::from(&self.spec.path);
+        let mut follower = Follower::new(self.roots(&top), WatchTiming { poll, ..WatchTiming::default() }, known);
+        let mut tick = interval(poll.min(HEAL_INTERVAL));
+        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            if *self.requests.borrow_and_update() > self.status.handled {
+                follower.request_round();
+            }
+            let event = tokio::select! {
+                event = follower.next() => event,
+                _ = tick.tick() => {
+                    if self.needs_round().await {
+                        follower.request_round();
+                    }
+                    continue;
+                }
+                changed = self.requests.changed() => match changed {
+                    Ok(()) => continue,
+                    Err(_) => return,
+                },
+            };
+            let status = self.status.clone();
+            match event {
+                FollowerEvent::Load(tree) => follower.took(self.evaluate(tree, "", &top).await),
+                FollowerEvent::Nothing(why) => {
+                    self.set_state(status, SourceState::Stalled, Reason::SourceMissing, &why).await
+                }
+                FollowerEvent::Moving(why) => {
+                    self.set_state(status, SourceState::Reconciling, Reason::Unsettled, &why).await
+                }
+                FollowerEvent::Unchanged(_) => self.restore().await,
+            }
+        }
+    }
+
+    async fn follow_git(&mut self, is_known: bool) {
+        let interval = Duration::from_millis(self.spec.interval_ms());
+        let mut evaluated = if is_known { self.status.commit.clone() } else { String::new() };
+        let (mut failures, mut has_drifted) = (0, false);
+        loop {
+            let is_requested = *self.requests.borrow_and_update() > self.status.handled;
+            let is_needed = is_requested || has_drifted || self.needs_round().await;
+            let is_done = match self.fetch().await {
+                Ok(checkout) if checkout.commit == evaluated && !is_needed => {
+                    self.restore().await;
+                    true
+                }
+                Ok(checkout) => match self.evaluate_commit(&checkout).await {
+                    Some(Verdict::Good | Verdict::Bad) => {
+                        evaluated = checkout.commit;
+                        true
+                    }
+                    Some(Verdict::Later) => false,
+                    None => true,
+                },
+                Err(error) => {
+                    self.fetch_failed(&error).await;
+                    self.healing.check_again();
+                    false
+                }
+            };
+            failures = if is_done { 0 } else { failures + 1 };
+            let wait = if is_done { interval } else { RETRY.saturating_mul(1 << failures.min(10)).min(interval) };
+            let wait = self.until_window().filter(|_| is_done).map_or(wait, |left| left.max(RETRY).min(wait));
+            let Some(found) = self.pause(wait).await else { return };
+            has_drifted = found;
+        }
+    }
+
+    /// Waits until the next fetch is due or requested. Returns whether drift has ended the wait; `None` when the source is gone.
+    async fn pause(&mut self, wait: Duration) -> Option<bool> {
+        let until = Instant::now() + wait;
+        loop {
+            tokio::select! {
+                () = sleep_until(until) => return Some(false),
+                changed = self.requests.changed() => return changed.ok().map(|()| false),
+                () = sleep(HEAL_INTERVAL) => {}
+            }
+            if !is_open(&self.status) && self.until_window().is_none() && self.needs_round().await {
+                return Some(true);
+            }
+        }
+    }
+
+    /// The directories to read, the base first.
+    fn roots(&self, top: &Path) -> Roots {
+        let paths = match self.spec.layers.as_slice() {
+            [] => vec![top.to_owned()],
+            layers => layers.iter().map(|layer| top.join(layer)).collect(),
+        };
+        Roots { paths, top: Some(top.to_owned()) }
+    }
+
+    async fn fetch(&self) -> Result<Checkout, GitError> {
+        let SourceSpec { git, reference, verify, .. } = &self.spec;
+        let user = self.loader.git_user(git);
+        let remote = GitRemote { url: git.clone(), reference: reference.clone(), signers: verify.clone(), user };
+        let access = access::of(&self.server, &self.spec).await;
+        git::fetch_with(&remote, access.map_err(|why| GitError::without_access(git, why))?, &self.home).await
+    }
+
+    /// Evaluates a commit that was checked out. `None` when there is nothing to evaluate.
+    async fn evaluate_commit(&mut self, checkout: &Checkout) -> Option<Verdict> {
+        let seen = self.roots(&checkout.dir).scan().await?;
+        match seen.outcome {
+            ReadOutcome::Whole(tree) => {
+                let tree = tree.shown_below(&checkout.dir);
+                Some(self.evaluate(tree, &checkout.commit, &checkout.dir).await)
+            }
+            // Only this reader writes to the checkout, so a set that keeps changing counts as missing.
+            ReadOutcome::Moving(why) | ReadOutcome::Nothing(why) => {
+                let why = why.replace(&checkout.dir.display().to_string(), &checkout.commit[..12]);
+                self.set_state(self.status.clone(), SourceState::Stalled, Reason::SourceMissing, &why).await;
+                None
+            }
+        }
+    }
+
+    async fn fetch_failed(&mut self, error: &GitError) {
+        let (state, reason) = match error {
+            GitError::Fetch { .. } => (SourceState::Reconciling, Reason::FetchFailed),
+            GitError::Unsigned { .. } => (SourceState::Stalled, Reason::VerifyFailed),
+            GitError::Unusable { .. } => (SourceState::Stalled, Reason::Invalid),
+            GitError::Disk { .. } => (SourceState::Reconciling, Reason::FetchFailed),
+        };
+        self.set_state(self.status.clone(), state, reason, &error.to_string()).await;
+    }
+
+    async fn evaluate(&mut self, tree: Tree, commit: &str, top: &Path) -> Verdict {
+        let requests = *self.requests.borrow();
+        let digest = tree.digest.short().to_owned();
+        let (verdict, status, applied) = self.round(top).take(tree, commit, self.status.clone()).await;
+        if applied.is_some() && self.spec.heal() == Heal::On {
+            self.last_good = applied;
+            self.healing.remember(&self.server, &self.name);
+        } else {
+            // The drift that this round was to repair is still there.
+            self.healing.check_again();
+        }
+        let why = &status.message;
+        let has_changed = *why != self.status.message || status.last_success != self.status.last_success;
+        match verdict {
+            // A round is repeated while objects are on hold or cannot be pruned yet.
+            _ if !has_changed => tracing::debug!(source = %self.name, why, "as before"),
+            Verdict::Good => tracing::info!(source = %self.name, digest, commit, "in force"),
+            Verdict::Bad | Verdict::Later => tracing::warn!(source = %self.name, why, "not applied"),
+        }
+        if verdict != Verdict::Later && status.reason != Reason::Unsettled {
+            self.evaluated = status.clone();
+        }
+        self.write(SourceStatus { handled: requests, ..status }).await;
+        verdict
+    }
+
+    fn round<'a>(&'a self, top: &'a Path) -> Round<'a> {
+        let Self { server, loader, name, generation, spec, .. } = self;
+        Round { server, loader, name, generation: *generation, spec, top }
+    }
+
+    /// Repairs drift from the last good set while the newest one cannot be read or applied.
+    async fn repair(&mut self) {
+        let is_stuck = self.status.state == SourceState::Stalled || self.status.reason == Reason::FetchFailed;
+        let may_heal = self.spec.heal() == Heal::On && self.spec.closed_until(self.server.replica.now()).is_none();
+        if !is_stuck || !may_heal || self.healing.check(&self.server, &self.name) != DriftCheck::Drifted {
+            return;
+        }
+        // After a restart or a change of the leader, only the declarations of the objects that still exist are known.
+        let Some(desired) = self.last_good.clone().or_else(|| last_of_source(&self.server, &self.name).ok()) else {
+            return;
+        };
+        match self.round(&self.home).repair(desired, &self.status).await {
+            Ok(_) => self.healing.remember(&self.server, &self.name),
+            Err(error) => {
+                tracing::warn!(source = %self.name, error = %error.message, "cannot repair from the last good set");
+                if verdict_of(error.status, &error.findings) == Verdict::Later {
+                    self.healing.check_again();
+                }
+            }
+        }
+    }
+
+    /// Whether the current set has to be applied again: objects may be free to be changed or pruned now, or others have
+    /// changed objects that are healed.
+    async fn needs_round(&mut self) -> bool {
+        if let Some(left) = self.until_window() {
+            return left.is_zero();
+        }
+        self.repair().await;
+        if is_open(&self.status) {
+            return true;
+        }
+        if self.status.state != SourceState::Ready || self.spec.heal() == Heal::Off {
+            return false;
+        }
+        match self.healing.check(&self.server, &self.name) {
+            DriftCheck::AsApplied => false,
+            DriftCheck::Drifted => true,
+            DriftCheck::Severe(why) => {
+                let message = format!("{}; not healed, as something would stop: {why}", self.evaluated.message);
+                if message != self.status.message {
+                    let status = self.status.clone();
+                    self.set_state(status, SourceState::Ready, Reason::Applied, &message).await;
+                }
+                false
+            }
+        }
+    }
+
+    /// How long the last set still has to wait for a maintenance window; `None` when it waits for none.
+    fn until_window(&self) -> Option<Duration> {
+        let now = self.server.replica.now();
+        let left_ms = self.spec.closed_until(now).map_or(0, |opening| opening.since_ms(now));
+        (self.status.reason == Reason::OutsideWindow).then(|| Duration::from_millis(left_ms))
+    }
+
+    /// Restores the status of the set that was evaluated last, because that set is back.
+    async fn restore(&mut self) {
+        if self.status.state == self.evaluated.state && self.status.reason == self.evaluated.reason {
+            return;
+        }
+        let SourceStatus { state, reason, message, findings, .. } = self.evaluated.clone();
+        let status = SourceStatus { findings, ..self.status.clone() };
+        self.set_state(status, state, reason, &message).await;
+    }
+
+    /// Writes a new status. Findings of an earlier set are dropped when the reason is not about a set.
+    async fn set_state(&mut self, status: SourceStatus, state: SourceState, reason: Reason, message: &str) {
+        let is_of_set = matches!(
+            reason,
+            Reason::Applied | Reason::Invalid | Reason::Unread | Reason::Refused | Reason::ApplyFailed
+        );
+        let findings = if is_of_set { status.findings } else { Vec::new() };
+        let status = SourceStatus { findings, ..status };
+        if self.status.message != message {
+            tracing::info!(source = %self.name, ?state, message, "source status");
+        }
+        let handled = *self.requests.borrow();
+        let status = SourceStatus { observed: self.generation, handled, ..status };
+        self.write(status.state(state, reason, message, self.server.replica.now())).await;
+    }
+
+    /// Writes the status, and repeats that until it is stored: no other member reports on this source.
+    async fn write(&mut self, status: SourceStatus) {
+        let status = SourceStatus { reader: self.server.replica.node().name.to_string(), ..status };
+        self.status = status.clone();
+        let by = format!("source:{}", self.name);
+        // A client may request a round meanwhile: that field belongs to the clients.
+        let edit = |now: SourceStatus| SourceStatus { requested: now.requested, ..status.clone() };
+        while let Err(error) = set_source_status(&self.server, &self.name, &by, edit).await {
+            tracing::debug!(source = %self.name, error = %error.message, "the status is not written yet");
+            sleep(RETRY).await;
+        }
+    }
+}

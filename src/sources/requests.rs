@@ -1,0 +1,168 @@
+//! Sources: their status, and the manifests that their readers hand over.
+
+use http_body_util::BodyExt as _;
+use hyper::Method;
+use hyper::body::Bytes;
+use serde_json::Value;
+
+use super::push_hook;
+use seedbed_api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, paths};
+use seedbed_kinds::source::access::HOOK_SECRET;
+use seedbed_kinds::source::{SourceKind, SourceSpec, SourceStatus};
+use seedbed_model::{MemberName, Object, ProjectName, Timestamp};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::commit::{Changes, commit_changes};
+use seedbed_service::error::store_failed;
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::objects::records;
+use seedbed_service::peers::forward;
+use seedbed_service::plans::requests;
+use seedbed_service::replica::Replica;
+use seedbed_service::server::ServerCore;
+use seedbed_service::wire::parse;
+use seedbed_store::Store;
+
+pub fn find(store: &Store, name: &str) -> Result<Object, ApiError> {
+    ObjectPath::new(&SourceKind, ProjectName::default(), name).object(store)
+}
+
+/// The stored status of a source; the default before the first read.
+pub fn source_status(store: &Store, name: &str) -> Result<SourceStatus, ApiError> {
+    match store.get(&SourceStatus::key(name)).map_err(store_failed)? {
+        Some(object) => records::typed(&object),
+        None => Ok(SourceStatus::default()),
+    }
+}
+
+/// The status of a source as clients see it, which depends on the liveness of its reader: see [`SourceStatus::seen`].
+pub fn source_status_now(replica: &Replica, source: &Object) -> Result<SourceStatus, ApiError> {
+    let spec: SourceSpec = records::typed(source)?;
+    let members = replica.members()?.into_iter().map(|member| MemberName(member.key.name)).collect::<Vec<_>>();
+    let heard = replica.liveness().members;
+    Ok(source_status(&replica.store(), &source.key.name)?.seen(&spec, &members, &heard))
+}
+
+/// Changes the status of a source, and returns the stored one. Nothing is written when nothing changes.
+///
+/// # Errors
+/// When the cluster takes no writes.
+pub async fn set_source_status(
+    server: &ServerCore,
+    name: &str,
+    by: &str,
+    edit: impl Fn(SourceStatus) -> SourceStatus + Send + Sync,
+) -> Result<SourceStatus, ApiError> {
+    let key = SourceStatus::key(name);
+    let mut stored = SourceStatus::default();
+    commit_changes(server, by, || {
+        let object = server.replica.store().get(&key).map_err(store_failed)?;
+        let (before, expect) = match &object {
+            Some(object) => (records::typed(object)?, records::unchanged(object)),
+            None => (SourceStatus::default(), records::absent(&key)),
+        };
+        stored = edit(before.clone());
+        if object.is_some() && stored == before {
+            return Ok(Changes::default());
+        }
+        Ok((vec![expect], vec![records::record(key.clone(), records::spec_of(&stored)?)]))
+    })
+    .await?;
+    Ok(stored)
+}
+
+/// Applies the manifests of a source in its name. The leader plans and commits, as for any client.
+///
+/// # Errors
+/// Those of the apply, and when the leader is unreachable.
+pub async fn hand_over(server: &ServerCore, by: &str, request: &ApplyRequest) -> Result<ApplyReply, ApiError> {
+    let body = serde_json::to_vec(request)
+        .map_err(|cause| ApiError::failed(format!("cannot write the desired state as JSON: {cause}")))?;
+    let body = Bytes::from(body);
+    let Some(response) = forward::to_leader(server, Method::POST, paths::APPLY, by, body.clone()).await? else {
+        return requests::apply(server, parse(&body)?, by, None).await;
+    };
+    let unread = |cause| ApiError::unavailable(format!("the leader's answer broke off: {cause}"));
+    let answer = response.into_body().collect().await.map_err(unread)?.to_bytes();
+    let envelope: Envelope<Value> = serde_json::from_slice(&answer)
+        .map_err(|cause| ApiError::failed(format!("the leader's answer cannot be read: {cause}")))?;
+    let metadata = envelope.metadata.unwrap_or_default();
+    if envelope.kind == ResponseKind::Error {
+        // The findings are kept: they say what is wrong with the manifests.
+        let findings = metadata.get("findings").cloned().unwrap_or_default();
+        let findings = serde_json::from_value(findings).unwrap_or_default();
+        return Err(ApiError::new(envelope.error_code, envelope.error).with_findings(findings));
+    }
+    serde_json::from_value(metadata)
+        .map_err(|cause| ApiError::unavailable(format!("the leader's answer cannot be read: {cause}")))
+}
+
+/// Requests a sync now, and returns the status that has its number.
+///
+/// # Errors
+/// 404.
+pub async fn request_sync(server: &ServerCore, caller: &Caller, name: &str) -> Result<SourceStatus, ApiError> {
+    if find(&server.replica.store(), name).is_err() {
+        // The source may have been added through another member just now.
+        server.replica.store().read_index().await.map_err(store_failed)?;
+        find(&server.replica.store(), name)?;
+    }
+    set_source_status(server, name, &caller.audit(), with_request).await
+}
+
+/// Requests a sync for the push hook of a git server.
+///
+/// # Errors
+/// 403 without a proof of the secret, whether or not the source exists; 429 after too many of these.
+pub async fn pushed(server: &ServerCore, name: &str, headers: &hyper::HeaderMap, body: &[u8]) -> Result<(), ApiError> {
+    server.strangers.count_attempt()?;
+    let config = find(&server.replica.store(), name).map(|source| source.spec.config()).unwrap_or_default();
+    if !config.value(HOOK_SECRET).is_some_and(|secret| push_hook::is_proven(secret, headers, body)) {
+        return Err(ApiError::forbidden_because("the message does not prove the `hook.secret` of this source"));
+    }
+    server.strangers.attempt_succeeded();
+    set_source_status(server, name, &format!("hook:{name}"), with_request).await.map(drop)
+}
+
+fn with_request(status: SourceStatus) -> SourceStatus {
+    SourceStatus { requested: status.requested + 1, ..status }
+}
+
+/// Suspends a source until a time.
+///
+/// # Errors
+/// 400 when that has passed, 404.
+pub async fn suspend(server: &ServerCore, caller: &Caller, name: &str, until: Timestamp) -> Result<(), ApiError> {
+    if until <= server.replica.now() {
+        return Err(ApiError::bad_request("a source cannot be suspended until a moment that has passed"));
+    }
+    change(server, caller, name, |spec| spec.suspended_until = Some(until)).await
+}
+
+/// Ends the suspension of a source.
+///
+/// # Errors
+/// 404.
+pub async fn resume(server: &ServerCore, caller: &Caller, name: &str) -> Result<(), ApiError> {
+    change(server, caller, name, |spec| spec.suspended_until = None).await
+}
+
+async fn change(
+    server: &ServerCore,
+    caller: &Caller,
+    name: &str,
+    edit: impl Fn(&mut SourceSpec) + Send + Sync,
+) -> Result<(), ApiError> {
+    commit_changes(server, &caller.audit(), || {
+        let object = find(&server.replica.store(), name)?;
+        let mut spec: SourceSpec = records::typed(&object)?;
+        edit(&mut spec);
+        let put = records::revised(
+            &object,
+            records::revalidated(&object, records::spec_of(&spec)?)?,
+            object.member_configs(),
+        );
+        Ok((vec![records::unchanged(&object)], vec![put]))
+    })
+    .await?;
+    Ok(())
+}

@@ -1,0 +1,92 @@
+//! The files of images on the members: where clients get them from, and when they go.
+//!
+//! A member keeps the files of an image as long as any project has it, whoever brought them: two projects may have the
+//! same image, and instances fetch what their member lacks. What was unpacked of them in its pools goes with them.
+
+use std::collections::BTreeSet;
+
+use seedbed_api::ApiError;
+use seedbed_host::{
+    ByteStream, DesiredVolume, Fingerprint, Host, HostError, ImagePart, StepContext, VolumeId, VolumeKind, VolumeStep,
+};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::image::Image;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_model::{MemberName, Revision};
+use seedbed_service::error::store_failed;
+use seedbed_service::machine::failed;
+use seedbed_store::Store;
+
+/// A file of an image: from this member, or from another one that has it.
+///
+/// # Errors
+/// When no member that answers has it.
+pub async fn read(host: &Host, image: &Fingerprint, part: ImagePart) -> Result<ByteStream, ApiError> {
+    let is_here = host.images.observe(image).await.map_err(failed)?.is_some();
+    let stream = match is_here {
+        true => host.images.read(image, part, 0).await,
+        false => host.image_source.read(image, part, 0).await,
+    };
+    stream.map_err(failed)
+}
+
+/// Removes the files of all images that no project has any more. `store` must be current: what it does not know of is
+/// removed, unless it is `kept`.
+///
+/// # Errors
+/// When the store cannot be read, or a file cannot be removed.
+pub async fn remove_all_unused(
+    host: &Host,
+    store: &Store,
+    me: &MemberName,
+    kept: &BTreeSet<Fingerprint>,
+) -> Result<(), ApiError> {
+    let mut held: BTreeSet<Fingerprint> =
+        host.images.list().await.map_err(failed)?.into_iter().map(|files| files.fingerprint).collect();
+    held.extend(unpacked(host, store, me).await?.iter().filter_map(|volume| volume.name.parse().ok()));
+    held.retain(|image| !kept.contains(image));
+    for image in held.iter().filter(|image| !is_used(store, image).unwrap_or(true)) {
+        let _turn = host.image_locks.hold(image.as_str()).await;
+        remove_unused(host, store, me, image).await?;
+    }
+    Ok(())
+}
+
+/// Removes the files of an image, unless a project has it. The caller holds the lock of the image, so that nobody is just
+/// about to add it.
+///
+/// # Errors
+/// When the store cannot be read, or a file cannot be removed.
+pub async fn remove_unused(host: &Host, store: &Store, me: &MemberName, image: &Fingerprint) -> Result<(), ApiError> {
+    if is_used(store, image)? {
+        return Ok(());
+    }
+    let volumes = unpacked(host, store, me).await?;
+    for id in volumes.into_iter().filter(|volume| volume.name == image.as_str()) {
+        let volume = DesiredVolume { id, uid: Revision::default(), size: None };
+        host.volumes.act(&volume, &VolumeStep::Remove, &StepContext::detached()).await.map_err(failed)?;
+    }
+    host.images.remove(image).await.map_err(failed)
+}
+
+fn is_used(store: &Store, image: &Fingerprint) -> Result<bool, ApiError> {
+    let keys = store.keys(Image::KIND, None).map_err(store_failed)?;
+    Ok(keys.iter().any(|key| key.name == image.as_str()))
+}
+
+/// The images that are unpacked in this member's pools. Pools that cannot be looked at are passed over.
+async fn unpacked(host: &Host, store: &Store, me: &MemberName) -> Result<Vec<VolumeId>, ApiError> {
+    let mut pools = store.list(StoragePool::KIND).map_err(store_failed)?;
+    pools.retain(|pool| pool.placements.contains_key(me));
+    let mut found = Vec::new();
+    for pool in &pools {
+        let volumes = host.volumes.list(&pool.key.name).await.unwrap_or_else(|error| passed_over(&error));
+        found.extend(volumes.into_iter().filter(|volume| volume.kind == VolumeKind::Image));
+    }
+    Ok(found)
+}
+
+fn passed_over(error: &HostError) -> Vec<VolumeId> {
+    tracing::debug!(%error, "a storage pool is not searched for unpacked images");
+    Vec::new()
+}

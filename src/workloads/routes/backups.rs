@@ -1,0 +1,176 @@
+//! `…/NAME/backups` of instances and of custom volumes, and their import. The member that has the object answers.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, Request, State};
+use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::get;
+use axum::{Extension, Router};
+use serde::Deserialize;
+use serde_json::{Map, json};
+
+use crate::instances::{self, place};
+use crate::routes::state::RouteState;
+use crate::state::Workloads;
+use crate::transfer::backups::{self, BackupRecord, NewBackup};
+use crate::transfer::import::{Import, ImportRequest};
+use crate::transfer::index::BackupType;
+use crate::volumes::VolumeRequest;
+use seedbed_api::{ApiError, paths};
+use seedbed_host::transfer::BackupFiles;
+use seedbed_http::server::forwarding;
+use seedbed_http::server::query::RequestQuery;
+use seedbed_http::server::requests::{CollectionRequest, ObjectRequest};
+use seedbed_http::server::response::ApiResponse;
+use seedbed_http::server::streaming::{StreamedBody, body_of, stream_of, streamed};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_model::{Key, Object};
+use seedbed_service::machine::failed;
+use seedbed_service::operations::Subject;
+use seedbed_service::operations::handle::Cancel;
+use seedbed_service::server::ServerCore;
+use seedbed_service::wire::parse;
+
+const ARCHIVE: &str = "application/octet-stream";
+
+/// The names in a path.
+#[derive(Deserialize)]
+struct Names {
+    /// The instance, or the pool of the volume.
+    name: String,
+    #[serde(rename = "type")]
+    kind: Option<String>,
+    volume: Option<String>,
+    backup: Option<String>,
+}
+
+/// An object of this member, with the rest of the request for it.
+struct Here {
+    workloads: Arc<Workloads>,
+    query: RequestQuery,
+    object: Object,
+    backup: Option<String>,
+}
+
+/// The routes below that of one instance or volume.
+pub fn routes(object: &str) -> Router<RouteState> {
+    let all = get(|parts, request| on_its_member(parts, request, list))
+        .post(|parts, request| on_its_member(parts, request, create));
+    let one = get(|parts, request| on_its_member(parts, request, show))
+        .delete(|parts, request| on_its_member(parts, request, remove));
+    Router::new().route(&format!("{object}/backups"), all).route(&format!("{object}/backups/{{backup}}"), one).route(
+        &format!("{object}/backups/{{backup}}/export"),
+        get(|parts, request| on_its_member(parts, request, export)),
+    )
+}
+
+/// Whether a request for a new instance or volume brings a backup.
+pub fn is_import(request: &Request) -> bool {
+    request.headers().get(CONTENT_TYPE).is_some_and(|kind| kind == ARCHIVE)
+}
+
+/// Imports a backup on this member or on the target: a volume into `pool`, and without one an instance.
+pub async fn import(
+    (State(workloads), Extension(caller), query): CollectionRequest<Workloads>,
+    pool: Option<String>,
+    request: Request,
+) -> Result<Response, ApiError> {
+    caller.trusted()?;
+    let server = &workloads.server;
+    if let Some(target) = query.target().filter(|target| *target != server.replica.node().name) {
+        return forwarding::to_member(&server, &target, &caller, request).await;
+    }
+    let (head, body) = streamed(request).into_parts();
+    let header = |name: &str| {
+        let value = head.headers.get(name).filter(|value| !value.is_empty())?;
+        Some(String::from_utf8_lossy(value.as_bytes()).into_owned())
+    };
+    let kind = if pool.is_some() { BackupType::Custom } else { BackupType::Container };
+    let (name, pool) = (header("x-lxd-name"), pool.or_else(|| header("x-lxd-pool")));
+    let import_request = ImportRequest { kind, project: query.project(), name, pool };
+    let begun = Import::begin(&workloads, &caller, &import_request, stream_of(StreamedBody(body))).await?;
+    let (subject, here) = (subject(&server, "Restoring backup", &begun.key, &query), Arc::clone(&workloads));
+    let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(|()| Map::new());
+    Ok(ApiResponse::operation(&server.operations.start(subject, finish))?.into_response())
+}
+
+/// Runs `work` on the member of the object. Backups stay where they were made: after a move, a target finds them.
+async fn on_its_member<F: Future<Output = Result<Response, ApiError>>>(
+    (State(workloads), Extension(caller), Path(names), query): ObjectRequest<Names, Workloads>,
+    request: Request,
+    work: impl FnOnce(Here, Request) -> F,
+) -> Result<Response, ApiError> {
+    caller.trusted()?;
+    let server = &workloads.server;
+    let (store, project, target) = (server.replica.store(), query.project(), query.target());
+    let path = match (names.kind.as_deref(), names.volume) {
+        (_, None) => place::path(project, &names.name),
+        (Some("container"), Some(instance)) => place::path(project, &instance),
+        (Some("custom"), Some(name)) => VolumeRequest { project, pool: names.name, name, target }.find(&store)?,
+        (_, Some(_)) => return Err(ApiError::bad_request("only instances and custom volumes have backups")),
+    };
+    let object = path.object(&store)?;
+    let member = query.target().or_else(|| place::member_of(&object).cloned());
+    match member.filter(|member| *member != server.replica.node().name) {
+        Some(member) => forwarding::to_member(&server, &member, &caller, request).await,
+        None => work(Here { workloads, query, object, backup: names.backup }, request).await,
+    }
+}
+
+async fn list(here: Here, request: Request) -> Result<Response, ApiError> {
+    let all = backups::list(&here.workloads, &here.object).await?;
+    let shown = |record: &BackupRecord| match here.query.wants_objects() {
+        true => json!(record.show()),
+        false => json!(format!("{}/{}", request.uri().path(), paths::escape(&record.name))),
+    };
+    Ok(ApiResponse::of(&Vec::from_iter(all.iter().map(shown)))?.into_response())
+}
+
+async fn create(Here { workloads, query, object, .. }: Here, request: Request) -> Result<Response, ApiError> {
+    let (_, body) = forwarding::read(request).await?;
+    let server = &workloads.server;
+    let new = NewBackup::of(&workloads, &object, &parse(&body)?).await?;
+    let mut subject = Subject { cancel: Cancel::AtOnce, ..subject(&server, "Creating backup", &object.key, &query) };
+    // Nothing is at this path, but LXD's client takes the name from it.
+    subject
+        .resources
+        .insert("backups".to_owned(), json!([format!("/1.0/backups/{}", paths::escape(&new.record.name))]));
+    let here = Arc::clone(&workloads);
+    let operation = server.operations.start(subject, async move |_| new.write(&here).await.map(|()| Map::new()));
+    Ok(ApiResponse::operation(&operation)?.into_response())
+}
+
+async fn show(here: Here, _: Request) -> Result<Response, ApiError> {
+    Ok(ApiResponse::of(&here.record().await?.show())?.into_response())
+}
+
+async fn export(here: Here, _: Request) -> Result<Response, ApiError> {
+    let (bytes, size) =
+        BackupFiles::of(&here.workloads.server.host).read(&here.record().await?.file).await.map_err(failed)?;
+    Ok(([(CONTENT_TYPE, ARCHIVE.to_owned()), (CONTENT_LENGTH, size.to_string())], body_of(bytes)).into_response())
+}
+
+async fn remove(here: Here, _: Request) -> Result<Response, ApiError> {
+    backups::remove(&here.workloads, &here.record().await?.file).await?;
+    // It is gone: the operation only exists because clients expect one.
+    let subject = subject(&here.workloads.server, "Removing backup", &here.object.key, &here.query);
+    Ok(ApiResponse::operation(&here.workloads.server.operations.start(subject, async |_| Ok(Map::new())))?
+        .into_response())
+}
+
+impl Here {
+    async fn record(&self) -> Result<BackupRecord, ApiError> {
+        let mut all = backups::list(&self.workloads, &self.object).await?.into_iter();
+        all.find(|record| Some(&record.name) == self.backup.as_ref())
+            .ok_or_else(|| ApiError::not_found("Backup not found"))
+    }
+}
+
+fn subject(server: &ServerCore, description: &'static str, key: &Key, query: &RequestQuery) -> Subject {
+    let Some(VolumeName { pool, name }) = VolumeName::of(key) else {
+        return instances::subject(server, description, key);
+    };
+    let volume = VolumeRequest { project: query.project(), pool: pool.to_owned(), name: name.to_owned(), target: None };
+    volume.subject(server, description)
+}

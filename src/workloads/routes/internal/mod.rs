@@ -1,0 +1,5 @@
+//! The routes for other members.
+
+pub mod images;
+pub mod instances;
+pub mod volumes;

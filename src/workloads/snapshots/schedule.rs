@@ -1,0 +1,98 @@
+//! Makes the snapshots that `snapshots.schedule` asks for. The member of an instance or volume does it; what was due while that was off is not
+//! made up for.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use super::begin;
+use crate::instances::place::member_of;
+use crate::instances::power;
+use crate::instances::view::View;
+use seedbed_api::{ApiError, InstanceSnapshotsPost};
+use seedbed_host::Power;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::snapshots::WithSnapshots;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_kinds::tables::cron::Cron;
+use seedbed_model::{Config, Key, Object, Phase, Timestamp, read_bool};
+use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::commit::settle;
+use seedbed_service::error::store_failed;
+use seedbed_service::loop_context::LoopContext;
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::server::ServerCore;
+
+const MINUTE_MS: i64 = 60_000;
+/// So far it looks back after slow snapshots, or when the clock has jumped.
+const LATE_MAX_MINUTES: i64 = 24 * 60;
+/// A snapshot that takes longer is given up.
+const SNAPSHOT_MAX: Duration = Duration::from_secs(3600);
+
+/// The loop.
+pub struct ScheduledSnapshots {
+    context: LoopContext,
+    /// The first minute since 1970 that was not handled yet.
+    next: i64,
+}
+
+impl ScheduledSnapshots {
+    /// A loop that begins with this minute.
+    pub fn new(context: LoopContext) -> Self {
+        Self { next: context.server.replica.now().0 / MINUTE_MS, context }
+    }
+}
+
+impl BackgroundLoop for ScheduledSnapshots {
+    const SCHEDULE: Schedule = Schedule { is_cancellable: true, ..Schedule::named("scheduled-snapshots") };
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        let server = &self.context.server;
+        let now = server.replica.now().0 / MINUTE_MS;
+        for (object, config) in due(server, &(self.next.max(now - LATE_MAX_MINUTES)..=now))? {
+            if let Err(error) = take(server, &object, &config).await {
+                tracing::warn!(object = %object.key, error = error.message, "a scheduled snapshot has failed");
+            }
+        }
+        self.next = now + 1;
+        Ok(NextRound::After(Duration::from_millis((MINUTE_MS - server.replica.now().0 % MINUTE_MS).unsigned_abs())))
+    }
+}
+
+/// The instances and volumes of this member whose schedules name one of these minutes since 1970, each with its keys.
+fn due(server: &ServerCore, minutes: &RangeInclusive<i64>) -> Result<Vec<(Object, Config)>, ApiError> {
+    let (node, view) = (server.replica.node(), View::new(&server.replica)?);
+    let if_due = |object: Object| {
+        let config = if is_instance(&object.key) { view.expanded(&object).ok()?.config } else { object.spec.config() };
+        let schedules = config.value("snapshots.schedule")?.split(", ");
+        let schedules: Vec<Cron> = schedules.filter_map(|text| Cron::read(text, object.uid.0)).collect();
+        let mut moments = minutes.clone().map(|minute| Timestamp(minute * MINUTE_MS));
+        let due_at = moments.rfind(|moment| schedules.iter().any(|schedule| schedule.names(*moment)))?;
+        // An earlier daemon may have made it within the same minute.
+        let spec: WithSnapshots = object.spec.read().ok()?;
+        spec.snapshots.values().all(|snapshot| snapshot.created_at < due_at).then_some((object, config))
+    };
+    let mut objects = node.store.list(Instance::KIND).map_err(store_failed)?;
+    objects.extend(node.store.list(StorageVolume::KIND).map_err(store_failed)?);
+    objects.retain(|it| it.phase != Phase::Deleting && member_of(it) == Some(&node.name));
+    Ok(objects.into_iter().filter_map(if_due).collect())
+}
+
+fn is_instance(key: &Key) -> bool {
+    key.kind.as_str() == Instance::KIND
+}
+
+async fn take(server: &ServerCore, Object { key, .. }: &Object, config: &Config) -> Result<(), ApiError> {
+    let also_stopped = config.value("snapshots.schedule.stopped").and_then(read_bool) == Some(true);
+    if is_instance(key) && !also_stopped && power::now(server, key).await? == Power::Stopped {
+        return Ok(());
+    }
+    let Some(path) = ObjectPath::of(key) else { return Ok(()) };
+    let caller = Caller::Member(server.replica.node().name.clone());
+    let snapshot = begin(server, &caller, &path, &InstanceSnapshotsPost::default()).await?;
+    let Err(error) = settle(&server.replica.store(), std::slice::from_ref(key), SNAPSHOT_MAX).await else {
+        return Ok(());
+    };
+    snapshot.take_back(server, &caller, error).await
+}

@@ -1,0 +1,165 @@
+//! Backups that wait on a member for a client to fetch them. Each is a file, and a record beside it that is written last. They
+//! are of use on this member only, so the log knows nothing of them.
+
+use std::io::Cursor;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tokio::io::AsyncReadExt as _;
+
+use super::export::{backup_of, compressor};
+use crate::instances::view::NEVER;
+use crate::snapshots::moment;
+use crate::state::Workloads;
+use seedbed_api::{ApiError, Backup, BackupsPost};
+use seedbed_host::transfer::{BackupFiles, VolumeExport};
+use seedbed_host::{DesiredVolume, Held};
+use seedbed_model::{Key, Object, Revision, Timestamp};
+use seedbed_service::events::rfc3339;
+use seedbed_service::machine::failed;
+use seedbed_service::objects::volume::volume_of;
+
+/// How the names of records end.
+pub const RECORD: &str = ".json";
+
+/// What is known of a backup.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct BackupRecord {
+    /// Its name among those of its object.
+    pub name: String,
+    /// The name of its file.
+    pub file: String,
+    /// The instance or volume.
+    pub of: Key,
+    /// Tells that from a later one of the name.
+    pub uid: Revision,
+    /// When it is deleted by itself; `None` for never.
+    pub expires_at: Option<Timestamp>,
+    created_at: Timestamp,
+    is_alone: bool,
+}
+
+/// A backup that is still to be written.
+pub struct NewBackup {
+    /// What it will be.
+    pub record: BackupRecord,
+    volume: DesiredVolume,
+    export: VolumeExport,
+    /// Keeps others from taking its name.
+    _name: Held,
+}
+
+impl BackupRecord {
+    /// The backup in the form of LXD's API.
+    pub fn show(&self) -> Backup {
+        Backup {
+            name: self.name.clone(),
+            created_at: rfc3339(self.created_at),
+            expires_at: self.expires_at.map_or_else(|| NEVER.to_owned(), rfc3339),
+            instance_only: self.is_alone,
+            volume_only: self.is_alone,
+            optimized_storage: false,
+        }
+    }
+}
+
+impl NewBackup {
+    /// Checks a request for a backup of an object of this member.
+    ///
+    /// # Errors
+    /// What is wrong with the request, and that the name is taken.
+    pub async fn of(workloads: &Workloads, object: &Object, post: &BackupsPost) -> Result<Self, ApiError> {
+        let server = &workloads.server;
+        if post.optimized_storage {
+            return Err(ApiError::new(501, "backups are plain tar archives here: leave --optimized-storage out"));
+        }
+        let compressor =
+            compressor(server, &object.key.project, "backups.compression_algorithm", &post.compression_algorithm)?;
+        let expires_at = moment(post.expires_at.as_deref().unwrap_or_default())?;
+        let (volume, is_alone) = (volume_of(server, object).await?, post.instance_only || post.volume_only);
+        let export = VolumeExport { compressor, ..backup_of(server, object, &volume.id, is_alone).await? };
+        let (name, held) = choose_name(workloads, object, &post.name).await?;
+        let (file, created_at) = (uuid::Uuid::new_v4().to_string(), server.replica.now());
+        let record =
+            BackupRecord { name, file, of: object.key.clone(), uid: object.uid, expires_at, created_at, is_alone };
+        Ok(Self { record, volume, export, _name: held })
+    }
+
+    /// Writes it.
+    ///
+    /// # Errors
+    /// When the volume cannot be read, and when the disk is full. Nothing is left then.
+    pub async fn write(self, workloads: &Workloads) -> Result<(), ApiError> {
+        let server = &workloads.server;
+        let (files, file) = (BackupFiles::of(&server.host), &self.record.file);
+        let _not_left_over = workloads.backup_locks.hold(file).await;
+        let written = async {
+            files.write(file, server.host.volumes.export(&self.volume, self.export).await?).await?;
+            files.write(&format!("{file}{RECORD}"), Box::pin(Cursor::new(json!(self.record).to_string()))).await
+        };
+        let Err(error) = written.await else { return Ok(()) };
+        let _first_error_wins = remove(workloads, file).await;
+        Err(failed(error))
+    }
+}
+
+/// The backups of an object on this member, the oldest first.
+///
+/// # Errors
+/// When they cannot be read.
+pub async fn list(workloads: &Workloads, object: &Object) -> Result<Vec<BackupRecord>, ApiError> {
+    let mut own = all(workloads).await?;
+    // The member may have had another name when the backup of a volume was made.
+    own.retain(|record| record.of.unlocated() == object.key.unlocated() && record.uid == object.uid);
+    own.sort_by_key(|record| record.created_at);
+    Ok(own)
+}
+
+/// All backups of this member.
+///
+/// # Errors
+/// When they cannot be read.
+pub async fn all(workloads: &Workloads) -> Result<Vec<BackupRecord>, ApiError> {
+    let server = &workloads.server;
+    let _none_is_removed = workloads.backup_locks.hold(RECORD).await;
+    let (files, mut records) = (BackupFiles::of(&server.host), Vec::new());
+    for name in files.names().map_err(failed)?.iter().filter(|name| name.ends_with(RECORD)) {
+        let ((mut stream, _), mut text) = (files.read(name).await.map_err(failed)?, Vec::new());
+        stream.read_to_end(&mut text).await.map_err(|cause| ApiError::failed(format!("read a backup: {cause}")))?;
+        // What was not written to its end is no backup.
+        records.extend(serde_json::from_slice::<BackupRecord>(&text));
+    }
+    Ok(records)
+}
+
+/// Removes a file and its record.
+///
+/// # Errors
+/// When one of them stays.
+pub async fn remove(workloads: &Workloads, file: &str) -> Result<(), ApiError> {
+    let server = &workloads.server;
+    let (files, _none_is_read) = (BackupFiles::of(&server.host), workloads.backup_locks.hold(RECORD).await);
+    files.remove(&format!("{file}{RECORD}")).await.map_err(failed)?;
+    files.remove(file).await.map_err(failed)
+}
+
+/// The name that is asked for, or the first free one of `backup0`, `backup1` and so on.
+async fn choose_name(workloads: &Workloads, object: &Object, requested: &str) -> Result<(String, Held), ApiError> {
+    if requested.len() > usize::from(u8::MAX) || requested.contains(|letter: char| letter == '/' || letter.is_control())
+    {
+        return Err(ApiError::bad_request("the name of a backup is one short line without slashes"));
+    }
+    let mut number = 0_u32;
+    loop {
+        let name = if requested.is_empty() { format!("backup{number}") } else { requested.to_owned() };
+        if let Some(held) = workloads.backup_locks.try_hold(&format!("{}/{name}", object.key))
+            && list(workloads, object).await?.iter().all(|record| record.name != name)
+        {
+            return Ok((name, held));
+        }
+        if !requested.is_empty() {
+            return Err(ApiError::conflict(format!("Backup {name:?} already exists")));
+        }
+        number += 1;
+    }
+}

@@ -1,0 +1,74 @@
+//! The loop that removes backups from this member: expired ones, those of deleted objects, those that were imported, and what a
+//! crash has left of any.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Deserialize as _;
+
+use super::backups::{self, RECORD};
+use crate::state::Workloads;
+use seedbed_api::ApiError;
+use seedbed_host::transfer::{BackupFiles, Transfer};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_model::{Generation, Object};
+use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
+use seedbed_service::error::store_failed;
+use seedbed_service::machine::failed;
+use seedbed_service::objects::lost_revisions::LostRevisions;
+
+const EVERY: Duration = Duration::from_secs(60);
+
+/// The loop.
+pub struct BackupCleanup(pub Arc<Workloads>);
+
+impl BackgroundLoop for BackupCleanup {
+    const SCHEDULE: Schedule = Schedule { retry: EVERY, is_cancellable: true, ..Schedule::named("backup-cleanup") };
+
+    async fn round(&mut self) -> Result<NextRound, ApiError> {
+        remove_unused(&self.0).await.map(|()| NextRound::After(EVERY))
+    }
+}
+
+async fn remove_unused(workloads: &Workloads) -> Result<(), ApiError> {
+    let server = &workloads.server;
+    let names = BackupFiles::of(&server.host).names().map_err(failed)?;
+    let mut unused: BTreeSet<&str> = names.iter().map(|name| name.trim_end_matches(RECORD)).collect();
+    // Whoever has let go of a file by now has also written what refers to it.
+    unused.retain(|file| workloads.backup_locks.try_hold(file).is_some());
+    if unused.is_empty() {
+        return Ok(());
+    }
+    let store = server.replica.store();
+    store.read_index().await.map_err(store_failed)?;
+    let lost = LostRevisions::read(&store).map_err(store_failed)?;
+    for record in backups::all(workloads).await? {
+        // The key of a volume changes when its member is renamed, which may happen at this moment.
+        let is_owner = |object: &Object| object.uid == record.uid && object.key.unlocated() == record.of.unlocated();
+        let has_owner = store.get(&record.of).map_err(store_failed)?.as_ref().is_some_and(is_owner)
+            || store.list(StorageVolume::KIND).map_err(store_failed)?.iter().any(is_owner);
+        if (has_owner || lost.contains(record.uid)) && record.expires_at.is_none_or(|at| at > server.replica.now()) {
+            unused.remove(record.file.as_str());
+        }
+    }
+    for kind in [Instance::KIND, StorageVolume::KIND] {
+        for file in store.list(kind).map_err(store_failed)?.iter().filter_map(awaited) {
+            unused.remove(file.as_str());
+        }
+    }
+    for file in unused {
+        backups::remove(workloads, file).await?;
+    }
+    Ok(())
+}
+
+/// The file that an object is still to be made of.
+fn awaited(object: &Object) -> Option<String> {
+    let Transfer::Backup { file, .. } = Transfer::deserialize(object.spec.0.get("transfer")?).ok()? else {
+        return None;
+    };
+    object.assigned().any(|(_, placement)| placement.applied_generation == Generation(0)).then_some(file)
+}

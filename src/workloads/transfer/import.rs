@@ -1,0 +1,206 @@
+//! Instances and volumes from backups. The file is kept on the member that a client sends it to, the object is created there
+//! like any other, and the loop of the member unpacks the file.
+//!
+//! One description of the backup is read, once. What is stored is made of it and checked; the archive gives nothing but files.
+
+use serde_json::json;
+use tokio::io::AsyncReadExt as _;
+
+use super::backups;
+use super::index::{self, BackupType, DESCRIPTION, Described, INDEX, Index, refusal};
+use crate::instances::place;
+use crate::instances::progress::follow_existing;
+use crate::snapshots::moment;
+use crate::state::Workloads;
+use seedbed_api::ApiError;
+use seedbed_host::transfer::{BackupFiles, Transfer};
+use seedbed_host::{ByteStream, Held};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::snapshots::SnapshotRecord;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_kinds::tables::value::read_size;
+use seedbed_model::{Command, Config, Key, PartialState, ProjectName, Report, Revision, Spec};
+use seedbed_plan::{lxd, read_set};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::machine::failed;
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::objects::{change, records};
+use seedbed_service::operations::handle::OperationHandle;
+use seedbed_service::rng::SystemRng;
+use seedbed_service::server::ServerCore;
+
+/// What a client says of a backup that it sends.
+pub struct ImportRequest {
+    /// What has to be in it.
+    pub kind: BackupType,
+    /// The project that gets it.
+    pub project: ProjectName,
+    /// Its name, unless it keeps the one that it had.
+    pub name: Option<String>,
+    /// Its storage pool. An instance may leave that to its devices and profiles.
+    pub pool: Option<String>,
+}
+
+/// An import that is committed.
+pub struct Import {
+    /// The new object.
+    pub key: Key,
+    path: ObjectPath,
+    file: String,
+    _not_left_over: Held,
+}
+
+impl Import {
+    /// Takes a backup in, and commits its object on this member.
+    ///
+    /// # Errors
+    /// What is wrong with the backup, and all refusals of new objects.
+    pub async fn begin(
+        workloads: &Workloads,
+        caller: &Caller,
+        request: &ImportRequest,
+        bytes: ByteStream,
+    ) -> Result<Self, ApiError> {
+        let server = &workloads.server;
+        server.replica.require_current().await?;
+        let file = uuid::Uuid::new_v4().to_string();
+        let held = workloads.backup_locks.hold(&file).await;
+        let begun = async {
+            request.receive(server, &file, bytes).await?;
+            request.commit(server, caller, &file).await
+        };
+        match begun.await {
+            Ok((key, path)) => Ok(Self { key, path, file, _not_left_over: held }),
+            // The object may still be created: the loop that removes unused files looks at it later.
+            Err(error) if error.status == 503 => Err(error),
+            Err(error) => backups::remove(workloads, &file).await.and(Err(error)),
+        }
+    }
+
+    /// Waits until the backup is unpacked. An object that cannot be made of it is taken back.
+    ///
+    /// # Errors
+    /// Why it cannot.
+    pub async fn finish(
+        self,
+        workloads: &Workloads,
+        caller: &Caller,
+        handle: &OperationHandle,
+    ) -> Result<(), ApiError> {
+        let server = &workloads.server;
+        let Err(error) = follow_existing(server, &self.key, handle).await else {
+            return backups::remove(workloads, &self.file).await;
+        };
+        if error.status == 404 {
+            return backups::remove(workloads, &self.file).await.and(Err(error));
+        }
+        // What only takes long goes on.
+        let left = match error.status == 500 && change::delete(server, caller, &self.path).await.is_ok() {
+            true => backups::remove(workloads, &self.file).await.map(|()| "nothing was imported")?,
+            false => "its member goes on; to give up, delete it",
+        };
+        Err(ApiError { message: format!("{}; {left}", error.message), ..error })
+    }
+}
+
+impl ImportRequest {
+    /// Writes the backup to a file, which may be as large as all that its project may have.
+    async fn receive(&self, server: &ServerCore, file: &str, bytes: ByteStream) -> Result<(), ApiError> {
+        let project = server.replica.store().get(&Project::key(self.project.as_str())).map_err(store_failed)?;
+        let config = project.map(|project| project.spec.config()).unwrap_or_default();
+        let bytes_max = config.value("limits.disk").and_then(read_size).unwrap_or(u64::MAX);
+        let files = BackupFiles::of(&server.host);
+        files.write(file, Box::pin(bytes.take(bytes_max.saturating_add(1)))).await.map_err(failed)?;
+        let (_, size) = files.read(file).await.map_err(failed)?;
+        if size > bytes_max { Err(refusal("it is larger than limits.disk of the project")) } else { Ok(()) }
+    }
+
+    async fn commit(&self, server: &ServerCore, caller: &Caller, file: &str) -> Result<(Key, ObjectPath), ApiError> {
+        let index = self.index(server, file).await?;
+        let path = self.path(server, self.name.as_ref().unwrap_or(&index.name));
+        let (own, described) = index.contents(self.kind)?;
+        let (spec, mut snapshots) = (self.spec_of(&own)?, Vec::new());
+        for (number, then) in (1..).zip(&described) {
+            let time = |text: &Option<String>| moment(text.as_deref().unwrap_or_default());
+            let (created_at, expires_at) =
+                (time(&then.created_at)?.unwrap_or(server.replica.now()), time(&then.expires_at)?);
+            let content =
+                path.kind.snapshot(&self.spec_of(then)?).ok_or_else(|| refusal("a snapshot cannot be read"))?;
+            snapshots.push((
+                then.name.clone(),
+                SnapshotRecord { request: Revision(number), created_at, expires_at, content },
+            ));
+        }
+        let sections = self.kind.sections(snapshots.iter().map(|(name, snapshot)| (name, snapshot.request)));
+        let transfer = Transfer::Backup { file: file.to_owned(), sections };
+        advance_log(server, Revision(snapshots.len() as u64)).await?;
+        let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
+        let decide = |api_request: &lxd::ApiRequest<'_>| {
+            lxd::import(api_request, &spec, (&transfer, &snapshots), &mut SystemRng)
+        };
+        Ok((change::begin(server, caller, &path, &extent, decide).await?, path))
+    }
+
+    async fn index(&self, server: &ServerCore, file: &str) -> Result<Index, ApiError> {
+        let files = BackupFiles::of(&server.host);
+        let mut index: Index = index::parse(&files.text_in(file, INDEX).await.map_err(|error| refusal(&error.cause))?)?;
+        if index.config.is_none() && self.kind == BackupType::Container {
+            index.config =
+                index::parse(&files.text_in(file, DESCRIPTION).await.map_err(|error| refusal(&error.cause))?)?;
+        }
+        Ok(index)
+    }
+
+    fn path(&self, server: &ServerCore, name: &str) -> ObjectPath {
+        let project = self.project.clone();
+        match self.kind {
+            BackupType::Container => place::path(project, name),
+            BackupType::Custom => {
+                let key = VolumeName { pool: self.pool.as_deref().unwrap_or_default(), name }.key(&project);
+                ObjectPath::new(&StorageVolume, project, &key.name).located(&server.replica.node().name)
+            }
+        }
+    }
+
+    /// What another server has chosen for itself is left out.
+    fn spec_of(&self, described: &Described) -> Result<Spec, ApiError> {
+        let Described { description, architecture, profiles, ephemeral, mut config, mut devices, .. } =
+            described.clone();
+        config.retain(|key, _| !key.starts_with("volatile."));
+        if self.kind == BackupType::Custom {
+            if !matches!(described.content_type.as_str(), "" | "filesystem") {
+                return Err(refusal("this version has volumes with files only"));
+            }
+            return records::spec_of(&json!({"description": description, "config": config}));
+        }
+        if let Some(pool) = &self.pool {
+            let usual = Config::from([("type", "disk"), ("path", "/")]);
+            let is_root = |device: &Config| usual.iter().all(|(key, value)| device.get(key) == Some(value));
+            let had = described.devices.iter().chain(&described.expanded_devices).find(|(_, device)| is_root(device));
+            let (name, root) = had.map_or(("root", &usual), |(name, root)| (name.as_str(), root));
+            devices.insert(name.to_owned(), root.overlaid(&Config::from([("pool", pool.as_str())])));
+        }
+        records::spec_of(&json!({
+            "description": description,
+            "architecture": architecture,
+            "profiles": profiles,
+            "ephemeral": ephemeral,
+            "config": config,
+            "devices": devices,
+        }))
+    }
+}
+
+/// Later snapshots are numbered by the revision of the state, which has to be beyond those of the backup. A new cluster may have
+/// had fewer entries than a backup has snapshots: it gets empty ones.
+async fn advance_log(server: &ServerCore, beyond: Revision) -> Result<(), ApiError> {
+    let store = server.replica.store();
+    while store.read_index().await.map_err(store_failed)? <= beyond {
+        let nothing = Report { at: server.replica.now(), entries: Vec::new() };
+        store.submit(Command::Report(nothing)).await.map_err(store_failed)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,78 @@
+//! Moves of instances, as clients ask for them. The loops of both members do the work, also when nobody waits for it.
+
+use crate::instances::place::member_of;
+use crate::instances::progress::follow_existing;
+use seedbed_api::ApiError;
+use seedbed_model::{Generation, Key, MemberName, Object, PlacementPhase};
+use seedbed_plan::{lxd, read_set};
+use seedbed_service::access::caller::Caller;
+use seedbed_service::objects::change;
+use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::operations::handle::OperationHandle;
+use seedbed_service::peers::forward::until_offline;
+use seedbed_service::server::ServerCore;
+
+/// A move that is committed.
+pub struct Move {
+    /// The instance.
+    pub instance: Key,
+    path: ObjectPath,
+    /// The member that it was assigned to before.
+    from: Option<MemberName>,
+}
+
+impl Move {
+    /// Commits a move, without waiting for it.
+    ///
+    /// # Errors
+    /// See [`lxd::move_instance`].
+    pub async fn begin(
+        server: &ServerCore,
+        caller: &Caller,
+        path: &ObjectPath,
+        target: &MemberName,
+    ) -> Result<Self, ApiError> {
+        let mut from = None;
+        let decide = |request: &lxd::ApiRequest<'_>| {
+            from = request.state.get(request.key).and_then(member_of).cloned();
+            lxd::move_instance(request, target)
+        };
+        let instance = change::begin(server, caller, path, &read_set::of_move, decide).await?;
+        Ok(Self { instance, path: path.clone(), from })
+    }
+
+    /// Waits until only the new member has the instance. When that cannot take it, it goes back.
+    ///
+    /// # Errors
+    /// Why it has not moved, or not yet.
+    pub async fn finish(&self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
+        let Err(error) = self.wait(server, handle).await else { return Ok(()) };
+        let Some(from) = self.from.as_ref().filter(|_| error.status != 404) else { return Err(error) };
+        let is_refused = self.path.object(&server.replica.store()).is_ok_and(|instance| has_failed(&instance));
+        let back = async { Self::begin(server, caller, &self.path, from).await?.wait(server, handle).await };
+        let left = match is_refused && back.await.is_ok() {
+            true => format!("it stays on {from}"),
+            false => "its members go on by themselves: see seedbed status".to_owned(),
+        };
+        Err(ApiError { message: format!("{}; {left}", error.message), ..error })
+    }
+
+    async fn wait(&self, server: &ServerCore, handle: &OperationHandle) -> Result<(), ApiError> {
+        let moved = follow_existing(server, &self.instance, handle);
+        let Some(from) = self.from.as_ref().filter(|from| **from != server.replica.node().name) else {
+            return moved.await;
+        };
+        tokio::select! {
+            moved = moved => moved,
+            () = until_offline(server, from) => Err(ApiError::unavailable(format!(
+                "member {from} is offline: {} can be started when that is back, or has left the cluster",
+                self.instance
+            ))),
+        }
+    }
+}
+
+/// Whether the new member has said that it cannot make the instance.
+fn has_failed(instance: &Object) -> bool {
+    instance.assigned().any(|(_, it)| it.phase == PlacementPhase::Errored && it.applied_generation == Generation(0))
+}
