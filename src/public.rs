@@ -159,6 +159,7 @@ pub mod service {
     pub use seedbed_http::server::connection_limits::ConnectionLimits;
     pub use seedbed_membership::form::LeaveReason;
     pub use seedbed_membership::{check_agreement, step_down};
+    pub use seedbed_service::plans::hand_over::hand_over;
     pub use seedbed_service::{
         ApplyOptions, ApplyOutcome, CLUSTER_ADDRESS, CLUSTER_CERTIFICATE, CLUSTER_ID, Caller, Channel, Credentials,
         EXTENSIONS, Events, Failpoint, Failpoints, HTTPS_ADDRESS, HeardReport, LocalMember, METRICS_ADDRESS,
@@ -167,7 +168,7 @@ pub mod service {
         lifecycle_events, listen_keys, offline_after_ms, rfc3339, settle, since_source, store_failed, typed,
         unreachable,
     };
-    pub use seedbed_sources::{hand_over, set_source_status, source_status};
+    pub use seedbed_sources::{set_source_status, source_status};
     pub use seedbed_webhooks::{WebhookMessage, set_webhook_status};
     pub use seedbed_workloads::Recordings;
 }

@@ -76,7 +76,7 @@ pub struct Goal<'a> {
 /// An error of the daemon.
 pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Failure> {
     let start = Instant::now();
-    let mut reply = session.client.objects(goal.keys).await.map_err(failure)?;
+    let mut reply = session.target().read(goal.keys).await.map_err(failure)?;
     let mut progress = Progress::new(session.screen, goal.keys.len());
     let mut blocked_since: Option<Instant> = None;
     let mut interrupt = std::pin::pin!(tokio::signal::ctrl_c());
@@ -99,12 +99,10 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
         let revision = reply.revision;
         let next = async {
             progress.read_steps(&view, session).await;
-            session.client.objects_after(goal.keys, revision, POLL_LIMIT.min(left)).await
+            session.target().wait(goal.keys, revision, POLL_LIMIT.min(left)).await
         };
         tokio::select! {
-            next = next => match next.map_err(failure)? {
-                Waited::Changed(update) | Waited::Unchanged(update) => reply.update(update),
-            },
+            next = next => reply.update(next.map_err(failure)?),
             _ = &mut interrupt => break Ended::Interrupted,
         }
     };

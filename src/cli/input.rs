@@ -34,15 +34,6 @@ pub struct Reading {
 const FOR_FILES_ALONE: [&str; 2] = ["SB113", "SB175"];
 
 impl Input {
-    /// Reads and validates.
-    ///
-    /// # Errors
-    /// When there is nothing to read at all, or standard input cannot be read.
-    pub fn read(paths: &[String], layers: &LayerArgs) -> Result<Self, Failure> {
-        let input = Self::gather(paths, layers, &Options::default())?;
-        if input.is_nothing() { Err(nothing(paths, &input.loaded.findings)) } else { Ok(input) }
-    }
-
     /// Reads and validates, even if there is nothing to read.
     ///
     /// # Errors
@@ -97,8 +88,9 @@ impl Input {
     ///
     /// # Errors
     /// The findings, when an error is among them.
-    pub fn read_valid(paths: &[String], layers: &LayerArgs, screen: Screen) -> Result<Self, Failure> {
-        Self::valid(Self::read(paths, layers)?, paths, screen)
+    pub fn read_valid(paths: &[String], layers: &LayerArgs, dialect: Dialect, screen: Screen) -> Result<Self, Failure> {
+        let input = Self::gather(paths, layers, &Options { dialect, ..Options::default() })?;
+        if input.is_nothing() { Err(nothing(paths, &input.loaded.findings)) } else { Self::valid(input, paths, screen) }
     }
 
     /// The same for a manifest that is in no file.

@@ -9,6 +9,8 @@ use serde_json::Value;
 
 use super::exit::Exit;
 use super::failure::Failure;
+use super::input::Input;
+use super::layers::LayerArgs;
 use super::remote::RemoteArgs;
 use super::screen::Screen;
 use super::status_view::{DisplayTime, Skew, spoken};
@@ -16,6 +18,7 @@ use seedbed_api::{ClusterTime, paths};
 use seedbed_client::{BufferedResponse, Client, ClientError};
 use seedbed_manifest::{self as manifest, Source};
 use seedbed_model::{Outdated, StaleReason};
+use seedbed_sync::target::Target;
 
 /// An election or a restart is over by then.
 const RECOVERY_HINT_AFTER_MS: u64 = 60_000;
@@ -72,6 +75,19 @@ impl Session {
         };
         let client = client.with_listener(listener);
         Self { state_dir: state_dir.to_owned(), remote, client, screen, outdated, is_hushed }
+    }
+
+    /// What manifests are applied to.
+    pub fn target(&self) -> &dyn Target<Error = ClientError> {
+        &self.client
+    }
+
+    /// Reads manifests for the target. Shows warnings, and fails on errors.
+    ///
+    /// # Errors
+    /// The findings, when an error is among them.
+    pub fn read_manifests(&self, paths: &[String], layers: &LayerArgs) -> Result<Input, Failure> {
+        Input::read_valid(paths, layers, self.target().capabilities().dialect, self.screen)
     }
 
     /// Switches warnings on outdated answers off, for a command that waits for current data and then reports it itself.

@@ -53,7 +53,7 @@ pub async fn run(options: DaemonOptions) -> Result<(), DaemonError> {
     let mut interrupt =
         signal(SignalKind::interrupt()).map_err(|source| DaemonError::disk("wait for signals of", "/", source))?;
     limits::prepare();
-    linux::tool_group::enable();
+    seedbed_host::tool_group::enable();
     tokio::spawn(limits::trim_after_growth());
     let notify_socket = options.notify_socket.clone();
     let mut daemon = Daemon::start(options).await?;

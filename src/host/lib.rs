@@ -19,6 +19,8 @@ mod rejected_setting;
 mod shutdown;
 mod step_context;
 mod storage;
+#[doc(hidden)]
+pub mod tool_group;
 pub mod transfer;
 mod volumes;
 

@@ -20,8 +20,6 @@ pub mod proxy;
 mod run;
 mod signals;
 mod storage;
-#[doc(hidden)]
-pub mod tool_group;
 mod user;
 mod volumes;
 

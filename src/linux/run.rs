@@ -11,8 +11,9 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 
 use super::failure::tool_failure;
-use super::{signals, tool_group};
+use super::signals;
 use seedbed_host::HostError;
+use seedbed_host::tool_group;
 
 /// A program to run.
 #[derive(Clone, PartialEq, Eq)]

@@ -29,6 +29,7 @@ pub mod replica;
 pub mod rng;
 pub mod server;
 pub mod steps;
+pub mod target;
 pub mod telemetry;
 pub mod warnings;
 pub mod wire;

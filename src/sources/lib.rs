@@ -15,6 +15,6 @@ mod unread;
 
 pub use loader::{Loader, SourceReading, UserError};
 pub use metrics::metrics;
-pub use requests::{hand_over, set_source_status, source_status};
+pub use requests::{set_source_status, source_status};
 pub use routes::routes;
 pub use source_loop::SourceLoop;

@@ -16,7 +16,7 @@ use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Desired, Generation, Heal, Object};
 use seedbed_service::{ServerCore, last_of_source};
 use seedbed_sync::git::{self, Checkout, GitError, GitRemote};
-use seedbed_sync::round::verdict_of;
+use seedbed_sync::round::RoundError as _;
 use seedbed_sync::{Digest, Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
 
 /// The pause before a status is written again.
@@ -286,7 +286,7 @@ impl Reader {
             Ok(_) => self.healing.remember(&self.server, &self.name),
             Err(error) => {
                 tracing::warn!(source = %self.name, error = %error.message, "cannot repair from the last good set");
-                if verdict_of(error.status, &error.findings) == Verdict::Later {
+                if error.verdict() == Verdict::Later {
                     self.healing.check_again();
                 }
             }

@@ -1,4 +1,4 @@
-//! Sources: their status, and the manifests that their readers hand over.
+//! Sources: their status, and the requests to sync and to suspend them.
 
 use http_body_util::BodyExt as _;
 use hyper::Method;
@@ -68,32 +68,6 @@ pub async fn set_source_status(
     })
     .await?;
     Ok(stored)
-}
-
-/// Applies the manifests of a source in its name. The leader plans and commits, as for any client.
-///
-/// # Errors
-/// Those of the apply, and when the leader is unreachable.
-pub async fn hand_over(server: &ServerCore, by: &str, request: &ApplyRequest) -> Result<ApplyReply, ApiError> {
-    let body = serde_json::to_vec(request)
-        .map_err(|cause| ApiError::failed(format!("cannot write the desired state as JSON: {cause}")))?;
-    let body = Bytes::from(body);
-    let Some(response) = forward::to_leader(server, Method::POST, paths::APPLY, by, body.clone()).await? else {
-        return requests::apply(server, parse(&body)?, by, None).await;
-    };
-    let unread = |cause| ApiError::unavailable(format!("the leader's answer broke off: {cause}"));
-    let answer = response.into_body().collect().await.map_err(unread)?.to_bytes();
-    let envelope: Envelope<Value> = serde_json::from_slice(&answer)
-        .map_err(|cause| ApiError::failed(format!("the leader's answer cannot be read: {cause}")))?;
-    let metadata = envelope.metadata.unwrap_or_default();
-    if envelope.kind == ResponseKind::Error {
-        // The findings are kept: they say what is wrong with the manifests.
-        let findings = metadata.get("findings").cloned().unwrap_or_default();
-        let findings = serde_json::from_value(findings).unwrap_or_default();
-        return Err(ApiError::new(envelope.error_code, envelope.error).with_findings(findings));
-    }
-    serde_json::from_value(metadata)
-        .map_err(|cause| ApiError::unavailable(format!("the leader's answer cannot be read: {cause}")))
 }
 
 /// Requests a sync now, and returns the status that has its number.

@@ -5,15 +5,16 @@ use std::sync::Arc;
 
 use super::loader::Loader;
 use super::unread::Unread;
-use crate::requests::hand_over;
 use seedbed_api::{ApiError, ApplyReply, ApplyRequest};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Desired, Finding, Generation, MemberName, Origin, SyncPolicy, Timestamp, plural};
 use seedbed_plan::{HELD, NOT_PRUNED};
 use seedbed_service::peers::request_origin;
 use seedbed_service::plans::adoption::NOT_ADOPTED;
+use seedbed_service::target::StoreTarget;
 use seedbed_service::{ServerCore, rfc3339};
-use seedbed_sync::round::{ReadySet, Unfit, prepare, set_name, verdict_of};
+use seedbed_sync::round::{ReadySet, RoundError as _, Unfit, prepare, set_name};
+use seedbed_sync::target::Target as _;
 use seedbed_sync::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, Tree, Verdict};
 
 /// The most findings in a status, which people read.
@@ -103,7 +104,8 @@ impl Round<'_> {
 
     async fn submit(&self, request: &ApplyRequest, revision: &str) -> Result<ApplyReply, ApiError> {
         let from = Origin { source: self.name.to_owned(), revision: revision.to_owned(), ..Origin::default() };
-        request_origin::within(from, hand_over(self.server, &format!("source:{}", self.name), request)).await
+        let target = StoreTarget { server: self.server, by: &format!("source:{}", self.name) };
+        request_origin::within(from, target.commit(request)).await
     }
 
     /// The set of a tree if it may be applied now, or else the outcome of the round.
@@ -202,7 +204,7 @@ fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> SourceStat
 
 /// The status after an error of the cluster.
 fn refused(status: SourceStatus, error: ApiError, now: Timestamp) -> (Verdict, SourceStatus) {
-    let verdict = verdict_of(error.status, &error.findings);
+    let verdict = error.verdict();
     let (state, reason) = match verdict {
         Verdict::Bad => (SourceState::Stalled, Reason::Refused),
         Verdict::Good | Verdict::Later => (SourceState::Reconciling, Reason::ApplyFailed),

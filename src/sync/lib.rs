@@ -1,21 +1,27 @@
 //! Watched directories and git checkouts: when to read them, how to read them whole, and what they then declare.
+//! `round` applies such a set to a `target`.
 //!
 //! [`Tracker`] makes the decisions and has no effects, `tree` reads a consistent snapshot of a tree, `hints` receives
 //! the kernel's notifications, and [`Follower`] connects the three. A set that is invalid, half written, empty or
 //! missing is never applied: the last good set stays in force.
 
 pub mod child_protocol;
+mod client_target;
 mod follower;
 pub mod git;
 mod hints;
 mod ignored;
 mod program;
+#[doc(hidden)]
+pub mod refusal;
 mod resolve;
 #[doc(hidden)]
 pub mod round;
 mod scan;
 mod secret;
 mod set;
+#[doc(hidden)]
+pub mod target;
 mod tracker;
 mod tree;
 

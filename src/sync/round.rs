@@ -4,6 +4,8 @@ use super::child_protocol::LoadedSet;
 use super::secret::{Resolver, resolve};
 use super::tracker::Verdict;
 use super::tree::{Digest, Tree};
+use seedbed_api::ApiError;
+use seedbed_client::ClientError;
 use seedbed_model::{Desired, Finding};
 
 /// A set that may be applied.
@@ -44,8 +46,29 @@ pub async fn prepare<E, F: Future<Output = Result<LoadedSet, E>>>(
     if errors == 0 { Ok(ReadySet { desired, findings }) } else { Err(Unfit::Invalid(errors, findings)) }
 }
 
+/// The error of a target, as far as a round has to understand it.
+pub trait RoundError {
+    /// Whether the set is bad, or may be accepted later.
+    fn verdict(&self) -> Verdict;
+}
+
+impl RoundError for ApiError {
+    fn verdict(&self) -> Verdict {
+        verdict_of(self.status, &self.findings)
+    }
+}
+
+impl RoundError for ClientError {
+    fn verdict(&self) -> Verdict {
+        match self {
+            Self::Api { status, findings, .. } => verdict_of(*status, findings),
+            _ => Verdict::Later,
+        }
+    }
+}
+
 /// The verdict after an error of the cluster. A refusal of the content is final for the set; any other error may pass.
-pub fn verdict_of(status: u16, findings: &[Finding]) -> Verdict {
+fn verdict_of(status: u16, findings: &[Finding]) -> Verdict {
     // An object that is being removed can be created again when it is gone.
     let mut errors = findings.iter().filter(|finding| finding.is_error()).peekable();
     let is_passing = errors.peek().is_some() && errors.all(|finding| finding.code == "SB066");

@@ -74,7 +74,7 @@ async fn send(plan: &Plan, invocation: &Invocation, session: &Session) -> Result
         reason: invocation.reason.clone(),
         ..ApplyRequest::default()
     };
-    session.client.apply(&request).await.map_err(|error| refused(error, &invocation.sources))
+    session.target().commit(&request).await.map_err(|error| refused(error, &invocation.sources))
 }
 
 /// Reports the result, and how to watch an apply that is not finished.
@@ -116,8 +116,8 @@ pub fn report(done: &Done, session: &Session) -> Result<Exit, Failure> {
 /// An error of the daemon.
 pub async fn wait_for(goal: &Goal<'_>, session: &Session) -> Result<Exit, Failure> {
     session
-        .client
-        .objects_after(goal.keys, Revision(goal.revision.0.saturating_sub(1)), goal.limit)
+        .target()
+        .wait(goal.keys, Revision(goal.revision.0.saturating_sub(1)), goal.limit)
         .await
         .map_err(crate::session::failure)?;
     // Without a revision, what has converged already is not listed.

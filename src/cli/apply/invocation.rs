@@ -8,6 +8,7 @@ use seedbed_api::PlanRequest;
 use seedbed_kinds::source::DELETES_MAX;
 use seedbed_manifest::Source;
 use seedbed_model::{Canary, Desired, Revision, Selection, SyncPolicy};
+use seedbed_sync::target::SecretsInPlan;
 
 /// How manifests are applied.
 #[derive(Args, Clone, Debug, Default)]
@@ -115,9 +116,9 @@ impl Invocation {
         Self { title: format!("back to revision {revision}"), back_to: Some(revision), ..invocation }
     }
 
-    /// The path of the request for a plan.
-    pub fn plan_path(&self) -> String {
-        format!("{}{}", seedbed_api::paths::PLAN, if self.shows_secrets { "?secrets=1" } else { "" })
+    /// Whether its plan shows secrets.
+    pub fn secrets(&self) -> SecretsInPlan {
+        if self.shows_secrets { SecretsInPlan::Shown } else { SecretsInPlan::Masked }
     }
 
     /// The request for a plan.

@@ -27,11 +27,8 @@ pub async fn plan(invocation: &Invocation, session: &Session) -> Result<Plan, Fa
 /// # Errors
 /// An error of the daemon.
 pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, Failure> {
-    session
-        .client
-        .post(&invocation.plan_path(), &invocation.request())
-        .await
-        .map_err(|error| refused(error, &invocation.sources))
+    let planned = session.target().plan(invocation.request(), invocation.secrets()).await;
+    planned.map_err(|error| refused(error, &invocation.sources))
 }
 
 /// The failure for a plan with blocked changes.
@@ -39,7 +36,7 @@ pub fn barred(plan: &Plan, invocation: &Invocation) -> Option<Failure> {
     if plan.barred.is_empty() {
         return None;
     }
-    let ApiError { status, message, findings } = seedbed_service::barred(plan.barred.clone());
+    let ApiError { status, message, findings } = seedbed_sync::refusal::barred(plan.barred.clone());
     Some(refused(ClientError::Api { status, message, findings }, &invocation.sources))
 }
 

@@ -93,7 +93,7 @@ impl ApplyArgs {
         let invocation = match self.revision {
             Some(revision) => Invocation::back_to(Revision(revision)),
             None => {
-                let input = Input::read_valid(&self.paths, &self.layers, session.screen)?;
+                let input = session.read_manifests(&self.paths, &self.layers)?;
                 let desired = apply::resolved(input.loaded.desired, session).await?;
                 Invocation::new(desired, input.sources, &self.paths, &self.how).of(&self.part)
             }

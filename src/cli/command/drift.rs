@@ -53,10 +53,10 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     };
     let desired = match args.paths.as_slice() {
         [] => None,
-        paths => Some(Input::read_valid(paths, &crate::layers::LayerArgs::default(), session.screen)?.loaded.desired),
+        paths => Some(session.read_manifests(paths, &crate::layers::LayerArgs::default())?.loaded.desired),
     };
     let request = DriftRequest { desired, source: args.source.clone() };
-    let mut report: DriftReport = session.client.post(paths::DRIFT, &request).await.map_err(failure)?;
+    let mut report: DriftReport = session.target().drift(&request).await.map_err(failure)?;
     let messages = expectations.mark(&mut report.drift, DisplayTime::here().day());
     show(&report, session.screen)?;
     if !session.screen.format.is_for_programs() {

@@ -44,7 +44,7 @@ struct Choice {
 /// A kind or an object that does not exist, or an error of the daemon.
 pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> {
     let choices = args.only.iter().map(|word| choice(word)).collect::<Result<Vec<_>, _>>()?;
-    let reply = session.client.objects(&[]).await.map_err(failure)?;
+    let reply = session.target().read(&[]).await.map_err(failure)?;
     let partly = partly_defined(&reply);
     let owners = owners(&reply);
     let mut export = exported(reply);

@@ -70,7 +70,7 @@ pub async fn run(args: &InitArgs, session: &Session) -> Result<Exit, Failure> {
     }
     let input = if args.preseed {
         let path = args.file.clone().unwrap_or_else(|| Source::STDIN.to_owned());
-        Input::read_valid(&[path], &LayerArgs::default(), session.screen)?
+        session.read_manifests(&[path], &LayerArgs::default())?
     } else {
         let Some(text) = compose(args, session).await? else { return Ok(Exit::Done) };
         Input::of_source(Source::new("answers.yaml", text), session.screen)?

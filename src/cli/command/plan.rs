@@ -50,7 +50,7 @@ struct Keep {
 /// # Errors
 /// Findings in the manifest, or an error of the daemon.
 pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
-    let input = Input::read_valid(&args.paths, &args.layers, session.screen)?;
+    let input = session.read_manifests(&args.paths, &args.layers)?;
     let desired = apply::resolved(input.loaded.desired, session).await?;
     let invocation = apply::Invocation::new(desired, input.sources, &args.paths, &args.how).of(&args.part);
     let (plan, file) = match (&args.keep.out, &args.keep.save) {

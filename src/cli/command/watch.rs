@@ -22,7 +22,7 @@ use seedbed_manifest::{self as manifest, Loaded, Source};
 use seedbed_model::{Finding, Severity};
 use seedbed_plan::Plan;
 use seedbed_sync::child_protocol::LoadedSet;
-use seedbed_sync::round::{Unfit, prepare, set_name, verdict_of};
+use seedbed_sync::round::{RoundError as _, Unfit, prepare, set_name};
 use seedbed_sync::{Follower, FollowerEvent, Recipe, Roots, Tree, Verdict, WatchTiming, load};
 
 /// The arguments of `seedbed watch`.
@@ -140,7 +140,7 @@ impl Watch<'_> {
         let invocation = Invocation::new(set.desired, texts(tree), &self.args.paths, &self.args.how);
         let invocation = Invocation { reason: set_name(&tree.digest, ""), ..invocation };
         let request = PlanRequest { whole: false, ..invocation.request() };
-        let plan: Plan = match self.session.client.post(&invocation.plan_path(), &request).await {
+        let plan: Plan = match self.session.target().plan(request, invocation.secrets()).await {
             Ok(plan) => plan,
             Err(error) => return Ok(self.failed(error, &invocation.sources)),
         };
@@ -211,7 +211,7 @@ impl Watch<'_> {
     }
 
     fn failed(&mut self, error: ClientError, sources: &[Source]) -> RoundOutcome {
-        let is_refused = matches!(&error, ClientError::Api { status, findings, .. } if verdict_of(*status, findings) == Verdict::Bad);
+        let is_refused = error.verdict() == Verdict::Bad;
         let failure = failure_in(error, sources);
         if is_refused {
             self.session.screen.fail(&failure);

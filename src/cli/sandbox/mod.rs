@@ -101,8 +101,12 @@ impl Sandbox<'_> {
     async fn play(&mut self) -> Result<Exit, Failure> {
         let file = self.args.file.clone().unwrap_or_default();
         let isolation = self.isolation();
-        let mut input =
-            Input::read_valid(std::slice::from_ref(&file), &super::layers::LayerArgs::default(), self.screen)?;
+        let mut input = Input::read_valid(
+            std::slice::from_ref(&file),
+            &super::layers::LayerArgs::default(),
+            Default::default(),
+            self.screen,
+        )?;
         let declared = input.loaded.cluster.as_ref().map(|cluster| cluster.members.clone()).unwrap_or_default();
         self.record.members = member::members_of(&declared, self.args.members, isolation, self.dir)?;
         if isolation == Isolation::Loopback {

@@ -1,6 +1,8 @@
 //! Every change is decided on the state that its entry expects, whichever member gets the request and however far it
 //! lags.
 
+mod targets;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 

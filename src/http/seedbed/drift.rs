@@ -9,20 +9,13 @@ use axum::{Extension, Router};
 
 use crate::server::requests::CollectionRequest;
 use crate::server::response::{ApiResponse, ApiResult};
-use seedbed_api::{DRIFT_FORMAT, DriftReport, DriftRequest, DriftResolution, internal, paths};
-use seedbed_kinds::source::SourceKind;
-use seedbed_model::{Key, ProjectName};
+use seedbed_api::{DriftRequest, DriftResolution, internal, paths};
+use seedbed_model::Key;
 use seedbed_service::access::caller::Caller;
-use seedbed_service::error::store_failed;
-use seedbed_service::objects::path::ObjectPath;
-use seedbed_service::peers::fanout;
-use seedbed_service::plans::drift::{
-    DriftScope, LIMIT, add_edits, add_host_drift, add_missing, add_pending, inspect_host,
-};
-use seedbed_service::plans::resolve_drift;
+use seedbed_service::plans::drift::inspect_host;
+use seedbed_service::plans::{drift_report, resolve_drift};
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
-use seedbed_store::AuditQuery;
 
 /// The routes for drift.
 pub fn routes() -> Router<Arc<ServerCore>> {
@@ -44,24 +37,7 @@ async fn host_drift((State(server), Extension(caller), query): CollectionRequest
 async fn drift(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>, body: Bytes) -> ApiResult {
     caller.trusted()?;
     let request: DriftRequest = parse(&body)?;
-    server.replica.store().read_index().await.map_err(store_failed)?;
-    if let Some(name) = &request.source {
-        ObjectPath::new(&SourceKind, ProjectName::default(), name).object(&server.replica.store())?;
-    }
-    let only = request.desired.as_ref().filter(|it| it.objects.len() == 1).and_then(|it| it.objects.keys().next());
-    let path = format!("{}?key={}", internal::DRIFT, paths::escape(&only.map(Key::to_string).unwrap_or_default()));
-    let hosts = fanout::get(&server, &path, LIMIT, inspect_host(&server, only)).await?;
-    let scope = DriftScope { request: &request };
-    let state = scope.read(&server.replica.store()).map_err(store_failed)?;
-    let history = server.replica.store().audit(&AuditQuery::default()).map_err(store_failed)?;
-    let mut report =
-        DriftReport { format_version: DRIFT_FORMAT.to_owned(), revision: state.revision, ..DriftReport::default() };
-    add_edits(&server, &state, &scope, &history, &mut report);
-    add_missing(&state, &scope, &history, &mut report);
-    add_host_drift(&state, &scope, hosts, &mut report);
-    add_pending(&state, &scope, &mut report);
-    report.drift.sort_by(|one, other| (&one.key, &one.field).cmp(&(&other.key, &other.field)));
-    ApiResponse::of(&report)
+    ApiResponse::of(&drift_report::report(&server, &request).await?)
 }
 
 /// `POST /1.0/seedbed/drift/adopt`.

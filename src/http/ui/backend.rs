@@ -10,7 +10,6 @@ use futures_util::future::BoxFuture;
 use serde_json::Value;
 use tower::ServiceExt as _;
 
-use crate::seedbed::apply::stored_objects;
 use seedbed_api::{ApiError, Envelope, ObjectsReply, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
@@ -22,6 +21,7 @@ use seedbed_service::access::caller::Caller;
 use seedbed_service::access::scope::AccessScope;
 use seedbed_service::blocking;
 use seedbed_service::error::store_failed;
+use seedbed_service::objects::listing::stored_objects;
 use seedbed_service::server::ServerCore;
 use seedbed_ui::Backend;
 

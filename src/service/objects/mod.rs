@@ -3,6 +3,7 @@
 pub mod address;
 pub mod change;
 pub mod inherited;
+pub mod listing;
 pub mod lost_revisions;
 pub mod path;
 pub mod records;

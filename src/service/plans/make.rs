@@ -7,11 +7,10 @@ use crate::rng::SystemRng;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds::SeededRng;
-use seedbed_model::{ClusterState, Desired, Finding, Key, Selection, SyncPolicy};
+use seedbed_model::{ClusterState, Desired, Key, Selection, SyncPolicy};
 use seedbed_plan::{self as plan, Context, Mode, Plan, Selected, of_selection, plan, read_set, select};
 
-/// Findings on what another source owns, and on plans that would delete too much.
-const REFUSALS: [&str; 3] = ["SB069", "SB070", "SB078"];
+pub use seedbed_sync::refusal::barred;
 
 /// How a desired state is compared with the stored one.
 #[derive(Clone, Copy, Debug)]
@@ -83,11 +82,4 @@ fn state_for(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> 
 /// Without a digest it has a new seed.
 pub fn rng_of(seen: Option<&str>) -> SeededRng {
     seen.and_then(plan::seed_of).map_or_else(|| SeededRng::drawn(&mut SystemRng), SeededRng::new)
-}
-
-/// The error for findings that prevent a plan: 409 when all of them refuse something valid, otherwise 400.
-pub fn barred(findings: Vec<Finding>) -> ApiError {
-    let mut errors = findings.iter().filter(|finding| finding.is_error());
-    let status = if errors.all(|finding| REFUSALS.contains(&finding.code.as_str())) { 409 } else { 400 };
-    ApiError::new(status, "the manifest cannot be applied: nothing was changed").with_findings(findings)
 }

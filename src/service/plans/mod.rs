@@ -4,6 +4,8 @@ pub mod adoption;
 pub mod apply;
 pub mod confirm;
 pub mod drift;
+pub mod drift_report;
+pub mod hand_over;
 pub mod history;
 mod large;
 pub mod make;

@@ -37,7 +37,7 @@ pub fn enable() {
 }
 
 /// The process group for a tool; `None` when tools are not tied to this process.
-pub(super) fn id() -> Option<i32> {
+pub fn id() -> Option<i32> {
     GROUPS.lock().as_mut()?.update()
 }
 

@@ -1,0 +1,51 @@
+//! The laws that every target obeys.
+
+use std::fmt::Debug;
+use std::time::Duration;
+
+use crate::tests::Machine;
+use seedbed_api::{ApplyRequest, DriftRequest, PlanRequest};
+use seedbed_manifest::{Options, Source, load};
+use seedbed_model::{Desired, Key};
+use seedbed_service::target::StoreTarget;
+use seedbed_sync::Verdict;
+use seedbed_sync::round::RoundError;
+use seedbed_sync::target::{SecretsInPlan, Target};
+
+fn profile(name: &str, cpus: u8) -> Desired {
+    let text = format!("profiles:\n- {{name: {name}, config: {{limits.cpu: {cpus}}}}}\n");
+    load(&[Source::new("target.yaml", text)], &Options::default()).desired
+}
+
+async fn obeys_the_laws<T: Target<Error: Debug + RoundError>>(target: &T, name: &str) {
+    let keys: [Key; 1] = [format!("profile/{name}").parse().expect("a key")];
+    let plan = async |cpus| {
+        let request = PlanRequest { desired: profile(name, cpus), ..PlanRequest::default() };
+        target.plan(request, SecretsInPlan::Masked).await.expect("a plan")
+    };
+    let commit = async |cpus, expect| {
+        target.commit(&ApplyRequest { desired: profile(name, cpus), expect, ..ApplyRequest::default() }).await
+    };
+    let (first, rival) = (plan(1).await, plan(2).await);
+    let mut seen = target.read(&keys).await.expect("a state");
+    assert_eq!((first.changes.len(), seen.objects.len()), (1, 0), "a plan writes nothing");
+
+    let revision = commit(1, Some(first.digest)).await.expect("a commit").revision.expect("an entry");
+    seen.update(target.wait(&keys, seen.revision, Duration::from_secs(10)).await.expect("changes"));
+    assert!(seen.revision >= revision);
+    assert_eq!(seen.objects, target.read(&keys).await.expect("a state").objects, "waiting sees what reading sees");
+    assert_eq!(seen.objects[0].spec.config().value("limits.cpu"), Some("1"));
+
+    assert!(plan(1).await.is_empty(), "a commit does all that its plan has");
+    assert_eq!(commit(1, None).await.expect("nothing to do").revision, None);
+    assert_eq!(commit(2, Some(rival.digest)).await.expect_err("a stale plan").verdict(), Verdict::Later);
+    let request = DriftRequest { desired: Some(profile(name, 1)), source: None };
+    assert!(target.drift(&request).await.expect("a report").drift.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_store_and_the_client_are_targets() {
+    let machine = Machine::start().await;
+    obeys_the_laws(&StoreTarget { server: machine.daemon.server(), by: "test" }, "inside").await;
+    obeys_the_laws(&machine.client, "outside").await;
+}

@@ -1,0 +1,120 @@
+//! Stored objects as clients get them: without secrets, and with the liveness of the members.
+
+use std::collections::BTreeSet;
+
+use super::inherited::lacks_inherited;
+use crate::error::store_failed;
+use crate::server::ServerCore;
+use seedbed_api::{ApiError, ObjectsReply};
+use seedbed_kinds as kinds;
+use seedbed_model::{Generation, Key, MemberName, Object, ReadSet, Revision};
+use seedbed_store::{ChangesSince, Store};
+
+/// The objects with these keys, or all of them. With `after`, only those that have changed since, if that is still known.
+pub fn since(server: &ServerCore, keys: &BTreeSet<Key>, after: Option<Revision>) -> Result<ObjectsReply, ApiError> {
+    let store = server.replica.store();
+    let changed = after.map(|after| store.changes_since(after)).transpose().map_err(store_failed)?.flatten();
+    let mut reply = match changed {
+        Some(changed) => changed_objects(changed, after, keys),
+        None => all_objects(&store, keys)?,
+    };
+    // Whoever names an instance waits for it, also for what it inherits.
+    for instance in reply.objects.iter_mut().filter(|object| !keys.is_empty() && lacks_inherited(&store, object)) {
+        let behind = Generation(instance.generation.0 - 1);
+        instance.placements.values_mut().for_each(|placement| placement.observed = behind);
+    }
+    completed(server, reply)
+}
+
+/// All objects, or those with these keys.
+fn all_objects(store: &Store, keys: &BTreeSet<Key>) -> Result<ObjectsReply, ApiError> {
+    let kinds: BTreeSet<_> = keys.iter().filter(|key| kinds::is_local(key)).map(|key| key.kind.clone()).collect();
+    let state = match keys.is_empty() {
+        true => store.state(),
+        false => store.part(&|_| ReadSet { keys: keys.clone(), kinds: kinds.clone(), ..ReadSet::default() }),
+    };
+    let state = state.map_err(store_failed)?;
+    Ok(ObjectsReply {
+        revision: state.revision,
+        objects: state.objects.into_values().filter(|object| is_selected(&object.key, keys)).collect(),
+        ..ObjectsReply::default()
+    })
+}
+
+/// A key without a location stands for its namesakes on all members.
+fn is_selected(key: &Key, keys: &BTreeSet<Key>) -> bool {
+    keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated())
+}
+
+/// The changed objects, of all or of those with these keys.
+fn changed_objects(changed: ChangesSince, since: Option<Revision>, keys: &BTreeSet<Key>) -> ObjectsReply {
+    let mut reply = ObjectsReply { revision: changed.revision, since, ..ObjectsReply::default() };
+    for (key, object) in changed.objects.into_iter().filter(|(key, _)| is_selected(key, keys)) {
+        match object {
+            Some(object) => reply.objects.push(object),
+            None => reply.gone.push(key),
+        }
+    }
+    reply
+}
+
+/// The objects with these keys, or all of them, as the API shows them.
+pub fn stored_objects(server: &ServerCore, keys: &BTreeSet<Key>) -> Result<ObjectsReply, ApiError> {
+    completed(server, all_objects(&server.replica.store(), keys)?)
+}
+
+/// The objects without secrets, and with the liveness of the members.
+fn completed(server: &ServerCore, reply: ObjectsReply) -> Result<ObjectsReply, ApiError> {
+    // The liveness report is up to 500 ms old: a member may have been removed since.
+    let members = server.replica.members()?;
+    let is_member = |name: &MemberName| members.iter().any(|member| member.key.name == name.as_str());
+    let mut liveness = server.replica.liveness().members;
+    liveness.retain(|name, _| is_member(name));
+    let mut log_faults = server.replica.log_faults();
+    log_faults.retain(|name, _| is_member(name));
+    let mut conditions = server.replica.machine_conditions();
+    conditions.retain(|name, _| is_member(name));
+    let hidden = reply.objects.iter().map(|object| (object.key.to_string(), secrets(object)));
+    let hidden = hidden.filter(|(_, keys)| !keys.is_empty()).collect();
+    Ok(ObjectsReply {
+        last_log_index: server.replica.store().last_log_index(),
+        objects: reply.objects.into_iter().map(without_secrets).map(kinds::format_0::with_old_fields).collect(),
+        liveness,
+        offline: server.replica.offline_members().into_iter().filter(is_member).collect(),
+        outdated: server.replica.outdated(),
+        log_faults,
+        conditions,
+        hidden,
+        ..reply
+    })
+}
+
+fn secrets(object: &Object) -> Vec<String> {
+    let keys = object.spec.config_entries().map(|(key, _)| key);
+    let named = keys.filter(|key| kinds::is_secret(object.key.kind.as_str(), key));
+    let all: BTreeSet<&str> = named.chain(object.applied.iter().flat_map(kinds::secrets::marked)).collect();
+    all.into_iter().map(str::to_owned).collect()
+}
+
+/// The object without secrets, and without hashes of passwords and tokens.
+fn without_secrets(mut object: Object) -> Object {
+    let kind = object.key.kind.clone();
+    if kinds::records::is_secret(kind.as_str()) {
+        object.spec = Default::default();
+    }
+    // The content that members keep until their wave may hold secrets, and clients do not need it.
+    let kept = object.management.waves.as_mut().map(|waves| waves.kept.values_mut()).into_iter().flatten();
+    kept.for_each(|kept| *kept = Default::default());
+    let secret = |key: &str| kinds::is_secret(kind.as_str(), key);
+    let marked: Vec<String> = object.applied.iter().flat_map(kinds::secrets::marked).map(str::to_owned).collect();
+    for spec in [Some(&mut object.spec), object.applied.as_mut()].into_iter().flatten() {
+        marked.iter().for_each(|name| drop(kinds::secrets::take(spec, name)));
+        if spec.config_entries().any(|(key, _)| secret(key)) {
+            let mut config = spec.config();
+            config.retain(|key, _| !secret(key));
+            spec.set_config(&config);
+        }
+        spec.0.retain(|field, _| !secret(field));
+    }
+    object
+}

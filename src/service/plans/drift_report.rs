@@ -1,0 +1,36 @@
+//! The report of drift: what this member's replica says, and what each member finds on its host.
+
+use super::drift::{DriftScope, LIMIT, add_edits, add_host_drift, add_missing, add_pending, inspect_host};
+use crate::error::store_failed;
+use crate::objects::path::ObjectPath;
+use crate::peers::fanout;
+use crate::server::ServerCore;
+use seedbed_api::{ApiError, DRIFT_FORMAT, DriftReport, DriftRequest, internal, paths};
+use seedbed_kinds::source::SourceKind;
+use seedbed_model::{Key, ProjectName};
+use seedbed_store::AuditQuery;
+
+/// Makes the report.
+///
+/// # Errors
+/// When the source does not exist, and without a leader.
+pub async fn report(server: &ServerCore, request: &DriftRequest) -> Result<DriftReport, ApiError> {
+    server.replica.store().read_index().await.map_err(store_failed)?;
+    if let Some(name) = &request.source {
+        ObjectPath::new(&SourceKind, ProjectName::default(), name).object(&server.replica.store())?;
+    }
+    let only = request.desired.as_ref().filter(|it| it.objects.len() == 1).and_then(|it| it.objects.keys().next());
+    let path = format!("{}?key={}", internal::DRIFT, paths::escape(&only.map(Key::to_string).unwrap_or_default()));
+    let hosts = fanout::get(server, &path, LIMIT, inspect_host(server, only)).await?;
+    let scope = DriftScope { request };
+    let state = scope.read(&server.replica.store()).map_err(store_failed)?;
+    let history = server.replica.store().audit(&AuditQuery::default()).map_err(store_failed)?;
+    let mut report =
+        DriftReport { format_version: DRIFT_FORMAT.to_owned(), revision: state.revision, ..DriftReport::default() };
+    add_edits(server, &state, &scope, &history, &mut report);
+    add_missing(&state, &scope, &history, &mut report);
+    add_host_drift(&state, &scope, hosts, &mut report);
+    add_pending(&state, &scope, &mut report);
+    report.drift.sort_by(|one, other| (&one.key, &one.field).cmp(&(&other.key, &other.field)));
+    Ok(report)
+}

@@ -1,0 +1,38 @@
+//! An apply that begins inside a member, such as that of a source.
+
+use http_body_util::BodyExt as _;
+use hyper::Method;
+use hyper::body::Bytes;
+use serde_json::Value;
+
+use super::requests;
+use crate::peers::forward;
+use crate::server::ServerCore;
+use crate::wire::parse;
+use seedbed_api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, paths};
+
+/// Applies manifests in the name of `by`. The leader plans and commits, as for any client.
+///
+/// # Errors
+/// Those of the apply, and when the leader is unreachable.
+pub async fn hand_over(server: &ServerCore, by: &str, request: &ApplyRequest) -> Result<ApplyReply, ApiError> {
+    let body = serde_json::to_vec(request)
+        .map_err(|cause| ApiError::failed(format!("cannot write the desired state as JSON: {cause}")))?;
+    let body = Bytes::from(body);
+    let Some(response) = forward::to_leader(server, Method::POST, paths::APPLY, by, body.clone()).await? else {
+        return requests::apply(server, parse(&body)?, by, None).await;
+    };
+    let unread = |cause| ApiError::unavailable(format!("the leader's answer broke off: {cause}"));
+    let answer = response.into_body().collect().await.map_err(unread)?.to_bytes();
+    let envelope: Envelope<Value> = serde_json::from_slice(&answer)
+        .map_err(|cause| ApiError::failed(format!("the leader's answer cannot be read: {cause}")))?;
+    let metadata = envelope.metadata.unwrap_or_default();
+    if envelope.kind == ResponseKind::Error {
+        // The findings are kept: they say what is wrong with the manifests.
+        let findings = metadata.get("findings").cloned().unwrap_or_default();
+        let findings = serde_json::from_value(findings).unwrap_or_default();
+        return Err(ApiError::new(envelope.error_code, envelope.error).with_findings(findings));
+    }
+    serde_json::from_value(metadata)
+        .map_err(|cause| ApiError::unavailable(format!("the leader's answer cannot be read: {cause}")))
+}
