@@ -6,18 +6,21 @@ use std::path::PathBuf;
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::command::{
-    adopt, apply, audit, backup, cluster, completions, config, confirm, console, copy, daemon, drift, exec, explain,
-    export, file, get, history, hold, image, info, init, launch, list, logs, man, monitor, noun, operation, plan,
-    power, protect, publish, rebuild, schema, snapshot, source, status, template, ui, undelete, validate, volume,
-    waitready, warning, watch, webhook,
+    adopt, apply, audit, backup, cluster, completions, config, confirm, console, copy, daemon, drift, exec, export,
+    file, get, history, hold, image, info, init, launch, list, logs, man, monitor, noun, operation, plan, power,
+    protect, publish, rebuild, snapshot, source, status, template, ui, undelete, volume, waitready, warning, watch,
+    webhook,
 };
-use super::exit::Exit;
 use super::remote::RemoteArgs;
 use super::sandbox;
-use super::screen::{ColourChoice, Format, ListOptions, with_list_options};
+use crate::command::validate;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Kind, Resource as _};
+use seedbed_lite::{explain, schema};
 use seedbed_model::program::full_version;
+use seedbed_terminal::options::OutputArgs;
+use seedbed_terminal::process::exit_codes;
+use seedbed_terminal::screen::{ListOptions, with_list_options};
 
 const PROGRAM: &str = "seedbed";
 
@@ -45,15 +48,9 @@ pub struct Global {
     /// Another machine to talk to.
     #[command(flatten)]
     pub remote: RemoteArgs,
-    /// How data is written: table, json, yaml, csv or compact
-    #[arg(short, long, global = true, value_enum, default_value_t, hide_possible_values = true)]
-    pub format: Format,
-    /// When to use colours: auto, always or never
-    #[arg(long, global = true, value_enum, default_value_t, hide_possible_values = true, value_name = "WHEN")]
-    pub color: ColourChoice,
-    /// Leave out everything but data and errors
-    #[arg(short, long, global = true)]
-    pub quiet: bool,
+    /// How the output looks.
+    #[command(flatten)]
+    pub output: OutputArgs,
     /// The options of a list, if the command is one and has any.
     #[arg(skip)]
     pub list: Option<&'static ListOptions>,
@@ -63,7 +60,7 @@ pub struct Global {
 #[derive(Subcommand, Debug)]
 pub enum Verb {
     /// Check manifests without any daemon
-    Validate(validate::ValidateArgs),
+    Validate(validate::ValidateAgainstArgs),
     /// Show what an apply would change
     Plan(plan::PlanArgs),
     /// Bring the cluster to the state that manifests declare
@@ -264,11 +261,6 @@ fn refuse_local(matches: &ArgMatches) -> Result<(), clap::Error> {
 fn state_dir() -> PathBuf {
     let named = std::env::var_os("SEEDBED_DIR").filter(|dir| !dir.is_empty());
     named.map_or_else(|| PathBuf::from("/var/lib/seedbed"), PathBuf::from)
-}
-
-fn exit_codes() -> String {
-    let rows = Exit::TABLE.map(|(exit, meaning)| format!("  {:<3} {meaning}\n", exit.code()));
-    format!("Exit codes:\n{}", rows.concat())
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 use std::process::Command;
 
-use super::failure::Failure;
+use seedbed_terminal::failure::Failure;
 
 /// The YAML `text` after `$VISUAL` or `$EDITOR` has ended; standard input when that is no terminal.
 ///

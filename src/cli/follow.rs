@@ -5,14 +5,13 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-use super::failure::Failure;
-use super::screen::{Screen, clipped};
 use super::session::{Session, failure};
 use super::status_view::{Row, StatusView};
 use super::terminal;
 use super::time_left::StepTimer;
-use seedbed_client::Waited;
 use seedbed_model::{Key, Revision};
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{Screen, clipped};
 
 /// Time limit of one long poll.
 const POLL_LIMIT: Duration = Duration::from_millis(500);

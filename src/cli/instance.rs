@@ -4,14 +4,14 @@ use clap::Args;
 use hyper::Method;
 use serde_json::Value;
 
-use super::exit::Exit;
-use super::failure::Failure;
 use super::session::{Session, failure};
 use seedbed_api::{InstanceSource, Operation, OperationStatus, SourceType, paths};
 use seedbed_client::BufferedResponse;
 use seedbed_host::RemoteImage;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The project of an instance.
 #[derive(Args, Clone, Debug, Default)]

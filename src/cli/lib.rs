@@ -3,44 +3,31 @@
 mod apply;
 mod arguments;
 mod command;
-mod dotenv;
 mod duration;
 mod editor;
-mod exit;
-mod failure;
 mod follow;
-mod input;
 mod instance;
-mod layers;
 mod log_targets;
-mod parallel;
 mod remote;
 mod sandbox;
-mod screen;
 mod session;
 mod status_view;
 mod terminal;
 mod time_left;
-mod total;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::error::ErrorKind;
-
-pub use exit::Exit;
+pub use seedbed_terminal::exit::Exit;
 
 use arguments::{CommandLine, Verb};
-use failure::Failure;
-use screen::Screen;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::process;
 use session::Session;
 
 /// Runs the program on the arguments of this process.
 pub fn main() -> ExitCode {
-    std::panic::set_hook(Box::new(|panic| {
-        eprintln!("{}", bug_report(&panic.to_string()));
-        std::process::exit(i32::from(Exit::Bug.code()));
-    }));
+    process::report_panics();
     let child = command::read_source::run_if_requested(std::env::args_os());
     match child.or_else(|| command::proxy_device::run_if_requested(std::env::args_os())) {
         Some(exit) => exit.into(),
@@ -52,9 +39,9 @@ pub fn main() -> ExitCode {
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
     let (global, invocation) = match arguments::parse(arguments) {
         Ok(parsed) => parsed,
-        Err(refusal) => return explain(&refusal),
+        Err(refusal) => return process::refuse(&refusal),
     };
-    let screen = Screen { list: global.list, ..Screen::new(global.format, global.color, global.quiet) };
+    let screen = global.output.screen(global.list);
     let session = match Session::open(&global.state_dir, global.remote.or_environment(), screen) {
         Ok(session) => session,
         Err(failure) => return screen.fail(&failure),
@@ -96,7 +83,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Adopt(args) => command::adopt::run(&args, session).await,
             Verb::Protect(args) => command::protect::run(&args, session).await,
             Verb::Undelete(args) => command::undelete::run(&args, session).await,
-            Verb::Explain(args) => command::explain::run(&args, screen),
+            Verb::Explain(args) => seedbed_lite::explain::run(&args, screen),
             Verb::Status(args) => command::status::run(&args, session).await,
             Verb::Top => command::top::run(session).await,
             Verb::Logs(args) => command::logs::run(&args, session).await,
@@ -140,7 +127,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Waitready(args) => command::waitready::run(&args, session).await,
             Verb::Shutdown(args) => command::shutdown::run(&args, session).await,
             Verb::Sandbox(args) => sandbox::run(&args, screen).await,
-            Verb::Schema(args) => command::schema::run(&args, screen),
+            Verb::Schema(args) => seedbed_lite::schema::run(&args, screen),
             Verb::Completions(args) => command::completions::run(&args, screen),
             Verb::Man(args) => command::man::run(&args, screen),
         },
@@ -156,21 +143,4 @@ fn runtime(invocation: &CommandLine) -> Result<tokio::runtime::Runtime, Failure>
         }
     };
     builder.enable_all().build().map_err(|cause| Failure::because("start the runtime", &cause))
-}
-
-// Help and version are successes. Every other error of clap is a usage error.
-fn explain(refusal: &clap::Error) -> Exit {
-    let _ = refusal.print();
-    match refusal.kind() {
-        ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => Exit::Done,
-        _ => Exit::Usage,
-    }
-}
-
-fn bug_report(panic: &str) -> String {
-    format!(
-        "seedbed {} has met a bug: {panic}\nYour cluster's state is safe: it is only changed by committed log entries.\n\
-         Please report this text and what you ran.",
-        seedbed_model::program::full_version()
-    )
 }

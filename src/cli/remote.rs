@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::exit::Exit;
-use super::failure::Failure;
 use seedbed_client::{Client, ClientError, Identity};
 use seedbed_model::split_address;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The options that name another machine, and the certificates of both sides.
 #[derive(Args, Clone, Debug, Default)]

@@ -7,18 +7,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use serde_json::Value;
 
-use super::exit::Exit;
-use super::failure::Failure;
-use super::input::Input;
-use super::layers::LayerArgs;
 use super::remote::RemoteArgs;
-use super::screen::Screen;
 use super::status_view::{DisplayTime, Skew, spoken};
 use seedbed_api::{ClusterTime, paths};
 use seedbed_client::{BufferedResponse, Client, ClientError};
 use seedbed_manifest::{self as manifest, Source};
 use seedbed_model::{Outdated, StaleReason};
 use seedbed_sync::target::Target;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::Input;
+use seedbed_terminal::layers::LayerArgs;
+use seedbed_terminal::screen::Screen;
 
 /// An election or a restart is over by then.
 const RECOVERY_HINT_AFTER_MS: u64 = 60_000;

@@ -8,9 +8,9 @@ use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetwinsize, tcsetat
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
 
-use super::failure::Failure;
 use super::session::{Session, failure};
 use seedbed_api::{ControlMessage, Operation, Socket, SocketMessage, WindowSize, paths};
+use seedbed_terminal::failure::Failure;
 
 /// The most that is read at once.
 const CHUNK_BYTES: usize = 32 << 10;

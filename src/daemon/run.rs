@@ -16,7 +16,7 @@ use crate::options::DaemonOptions;
 use crate::released::Server;
 use seedbed_api::ApiError;
 use seedbed_http::serve_unix;
-use seedbed_linux::{self as linux, limits};
+use seedbed_linux::limits;
 use seedbed_membership::error::DaemonError;
 use seedbed_membership::state::Membership;
 use seedbed_membership::{announce_stop, execute_installed_program, startup, step_down, until_restart};

@@ -6,11 +6,11 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read};
+use std::os::fd::OwnedFd;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Component, Path};
 
-use rustix::fs::{CWD, Mode, OFlags, ResolveFlags, openat, openat2};
-use rustix::io::Errno;
+use rustix::fs::{CWD, Mode, OFlags, openat};
 
 // Opening a FIFO would block until a writer appears, and opening a terminal could make it the controlling one.
 const HARMLESS: OFlags = OFlags::NONBLOCK.union(OFlags::NOCTTY).union(OFlags::CLOEXEC);
@@ -34,17 +34,32 @@ pub fn open_regular(path: &Path) -> io::Result<File> {
 pub fn open_regular_below(root: &Path, real: &Path) -> io::Result<File> {
     let below = real.strip_prefix(root).map_err(|_| io::Error::other("it lies outside"))?;
     is_regular(&fs::symlink_metadata(real)?)?;
+    checked(File::from(open_without_links(root, below)?))
+}
+
+#[cfg(target_os = "linux")]
+fn open_without_links(root: &Path, below: &Path) -> rustix::io::Result<OwnedFd> {
+    use rustix::fs::{ResolveFlags, openat2};
+    use rustix::io::Errno;
+
     let dir = openat(CWD, root, OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())?;
     let no_links = ResolveFlags::BENEATH | ResolveFlags::NO_SYMLINKS | ResolveFlags::NO_MAGICLINKS;
-    let opened = openat2(&dir, below, OFlags::RDONLY | HARMLESS, Mode::empty(), no_links);
-    let file = match opened {
+    match openat2(&dir, below, OFlags::RDONLY | HARMLESS, Mode::empty(), no_links) {
         // The system call is missing before Linux 5.6 and may be blocked by a seccomp filter.
-        Err(Errno::NOSYS | Errno::PERM) => {
-            openat(&dir, below, OFlags::RDONLY | OFlags::NOFOLLOW | HARMLESS, Mode::empty())?
-        }
-        other => other?,
-    };
-    checked(File::from(file))
+        Err(Errno::NOSYS | Errno::PERM) => open_step_by_step(root, below),
+        opened => opened,
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+use open_step_by_step as open_without_links;
+
+/// Opens one name of the path after the other, none of which may be a link.
+fn open_step_by_step(root: &Path, below: &Path) -> rustix::io::Result<OwnedFd> {
+    let root = openat(CWD, root, OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())?;
+    below
+        .iter()
+        .try_fold(root, |dir, name| openat(&dir, name, OFlags::RDONLY | OFlags::NOFOLLOW | HARMLESS, Mode::empty()))
 }
 
 /// Reads a whole file, or nothing when it is larger than `bytes_max`. It reads at most one byte more than that.
@@ -146,5 +161,16 @@ mod tests {
         for bad in ["/etc/shadow", "/site2/a.yaml", "/site/.git/config", "/site/b/.env"] {
             assert!(stray(bad).is_some(), "{bad}");
         }
+    }
+
+    #[test]
+    fn the_portable_way_follows_no_link_on_the_path() {
+        let top = tempfile::tempdir().expect("a directory");
+        fs::create_dir(top.path().join("real")).expect("a directory");
+        fs::write(top.path().join("real/a.yaml"), "").expect("a file");
+        symlink("real", top.path().join("linked")).expect("a link");
+        symlink("a.yaml", top.path().join("real/b.yaml")).expect("a link");
+        let opens = |below: &str| open_step_by_step(top.path(), Path::new(below)).is_ok();
+        assert_eq!(["real/a.yaml", "linked/a.yaml", "real/b.yaml"].map(opens), [true, false, false]);
     }
 }

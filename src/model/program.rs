@@ -1,11 +1,22 @@
-//! The version of the running program, and the commit that it was built from.
+//! The name and version of the running program, and the commit that it was built from.
 //!
 //! `main` declares the commit. As a constant of this crate, it would rebuild all others after every commit.
 
 use std::sync::OnceLock;
 
+static NAME: OnceLock<&'static str> = OnceLock::new();
 static COMMIT: OnceLock<&'static str> = OnceLock::new();
 static FULL_VERSION: OnceLock<String> = OnceLock::new();
+
+/// Declares the name of a program that is not `seedbed`.
+pub fn declare_name(name: &'static str) {
+    NAME.get_or_init(|| name);
+}
+
+/// The name under which hints call this program.
+pub fn name() -> &'static str {
+    NAME.get().copied().unwrap_or("seedbed")
+}
 
 /// Declares the commit, if the build knew it. The first declaration stays.
 pub fn declare_commit(commit: Option<&'static str>) {

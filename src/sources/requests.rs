@@ -1,12 +1,7 @@
 //! Sources: their status, and the requests to sync and to suspend them.
 
-use http_body_util::BodyExt as _;
-use hyper::Method;
-use hyper::body::Bytes;
-use serde_json::Value;
-
 use super::push_hook;
-use seedbed_api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, paths};
+use seedbed_api::ApiError;
 use seedbed_kinds::source::access::HOOK_SECRET;
 use seedbed_kinds::source::{SourceKind, SourceSpec, SourceStatus};
 use seedbed_model::{MemberName, Object, ProjectName, Timestamp};
@@ -15,11 +10,8 @@ use seedbed_service::commit::{Changes, commit_changes};
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::records;
-use seedbed_service::peers::forward;
-use seedbed_service::plans::requests;
 use seedbed_service::replica::Replica;
 use seedbed_service::server::ServerCore;
-use seedbed_service::wire::parse;
 use seedbed_store::Store;
 
 pub fn find(store: &Store, name: &str) -> Result<Object, ApiError> {

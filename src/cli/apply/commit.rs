@@ -8,16 +8,16 @@ use super::invocation::Invocation;
 use super::plan::{plan, text};
 use super::refusal::refused;
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::follow::{Ended, Followed, Goal, follow};
-use crate::input::plural;
 use crate::session::Session;
 use crate::status_view::RenderStatus as _;
 use crate::status_view::{DisplayTime, StatusView, rfc3339};
 use seedbed_api::{ApplyReply, ApplyRequest};
 use seedbed_model::{Key, Revision, Timestamp, millis};
 use seedbed_plan::Plan;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::plural;
 
 /// The result of an apply.
 #[derive(Debug)]

@@ -2,12 +2,12 @@
 
 use super::invocation::Invocation;
 use super::refusal::refused;
-use crate::failure::Failure;
-use crate::screen::{Palette, Screen};
 use crate::session::Session;
 use seedbed_api::ApiError;
 use seedbed_client::ClientError;
 use seedbed_plan::{Plan, RenderOptions, Style};
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{Palette, Screen};
 
 /// Plans an apply, and fails if something blocks it.
 ///

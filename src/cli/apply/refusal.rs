@@ -1,9 +1,9 @@
 //! Why the cluster refused a plan or an apply, and what to do about it.
 
-use crate::failure::Failure;
 use crate::session::failure_in;
 use seedbed_client::ClientError;
 use seedbed_manifest::Source;
+use seedbed_terminal::failure::Failure;
 
 /// The failure for a refused plan or apply: a stale plan, another apply that waits for its confirmation, or findings.
 pub fn refused(error: ClientError, sources: &[Source]) -> Failure {

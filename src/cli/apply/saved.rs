@@ -14,15 +14,15 @@ use super::commit::Done;
 use super::invocation::Invocation;
 use super::plan::text;
 use super::refusal;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::follow::{Goal, follow};
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::{ApplyReply, SavePlanRequest, paths};
 use seedbed_client::{BufferedResponse, ClientError};
 use seedbed_model::{Key, millis};
 use seedbed_plan::Plan;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 /// A saved plan, from a file or from the cluster.
 #[derive(Debug)]

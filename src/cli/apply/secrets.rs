@@ -1,10 +1,10 @@
 //! Resolves the secrets that manifests refer to, from this process's environment and from files.
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::Session;
 use seedbed_model::{Desired, Finding};
 use seedbed_sync::{Exec, Resolver, SecretFiles, SecretNames, resolve_secrets};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// Commands read secrets from their environment and from files. Only sources may run programs.
 pub fn resolver() -> Resolver<'static> {

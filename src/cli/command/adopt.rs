@@ -3,11 +3,11 @@
 use clap::Args;
 
 use super::protect::manage;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::Session;
 use seedbed_api::ManageRequest;
 use seedbed_model::Key;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed adopt`.
 #[derive(Args, Debug)]

@@ -8,13 +8,12 @@ use clap::Args;
 use super::confirm;
 use crate::apply::{self, ApplySelection, How, Invocation, saved};
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::input::Input;
-use crate::layers::LayerArgs;
 use crate::session::Session;
 use seedbed_kinds::records::history::checked_reason;
 use seedbed_model::Revision;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::layers::LayerArgs;
 
 /// The arguments of `seedbed apply`.
 #[derive(Args, Debug)]

@@ -6,13 +6,13 @@ use clap::{Args, Subcommand};
 use serde_json::Value;
 
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
 use seedbed_api::{AuditOfMember, AuditRecord, AuditVerdict, paths};
 use seedbed_model::{AuditedChange, Key, is_sha256_hex};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 /// The arguments of `seedbed audit`.
 #[derive(Args, Debug)]

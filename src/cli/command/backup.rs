@@ -10,12 +10,12 @@ use serde_json::{Value, json};
 use tokio::fs::{File, OpenOptions};
 
 use super::database::backup::{self as database, DatabaseVerb};
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::{InProject, follow_operation, operate};
 use crate::session::{Session, failure};
 use seedbed_api::{BackupsPost, paths};
 use seedbed_client::{BodyReader, body, reader_body};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// How long a member keeps a backup that this command could not delete.
 const KEPT: Duration = Duration::from_secs(24 * 3600);

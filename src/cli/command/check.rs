@@ -4,10 +4,10 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::{Screen, Table};
 use seedbed_linux::{Runner, ToolCommand, Tools, host};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{Screen, Table};
 
 /// A requirement of the daemon.
 pub struct Prerequisite {
@@ -69,7 +69,7 @@ fn show(needs: &[Prerequisite], screen: Screen) -> Result<(), Failure> {
         let (Ok(detail) | Err(detail)) = &need.found;
         json!({ "what": need.what, "vital": need.is_vital, "ok": need.found.is_ok(), "detail": detail })
     };
-    if screen.format == crate::screen::Format::Table {
+    if screen.format == seedbed_terminal::screen::Format::Table {
         return screen.write(&table.aligned(screen.data));
     }
     screen.write_table(&table, &json!(needs.iter().map(value).collect::<Vec<_>>()))

@@ -19,13 +19,13 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::cluster_group::{self, GroupVerb};
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::{ClusterCertificatePut, ClusterMember, ClusterPut, JoinToken, Operation, paths};
 use seedbed_client::Force;
 use seedbed_model::{MemberName, Secret, printable};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 /// The arguments of `seedbed cluster`.
 #[derive(Args, Debug)]

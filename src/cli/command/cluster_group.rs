@@ -5,10 +5,10 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::noun::{self, ScopeArgs};
-use crate::failure::Failure;
 use crate::session::Session;
 use seedbed_api::paths;
 use seedbed_kinds::cluster_group::ClusterGroup;
+use seedbed_terminal::failure::Failure;
 
 /// The commands of `seedbed cluster group`.
 #[derive(Subcommand, Debug)]

@@ -4,9 +4,9 @@ use clap::{Args, Command};
 use clap_complete::Shell;
 
 use crate::arguments;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Screen;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Screen;
 
 /// The arguments of `seedbed completions`.
 #[derive(Args, Debug)]

@@ -7,12 +7,12 @@ use serde_json::{Map, Value, json};
 use super::instance_config::{self, DeviceVerb, InstanceConfig};
 use super::noun::pairs;
 use super::trust::{self, TrustArgs};
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
 use crate::session::Session;
 use seedbed_api::paths;
 use seedbed_kinds::tables::key_table;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed config`.
 #[derive(Args, Debug)]

@@ -11,13 +11,13 @@ use tokio::sync::mpsc;
 use tokio::time::interval;
 
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::{Session, failure};
 use crate::status_view::Skew;
 use seedbed_api::{ConfirmState, LeftApply, PendingApply, paths};
 use seedbed_kinds::records::confirmation::{CONFIRM_MS_MAX, CONFIRM_MS_MIN};
 use seedbed_model::{Key, Timestamp};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// How long a terminal waits for the end of a rollback. The cluster rolls back without it.
 const ROLLBACK_LIMIT: Duration = Duration::from_secs(30);

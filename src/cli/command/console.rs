@@ -3,12 +3,12 @@
 use clap::Args;
 use hyper::Method;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
 use crate::session::{Session, failure};
 use crate::terminal;
 use seedbed_api::{InstanceConsolePost, Operation};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed console`.
 #[derive(Args, Debug)]

@@ -4,11 +4,11 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::{InProject, operate};
 use crate::session::Session;
 use seedbed_api::{InstanceSource, SourceType, paths};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed copy`.
 #[derive(Args, Debug)]

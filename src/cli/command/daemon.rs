@@ -9,8 +9,6 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use super::check;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::log_targets;
 use crate::session::Session;
 use seedbed_daemon as daemon;
@@ -21,6 +19,8 @@ use seedbed_service::Release;
 use seedbed_service::TraceExporter;
 use seedbed_service::telemetry::capture::LogCapture;
 use seedbed_store::Timing;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed daemon`.
 #[derive(Args, Debug)]

@@ -5,15 +5,15 @@ mod expect;
 
 use clap::Args;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::input::{Input, plural};
-use crate::screen::{Screen, Table};
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
 use seedbed_model::Key;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::plural;
+use seedbed_terminal::screen::{Screen, Table};
 
 /// The arguments of `seedbed drift`.
 #[derive(Args, Debug)]
@@ -53,7 +53,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     };
     let desired = match args.paths.as_slice() {
         [] => None,
-        paths => Some(session.read_manifests(paths, &crate::layers::LayerArgs::default())?.loaded.desired),
+        paths => Some(session.read_manifests(paths, &seedbed_terminal::layers::LayerArgs::default())?.loaded.desired),
     };
     let request = DriftRequest { desired, source: args.source.clone() };
     let mut report: DriftReport = session.target().drift(&request).await.map_err(failure)?;

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use clap::Args;
 use serde_json::Value;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::{InProject, outcome};
-use crate::layers::variable;
 use crate::session::{Session, failure};
 use crate::terminal;
 use seedbed_api::{InstanceExecPost, Operation, paths};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::layers::variable;
 
 /// The arguments of `seedbed exec`.
 #[derive(Args, Debug)]

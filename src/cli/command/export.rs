@@ -6,9 +6,6 @@ use clap::Args;
 use serde_json::json;
 
 use super::noun;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::input::plural;
 use crate::session::{Session, failure};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::tables::key_table;
@@ -17,6 +14,9 @@ use seedbed_kinds::{directives, secrets};
 use seedbed_manifest::{self as manifest, EmitOptions, Options, Source, emit};
 use seedbed_model::{ClusterState, Key, Object, Phase, PlacementPolicy, printable};
 use seedbed_plan::{ExportedManifest, export};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::plural;
 
 /// The arguments of `seedbed export`.
 #[derive(Args, Debug, Default)]

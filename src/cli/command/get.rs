@@ -6,8 +6,6 @@ use super::config::{self, TargetArgs};
 use super::noun::{self, Named, ScopeArgs};
 use super::{cluster, cluster_group, hold, image, trust, webhook};
 use crate::apply::saved;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
 use crate::session::Session;
 use seedbed_kinds::certificate::Certificate;
@@ -20,6 +18,8 @@ use seedbed_kinds::tables::key_table;
 use seedbed_kinds::token::Token;
 use seedbed_kinds::webhook::Webhook;
 use seedbed_kinds::{Kind, Resource as _};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed get`.
 #[derive(Args, Debug)]

@@ -3,14 +3,14 @@
 use clap::{Args, Subcommand};
 use serde_json::Value;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::{Format, Screen, Table};
 use crate::session::Session;
 use crate::status_view::DisplayTime;
 use seedbed_api::paths;
 use seedbed_model::Timestamp;
 use seedbed_plan::AppliedChange;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{Format, Screen, Table};
 
 /// The arguments of `seedbed history`.
 #[derive(Args, Debug)]

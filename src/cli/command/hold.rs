@@ -7,14 +7,14 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Table;
 use crate::session::Session;
 use crate::status_view::rfc3339;
 use seedbed_api::paths;
 use seedbed_kinds::hold::name_of;
 use seedbed_model::{Key, Timestamp};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 const HOLDS: &str = "/1.0/holds";
 

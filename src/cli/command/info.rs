@@ -6,11 +6,11 @@ use clap::Args;
 use hyper::Method;
 
 use super::list::addresses;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
 use crate::session::{Session, failure};
 use seedbed_api::{Instance, InstanceState};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed info`.
 #[derive(Args, Debug)]

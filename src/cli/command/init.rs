@@ -17,14 +17,14 @@ use clap::Args;
 use super::export;
 use crate::apply;
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::input::Input;
-use crate::layers::LayerArgs;
 use crate::session::{Session, failure_in};
 use seedbed_api::{ClusterSection, DeclaredMember, InitOutcome, InitReply, InitRequest, MemberConfigKey};
 use seedbed_manifest::{self as manifest, DeclaredCluster, Source};
 use seedbed_model::millis;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::Input;
+use seedbed_terminal::layers::LayerArgs;
 
 /// The arguments of `seedbed init`.
 #[derive(Args, Debug)]

@@ -5,13 +5,13 @@ use hyper::Method;
 use serde_json::json;
 
 use super::noun::pairs;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
-use crate::screen::Table;
 use crate::session::Session;
 use seedbed_api::{Instance, InstancePut};
 use seedbed_model::Config;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 /// The commands of `seedbed config device`.
 #[derive(Subcommand, Debug)]

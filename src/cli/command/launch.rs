@@ -6,13 +6,13 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::{InProject, image_source, operate};
-use crate::layers::variable;
 use crate::session::Session;
 use seedbed_api::{Instance, InstanceSource, Operation, paths};
 use seedbed_client::ClientError;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::layers::variable;
 
 /// The arguments of `seedbed launch`.
 #[derive(Args, Debug)]

@@ -2,12 +2,12 @@
 
 use clap::Args;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
-use crate::screen::Table;
 use crate::session::Session;
 use seedbed_api::{Instance, InstanceInterface, InstanceState};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 /// The arguments of `seedbed list`.
 #[derive(Args, Debug)]

@@ -7,13 +7,13 @@ use clap::Args;
 use serde_json::json;
 
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::{Format, Screen, Table};
 use crate::session::{Session, failure};
 use crate::status_view::{DisplayTime, Skew, rfc3339};
 use seedbed_api::{LogLevel, LogRecord, MemberLog, paths};
 use seedbed_model::{MemberName, Timestamp, printable_json};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{Format, Screen, Table};
 
 /// The pause between two questions with `--follow`.
 const INTERVAL: Duration = Duration::from_millis(500);

@@ -6,9 +6,9 @@ use clap::Args;
 use clap_mangen::Man;
 
 use crate::arguments;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Screen;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Screen;
 
 /// The arguments of `seedbed man`.
 #[derive(Args, Debug)]

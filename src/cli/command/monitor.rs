@@ -4,13 +4,13 @@ use clap::Args;
 use futures_util::StreamExt as _;
 use serde_json::json;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProjects;
-use crate::screen::Format;
 use crate::session::{Session, failure};
 use seedbed_api::{Event, SocketMessage, paths};
 use seedbed_model::printable_json;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Format;
 
 /// The arguments of `seedbed monitor`.
 #[derive(Args, Debug)]

@@ -6,12 +6,12 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProjects;
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::{Operation, paths};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 /// The arguments of `seedbed operation`.
 #[derive(Args, Debug)]

@@ -7,13 +7,12 @@ use clap::Args;
 
 use crate::apply::{self, saved};
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::input::Input;
-use crate::layers::LayerArgs;
-use crate::screen::{Format, Table};
 use crate::session::Session;
 use seedbed_plan::{Action, Plan};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::layers::LayerArgs;
+use seedbed_terminal::screen::{Format, Table};
 
 /// The arguments of `seedbed plan`.
 #[derive(Args, Debug)]

@@ -4,10 +4,10 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::{InProject, operate};
 use crate::session::Session;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed start` and `pause`.
 #[derive(Args, Debug)]

@@ -2,11 +2,11 @@
 
 use clap::Args;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::Session;
 use seedbed_api::{ManageRequest, paths};
 use seedbed_model::Key;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed protect`.
 #[derive(Args, Debug)]

@@ -5,8 +5,8 @@
 use std::ffi::OsString;
 use std::io::Write;
 
-use crate::exit::Exit;
 use seedbed_linux::proxy;
+use seedbed_terminal::exit::Exit;
 
 /// Serves the device, if the arguments of this process are those of `proxy-device`.
 pub fn run_if_requested(arguments: impl IntoIterator<Item = OsString>) -> Option<Exit> {

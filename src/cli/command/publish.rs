@@ -4,12 +4,12 @@ use clap::Args;
 use hyper::Method;
 use serde_json::json;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::{InProject, operate};
-use crate::layers::variable;
 use crate::session::Session;
 use seedbed_api::{ImageAlias, ImagePut, PublishPost, PublishSource, paths};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::layers::variable;
 
 /// The arguments of `seedbed publish`.
 #[derive(Args, Debug)]

@@ -7,9 +7,9 @@
 use std::ffi::OsString;
 use std::io;
 
-use crate::exit::Exit;
 use seedbed_linux::{Bounds, confine};
 use seedbed_sync::child_protocol;
+use seedbed_terminal::exit::Exit;
 
 /// Its name.
 const NAME: &str = "read-source";

@@ -4,11 +4,11 @@ use clap::Args;
 use hyper::Method;
 use serde_json::json;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::{InProject, image_source, operate};
 use crate::session::Session;
 use seedbed_api::InstanceRebuildPost;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed rebuild`.
 #[derive(Args, Debug)]

@@ -8,10 +8,10 @@ use serde_json::Value;
 
 use super::waitready::POLL_INTERVAL;
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::{Session, socket};
 use seedbed_api::internal;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed shutdown`.
 #[derive(Args, Debug)]

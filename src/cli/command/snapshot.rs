@@ -5,11 +5,11 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::database::restore::DatabaseRestore;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::{InProject, operate};
 use crate::session::Session;
 use seedbed_api::paths;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed snapshot`.
 #[derive(Args, Debug)]

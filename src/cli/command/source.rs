@@ -13,10 +13,7 @@ use serde_json::{Map, Value, json};
 use self::access::RepositoryAccess;
 use crate::apply;
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::follow::Goal;
-use crate::layers::variable;
 use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_kinds::Resource as _;
@@ -24,6 +21,9 @@ use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{ClusterState, Key, Object};
 use seedbed_plan::users;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::layers::variable;
 
 const SOURCES: &str = "/1.0/sources";
 

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::{Format, Screen};
 use crate::session::{Session, failure};
 use crate::status_view::RenderStatus as _;
 use crate::status_view::{DisplayTime, StatusView};
 use seedbed_api::ObjectsReply;
 use seedbed_client::Waited;
 use seedbed_model::Key;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{Format, Screen};
 
 /// The arguments of `seedbed status`.
 #[derive(Args, Debug)]
@@ -89,7 +89,7 @@ pub fn show(view: &StatusView, display_time: &DisplayTime, session: &Session) ->
             Some(width) => view.render_in(screen.data, display_time, width),
             None => view.render(screen.data, display_time),
         }),
-        Format::Csv => screen.write(&view.table(crate::screen::Palette::plain()).csv()),
+        Format::Csv => screen.write(&view.table(seedbed_terminal::screen::Palette::plain()).csv()),
         Format::Json | Format::Yaml => screen.write_value(&view.json(display_time)),
     }
 }

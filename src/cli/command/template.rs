@@ -7,14 +7,14 @@ use hyper::{Method, Request};
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_client::{self as client, BodyReader};
 use seedbed_host::ImageMetadata;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 const BELOW: &str = "/metadata/templates";
 

@@ -9,13 +9,13 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::operation;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProjects;
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::{Certificate, CertificateAdd, CertificateToken, Operation, paths};
 use seedbed_client::der_of;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 /// Fingerprints in tables are cut to this many digits, which are enough everywhere.
 const DIGITS: usize = 12;

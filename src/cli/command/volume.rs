@@ -9,12 +9,12 @@ use serde_json::{Map, Value, json};
 
 use super::backup::{FromFile, ToFile};
 use super::noun::{change_config, pairs};
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::{StorageVolume, paths};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 /// The name of the commands, below that of storage pools.
 pub const NOUN: &str = "volume";

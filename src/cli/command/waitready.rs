@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use clap::Args;
 
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::{Session, failure, header};
 use crate::status_view::DisplayTime;
 use seedbed_api::ServerInfo;
 use seedbed_api::paths;
 use seedbed_client::ClientError;
 use seedbed_model::Outdated;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed waitready`.
 #[derive(Args, Debug)]

@@ -4,11 +4,11 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::json;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::{Warning, WarningPut, WarningStatus, paths};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 /// The arguments of `seedbed warning`.
 #[derive(Args, Debug)]

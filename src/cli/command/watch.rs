@@ -9,11 +9,7 @@ use serde_json::json;
 
 use crate::apply::{self, How, Invocation};
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::follow::Ended;
-use crate::input::{count, plural};
-use crate::layers::LayerArgs;
 use crate::session::{Session, failure_in};
 use crate::status_view::DisplayTime;
 use seedbed_api::PlanRequest;
@@ -24,6 +20,10 @@ use seedbed_plan::Plan;
 use seedbed_sync::child_protocol::LoadedSet;
 use seedbed_sync::round::{RoundError as _, Unfit, prepare, set_name};
 use seedbed_sync::{Follower, FollowerEvent, Recipe, Roots, Tree, Verdict, WatchTiming, load};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::{count, plural};
+use seedbed_terminal::layers::LayerArgs;
 
 /// The arguments of `seedbed watch`.
 #[derive(Args, Debug)]

@@ -9,13 +9,13 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::{Map, Value, json};
 
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::{Format, Table};
 use crate::session::Session;
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_api::paths;
 use seedbed_kinds::webhook::{EventKind, SECRET, SECRET_PREFIX, WebhookSpec, WebhookStatus};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{Format, Table};
 
 const WEBHOOKS: &str = "/1.0/webhooks";
 /// The length of a new secret: the output size of HMAC-SHA256. A longer key would add no strength.

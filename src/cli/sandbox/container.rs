@@ -6,12 +6,12 @@ use std::time::Instant;
 
 use super::member::SandboxMember;
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Screen;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::Image;
 use seedbed_linux::{Runner as _, ToolCommand, Tools};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Screen;
 
 /// Imports an image on the first member, launches it from there on the second, runs a program in it, and deletes it. What the
 /// machine lacks for that is said, and is no error.

@@ -9,11 +9,11 @@ use super::member::SandboxMember;
 use super::process;
 use crate::command::cluster;
 use crate::command::waitready;
-use crate::failure::Failure;
-use crate::screen::Screen;
 use crate::session::{Session, failure};
 use seedbed_api::{ClusterSection, DeclaredMember, InitRequest, Operation, paths};
 use seedbed_model::Secret;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Screen;
 
 /// Time limit for a daemon to start. It takes some 50 ms, and longer on a machine that is building.
 const READY_LIMIT: Duration = Duration::from_secs(20);
@@ -69,7 +69,7 @@ impl StartedDaemon {
     }
 
     fn failure_with_log(&self, message: &str) -> Failure {
-        let failure = Failure::new(crate::exit::Exit::Failed, message);
+        let failure = Failure::new(seedbed_terminal::exit::Exit::Failed, message);
         process::log_tail(&self.member).into_iter().fold(failure, Failure::detail)
     }
 

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::failure::Failure;
 use seedbed_manifest::MemberSection;
 use seedbed_model::MemberName;
+use seedbed_terminal::failure::Failure;
 
 /// The port of a member whose address names none.
 const PORT: u16 = 8443;

@@ -17,14 +17,14 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::apply;
 use super::command::init;
-use super::exit::Exit;
-use super::failure::Failure;
-use super::input::Input;
-use super::screen::Screen;
 use form::StartedDaemon;
 use member::Isolation;
 use record::SandboxRecord;
 use seedbed_manifest as manifest;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::Input;
+use seedbed_terminal::screen::Screen;
 
 /// The arguments of `seedbed sandbox`.
 #[derive(Args, Debug)]
@@ -103,14 +103,14 @@ impl Sandbox<'_> {
         let isolation = self.isolation();
         let mut input = Input::read_valid(
             std::slice::from_ref(&file),
-            &super::layers::LayerArgs::default(),
+            &seedbed_terminal::layers::LayerArgs::default(),
             Default::default(),
             self.screen,
         )?;
         let declared = input.loaded.cluster.as_ref().map(|cluster| cluster.members.clone()).unwrap_or_default();
         self.record.members = member::members_of(&declared, self.args.members, isolation, self.dir)?;
         if isolation == Isolation::Loopback {
-            input = input.rewritten(|text| member::rewrite(text, &declared));
+            input = rewritten(input, |text| member::rewrite(text, &declared));
         }
         show::opening(self.screen, isolation, self.record.members.len());
         let members = input.loaded.cluster.take().map(init::section).transpose()?.map(|section| section.members);
@@ -170,14 +170,12 @@ impl Sandbox<'_> {
     }
 }
 
-impl Input {
-    /// Loads the same input from changed texts.
-    fn rewritten(self, change: impl Fn(&str) -> String) -> Self {
-        let sources: Vec<_> =
-            self.sources.iter().map(|source| manifest::Source::new(&source.path, change(&source.text))).collect();
-        let loaded = manifest::load(&sources, &manifest::Options::default());
-        Self { sources, loaded, reading: self.reading }
-    }
+/// Loads the same input from changed texts.
+fn rewritten(input: Input, change: impl Fn(&str) -> String) -> Input {
+    let sources: Vec<_> =
+        input.sources.iter().map(|source| manifest::Source::new(&source.path, change(&source.text))).collect();
+    let loaded = manifest::load(&sources, &manifest::Options::default());
+    Input { sources, loaded, reading: input.reading }
 }
 
 fn make_dir() -> Result<PathBuf, Failure> {

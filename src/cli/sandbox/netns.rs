@@ -3,8 +3,8 @@
 use std::net::{IpAddr, SocketAddr};
 
 use super::member::SandboxMember;
-use crate::failure::Failure;
 use seedbed_linux::{Runner, ToolCommand, Tools};
+use seedbed_terminal::failure::Failure;
 
 /// Makes all namespaces and links. The machine's own network does not change.
 ///

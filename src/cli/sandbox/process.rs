@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::member::SandboxMember;
-use crate::failure::Failure;
+use seedbed_terminal::failure::Failure;
 
 /// Time limit for a daemon to end by itself.
 const TIMEOUT: Duration = Duration::from_secs(5);

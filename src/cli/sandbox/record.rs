@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::member::SandboxMember;
-use crate::exit::Exit;
-use crate::failure::Failure;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The file in the sandbox's directory.
 const FILE: &str = "sandbox.json";

@@ -9,13 +9,13 @@ use super::record::SandboxRecord;
 use crate::apply;
 use crate::command::status;
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::input::plural;
-use crate::screen::{Screen, Table};
 use crate::session::{Session, failure};
 use seedbed_api::ClusterMember;
 use seedbed_model::Key;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::plural;
+use seedbed_terminal::screen::{Screen, Table};
 
 /// Time limit until every member is online and has its role in Raft.
 const SETTLE_LIMIT: Duration = Duration::from_secs(5);

@@ -1,9 +1,9 @@
 //! Renders the status for people.
 
-use crate::screen::{Palette, Table};
 use seedbed_api::RunningStep;
 use seedbed_model::{MemberName, Phase};
 use seedbed_status::{Cell, DEGRADED, DisplayTime, Row, State, StatusView};
+use seedbed_terminal::screen::{Palette, Table};
 
 /// With more members than this, one column has their number: a row of a hundred words would help nobody.
 const COLUMNS_MAX: usize = 8;

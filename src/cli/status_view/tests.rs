@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::*;
-use crate::screen::Palette;
 use seedbed_api::{ObjectsReply, RunningStep};
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_model as model;
@@ -13,6 +12,7 @@ use seedbed_model::{
     Assignment, Condition, ConditionState, Config, Generation, Key, LastSeen, MemberName, Object, Phase, Placement,
     PlacementPhase, PlacementPolicy, Revision, Spec, Timestamp,
 };
+use seedbed_terminal::screen::Palette;
 
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 

@@ -8,6 +8,7 @@ use super::problem::Problem;
 use super::unknown_fields::UNKNOWN_KEY;
 use crate::tables::capability::is_about_seedbed;
 use crate::tables::key_table::{self, Edit, KeyInfo, KeyScope};
+use seedbed_model::program;
 use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec, with_article};
 
 /// The number of reported problems per object. It is bounded because each unknown key is compared with the whole table.
@@ -189,7 +190,9 @@ fn unknown(kind: &dyn Kind, entities: &[&str], name: &str, path: &[&str]) -> Pro
     match key_table::suggest(entities, name) {
         Some(meant) => {
             let place = entities.first().copied().unwrap_or_default();
-            problem.noting(format!("did you mean `{meant}`?")).helping(format!("seedbed explain {place}.{meant}"))
+            problem
+                .noting(format!("did you mean `{meant}`?"))
+                .helping(format!("{} explain {place}.{meant}", program::name()))
         }
         None => problem,
     }

@@ -4,6 +4,7 @@
 use crate::schema::section;
 use crate::yaml::dom::{Document, Value, YamlNode};
 use seedbed_kinds::directives::IMAGE;
+use seedbed_model::program;
 use seedbed_model::{Finding, pointer};
 
 /// A file format of another program.
@@ -108,7 +109,7 @@ fn encoded_file(document: &Document<'_>) -> Option<Finding> {
     let encrypted = root.entry("sops").filter(|entry| !entry.value.entries().is_empty())?;
     let finding = Finding::error("SB106", "this file is encrypted with SOPS: its values are not readable");
     let finding = finding.at(document.place(encrypted.key_span, pointer(&["sops"])));
-    Some(finding.helping("decrypt it first, for instance: sops decrypt FILE | seedbed validate -"))
+    Some(finding.helping(format!("decrypt it first, for instance: sops decrypt FILE | {} validate -", program::name())))
 }
 
 fn playbook(document: &Document<'_>, items: &[YamlNode<'_>]) -> Option<Finding> {

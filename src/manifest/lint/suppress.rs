@@ -11,6 +11,7 @@ use crate::report::findings::{Findings, clip};
 use crate::source::Source;
 use crate::yaml::dom::{Span, place};
 use seedbed_kinds::tables::key_table;
+use seedbed_model::program;
 use seedbed_model::{Finding, Place};
 
 /// The prefix of a directive. Comments are parsed only in texts that contain it.
@@ -95,7 +96,8 @@ fn misspelt(verb: &str, code: &str) -> Option<Finding> {
 fn unknown(code: &str) -> Finding {
     if code.is_empty() {
         let finding = Finding::error("SB152", "`allow` names no rule");
-        return finding.helping("write `# seedbed: allow CODE REASON`; seedbed explain lists all codes");
+        return finding
+            .helping(format!("write `# seedbed: allow CODE REASON`; {} explain lists all codes", program::name()));
     }
     let finding = Finding::error("SB152", format!("`{code}` is no rule"));
     let upper = code.to_uppercase();
@@ -104,7 +106,7 @@ fn unknown(code: &str) -> Finding {
     let mut near = codes::RULES.iter().filter(near);
     match (near.next(), near.next()) {
         (Some(meant), None) => finding.noting(format!("did you mean `{}`, {}?", meant.code, meant.title)),
-        _ => finding.helping("seedbed explain lists all codes"),
+        _ => finding.helping(format!("{} explain lists all codes", program::name())),
     }
 }
 

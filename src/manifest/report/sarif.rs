@@ -10,6 +10,7 @@ use super::subject::{LineSpan, Paths, ReportedFinding, allowed, from_root, shown
 use crate::codes;
 use crate::lint::suppress::SuppressedFinding;
 use seedbed_model::Severity;
+use seedbed_model::program;
 
 /// The maximum number of results that GitHub accepts in a run.
 const RESULTS_MAX: usize = 25_000;
@@ -49,7 +50,7 @@ fn rule(code: &str) -> Value {
     if let Some(known) = codes::find(code) {
         rule["shortDescription"] = json!({"text": known.title});
         rule["fullDescription"] = json!({"text": known.explanation});
-        rule["help"] = json!({"text": format!("seedbed explain {code}")});
+        rule["help"] = json!({"text": format!("{} explain {code}", program::name())});
     }
     rule
 }

@@ -9,7 +9,6 @@ use serde_json::Value;
 
 use super::extensions::{Info, ServerExtensions, extensions_of_members, lacking, listed};
 use super::{Comparison, merge_findings, product};
-use crate::input::{Input, plural};
 use seedbed_api::paths;
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::network::Network;
@@ -25,6 +24,7 @@ use seedbed_model::{
 };
 use seedbed_plan::{Context, Mode, plan};
 use seedbed_service::SystemRng;
+use seedbed_terminal::input::{Input, plural};
 
 /// A manifest of Seedbed has keys for each member, a preseed of LXD only those of the member that reads it.
 const WITHOUT_MEMBER: &str = "SB064";

@@ -13,15 +13,15 @@ use serde::Deserialize;
 
 use extensions::{Info, extensions_of_members, lacking};
 
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::input::{Input, plural};
 use crate::remote::{RemoteArgs, address_of};
 use crate::session::{self, Session, socket};
 use seedbed_api::{ObjectsReply, PlanRequest};
 use seedbed_client::{Client, ClientError};
 use seedbed_manifest::locate;
 use seedbed_model::{Finding, Key, Object, Severity};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::{Input, plural};
 
 /// Time limit for an answer of the cluster.
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -7,10 +7,10 @@
 use std::collections::BTreeSet;
 
 use super::extensions::{Info, absent};
-use crate::input::Input;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::Dialect;
 use seedbed_model::{Finding, Place, Severity};
+use seedbed_terminal::input::Input;
 
 /// What Seedbed ignores without harm, and its guesses at the product of the files.
 const SEEDBED_RULES: [&str; 2] = ["SB105", "SB175"];

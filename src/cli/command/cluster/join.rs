@@ -10,14 +10,14 @@ use serde_json::json;
 use crate::command::init::machine::PORT;
 use crate::command::init::{join_questions, outcome_line};
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::{Session, failure};
 use seedbed_api::{ClusterSection, Environment, InitOutcome, InitRequest, JoinToken, MemberConfigKey};
 use seedbed_kinds::tables::value::address_fault;
 use seedbed_kinds::token::{admits, is_pattern};
 use seedbed_model::{Config, Key, Secret, millis, split_address};
 use seedbed_service::HTTPS_ADDRESS;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed cluster join`.
 #[derive(Args, Debug)]

@@ -10,12 +10,12 @@ use super::join::{self, JoinArgs};
 use super::{clustered, metadata, token};
 use crate::command::database::consent;
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::{Session, failure};
 use seedbed_api::joining::JoinTokenPost;
 use seedbed_api::{Operation, paths};
 use seedbed_model::{MemberName, PlacementPolicy, millis};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 // A doc comment would become the help text of `seedbed cluster`.
 #[derive(Subcommand, Debug)]

@@ -5,14 +5,14 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::upgrade::{self, UpgradeArgs};
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::operate;
 use crate::session::Session;
 use seedbed_api::maintenance::{ClusterMemberStatePost, MemberAction};
 use seedbed_api::paths;
 use seedbed_kinds::instance::EvacuationPolicy;
 use seedbed_kinds::records::maintenance::Evacuation;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The commands for maintenance.
 #[derive(Subcommand, Debug)]

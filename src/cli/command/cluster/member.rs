@@ -7,11 +7,11 @@ use serde_json::{Map, Value, json};
 use super::{member_info, recovery};
 use crate::command::noun::pairs;
 use crate::editor::edited;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::Session;
 use seedbed_api::{ClusterMemberPut, paths};
 use seedbed_kinds::member::roles::is_automatic;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// Fields of a member that are set like the keys of its configuration, which all have a dot.
 const PROPERTIES: [&str; 2] = ["description", "failure_domain"];

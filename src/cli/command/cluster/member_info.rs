@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::{Session, failure};
 use crate::status_view::spoken;
 use seedbed_api::{ClusterMember, paths};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// Shows it. Of a member that does not answer it shows what the others know.
 ///

@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 
 use crate::command::database::consent::{ask, execute, local_dir, refused, show_under};
 use crate::editor::edited;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::{MemberAddressPut, paths};
 use seedbed_model::MemberName;
 use seedbed_recovery::{DatabaseListing, StoppedMember, list_database};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 const RENUMBER_LIMIT: Duration = Duration::from_secs(90);
 /// Longer than a daemon with a diverged log runs, and shorter than systemd waits before it starts the next one.

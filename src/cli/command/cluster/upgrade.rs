@@ -6,14 +6,14 @@ use clap::{ArgGroup, Args};
 use serde_json::json;
 
 use crate::duration;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::{Format, Screen, Table};
 use crate::session::{Session, failure};
 use seedbed_api::maintenance::{RestartStatus, UpgradePost, UpgradeStatus};
 use seedbed_api::paths;
 use seedbed_kinds::instance::EvacuationPolicy;
 use seedbed_status::upgrade::{downgrade_hint, rank, state};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{Format, Screen, Table};
 
 /// How often the progress is read.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

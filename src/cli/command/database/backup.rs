@@ -8,14 +8,14 @@ use serde_json::json;
 use tokio::fs::{File, OpenOptions};
 
 use super::consent::{local_dir, refused};
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_client::{BodyReader, body};
 use seedbed_model::MemberName;
 use seedbed_recovery::{BackupInfo, stored_backups, verify_backup};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 // A docstring here would replace the help of `seedbed backup`.
 #[derive(Subcommand, Debug)]

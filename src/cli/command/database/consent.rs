@@ -5,12 +5,12 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::{Session, failure};
 use seedbed_api::{ApiError, RecoveryReport};
 use seedbed_client::ClientError;
 use seedbed_recovery::{PreparedRecovery, StoppedMember};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The state directory, for a command that works on its files.
 ///

@@ -9,13 +9,13 @@ use hyper::Request;
 use hyper::header::CONTENT_TYPE;
 
 use super::consent::{ask, execute, local_dir, refused, show};
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::{Session, failure};
 use seedbed_api::{RecoveryReport, RestoreOptions, paths};
 use seedbed_client::reader_body;
 use seedbed_model::MemberName;
 use seedbed_recovery::StoppedMember;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 const RESTORE_LIMIT: Duration = Duration::from_secs(600);
 

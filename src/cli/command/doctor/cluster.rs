@@ -4,12 +4,12 @@ use futures_util::future::join_all;
 use serde_json::Value;
 
 use super::diagnosis::{CheckSeverity, Diagnosis};
-use crate::input::plural;
 use crate::status_view::{DisplayTime, Row, Skew, State, StatusNotice, StatusView, spoken};
 use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
 use seedbed_api::{ClusterMember, ClusterTime, paths};
 use seedbed_client::{Client, ClientError};
 use seedbed_model::{MemberName, Outdated, Phase, StaleReason};
+use seedbed_terminal::input::plural;
 
 /// From this usage on a pool is reported, in percent.
 const POOL_FULL: u64 = 90;

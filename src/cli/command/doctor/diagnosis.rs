@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::screen::Palette;
+use seedbed_terminal::screen::Palette;
 
 /// What a check has found.
 #[derive(Debug, Serialize)]

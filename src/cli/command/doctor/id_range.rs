@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use super::diagnosis::{CheckSeverity, Diagnosis};
-use crate::input::plural;
 use seedbed_host::IdRange;
 use seedbed_linux::host;
+use seedbed_terminal::input::plural;
 
 const SUBJECT: &str = "containers: ids";
 /// The number of ids that is recommended, as LXD does.

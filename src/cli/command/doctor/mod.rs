@@ -10,11 +10,11 @@ use serde_json::json;
 
 use self::diagnosis::{CheckSeverity, Diagnosis};
 use super::check::{self, Prerequisite};
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::input::plural;
-use crate::screen::{Format, Screen, Table, wrapped};
 use crate::session::{Session, failure};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::plural;
+use seedbed_terminal::screen::{Format, Screen, Table, wrapped};
 
 /// A daemon that hangs is a finding.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);

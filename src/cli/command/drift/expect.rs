@@ -4,10 +4,10 @@ use std::path::Path;
 
 use jiff::civil::Date;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use seedbed_api::DriftItem;
 use seedbed_model::Key;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The entries of a file.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -7,11 +7,11 @@ use clap::{Args, Subcommand};
 use hyper::Method;
 use serde_json::Value;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
 use crate::session::Session;
 use seedbed_api::paths;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed file`.
 #[derive(Args, Debug)]

@@ -12,12 +12,12 @@ use hyper::{Method, Request, Response};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::Inside;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
 use crate::session::{Session, failure};
 use seedbed_api::Envelope;
 use seedbed_client::{BodyReader, body};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// How many links are followed, one after the other.
 const LINKS_MAX: usize = 40;

@@ -9,10 +9,10 @@ use clap::Args;
 use hyper::{Method, Request};
 
 use super::Inside;
-use crate::failure::Failure;
 use crate::instance::InProject;
 use crate::session::{Session, failure};
 use seedbed_client::{Body, body, reader_body};
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed file push`.
 #[derive(Args, Debug)]

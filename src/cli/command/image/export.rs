@@ -11,13 +11,13 @@ use tokio::fs::File;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::{fingerprint, path_of};
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
 use crate::session::{Session, failure};
 use seedbed_api::multipart::{FORM, Multipart, parameter};
 use seedbed_client::{BodyReader, body};
 use seedbed_host::Fingerprint;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 const CHUNK_BYTES: usize = 256 << 10;
 

@@ -10,14 +10,14 @@ use hyper::header::{CONTENT_TYPE, HeaderValue};
 use tokio::fs::File;
 use tokio::io::AsyncReadExt as _;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
-use crate::layers::variable;
 use crate::session::{Session, failure};
 use seedbed_api::multipart::{FORM, PartHead, end_text};
 use seedbed_api::paths;
 use seedbed_client::{Body, reader_body};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::layers::variable;
 
 /// The arguments of `seedbed image import`.
 #[derive(Args, Debug)]

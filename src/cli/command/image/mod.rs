@@ -12,16 +12,16 @@ use indicatif::DecimalBytes;
 use serde_json::Value;
 
 use super::status;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::instance::InProject;
-use crate::screen::Table;
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
 use seedbed_api::{Image, ImageAliasEntry, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::Image as Kind;
 use seedbed_model::{Key, ProjectName, Timestamp};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Table;
 
 /// Fingerprints in tables are cut to this many digits, which are enough everywhere.
 const DIGITS: usize = 12;

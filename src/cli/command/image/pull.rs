@@ -6,10 +6,10 @@ use clap::Args;
 use hyper::Method;
 use serde_json::{Value, json};
 
-use crate::failure::Failure;
 use crate::instance::{InProject, operate, remote_source};
 use crate::session::Session;
 use seedbed_api::{Operation, paths};
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `seedbed image copy`.
 #[derive(Args, Debug)]

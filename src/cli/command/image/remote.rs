@@ -5,12 +5,12 @@ use hyper::Method;
 use serde_json::Value;
 
 use crate::command::noun::{self, ScopeArgs};
-use crate::failure::Failure;
 use crate::instance::InProject;
 use crate::session::Session;
 use seedbed_api::paths;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::remote_image::DeclaredImage;
+use seedbed_terminal::failure::Failure;
 
 /// The commands of `seedbed image remote`.
 #[derive(Subcommand, Debug)]

@@ -6,9 +6,9 @@ use clap::Args;
 
 use super::draft::{self, Draft};
 use super::machine::{Machine, PORT};
-use crate::exit::Exit;
-use crate::failure::Failure;
 use seedbed_model::Config;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 // The options of `--auto`, with the names that they have in LXD.
 #[derive(Args, Debug)]

@@ -5,8 +5,6 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::prompt::Prompt;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::{Session, failure};
 use seedbed_api::joining::{JoinPreflight, PREFLIGHT};
 use seedbed_api::{ClusterSection, InitRequest, JoinToken, MemberConfigKey};
@@ -15,6 +13,8 @@ use seedbed_kinds::tables::value::{address_fault, member_name_fault};
 use seedbed_kinds::token::{admits, is_pattern};
 use seedbed_model::Secret;
 use seedbed_model::with_port;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 const REACH_LIMIT: Duration = Duration::from_secs(10);
 

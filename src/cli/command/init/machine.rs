@@ -4,13 +4,13 @@ use std::net::{IpAddr, SocketAddr, TcpListener};
 
 use serde_json::Value;
 
-use crate::failure::Failure;
 use crate::session::{Session, failure};
 use seedbed_api::joining::{CHOICES, InitChoices};
 use seedbed_api::{Environment, Profile};
 use seedbed_kinds::tables::value::address_fault;
 use seedbed_model::address_covers;
 use seedbed_model::with_port;
+use seedbed_terminal::failure::Failure;
 
 /// The port of an address without one.
 pub const PORT: u16 = 8443;

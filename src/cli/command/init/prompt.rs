@@ -4,9 +4,9 @@ use std::io;
 
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Screen;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Screen;
 
 /// Asks on standard error, and reads standard input. Every question fails when the input ends.
 #[derive(Clone, Copy)]

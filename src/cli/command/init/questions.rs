@@ -9,12 +9,12 @@ use super::draft::{self, Draft, bridge, pool};
 use super::join_questions;
 use super::machine::Machine;
 use super::prompt::Prompt;
-use crate::failure::Failure;
 use crate::session::Session;
 use seedbed_kinds::tables::value::member_name_fault;
 use seedbed_manifest::SecretReference;
 use seedbed_model::with_port;
 use seedbed_model::{Config, Secret};
+use seedbed_terminal::failure::Failure;
 
 /// Asks everything. A member of a cluster is only asked for what it may still add.
 pub async fn ask(machine: &Machine, session: &Session) -> Result<Draft, Failure> {

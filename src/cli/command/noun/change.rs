@@ -7,10 +7,10 @@ use serde_json::{Map, Value};
 
 use super::create::capital;
 use super::{Named, ScopeArgs, pairs};
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::{Session, failure};
 use seedbed_kinds::Kind;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `set`.
 #[derive(Args, Debug)]

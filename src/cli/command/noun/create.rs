@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 use super::shape::{driver_field, type_field};
 use super::{ScopeArgs, has_members, pairs};
-use crate::failure::Failure;
 use crate::session::Session;
 use seedbed_kinds::Kind;
+use seedbed_terminal::failure::Failure;
 
 /// The arguments of `create`.
 #[derive(Args, Debug)]

@@ -7,12 +7,12 @@ mod view;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::Session;
 use seedbed_api::paths;
 use seedbed_kinds::{self as kinds, Kind, Scope};
 use seedbed_model::PlacementPolicy;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 pub use change::change_config;
 pub use view::{list, show};

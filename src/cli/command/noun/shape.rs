@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use crate::screen::Table;
 use seedbed_kinds::{CellFormat, Column, Kind};
 use seedbed_model::read_bool;
+use seedbed_terminal::screen::Table;
 
 /// The field that is the second word of `create`: the one that every object must have.
 pub fn driver_field(kind: &dyn Kind) -> Option<&'static str> {

@@ -5,11 +5,11 @@ use serde_json::Value;
 use super::shape::table;
 use super::{Named, ScopeArgs};
 use crate::command::status;
-use crate::exit::Exit;
-use crate::failure::Failure;
 use crate::session::Session;
 use seedbed_kinds::Kind;
 use seedbed_model::{Key, ProjectName};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
 
 /// Prints all objects of a kind; for programs, the array of LXD's API.
 ///

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::{Map, Value};
 
-use crate::failure::Failure;
 use seedbed_kinds::source::access;
+use seedbed_terminal::failure::Failure;
 
 /// How the repository is reached. An empty value removes a setting.
 #[derive(Args, Debug)]

@@ -3,13 +3,13 @@
 use serde_json::Value;
 
 use super::{SOURCES, path, status};
-use crate::failure::Failure;
-use crate::input::plural;
-use crate::screen::{Format, Table};
 use crate::session::{Session, failure};
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_kinds::source::{SourceSpec, SourceState, SourceStatus};
 use seedbed_model::Finding;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::plural;
+use seedbed_terminal::screen::{Format, Table};
 
 /// Prints all.
 ///

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 
-use crate::failure::Failure;
 use crate::session::{Session, failure};
 use crate::status_view::{Row, Skew, State, StatusView};
 use crate::time_left::StepTimer;
 use seedbed_api::{ClusterMember, ClusterTime, Instance, ObjectsReply, paths};
 use seedbed_client::{Client, Waited};
+use seedbed_terminal::failure::Failure;
 
 /// The pause between two polls.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -5,9 +5,9 @@ use std::ops::Range;
 use super::facts::Facts;
 use super::navigation::{Navigation, TABS, Tab, TabMode};
 use super::page;
-use crate::failure::Failure;
-use crate::screen::{ListOptions, Palette, Table, wrapped};
 use crate::status_view::RenderStatus as _;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{ListOptions, Palette, Table, wrapped};
 
 const HELP: &str = "\
 1-4, ←, →   another tab

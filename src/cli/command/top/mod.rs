@@ -15,11 +15,11 @@ use self::facts::Poller;
 use self::frame::Frame;
 use self::navigation::{Navigation, Tab};
 use super::status;
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::Screen;
 use crate::session::Session;
 use crate::terminal::{self, Raw};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Screen;
 
 /// Shows the cluster until the user leaves. Without a terminal it prints the status once.
 ///

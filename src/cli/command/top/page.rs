@@ -4,13 +4,13 @@ use indicatif::BinaryBytes;
 
 use super::facts::Facts;
 use crate::command::list::addresses;
-use crate::screen::{Palette, Table};
 use crate::session::header;
 use crate::status_view::RenderStatus as _;
 use crate::status_view::{Row, State};
 use crate::time_left::TimedStep;
 use seedbed_api::{ClusterMember, Instance};
 use seedbed_model::{MemberName, ProjectName};
+use seedbed_terminal::screen::{Palette, Table};
 
 /// The members, with how many of their placements are ready.
 pub fn members(facts: &Facts, palette: Palette) -> Table {

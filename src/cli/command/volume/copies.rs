@@ -5,9 +5,9 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::{NamedVolume, VolumeScope};
-use crate::failure::Failure;
 use crate::session::Session;
 use seedbed_api::paths;
+use seedbed_terminal::failure::Failure;
 
 /// The commands that keep the files of a volume, or take them elsewhere.
 #[derive(Subcommand, Debug)]

@@ -4,8 +4,8 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixListener;
 
 use super::*;
-use crate::layers::LayerArgs;
 use seedbed_manifest::{Options, locate};
+use seedbed_terminal::layers::LayerArgs;
 
 const ALONE: &str = include_str!("../testdata/lxd-5.0.2.json");
 const CLUSTER: &str = include_str!("../testdata/lxd-5.0.2-cluster.json");

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::{Format, Screen};
 use seedbed_manifest as manifest;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{Format, Screen};
 
 /// The arguments of `seedbed schema`.
 #[derive(Args, Debug)]

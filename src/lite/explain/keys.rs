@@ -2,12 +2,13 @@
 
 use serde_json::{Value, json};
 
-use crate::failure::Failure;
-use crate::input::plural;
-use crate::screen::{Format, Screen, Table};
 use seedbed_kinds::tables::capability;
 use seedbed_kinds::tables::key_table::{self, Edit, KeyInfo, KeyScope};
 use seedbed_kinds::tables::meaning::{self, Meaning};
+use seedbed_model::program;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::plural;
+use seedbed_terminal::screen::{Format, Screen, Table};
 
 /// A key as the user named it. `volume.KEY` of a pool stands for KEY of its volumes.
 pub struct NamedKey {
@@ -59,10 +60,13 @@ pub fn list(entity: &'static str, screen: Screen) -> Result<(), Failure> {
             text.push_str(&format!("  {name:width$}  {line}\n"));
         }
     }
-    text.push_str(&format!("\nMore about one key: seedbed explain {entity}.KEY\n"));
+    text.push_str(&format!("\nMore about one key: {} explain {entity}.KEY\n", program::name()));
     let volumes = entity.strip_prefix("storage-").map(|driver| format!("storage-volume-{driver}"));
     if let Some(volumes) = volumes.filter(|name| key_table::entities().any(|entity| entity == name)) {
-        text.push_str(&format!("Defaults for its volumes: volume.KEY, with the keys of seedbed explain {volumes}\n"));
+        text.push_str(&format!(
+            "Defaults for its volumes: volume.KEY, with the keys of {} explain {volumes}\n",
+            program::name()
+        ));
     }
     screen.write(&text)
 }

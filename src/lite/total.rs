@@ -2,9 +2,9 @@
 
 use std::collections::HashSet;
 
-use crate::input::Input;
 use seedbed_manifest::{Counts, Loaded, Source, SuppressedFinding};
 use seedbed_model::{Desired, Finding, Severity};
+use seedbed_terminal::input::Input;
 
 /// Limit for the findings in reports, and for those that comments allow. One set has some thousand at most.
 const KEPT_MAX: usize = 10_000;

@@ -5,11 +5,12 @@ mod keys;
 use clap::Args;
 use serde_json::json;
 
-use crate::exit::Exit;
-use crate::failure::Failure;
-use crate::screen::{Screen, Table};
 use seedbed_kinds::tables::key_table;
 use seedbed_manifest::codes::{self, RULES, Rule};
+use seedbed_model::program;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::{Screen, Table};
 
 /// The arguments of `seedbed explain`.
 #[derive(Args, Debug)]
@@ -69,9 +70,9 @@ fn unknown(word: &str) -> Failure {
     let entities: Vec<&str> = key_table::entities().collect();
     // The word names an entity, so only its keys can be meant.
     if let Some((entity, key)) = word.split_once('.').filter(|(entity, _)| entities.contains(entity)) {
-        let list = format!("all keys of {entity}: seedbed explain {entity}");
+        let list = format!("all keys of {entity}: {} explain {entity}", program::name());
         return match key_table::suggest(&[entity], key) {
-            Some(near) => failure.hint(format!("did you mean `{near}`? seedbed explain {entity}.{near}")),
+            Some(near) => failure.hint(format!("did you mean `{near}`? {} explain {entity}.{near}", program::name())),
             None => failure.hint(list),
         };
     }
@@ -82,9 +83,9 @@ fn unknown(word: &str) -> Failure {
         false => key_table::nearest(word, entities.iter().copied()).or_else(|| key_table::suggest(&entities, word)),
     };
     match near {
-        Some(near) => failure.hint(format!("did you mean `{near}`? seedbed explain {near}")),
-        None => {
-            failure.hint("list the codes: seedbed explain").hint(format!("entities with keys: {}", entities.join(", ")))
-        }
+        Some(near) => failure.hint(format!("did you mean `{near}`? {} explain {near}", program::name())),
+        None => failure
+            .hint(format!("list the codes: {} explain", program::name()))
+            .hint(format!("entities with keys: {}", entities.join(", "))),
     }
 }

@@ -1,0 +1,137 @@
+//! The outputs of `validate`: text for people, and reports for programs.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+
+use seedbed_manifest::report::{ReportFormat, Run, report};
+use seedbed_manifest::{Colour, render};
+use seedbed_model::printable_json;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::Input;
+use seedbed_terminal::screen::{Palette, Screen};
+
+/// One `--report`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Report {
+    /// `None` for the text that people read.
+    pub format: Option<ReportFormat>,
+    /// `None` for standard output.
+    pub file: Option<PathBuf>,
+}
+
+impl FromStr for Report {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let (name, file) = match text.split_once('=') {
+            Some((name, file)) if !file.is_empty() && file != "-" => (name, Some(PathBuf::from(file))),
+            Some((name, _)) => (name, None),
+            None => (text, None),
+        };
+        let format = match name {
+            "text" => None,
+            name => {
+                let known = ReportFormat::ALL.into_iter().find(|format| format.name() == name);
+                Some(known.ok_or("the formats are text, json, sarif, github, gitlab and junit")?)
+            }
+        };
+        Ok(Self { format, file })
+    }
+}
+
+/// Renders findings for the screen and for files, where they are needed.
+#[derive(Clone, Copy)]
+pub struct Renderer {
+    screen: Option<Palette>,
+    has_files: bool,
+}
+
+/// The findings of one set as text.
+pub struct Rendered {
+    screen: String,
+    file: String,
+}
+
+impl Renderer {
+    pub fn render(self, input: &Input) -> Rendered {
+        let screen = self.screen.map(|palette| input.render(palette)).unwrap_or_default();
+        let plain = || render(&input.loaded.findings, &input.sources, Colour::Never);
+        Rendered { screen, file: if self.has_files { plain() } else { String::new() } }
+    }
+}
+
+/// The outputs of a run: text after each set, reports for programs at the end.
+pub struct Output<'a> {
+    reports: &'a [Report],
+    pub screen: Screen,
+    /// Whether people read standard output.
+    shows_text: bool,
+    /// Whether SARIF reports have the allowed findings.
+    sarif_allowed: bool,
+    /// The files of `--report text=FILE`.
+    texts: Vec<(&'a Path, File)>,
+}
+
+impl<'a> Output<'a> {
+    pub fn open(reports: &'a [Report], sarif_allowed: bool, screen: Screen) -> Result<Self, Failure> {
+        let mut texts = Vec::new();
+        for file in reports.iter().filter(|report| report.format.is_none()).filter_map(|report| report.file.as_deref())
+        {
+            texts.push((file, File::create(file).map_err(|cause| unwritable(file, &cause))?));
+        }
+        let mut on_stdout = reports.iter().filter(|report| report.file.is_none()).peekable();
+        let shows_text = match on_stdout.peek() {
+            None => !screen.format.is_for_programs(),
+            Some(_) => on_stdout.any(|report| report.format.is_none()),
+        };
+        Ok(Self { reports, screen, shows_text, sarif_allowed, texts })
+    }
+
+    pub fn renderer(&self) -> Renderer {
+        Renderer { screen: self.shows_text.then_some(self.screen.data), has_files: !self.texts.is_empty() }
+    }
+
+    pub fn show(&mut self, rendered: &Rendered) -> Result<(), Failure> {
+        if self.shows_text {
+            self.screen.write(&rendered.screen)?;
+        }
+        for (path, file) in &mut self.texts {
+            file.write_all(rendered.file.as_bytes()).map_err(|cause| unwritable(path, &cause))?;
+        }
+        Ok(())
+    }
+
+    pub fn finish(&self, run: &Run<'_>) -> Result<(), Failure> {
+        for Report { format, file } in self.reports {
+            let has_allowed = self.sarif_allowed || *format != Some(ReportFormat::Sarif);
+            let run = &Run { allowed: if has_allowed { run.allowed } else { &[] }, ..*run };
+            match (format, file) {
+                (None, _) => {}
+                // The log of a CI job is shown like a terminal: control characters are escaped.
+                (Some(ReportFormat::Github), None) => self.screen.write(&report(ReportFormat::Github, run))?,
+                (Some(format), None) => self.screen.write_exactly(&printable_json(&report(*format, run)))?,
+                (Some(format), Some(file)) => {
+                    std::fs::write(file, report(*format, run)).map_err(|cause| unwritable(file, &cause))?;
+                }
+            }
+        }
+        let takes_stdout = |report: &Report| report.file.is_none();
+        if !self.screen.format.is_for_programs() || self.reports.iter().any(takes_stdout) {
+            return Ok(());
+        }
+        let value = serde_json::from_str(&report(ReportFormat::Json, run)).expect("our own report is JSON");
+        self.screen.write_value(&value)
+    }
+}
+
+// All steps of a CI job append to one summary.
+pub fn append(file: &Path, text: &str) -> Result<(), Failure> {
+    let open = File::options().create(true).append(true).open(file);
+    open.and_then(|mut file| file.write_all(text.as_bytes())).map_err(|cause| unwritable(file, &cause))
+}
+
+fn unwritable(file: &Path, cause: &std::io::Error) -> Failure {
+    Failure::because(format!("write the report {}", file.display()), cause)
+}

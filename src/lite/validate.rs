@@ -1,0 +1,285 @@
+//! `seedbed validate PATH…`: validates manifests without a daemon or a network, with the same result on any machine.
+
+use std::path::PathBuf;
+use std::time::Instant;
+
+use clap::{Args, ValueEnum};
+
+use super::checkout;
+use crate::output::{Output, Rendered, Report, append};
+use crate::parallel;
+use crate::total::{LeftOut, Total, trimmed};
+use seedbed_kinds::tables::dialect::Product;
+use seedbed_manifest::report::{Run, markdown};
+use seedbed_manifest::{Dialect, Options};
+use seedbed_model::{Severity, millis};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::{Input, count, nothing, plural};
+use seedbed_terminal::layers::LayerArgs;
+use seedbed_terminal::screen::Screen;
+
+/// The arguments of `seedbed validate`.
+#[derive(Args, Debug)]
+#[command(after_help = "A file .seedbedignore, with the syntax of .gitignore, lists files that are no manifests.\n\
+    A comment `# seedbed: allow CODE REASON`, behind a line or above it, allows that finding there.")]
+pub struct ValidateArgs {
+    /// Files, directories (every .yaml and .yml below), or `-` for standard input; together they are one desired state
+    #[arg(required = true, value_name = "PATH")]
+    paths: Vec<String>,
+    /// Validate each path as a set of its own: names and subnets are not compared between paths
+    #[arg(long)]
+    each: bool,
+    /// The product that the files are for: what it refuses is an error
+    #[arg(long, value_enum, default_value_t = DialectName::Auto, value_name = "PRODUCT")]
+    dialect: DialectName,
+    /// Count warnings as errors: the same as --fail-on warning
+    #[arg(long, conflicts_with = "fail_on")]
+    strict: bool,
+    /// The lowest severity that makes the command fail
+    #[arg(long, value_name = "SEVERITY", value_enum, default_value_t = FailOn::Error)]
+    fail_on: FailOn,
+    /// Write a report for programs: text, json, sarif, github, gitlab or junit, to FILE or standard output; may be given several times
+    #[arg(long, value_name = "FORMAT[=FILE]")]
+    report: Vec<Report>,
+    #[command(flatten)]
+    layers: LayerArgs,
+    /// Append a summary in Markdown to FILE, such as "$GITHUB_STEP_SUMMARY"
+    #[arg(long, value_name = "FILE")]
+    summary: Option<PathBuf>,
+    /// Put allowed findings into SARIF reports, as suppressed results; GitHub shows these as open alerts
+    #[arg(long)]
+    sarif_allowed: bool,
+}
+
+/// The dialects by their names on the command line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum DialectName {
+    /// Any product that accepts the whole file; a warning when it mixes two products, or Seedbed cannot host it.
+    Auto,
+    /// Seedbed alone.
+    Seedbed,
+    /// LXD 5.0.
+    #[value(name = "lxd-5.0")]
+    Lxd50,
+    /// LXD of today.
+    Lxd,
+    /// Incus of today.
+    Incus,
+}
+
+impl From<DialectName> for Dialect {
+    fn from(name: DialectName) -> Self {
+        match name {
+            DialectName::Auto => Self::Auto,
+            DialectName::Seedbed => Self::Seedbed,
+            DialectName::Lxd50 => Self::Of(Product::Lxd50),
+            DialectName::Lxd => Self::Of(Product::Lxd),
+            DialectName::Incus => Self::Of(Product::Incus),
+        }
+    }
+}
+
+/// The lowest severity that makes the command fail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum FailOn {
+    /// Errors only.
+    Error,
+    /// Errors and warnings.
+    Warning,
+    /// Any finding.
+    Note,
+    /// Never because of findings, for uploaders that want exit code 0.
+    Never,
+}
+
+impl ValidateArgs {
+    fn sets(&self) -> Vec<&[String]> {
+        if self.each { self.paths.chunks(1).collect() } else { vec![&self.paths] }
+    }
+
+    fn fail_on(&self) -> FailOn {
+        if self.strict { FailOn::Warning } else { self.fail_on }
+    }
+}
+
+/// Validates the files alone, and prints every finding.
+///
+/// # Errors
+/// When there is nothing to read, or a report cannot be written.
+pub fn run(args: &ValidateArgs, screen: Screen) -> Result<Exit, Failure> {
+    let mut validation = Validation::begin(args, screen)?;
+    let options = Options { dialect: args.dialect.into(), only_findings: true, ..Options::default() };
+    let renderer = validation.output.renderer();
+    let adapt = |input: Input| if args.dialect == DialectName::Auto { input.for_any_product() } else { input };
+    // The text of a set is not needed any more once its findings are rendered.
+    let done = |input: Input| (renderer.render(&input), trimmed(input, args.each));
+    let gather = |set: &&[String]| Input::gather(set, &args.layers, &options).map(adapt).map(done);
+    parallel::in_order(&args.sets(), gather, |input| validation.take(input?))?;
+    validation.finish()
+}
+
+/// The same, and `compare` adds what a server says of each set.
+///
+/// # Errors
+/// Also those of `compare`.
+pub async fn run_against(
+    args: &ValidateArgs,
+    screen: Screen,
+    compare: impl AsyncFn(&mut Input) -> Result<(), Failure>,
+) -> Result<Exit, Failure> {
+    let mut validation = Validation::begin(args, screen)?;
+    let options = Options { dialect: args.dialect.into(), ..Options::default() };
+    for set in args.sets() {
+        let mut input = Input::gather(set, &args.layers, &options)?;
+        if !input.is_nothing() {
+            compare(&mut input).await?;
+        }
+        validation.take((validation.output.renderer().render(&input), trimmed(input, args.each)))?;
+    }
+    validation.finish()
+}
+
+/// A run over one set or several.
+struct Validation<'a> {
+    args: &'a ValidateArgs,
+    output: Output<'a>,
+    total: Total,
+    start: Instant,
+}
+
+impl<'a> Validation<'a> {
+    fn begin(args: &'a ValidateArgs, screen: Screen) -> Result<Self, Failure> {
+        let has_reports = args.summary.is_some() || args.report.iter().any(|report| report.format.is_some());
+        let total = Total::new(has_reports || screen.format.is_for_programs());
+        Ok(Self { args, start: Instant::now(), output: Output::open(&args.report, args.sarif_allowed, screen)?, total })
+    }
+
+    fn take(&mut self, (rendered, input): (Rendered, Input)) -> Result<(), Failure> {
+        self.total.is_something |= !input.is_nothing();
+        if self.args.each || self.total.is_something {
+            self.output.show(&rendered)?;
+        }
+        self.total.absorb(input);
+        Ok(())
+    }
+
+    fn finish(self) -> Result<Exit, Failure> {
+        let Self { args, output, mut total, start } = self;
+        if !total.is_something {
+            // Findings that were shown already are not repeated.
+            return Err(nothing(&args.paths, if args.each { &[] } else { &total.findings }));
+        }
+        let elapsed_ms = millis(start.elapsed());
+        let left_out = total.close();
+        let Total { sources, findings, allowed, counts, .. } = &total;
+        let checkout = checkout::find();
+        let run = Run { sources, findings, allowed, counts, checkout: checkout.as_ref(), elapsed_ms };
+        output.finish(&run)?;
+        if let Some(file) = &args.summary {
+            append(file, &markdown(&run))?;
+        }
+        output.screen.say(&summary_line(&run, &left_out));
+        Ok(if fails(&run, args.fail_on()) { Exit::Failed } else { Exit::Done })
+    }
+}
+
+fn fails(run: &Run<'_>, fail_on: FailOn) -> bool {
+    let worst = run.findings.iter().map(|finding| finding.severity).max();
+    match fail_on {
+        FailOn::Error => worst >= Some(Severity::Error),
+        FailOn::Warning => worst >= Some(Severity::Warning),
+        FailOn::Note => worst.is_some(),
+        FailOn::Never => false,
+    }
+}
+
+fn summary_line(run: &Run<'_>, left_out: &LeftOut) -> String {
+    let counted = |severity| count(run.findings, severity);
+    // The finding on those that were left out is not one of them.
+    let errors = counted(Severity::Error) + left_out.errors - usize::from(left_out.errors > 0);
+    let is_warning = left_out.errors == 0 && left_out.warnings > 0;
+    let warnings = counted(Severity::Warning) + left_out.warnings - usize::from(is_warning);
+    let mut parts = vec![format!("{} valid", run.counts.valid)];
+    if errors > 0 {
+        parts.push(plural(errors, "error"));
+    }
+    if warnings > 0 {
+        parts.push(plural(warnings, "warning"));
+    }
+    if !run.allowed.is_empty() {
+        parts.push(format!("{} allowed", run.allowed.len()));
+    }
+    let (objects, files) = (plural(run.counts.objects, "object"), plural(run.sources.len(), "file"));
+    format!("{objects} in {files}: {}, in {} ms", parts.join(", "), run.elapsed_ms)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::FromArgMatches;
+
+    use super::*;
+    use seedbed_manifest::{Counts, Source};
+    use seedbed_model::Finding;
+
+    fn check(findings: &[Finding], files: usize, objects: usize, valid: usize) -> (String, bool, bool) {
+        let sources = vec![Source::new("a.yaml", ""); files];
+        let counts = Counts { files, objects, valid, ..Counts::default() };
+        let run = Run { sources: &sources, findings, allowed: &[], counts: &counts, checkout: None, elapsed_ms: 4 };
+        (summary_line(&run, &LeftOut::default()), fails(&run, FailOn::Error), fails(&run, FailOn::Warning))
+    }
+
+    #[test]
+    fn the_last_line_names_only_what_there_is() {
+        assert_eq!(check(&[], 1, 1, 1), ("1 object in 1 file: 1 valid, in 4 ms".to_owned(), false, false));
+        let findings = [Finding::error("SB001", "bad"), Finding::warning("SB002", "odd")];
+        let line = "14 objects in 2 files: 13 valid, 1 error, 1 warning, in 4 ms".to_owned();
+        assert_eq!(check(&findings, 2, 14, 13), (line, true, true));
+    }
+
+    #[test]
+    fn warnings_fail_only_when_asked_to() {
+        let (_, by_default, when_strict) = check(&[Finding::warning("SB002", "odd")], 1, 1, 1);
+        assert!(!by_default && when_strict);
+    }
+
+    #[test]
+    fn every_fail_on_fails_from_its_severity_on() {
+        let found: [(&str, Vec<Finding>); 4] = [
+            ("nothing", Vec::new()),
+            ("a note", vec![Finding { severity: Severity::Note, ..Finding::error("SB011", "odd") }]),
+            ("a warning", vec![Finding::warning("SB002", "odd")]),
+            ("an error", vec![Finding::warning("SB002", "odd"), Finding::error("SB001", "bad")]),
+        ];
+        let table = [
+            ("", [false, false, false, true]),
+            ("--strict", [false, false, true, true]),
+            ("--fail-on=error", [false, false, false, true]),
+            ("--fail-on=warning", [false, false, true, true]),
+            ("--fail-on=note", [false, true, true, true]),
+            ("--fail-on=never", [false, false, false, false]),
+        ];
+        for (option, wanted) in table {
+            let words = ["validate", option, "a.yaml"].into_iter().filter(|word| !word.is_empty());
+            let command = ValidateArgs::augment_args(clap::Command::new("validate"));
+            let matches = command.try_get_matches_from(words).expect(option);
+            let args = ValidateArgs::from_arg_matches(&matches).expect(option);
+            for ((name, findings), wanted) in found.iter().zip(wanted) {
+                let (counts, sources) = (Counts::default(), Vec::new());
+                let run =
+                    Run { sources: &sources, findings, allowed: &[], counts: &counts, checkout: None, elapsed_ms: 0 };
+                assert_eq!(fails(&run, args.fail_on()), wanted, "{option} with {name}");
+            }
+        }
+        let both = ["validate", "--strict", "--fail-on=never", "a.yaml"];
+        assert!(ValidateArgs::augment_args(clap::Command::new("validate")).try_get_matches_from(both).is_err());
+    }
+
+    #[test]
+    fn a_report_is_a_format_and_perhaps_a_file() {
+        let sarif = Report { format: Some(ReportFormat::Sarif), file: Some("out.sarif".into()) };
+        assert_eq!("sarif=out.sarif".parse(), Ok(sarif));
+        assert_eq!("github=-".parse(), Ok(Report { format: Some(ReportFormat::Github), file: None }));
+        assert!("sarfi".parse::<Report>().is_err());
+    }
+}
