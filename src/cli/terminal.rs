@@ -29,11 +29,11 @@ pub fn size() -> (u16, u16) {
 }
 
 /// A terminal that passes on every key. It is as before when this is dropped.
-pub struct Raw(Option<Termios>);
+struct Raw(Option<Termios>);
 
 impl Raw {
     /// Switches the terminal of standard input.
-    pub fn enter() -> Self {
+    fn enter() -> Self {
         let before = tcgetattr(io::stdin()).ok();
         if let Some(before) = &before {
             let mut raw = before.clone();
@@ -143,7 +143,7 @@ async fn connect(session: &Session, operation: &Operation, stream: &str) -> Resu
 }
 
 /// What comes from standard input. The thread that reads it ends with the program: nothing can wake it before.
-pub fn typed() -> mpsc::Receiver<Bytes> {
+fn typed() -> mpsc::Receiver<Bytes> {
     let (sender, receiver) = mpsc::channel(4);
     std::thread::spawn(move || {
         let mut chunk = vec![0; CHUNK_BYTES];

@@ -1,30 +1,25 @@
 //! Pooled connections over a unix socket or TLS.
 
+use std::error::Error as _;
 use std::fmt;
 use std::io;
-use std::os::fd::AsFd;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use futures_util::FutureExt as _;
 use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::body::{Frame, Incoming};
-use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::header::{HOST, HeaderMap, HeaderValue};
-use hyper::{Method, Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
-use parking_lot::Mutex;
-use rustix::net::sockopt;
-use rustls::pki_types::ServerName;
+use hyper::http::uri::{Authority, Scheme};
+use hyper::{Method, Request, Response, StatusCode, Uri};
+use hyper_util::client::legacy;
+use hyper_util::rt::TokioExecutor;
 use serde::de::DeserializeOwned;
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
-use tokio::net::{TcpStream, UnixStream};
-use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
+use tokio::io::{AsyncRead, AsyncReadExt as _};
 
+use super::connector::{Connector, DaemonAddress, NotConnected};
 use super::error::ClientError;
 use seedbed_api::Envelope;
 
@@ -52,28 +47,9 @@ const CHUNK_BYTES: usize = 256 << 10;
 const KEPT: usize = 16;
 /// The longest time that an idle connection is kept. An older one may be dead.
 const IDLE_MAX: Duration = Duration::from_secs(30);
-/// The time limit for connecting. Members are close to each other.
-const CONNECT_MAX: Duration = Duration::from_secs(2);
-/// The time limit for the TLS handshake. A stopped process may still accept connections, but never responds.
-const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
-/// A connection is probed after so much silence, and counts as dead after three probes without an answer.
-const PROBE_AFTER: Duration = Duration::from_secs(5);
-
-/// The server of a client.
-pub(super) enum Target {
-    Unix(PathBuf),
-    Https { address: String, name: ServerName<'static>, config: Arc<rustls::ClientConfig> },
-}
-
 pub(super) struct ConnectionPool {
-    target: Target,
-    idle: Mutex<Vec<Idle>>,
-}
-
-/// An idle connection, and since when it is idle.
-struct Idle {
-    sender: SendRequest<Body>,
-    since: Instant,
+    server: Arc<DaemonAddress>,
+    client: legacy::Client<Connector, Body>,
 }
 
 /// A complete response.
@@ -133,23 +109,25 @@ impl BufferedResponse {
 }
 
 impl ConnectionPool {
-    pub(super) fn new(target: Target) -> Self {
-        Self { target, idle: Mutex::new(Vec::new()) }
+    pub(super) fn new(server: DaemonAddress) -> Self {
+        let server = Arc::new(server);
+        let client = legacy::Client::builder(TokioExecutor::new())
+            .pool_idle_timeout(IDLE_MAX)
+            .pool_max_idle_per_host(KEPT)
+            .build(Connector(Arc::clone(&server)));
+        Self { server, client }
     }
 
     pub(super) fn socket(&self) -> Option<&Path> {
-        match &self.target {
-            Target::Unix(path) => Some(path),
-            Target::Https { .. } => None,
+        match &*self.server {
+            DaemonAddress::Unix(path) => Some(path),
+            DaemonAddress::Https { .. } => None,
         }
     }
 
     /// Sends a request and reads the complete response.
     pub(super) async fn exchange(&self, request: Request<Body>) -> Result<BufferedResponse, ClientError> {
-        let (sender, response) = self.send(request).boxed().await?;
-        let answer = self.whole(response).await?;
-        self.put_idle(sender);
-        Ok(answer)
+        self.whole(self.open(request).await?).await
     }
 
     /// Reads a response to its end.
@@ -160,90 +138,29 @@ impl ConnectionPool {
     }
 
     /// Sends a request and returns the response before its body, which may also switch to another protocol.
-    pub(super) async fn open(self: &Arc<Self>, request: Request<Body>) -> Result<Response<Incoming>, ClientError> {
-        let (mut sender, response) = self.send(request).boxed().await?;
-        let connections = Arc::clone(self);
-        tokio::spawn(async move {
-            // The connection is free for the next request when the response is complete.
-            if sender.ready().await.is_ok() {
-                connections.put_idle(sender);
-            }
-        });
-        Ok(response)
-    }
-
-    async fn send(&self, mut request: Request<Body>) -> Result<(SendRequest<Body>, Response<Incoming>), ClientError> {
-        let host = match &self.target {
-            Target::Unix(_) => HeaderValue::from_static("localhost"),
-            Target::Https { address, .. } => {
-                HeaderValue::from_str(address).map_err(|cause| self.protocol(&cause.to_string()))?
-            }
+    pub(super) async fn open(&self, request: Request<Body>) -> Result<Response<Incoming>, ClientError> {
+        let (mut head, sent) = request.into_parts();
+        let host = match &*self.server {
+            DaemonAddress::Unix(_) => "localhost",
+            DaemonAddress::Https { address, .. } => address,
         };
-        request.headers_mut().insert(HOST, host);
-        while let Some(mut sender) = self.take_idle() {
-            // An idle connection may be dead: then the request was not sent, and another connection is tried.
-            if sender.ready().await.is_err() {
-                continue;
+        head.headers.insert(HOST, HeaderValue::from_str(host).map_err(|cause| self.protocol(&cause.to_string()))?);
+        // The pool keeps connections by these two. They are not sent.
+        let mut uri = head.uri.into_parts();
+        (uri.scheme, uri.authority) = (Some(Scheme::HTTP), Some(Authority::from_static("daemon")));
+        head.uri = Uri::from_parts(uri).map_err(|cause| self.protocol(&cause.to_string()))?;
+        let again = (head.method == Method::GET).then(|| head.clone());
+        let response = match (self.client.request(Request::from_parts(head, sent)).await, again) {
+            // The daemon may have closed an idle connection at this moment. Only reads are safe to repeat.
+            (Err(error), Some(head)) if !error.is_connect() => {
+                self.client.request(Request::from_parts(head, body(Bytes::new()))).await
             }
-            // The daemon may have closed the connection meanwhile. Only reads are safe to repeat.
-            let (head, sent) = request.into_parts();
-            let again = (head.method == Method::GET).then(|| head.clone());
-            match sender.try_send_request(Request::from_parts(head, sent)).await {
-                Ok(response) => return Ok((sender, response)),
-                Err(mut error) => match (error.take_message(), again) {
-                    (Some(unsent), _) => request = unsent,
-                    (None, Some(head)) => request = Request::from_parts(head, body(Bytes::new())),
-                    (None, None) => return Err(self.broken(&error.into_error())),
-                },
-            }
-        }
-        let mut sender = self.connect().await?;
-        match sender.send_request(request).await {
-            Ok(response) => Ok((sender, response)),
-            Err(error) => Err(self.broken(&error)),
-        }
-    }
-
-    fn take_idle(&self) -> Option<SendRequest<Body>> {
-        let mut idle = self.idle.lock();
-        idle.retain(|it| it.since.elapsed() < IDLE_MAX);
-        idle.pop().map(|it| it.sender)
-    }
-
-    fn put_idle(&self, sender: SendRequest<Body>) {
-        let mut idle = self.idle.lock();
-        if !sender.is_closed() && idle.len() < KEPT {
-            idle.push(Idle { sender, since: Instant::now() });
-        }
-    }
-
-    async fn connect(&self) -> Result<SendRequest<Body>, ClientError> {
-        match &self.target {
-            Target::Unix(path) => {
-                let stream = UnixStream::connect(path).await.map_err(|cause| no_daemon(path, cause))?;
-                self.http_handshake(stream).await
-            }
-            Target::Https { address, name, config } => {
-                let stream = dial(address).await?;
-                let handshake = TlsConnector::from(Arc::clone(config)).connect(name.clone(), stream);
-                let late = |_| Err(io::Error::new(io::ErrorKind::TimedOut, format!("silent for {HANDSHAKE_MAX:?}")));
-                let stream = timeout(HANDSHAKE_MAX, handshake).await.unwrap_or_else(late);
-                self.http_handshake(stream.map_err(|cause| tls_failed(address, &cause))?).await
-            }
-        }
-    }
-
-    async fn http_handshake<S>(&self, stream: S) -> Result<SendRequest<Body>, ClientError>
-    where
-        S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    {
-        let (sender, connection) = handshake(TokioIo::new(stream)).await.map_err(|error| self.broken(&error))?;
-        tokio::spawn(async move {
-            if let Err(error) = connection.with_upgrades().await {
-                tracing::debug!(%error, "a kept connection ended");
-            }
-        });
-        Ok(sender)
+            (response, _) => response,
+        };
+        response.map_err(|error| {
+            NotConnected::cause_of(&error)
+                .unwrap_or_else(|| self.protocol(&error.source().unwrap_or(&error).to_string()))
+        })
     }
 
     fn broken(&self, error: &hyper::Error) -> ClientError {
@@ -257,59 +174,11 @@ impl ConnectionPool {
 
 impl fmt::Display for ConnectionPool {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.target {
-            Target::Unix(path) => write!(f, "the daemon at `{}`", path.display()),
-            Target::Https { address, .. } => write!(f, "`{address}`"),
+        match &*self.server {
+            DaemonAddress::Unix(path) => write!(f, "the daemon at `{}`", path.display()),
+            DaemonAddress::Https { address, .. } => write!(f, "`{address}`"),
         }
     }
-}
-
-pub(super) async fn dial(address: &str) -> Result<TcpStream, ClientError> {
-    let unreachable =
-        |cause: io::Error| ClientError::Unreachable { address: address.to_owned(), cause: cause.to_string() };
-    let connected = timeout(CONNECT_MAX, TcpStream::connect(address)).await;
-    let late = |_| unreachable(io::Error::new(io::ErrorKind::TimedOut, format!("no answer within {CONNECT_MAX:?}")));
-    let stream = connected.map_err(late)?.map_err(unreachable)?;
-    stream.set_nodelay(true).map_err(unreachable)?;
-    detect_dead_peer(&stream, PROBE_AFTER).map_err(|cause| unreachable(cause.into()))?;
-    Ok(stream)
-}
-
-/// Makes the system detect a dead peer, whose connection would otherwise look open for ever. A listening socket passes this
-/// on to its connections.
-///
-/// There is no `TCP_USER_TIMEOUT`: it also ends the connection of a peer that lives and reads nothing for a while, such as a
-/// program that works on what it was sent.
-///
-/// # Errors
-/// When the system refuses.
-pub fn detect_dead_peer(socket: impl AsFd, probe_after: Duration) -> rustix::io::Result<()> {
-    let socket = socket.as_fd();
-    sockopt::set_socket_keepalive(socket, true)?;
-    sockopt::set_tcp_keepidle(socket, probe_after)?;
-    sockopt::set_tcp_keepintvl(socket, (probe_after / 3).max(Duration::from_secs(1)))?;
-    sockopt::set_tcp_keepcnt(socket, 3)
-}
-
-fn no_daemon(path: &Path, cause: io::Error) -> ClientError {
-    let hint = match cause.kind() {
-        io::ErrorKind::NotFound => "start it with `seedbed daemon`, or name its directory with SEEDBED_DIR",
-        io::ErrorKind::PermissionDenied => "run this as root, or as a member of the daemon's group",
-        _ => "it is not running: start it with `seedbed daemon`",
-    };
-    ClientError::NoDaemon { socket: path.to_owned(), cause, hint }
-}
-
-fn tls_failed(address: &str, cause: &io::Error) -> ClientError {
-    let is_certificate = cause
-        .get_ref()
-        .and_then(|inner| inner.downcast_ref::<rustls::Error>())
-        .is_some_and(|inner| matches!(inner, rustls::Error::InvalidCertificate(_)));
-    if is_certificate {
-        let cause = "compare it with `cluster.crt` on a member of the cluster".to_owned();
-        return ClientError::WrongCertificate { address: address.to_owned(), cause };
-    }
-    ClientError::Unreachable { address: address.to_owned(), cause: cause.to_string() }
 }
 
 #[cfg(test)]
@@ -335,7 +204,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("unix.socket");
         let server = tokio::spawn(serve_one_each(UnixListener::bind(&path).expect("a socket")));
-        let connections = ConnectionPool::new(Target::Unix(path));
+        let connections = ConnectionPool::new(DaemonAddress::Unix(path));
         let ask = |method: Method| {
             let request = Request::builder().method(method).uri("/1.0").body(body(Bytes::new())).expect("a request");
             connections.exchange(request)

@@ -150,7 +150,9 @@ impl Downloader {
         let target = uri.path_and_query().map_or("/", |target| target.as_str());
         let request = Request::get(target).header(HOST, authority(uri)).header(USER_AGENT, AGENT);
         let request = headers.iter().fold(request, |request, (name, value)| request.header(name, value));
-        send(stream, request).await.map_err(|cause| Failure::broken(format!("{} does not answer: {cause}", host(uri))))
+        send(stream, request, bytes::Bytes::new())
+            .await
+            .map_err(|cause| Failure::broken(format!("{} does not answer: {cause}", host(uri))))
     }
 }
 

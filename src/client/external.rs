@@ -10,22 +10,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hyper::client::conn::http1::handshake;
 use hyper::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderValue, RETRY_AFTER};
 use hyper::http::response::Parts;
 use hyper::{Request, StatusCode, Uri};
-use hyper_util::rt::TokioIo;
 use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
-use super::connection::{Body, body};
-use super::proxy::{Duplex, ForwardProxy, ProxyConnection};
+use super::connector::Duplex;
+use super::proxy::{ForwardProxy, ProxyConnection, send};
 use seedbed_model::Config;
 
 /// The files with the system's trusted authorities on different distributions. The first existing one is used.
@@ -144,28 +141,33 @@ impl ExternalServer {
             let target = format!("http://{}{}", self.authority.to_str().unwrap_or_default(), self.target);
             let all: Vec<_> =
                 headers.iter().cloned().chain(authorization.map(|it| ("proxy-authorization", it))).collect();
-            return send(stream, self.request(&target, &all, text)?).await;
+            return self.send_on(stream, &target, &all, text).await;
         }
-        let request = self.request(&self.target, headers, text)?;
         let stream: Box<dyn Duplex> = match proxy.for_host(&self.host) {
             Some(_) => proxy.connect(&self.host, self.port).await?,
             None => {
                 Box::new(TcpStream::connect((self.host.as_str(), self.port)).await.map_err(|cause| cause.to_string())?)
             }
         };
-        let Some(config) = &self.tls else { return send(stream, request).await };
+        let Some(config) = &self.tls else { return self.send_on(stream, &self.target, headers, text).await };
         let name = ServerName::try_from(self.host.clone()).map_err(|cause| cause.to_string())?;
         let stream = TlsConnector::from(Arc::clone(config)).connect(name, stream).await;
-        send(stream.map_err(|cause| cause.to_string())?, request).await
+        self.send_on(stream.map_err(|cause| cause.to_string())?, &self.target, headers, text).await
     }
 
-    fn request(&self, target: &str, headers: &[(&'static str, String)], text: &str) -> Result<Request<Body>, String> {
+    async fn send_on(
+        &self,
+        stream: impl Duplex,
+        target: &str,
+        headers: &[(&'static str, String)],
+        text: &str,
+    ) -> Result<Parts, String> {
         let start = Request::post(target)
             .header(HOST, &self.authority)
             .header(CONNECTION, "close")
             .header(CONTENT_LENGTH, text.len());
         let request = headers.iter().fold(start, |request, (name, value)| request.header(*name, value));
-        request.body(body(Bytes::from(text.to_owned()))).map_err(|cause| cause.to_string())
+        Ok(send(stream, request, Bytes::from(text.to_owned())).await?.into_parts().0)
     }
 }
 
@@ -179,24 +181,6 @@ impl fmt::Display for ExternalServer {
 fn retry_after(text: &str, now: jiff::Timestamp) -> Option<Duration> {
     let until = || Duration::try_from(jiff::fmt::rfc2822::parse(text).ok()?.timestamp().duration_since(now)).ok();
     text.trim().parse().ok().map(Duration::from_secs).or_else(until)
-}
-
-async fn send<S>(stream: S, request: Request<Body>) -> Result<Parts, String>
-where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-{
-    let (mut sender, connection) = handshake(TokioIo::new(stream)).await.map_err(|cause| cause.to_string())?;
-    // Dropping this future closes the connection.
-    let answer = sender.send_request(request);
-    tokio::pin!(connection, answer);
-    tokio::select! {
-        answer = &mut answer => answer.map(|answer| answer.into_parts().0).map_err(|cause| cause.to_string()),
-        ended = &mut connection => match (ended, answer.await) {
-            (_, Ok(answer)) => Ok(answer.into_parts().0),
-            (Err(cause), Err(_)) => Err(cause.to_string()),
-            (Ok(()), Err(cause)) => Err(cause.to_string()),
-        },
-    }
 }
 
 pub(super) fn trusting(authorities: &str) -> Result<Arc<ClientConfig>, ExternalServerError> {
@@ -227,6 +211,8 @@ mod tests {
     use tokio::net::TcpListener;
     use tokio::task::JoinHandle;
     use tokio_rustls::TlsAcceptor;
+
+    use tokio::io::{AsyncRead, AsyncWrite};
 
     use super::*;
 

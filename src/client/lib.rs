@@ -3,6 +3,7 @@
 mod body_reader;
 mod calls;
 mod connection;
+mod connector;
 mod download;
 mod error;
 mod external;
@@ -23,7 +24,8 @@ use serde::de::DeserializeOwned;
 
 pub use body_reader::BodyReader;
 pub use calls::{Force, Waited};
-pub use connection::{Body, BufferedResponse, body, detect_dead_peer, reader_body};
+pub use connection::{Body, BufferedResponse, body, reader_body};
+pub use connector::detect_dead_peer;
 pub use download::{DownloadError, Downloader};
 pub use error::ClientError;
 pub use external::{ExternalServer, ExternalServerError};
@@ -36,7 +38,8 @@ pub use tls::{Identity, der_of, fetch_certificate, fingerprint, pem_of};
 use seedbed_api::{Socket, client_socket, paths, websocket_accept, websocket_key};
 use seedbed_model::Outdated;
 
-use connection::{ConnectionPool, Target};
+use connection::ConnectionPool;
+use connector::DaemonAddress;
 
 /// The client of one daemon. It has a pool of connections, which clones share.
 #[derive(Clone)]
@@ -52,7 +55,11 @@ type Listener = Arc<dyn Fn(Option<Outdated>) + Send + Sync>;
 impl Client {
     /// A client for the daemon on this socket.
     pub fn unix(path: impl Into<PathBuf>) -> Self {
-        Self { connections: Arc::new(ConnectionPool::new(Target::Unix(path.into()))), timeout: None, listener: None }
+        Self {
+            connections: Arc::new(ConnectionPool::new(DaemonAddress::Unix(path.into()))),
+            timeout: None,
+            listener: None,
+        }
     }
 
     /// A client for the daemon at `host:port`, which must present exactly this certificate (PEM).
@@ -61,7 +68,7 @@ impl Client {
     /// When a certificate or key is not readable.
     pub fn https(address: &str, pinned: &str, identity: Option<&Identity>) -> Result<Self, ClientError> {
         let config = tls::client_config(pinned, identity)?;
-        let target = Target::Https { address: address.to_owned(), name: tls::server_name(address), config };
+        let target = DaemonAddress::Https { address: address.to_owned(), name: tls::server_name(address), config };
         Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None })
     }
 
@@ -72,7 +79,7 @@ impl Client {
     /// When a certificate or key is not readable.
     pub fn to_member(address: &str, own: &str, identity: &Identity) -> Result<Self, ClientError> {
         let config = tls::client_config(own, Some(identity))?;
-        let target = Target::Https { address: address.to_owned(), name: tls::member_name(), config };
+        let target = DaemonAddress::Https { address: address.to_owned(), name: tls::member_name(), config };
         Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None })
     }
 

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use ipnet::IpNet;
+
 /// Whether a host is the loopback, or in a list of names, domains, addresses and subnets that commas separate. Case and
 /// ports do not matter.
 pub fn is_direct(host: &str, list: &str) -> bool {
@@ -28,14 +30,7 @@ fn has_name(entry: &str, host: &str) -> bool {
 }
 
 fn has_address(entry: &str, address: IpAddr) -> bool {
-    let (network, prefix) = entry.split_once('/').unwrap_or((entry, "128"));
-    let common_bits = match (network.parse(), address) {
-        (Ok(network), _) if network == address => u32::MAX,
-        (Ok(IpAddr::V4(network)), IpAddr::V4(address)) => (network.to_bits() ^ address.to_bits()).leading_zeros(),
-        (Ok(IpAddr::V6(network)), IpAddr::V6(address)) => (network.to_bits() ^ address.to_bits()).leading_zeros(),
-        _ => return false,
-    };
-    prefix.parse().is_ok_and(|prefix: u32| prefix <= common_bits)
+    entry.parse().or_else(|_| entry.parse::<IpAddr>().map(IpNet::from)).is_ok_and(|net| net.contains(&address))
 }
 
 #[cfg(test)]

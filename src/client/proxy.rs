@@ -10,17 +10,12 @@ use hyper::http::request::Builder;
 use hyper::{Request, Response, Uri};
 use hyper_util::rt::TokioIo;
 use percent_encoding::percent_decode_str;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use super::connection::body;
+use super::connector::Duplex;
 use super::no_proxy::is_direct;
 use seedbed_model::Config;
-
-/// A connection.
-pub trait Duplex: AsyncRead + AsyncWrite + Unpin + Send + 'static {}
-
-impl<T: AsyncRead + AsyncWrite + Unpin + Send + 'static> Duplex for T {}
 
 /// The proxy for one protocol. It has no `Debug`, because its address may contain a password.
 #[derive(Clone, Default)]
@@ -75,7 +70,7 @@ impl ForwardProxy {
         let request = authorization.into_iter().fold(request, |request, it| request.header(PROXY_AUTHORIZATION, it));
         let proxy = stream.peer_addr().map(|address| address.ip().to_string()).unwrap_or_default();
         let failed = |cause: String| format!("the proxy {proxy} does not reach {target}: {cause}");
-        let response = send(stream, request).await.map_err(failed)?;
+        let response = send(stream, request, Bytes::new()).await.map_err(failed)?;
         if !response.status().is_success() {
             return Err(failed(response.status().to_string()));
         }
@@ -88,9 +83,9 @@ async fn dial(host: &str, port: u16) -> Result<TcpStream, String> {
     TcpStream::connect((host, port)).await.map_err(|cause| format!("{host} cannot be reached: {cause}"))
 }
 
-/// Sends a request without a body.
-pub(super) async fn send(stream: impl Duplex, request: Builder) -> Result<Response<Incoming>, String> {
-    let request = request.body(body(Bytes::new())).map_err(|cause| cause.to_string())?;
+/// Sends one request on a connection of its own.
+pub(super) async fn send(stream: impl Duplex, request: Builder, content: Bytes) -> Result<Response<Incoming>, String> {
+    let request = request.body(body(content)).map_err(|cause| cause.to_string())?;
     let (mut sender, connection) = handshake(TokioIo::new(stream)).await.map_err(|cause| cause.to_string())?;
     // It ends when the response is read or dropped.
     tokio::spawn(connection.with_upgrades());

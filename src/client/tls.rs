@@ -12,7 +12,7 @@ use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, Signa
 use sha2::{Digest, Sha256};
 use tokio_rustls::TlsConnector;
 
-use super::connection::dial;
+use super::connector::dial;
 use super::error::ClientError;
 use seedbed_api::MEMBER_NAME;
 use seedbed_model::split_address;

@@ -1,9 +1,10 @@
 //! Addresses with their prefix (CIDR). Packet rules and DHCP ranges are computed from them.
 
 use std::fmt;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::IpAddr;
 use std::str::FromStr;
 
+use ipnet::{IpAdd as _, IpNet};
 use serde::{Deserialize, Serialize};
 
 /// An address and the length of its prefix: `10.1.2.1/24`.
@@ -61,17 +62,21 @@ impl Cidr {
 
     /// The subnet: the same prefix with an empty host part.
     pub fn subnet(self) -> Self {
-        Self { address: self.with_bits(number(self.address) & !self.host_mask()), prefix: self.prefix }
+        Self { address: self.net().network(), prefix: self.prefix }
     }
 
     /// The last address of the subnet: the broadcast address in IPv4.
     pub fn last(self) -> IpAddr {
-        self.with_bits(number(self.address) | self.host_mask())
+        self.net().broadcast()
     }
 
     /// The address at this distance from the first one of the subnet.
     pub fn nth(self, distance: u128) -> IpAddr {
-        self.with_bits((number(self.address) & !self.host_mask()) | (distance & self.host_mask()))
+        let distance = distance & self.host_mask();
+        match self.net().network() {
+            IpAddr::V4(first) => first.saturating_add(u32::try_from(distance).unwrap_or(u32::MAX)).into(),
+            IpAddr::V6(first) => first.saturating_add(distance).into(),
+        }
     }
 
     /// The address at this distance before the last one of the subnet.
@@ -81,8 +86,7 @@ impl Cidr {
 
     /// Whether an address lies in the subnet.
     pub fn contains(self, address: IpAddr) -> bool {
-        let mask = !self.host_mask();
-        Family::of(address) == self.family() && number(address) & mask == number(self.address) & mask
+        self.net().contains(&address)
     }
 
     /// Whether two subnets have an address in common.
@@ -91,16 +95,12 @@ impl Cidr {
     }
 
     fn host_mask(self) -> u128 {
-        let width = u32::from(self.family().bits());
-        let all = if width == 128 { u128::MAX } else { (1 << width) - 1 };
-        if self.prefix == 0 { all } else { all & !(all << (width - u32::from(self.prefix))) }
+        number(self.net().hostmask())
     }
 
-    fn with_bits(self, bits: u128) -> IpAddr {
-        match self.family() {
-            Family::V4 => IpAddr::V4(Ipv4Addr::from_bits(u32::try_from(bits).unwrap_or(u32::MAX))),
-            Family::V6 => IpAddr::V6(Ipv6Addr::from_bits(bits)),
-        }
+    /// A prefix that is too long for its family stands for the address alone.
+    fn net(self) -> IpNet {
+        IpNet::new(self.address, self.prefix).unwrap_or_else(|_| self.address.into())
     }
 }
 

@@ -219,6 +219,7 @@ mod tests {
     use clap::FromArgMatches;
 
     use super::*;
+    use seedbed_manifest::report::ReportFormat;
     use seedbed_manifest::{Counts, Source};
     use seedbed_model::Finding;
 

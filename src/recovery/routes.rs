@@ -65,7 +65,7 @@ async fn change_address(
     caller.trusted()?;
     let member = MemberName(name);
     if member != server.replica.node().name {
-        return forwarding::to_member(&server, &member, &caller, request).await;
+        return forwarding::to_member(server, &member, &caller, request).await;
     }
     let (_, body) = forwarding::read(request).await?;
     let MemberAddressPut { address } = parse(&body)?;

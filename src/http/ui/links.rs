@@ -28,7 +28,7 @@ async fn issue(State(frontend): State<Arc<Frontend>>, Extension(caller): Extensi
     if !matches!(caller, Caller::Local { .. } | Caller::Client { .. }) {
         return Err(ApiError::forbidden());
     }
-    let address = address(&server).await?;
+    let address = address(server).await?;
     ApiResponse::of(&UiLink {
         url: format!("https://{address}{SIGN_IN}?secret={}", frontend.sessions.link(caller, Instant::now())?),
         expires_in_seconds: LINK_TIME.as_secs(),

@@ -30,7 +30,7 @@ pub async fn replace(
     if !server.replica.is_clustered()? {
         return Err(ApiError::bad_request("Clustering isn't enabled"));
     }
-    let pair = match requested_pair(&server, request)? {
+    let pair = match requested_pair(server, request)? {
         Some(pair) => pair,
         None => shared_certificate::new_pair()?,
     };

@@ -115,7 +115,7 @@ pub async fn offer(
     body: Bytes,
 ) -> Result<Response, ApiError> {
     let server = &membership.server;
-    let Admitted { request, joiner, authorized } = match admit(&server, &caller, internal::JOIN_OFFER, body).await? {
+    let Admitted { request, joiner, authorized } = match admit(server, &caller, internal::JOIN_OFFER, body).await? {
         ControlFlow::Break(response) => return Ok(response),
         ControlFlow::Continue(admitted) => admitted,
     };
@@ -124,7 +124,7 @@ pub async fn offer(
     if let Some(earlier) = earlier {
         remove_earlier(&membership, &caller, &earlier).await?;
     }
-    let record = add_pending_member(&server, &request, &joiner, token).await?;
+    let record = add_pending_member(server, &request, &joiner, token).await?;
     server.trust.refresh(&server.replica.store());
     let id = MemberId(record.uid.0);
     server.crash.at(Failpoint::Recorded);
@@ -140,7 +140,7 @@ pub async fn commit(
     let server = &membership.server;
     let JoinCommit { id, request } = parse(&body)?;
     let joiner = joiner_fingerprint(&caller, &request)?;
-    if let Some(answer) = forward::to_leader(&server, Method::POST, internal::JOIN_COMMIT, &joiner, body).await? {
+    if let Some(answer) = forward::to_leader(server, Method::POST, internal::JOIN_COMMIT, &joiner, body).await? {
         return Ok(relayed(answer));
     }
     // The work continues when the joiner closes its connection.
@@ -148,7 +148,7 @@ pub async fn commit(
         let server = &membership.server;
         let outcome = follow_and_commit(&membership, &request, id, &joiner).await;
         if outcome.is_err() {
-            undo_failed_join(&server, &request.server_name, id).await;
+            undo_failed_join(server, &request.server_name, id).await;
         }
         outcome
     });

@@ -69,7 +69,7 @@ pub async fn reset(
     }
     // Every member holds at least its configuration, and a forced removal has nothing taken down.
     let why = if held.is_empty() { LeaveReason::RemovedWhileOffline } else { LeaveReason::Removed };
-    let faults = take_down(&server, held).await;
+    let faults = take_down(server, held).await;
     if let Err(error) = form::leave(&membership, why, &caller.audit()).await {
         tracing::error!(error = %error.message, "cannot run without a cluster after the removal; restart the daemon");
         return Err(error);

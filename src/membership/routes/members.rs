@@ -80,7 +80,7 @@ pub async fn rename(
     let server = &membership.server;
     caller.trusted()?;
     let (request, by): (ClusterMemberPost, _) = (parse(&body)?, caller.audit());
-    if let Some(answer) = forward::to_leader(&server, Method::POST, &paths::member(&name), &by, body).await? {
+    if let Some(answer) = forward::to_leader(server, Method::POST, &paths::member(&name), &by, body).await? {
         return Ok(relayed(answer));
     }
     joining::rename::rename(&membership, &by, &name, &request.server_name).await?;
@@ -99,7 +99,7 @@ pub async fn remove(
     let force = if query.is_set("force") { removal::Force::Yes } else { removal::Force::No };
     let suffix = if query.is_set("force") { "?force=1" } else { "" };
     let path = format!("{}{suffix}", paths::member(&name));
-    if joining::replace::give_up(&server, &caller.audit(), &name).await? {
+    if joining::replace::give_up(server, &caller.audit(), &name).await? {
         return Ok(ApiResponse::done()?.into_response());
     }
     let record = server.replica.member(&name)?;
@@ -116,12 +116,12 @@ pub async fn remove(
         if force == removal::Force::No {
             removal::refuse_if_in_use(&server.replica.store(), &name)?;
         }
-        require_quorum_without(&server, &name).await?;
+        require_quorum_without(server, &name).await?;
         removal::hand_over(&server.replica).await?;
     }
     removal::refuse_last(&server.replica)?;
     let was_leader = removal::leads(&server.replica, &record);
-    let elsewhere = match forward::to_leader(&server, Method::DELETE, &path, &caller.audit(), Bytes::new()).await {
+    let elsewhere = match forward::to_leader(server, Method::DELETE, &path, &caller.audit(), Bytes::new()).await {
         // A removed member loses its leader before the response arrives.
         Err(_) if is_me && removal::leaves_soon(&server.replica).await => {
             return Ok(ApiResponse::done()?.into_response());

@@ -28,7 +28,7 @@ pub async fn add(
     let request: JoinTokenPost = parse(&body)?;
     // Only the leader removes members.
     if request.replace
-        && let Some(answer) = forward::to_leader(&server, Method::POST, paths::MEMBERS, &caller.audit(), body).await?
+        && let Some(answer) = forward::to_leader(server, Method::POST, paths::MEMBERS, &caller.audit(), body).await?
     {
         return Ok(relayed(answer));
     }

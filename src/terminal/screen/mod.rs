@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub use fit::wrapped;
 pub use format::Format;
 pub use list::{ListOptions, with_list_options};
-pub use palette::{ColourChoice, Palette, clipped};
+pub use palette::{ColourChoice, Palette, clipped, for_terminal};
 pub use table::Table;
 
 use super::exit::Exit;
@@ -150,15 +150,6 @@ impl Screen {
     /// See [`Screen::write`].
     pub fn clear(&self) -> Result<(), Failure> {
         self.write_exactly("\u{1b}[H\u{1b}[2J")
-    }
-
-    /// Draws lines over the whole terminal of standard output. It does not flicker, as it would after clearing.
-    ///
-    /// # Errors
-    /// See [`Screen::write`].
-    pub fn draw(&self, lines: &[String], width: usize) -> Result<(), Failure> {
-        let lines: Vec<String> = lines.iter().map(|line| palette::for_terminal(&clipped(line, width))).collect();
-        self.write_exactly(&format!("\u{1b}[H\u{1b}[K{}", lines.join("\r\n\u{1b}[K")))
     }
 
     /// Replaces the line of the cursor by a message.

@@ -25,7 +25,7 @@ pub fn escaped(text: &str) -> Cow<'_, str> {
 }
 
 /// The text for a terminal: colours are its only escape sequences.
-pub(super) fn for_terminal(text: &str) -> String {
+pub fn for_terminal(text: &str) -> String {
     escaped(text).replace(MARK.as_str(), "\u{1b}")
 }
 

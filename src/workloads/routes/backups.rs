@@ -79,7 +79,7 @@ pub async fn import(
     caller.trusted()?;
     let server = &workloads.server;
     if let Some(target) = query.target().filter(|target| *target != server.replica.node().name) {
-        return forwarding::to_member(&server, &target, &caller, request).await;
+        return forwarding::to_member(server, &target, &caller, request).await;
     }
     let (head, body) = streamed(request).into_parts();
     let header = |name: &str| {
@@ -90,7 +90,7 @@ pub async fn import(
     let (name, pool) = (header("x-lxd-name"), pool.or_else(|| header("x-lxd-pool")));
     let import_request = ImportRequest { kind, project: query.project(), name, pool };
     let begun = Import::begin(&workloads, &caller, &import_request, stream_of(StreamedBody(body))).await?;
-    let (subject, here) = (subject(&server, "Restoring backup", &begun.key, &query), Arc::clone(&workloads));
+    let (subject, here) = (subject(server, "Restoring backup", &begun.key, &query), Arc::clone(&workloads));
     let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(|()| Map::new());
     Ok(ApiResponse::operation(&server.operations.start(subject, finish))?.into_response())
 }
@@ -113,7 +113,7 @@ async fn on_its_member<F: Future<Output = Result<Response, ApiError>>>(
     let object = path.object(&store)?;
     let member = query.target().or_else(|| place::member_of(&object).cloned());
     match member.filter(|member| *member != server.replica.node().name) {
-        Some(member) => forwarding::to_member(&server, &member, &caller, request).await,
+        Some(member) => forwarding::to_member(server, &member, &caller, request).await,
         None => work(Here { workloads, query, object, backup: names.backup }, request).await,
     }
 }
@@ -131,7 +131,7 @@ async fn create(Here { workloads, query, object, .. }: Here, request: Request) -
     let (_, body) = forwarding::read(request).await?;
     let server = &workloads.server;
     let new = NewBackup::of(&workloads, &object, &parse(&body)?).await?;
-    let mut subject = Subject { cancel: Cancel::AtOnce, ..subject(&server, "Creating backup", &object.key, &query) };
+    let mut subject = Subject { cancel: Cancel::AtOnce, ..subject(server, "Creating backup", &object.key, &query) };
     // Nothing is at this path, but LXD's client takes the name from it.
     subject
         .resources

@@ -128,7 +128,7 @@ async fn create_of_type(
         return backups::import((State(Arc::clone(&workloads)), Extension(caller), query), Some(pool), request).await;
     }
     let post = StorageVolumesPost { kind, ..parse(&forwarding::read(request).await?.1)? };
-    Ok(created(&server, &caller, pool, &query, post).await?.into_response())
+    Ok(created(server, &caller, pool, &query, post).await?.into_response())
 }
 
 async fn created(

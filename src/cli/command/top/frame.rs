@@ -31,7 +31,7 @@ type Body = (Vec<String>, String);
 /// A terminal.
 #[derive(Clone, Copy)]
 pub struct Frame {
-    pub width: usize,
+    width: usize,
     height: usize,
     palette: Palette,
 }

@@ -3,7 +3,7 @@
 use std::mem::take;
 use std::ops::Range;
 
-use super::keys::KeyPress;
+use crossterm::event::KeyCode;
 
 /// A view of the cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -47,28 +47,26 @@ pub struct Navigation {
 
 impl Navigation {
     /// Acts on a key.
-    pub fn press(&mut self, key: KeyPress) {
+    pub fn press(&mut self, key: KeyCode) {
         match (self.mode, key) {
-            (TabMode::Filter, KeyPress::Letter(letter)) => self.filter.push(letter),
-            (TabMode::Filter, KeyPress::Backspace) => _ = self.filter.pop(),
-            (_, KeyPress::Interrupt | KeyPress::Letter('q')) => self.has_quit = true,
-            (TabMode::List | TabMode::Filter, KeyPress::Escape) => self.open(self.tab as usize),
-            (TabMode::List, KeyPress::Enter) if self.tab != Tab::Problems => self.enter(TabMode::Details),
-            (_, KeyPress::Enter | KeyPress::Escape) | (TabMode::Help, KeyPress::Letter('?')) => {
-                self.enter(TabMode::List)
-            }
-            (_, KeyPress::Letter('?')) => self.enter(TabMode::Help),
-            (_, KeyPress::Letter('/')) if self.tab != Tab::Problems => self.enter(TabMode::Filter),
-            (_, KeyPress::Letter(digit @ '1'..='4')) => self.open(digit as usize - '1' as usize),
-            (_, KeyPress::Right) => self.open(self.tab as usize + 1),
-            (_, KeyPress::Left) => self.open(self.tab as usize + TABS.len() - 1),
-            (_, KeyPress::Up | KeyPress::Letter('k')) => self.step(-1),
-            (_, KeyPress::Down | KeyPress::Letter('j')) => self.step(1),
-            (_, KeyPress::PageUp) => self.step(-self.page_lines),
-            (_, KeyPress::PageDown) => self.step(self.page_lines),
-            (_, KeyPress::Home) => self.step(isize::MIN),
-            (_, KeyPress::End) => self.step(isize::MAX),
-            (_, KeyPress::Letter(_) | KeyPress::Backspace) => {}
+            (TabMode::Filter, KeyCode::Char(letter)) => self.filter.push(letter),
+            (TabMode::Filter, KeyCode::Backspace) => _ = self.filter.pop(),
+            (_, KeyCode::Char('q')) => self.has_quit = true,
+            (TabMode::List | TabMode::Filter, KeyCode::Esc) => self.open(self.tab as usize),
+            (TabMode::List, KeyCode::Enter) if self.tab != Tab::Problems => self.enter(TabMode::Details),
+            (_, KeyCode::Enter | KeyCode::Esc) | (TabMode::Help, KeyCode::Char('?')) => self.enter(TabMode::List),
+            (_, KeyCode::Char('?')) => self.enter(TabMode::Help),
+            (_, KeyCode::Char('/')) if self.tab != Tab::Problems => self.enter(TabMode::Filter),
+            (_, KeyCode::Char(digit @ '1'..='4')) => self.open(digit as usize - '1' as usize),
+            (_, KeyCode::Right | KeyCode::Tab) => self.open(self.tab as usize + 1),
+            (_, KeyCode::Left | KeyCode::BackTab) => self.open(self.tab as usize + TABS.len() - 1),
+            (_, KeyCode::Up | KeyCode::Char('k')) => self.step(-1),
+            (_, KeyCode::Down | KeyCode::Char('j')) => self.step(1),
+            (_, KeyCode::PageUp) => self.step(-self.page_lines),
+            (_, KeyCode::PageDown) => self.step(self.page_lines),
+            (_, KeyCode::Home) => self.step(isize::MIN),
+            (_, KeyCode::End) => self.step(isize::MAX),
+            _ => {}
         }
     }
 

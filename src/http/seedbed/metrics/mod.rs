@@ -66,11 +66,11 @@ pub async fn show(
     };
     let mut families = figures::families(&snapshot);
     families.extend(blocking::block_in_place(|| members::families(&server.replica))?);
-    families.extend(blocking::block_in_place(|| activity::families(&server))?);
+    families.extend(blocking::block_in_place(|| activity::families(server))?);
     for of_feature in &frontend.metrics {
         families.extend(blocking::block_in_place(|| of_feature(&server.replica))?);
     }
-    families.extend(pools::families(&server).await?);
+    families.extend(pools::families(server).await?);
     let text = text(families).map_err(|cause| ApiError::failed(format!("cannot write the metrics: {cause}")))?;
     let mut response = text.into_response();
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(OPENMETRICS));

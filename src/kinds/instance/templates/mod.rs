@@ -3,15 +3,14 @@
 //! As in LXD, those for `create`, `copy` and `rename` wait for the next start, so that keys which are set in between count. The
 //! root itself remembers which instance they were rendered for: after a crash they are rendered again, and otherwise never.
 //!
-//! The language is the part of pongo2 that images use. A general engine would let a stranger's image read files, or take the
-//! memory of the daemon: this one has no way to reach a file, and all that it does is counted.
+//! The language is a part of pongo2. minijinja renders it, without a loader and with fuel. Fuel counts steps and not memory, so
+//! `translate` lets nothing through that builds a value from other values.
 
-mod expression;
+mod budget;
 mod render;
-mod scope;
-mod syntax;
 #[cfg(test)]
 mod tests;
+mod translate;
 
 use std::io::Cursor;
 
@@ -21,7 +20,7 @@ use serde_json::{Value, json};
 use super::InstanceSpec;
 use super::expand::expand;
 use crate::registry::Local;
-use scope::Budget;
+use budget::Budget;
 use seedbed_host::archive::shown;
 use seedbed_host::{DesiredContainer, Host, HostError, ImageTemplate, MetadataFile, NewContent, NewFile, metadata_of};
 use seedbed_model::Revision;
@@ -112,7 +111,7 @@ impl Writer<'_> {
         self.values["trigger"] = json!(trigger);
         self.values["path"] = json!(path);
         self.values["properties"] = json!(template.properties);
-        let rendered = render::render(&text, &self.values, &mut self.budget);
+        let rendered = render::render(&text, &self.values, &self.budget);
         let file = rendered.and_then(|text| file_of(text, template)).map_err(refused)?;
         for directory in if is_new { directories } else { Vec::new() } {
             let new = NewFile { uid: None, gid: None, mode: None, content: NewContent::Directory };

@@ -3,8 +3,8 @@
 use proptest::prelude::{prop, proptest};
 use serde_json::json;
 
+use super::budget::Budget;
 use super::render::render;
-use super::scope::Budget;
 
 fn rendered(template: &str) -> Result<String, String> {
     let values = json!({
@@ -13,7 +13,7 @@ fn rendered(template: &str) -> Result<String, String> {
         "devices": {"eth0": {"type": "nic"}, "root": {"type": "disk"}},
         "properties": {"default": "#cloud-config\n{}"},
     });
-    render(template, &values, &mut Budget::default())
+    render(template, &values, &Budget::default())
 }
 
 #[test]
@@ -33,6 +33,13 @@ fn all_that_the_templates_of_public_images_use_is_rendered() {
         ("a\n{{- nothing|default:instance.name|upper -}}\nb", "aWEB1b"),
         ("{% for name, it in devices sorted %}{{ name }}={{ it.type }} {% endfor %}{{ name }}", "eth0=nic root=disk "),
         (r#"{{ "user.a" in config and (false || "eb" in instance.name) }} {{ true && false }}"#, "True False"),
+        (r#"{{ false and true or true }} {{ "a" or nothing }} {{ !nothing }} {{ 1 < 2 }}"#, "False True True True"),
+        (
+            "{% for name in devices %}{{ forloop.Counter }}{{ name }}{% if !forloop.Last %},{% endif %}{% endfor %}",
+            "1eth0,2root",
+        ),
+        ("{% for a, b in nothing %}a{% empty %}none{% endfor %}", "none"),
+        ("{% set a = instance.name %}{% with b = a|upper %}{{ a }} {{ b }}{% endwith %}{{ b }}", "web1 WEB1"),
     ] {
         assert_eq!(rendered(template).as_deref(), Ok(text), "{template}");
     }
@@ -55,11 +62,30 @@ fn a_template_takes_neither_the_memory_nor_the_stack_nor_the_processor() {
         ("{% if a %}".repeat(50_000), "nested too deeply"),
         (format!("{{{{ {} }}}}", "(".repeat(50_000)), "nested too deeply"),
         ("{{ a|center:999999999 }}".to_owned(), "`center` is not supported"),
+        (format!("{{% if a %}}{}", "{% elif a %}".repeat(50_000)), "nested too deeply"),
+        (format!("{{{{ a{} }}}}", ".a".repeat(50_000)), "nested too deeply"),
+        (format!("{{{{ a{} }}}}", "|safe".repeat(50_000)), "too long"),
+        (loops("{% set c = b|upper %}"), "too large"),
+        // What the engine has, and fuel does not bound.
+        ("{% set a = a ~ a %}".to_owned(), "not supported"),
+        ("{{ 'a' * 99999999 }}".to_owned(), "not supported"),
+        ("{% set a = (a, a) %}".to_owned(), "not supported"),
+        ("{% set a = [a, a] %}".to_owned(), "not supported"),
+        ("{% set a %}{{ a }}{{ a }}{% endset %}".to_owned(), "NAME = VALUE"),
+        ("{{ range(99999) }}".to_owned(), "`range` is not supported"),
+        ("\n{{\na }}{% endif %}".to_owned(), "line 3: "),
         ("{% if a %}".to_owned(), "`endif` is missing"),
     ] {
         let refused = rendered(&template).expect_err("refused");
         assert!(refused.contains(why), "{refused}");
     }
+}
+
+#[test]
+fn the_deepest_template_that_is_allowed_fits_the_stack() {
+    let (open, close) = ("{% if true %}".repeat(48), "{% endif %}".repeat(48));
+    let deepest = format!("{open}{{{{ {}1{}{} }}}}{close}", "(".repeat(16), "|safe".repeat(40), ")".repeat(16));
+    assert_eq!(rendered(&deepest).as_deref(), Ok("1"));
 }
 
 const PIECES: &[&str] = &["{{", "}}", "{%", "%}", "{#", "-", " ", "ü", "\"", "\\", "(", "|", "if ", "endif", "a."];
