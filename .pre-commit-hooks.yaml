@@ -2,10 +2,10 @@
 # and not one by one: say in `args` where they are (see the README).
 - id: seedbed-validate
   name: validate manifests with seedbed
-  description: Checks manifests against the schema and the rules, without any daemon. Builds seedbed with cargo.
-  entry: seedbed validate
+  description: Checks manifests against the schema and the rules, without any daemon. Builds the small program seedbed-lite with cargo.
+  entry: seedbed-lite validate
   args: [.]
-  language: rust
+  language: python
   types: [yaml]
   pass_filenames: false
   require_serial: true

@@ -8,7 +8,7 @@ DEB_VERSION := 3.8.0
 DEB := target/debian/seedbed.deb
 STAGE := target/stage
 
-.PHONY: release install uninstall sbom cargo-deb deb deb-test static reproducible
+.PHONY: release install uninstall sbom cargo-deb deb deb-test static reproducible wheel test-install check-portable
 
 release: toolchain
 	packaging/release
@@ -61,3 +61,21 @@ static: packages toolchain
 
 reproducible: toolchain
 	packaging/reproduce
+
+# The small program for pip and uv. pyproject.toml says how it is packed, and with which maturin.
+wheel: PACKAGES := python3-venv
+wheel: packages toolchain
+	[ -x target/pip/bin/pip ] || python3 -m venv target/pip
+	rm -rf target/wheel
+	target/pip/bin/pip install --quiet --disable-pip-version-check "$$(grep -o 'maturin==[0-9.]*' pyproject.toml)"
+	target/pip/bin/maturin build --out target/wheel $(if $(WHEEL_PROFILE),--profile $(WHEEL_PROFILE),--release)
+
+# Installs outside of the checkout, and uses what was installed. ONLY names one way: wheel, hook or cargo.
+test-install: PACKAGES := python3-venv git
+test-install: packages toolchain
+	tests/install/run $(ONLY)
+
+PORTABLE_TARGETS := aarch64-apple-darwin x86_64-apple-darwin x86_64-unknown-freebsd
+check-portable: toolchain
+	rustup target add $(PORTABLE_TARGETS)
+	cargo check --locked --package seedbed-lite $(addprefix --target ,$(PORTABLE_TARGETS))
