@@ -166,6 +166,11 @@ bench-validate: packages toolchain
 bench-objects: release
 	tests/bench/objects.py
 
+# Build times beside release a5b9871b: more than an hour. ONLY is one of edit, small, release and test.
+.PHONY: bench-build
+bench-build: packages toolchain
+	tests/bench/build.py $(ONLY)
+
 # New inputs stay in target/fuzz: what broke something belongs into tests/fuzz/corpus. Stable Rust has no sanitizers, but
 # the program has no unsafe code in these layers that they could watch.
 fuzz: fuzz-targets

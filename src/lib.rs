@@ -7,28 +7,40 @@
 //!
 //! # The crates
 //!
-//! Each folder of `src` is a crate of the workspace, and uses only crates that stand above it in this table.
+//! Each folder of `src` is a crate of the workspace, named `seedbed-FOLDER`. It uses only crates that stand above it in this
+//! table. The crate `seedbed` has no code of its own: `public.rs` offers the items of the others under stable paths.
 //!
 //! | crate | what it is |
 //! |---|---|
-//! | `model` | The nouns of Seedbed: keys, objects, placements, conditions, findings and commands |
-//! | `host` | What one machine can do, as traits |
-//! | `api` | LXD's wire format and Seedbed's own |
-//! | `kinds` | The registry of Seedbed's kinds of resources, and one folder for each kind |
-//! | `manifest` | YAML text to a validated desired state |
-//! | `plan` | Desired and stored state to a plan, without effects |
-//! | `status` | What the terminal and the web page say about objects |
-//! | `client` | The typed HTTP client of Seedbed |
-//! | `linux` | The real host: liblxc, netlink, mounts and storage tools |
-//! | `fake` | A simulated host |
-//! | `sync` | Directories, git checkouts and the round that applies them to a target |
-//! | `store` | Raft and SQLite |
-//! | `reconcile` | The controllers of Seedbed, and the driver of its background loops |
-//! | `service` | What all features of a member share: commits, objects, plans, peers and access |
-//! | `ui` | The web page of Seedbed |
-//! | `http` | The HTTP server: authentication, the envelope and the routes that all kinds share |
-//! | `daemon` | The composition root of a member |
-//! | `cli` | The commands of the program seedbed |
+//! | `model` | the nouns: key, object, placement, phase, condition, finding, command |
+//! | `host` | what one machine can do, as traits; archives |
+//! | `kinds` | the registry, the tables of keys and capabilities, and one folder for each kind of resource |
+//! | `manifest` | YAML text to documents with positions to a validated desired state |
+//! | `terminal` | screens, tables, failures and exit codes |
+//! | `lite` | `validate`, `schema` and `explain`. **The program `seedbed-lite` needs nothing below this row** |
+//! | `api` | LXD's wire format and Seedbed's own; server and client share it |
+//! | `plan` | desired and stored state to a plan, or to findings; pure |
+//! | `status` | what the terminal and the web page say of objects, so that both say the same |
+//! | `client` | the typed HTTP client |
+//! | `sync` | `trait Target`; directories, git checkouts, and the round that applies them |
+//! | `linux` | the real host |
+//! | `fake` | the simulated host |
+//! | `store` | Raft and SQLite; it knows no kind |
+//! | `reconcile` | the controllers of leader and member, and the driver of all background loops |
+//! | `service` | what all features share (`ServerCore`): commit, objects, plans, peers, access, events; the store as a `Target` |
+//! | `ui` | the web page: templates over what the API answers, in the name of the visitor |
+//! | `http` | ports, authentication, the envelope, streaming, and the routes that all kinds share |
+//! | `workloads` | feature: instances, images, volumes, snapshots, backups |
+//! | `sources` | feature: the directories and repositories that a cluster follows |
+//! | `webhooks` | feature: events to HTTP receivers |
+//! | `membership` | feature: forming, joining, leaving, liveness, maintenance; the state directory |
+//! | `recovery` | feature: database backups, restores, lost quorums, new addresses |
+//! | `daemon` | wiring only: picks the host, and merges the routes and loops of the features |
+//! | `cli` | one file for each command of the program `seedbed` |
+//!
+//! A **feature** has its state, requests, routes and loops in its crate. A function takes the feature's state only when
+//! `ServerCore` or the replica is not enough. Features do not use each other, except that `recovery` replaces the store
+//! through `membership`. `sources` is apart from `sync` because it needs the store, and `sync` must work without a daemon.
 //!
 //! # How one manifest flows
 //!
@@ -75,11 +87,18 @@
 //!   it. An object whose only member has left the cluster is reported as lost.
 //! - **Level-triggered.** The only input of a loop is the state; events only wake it. It observes the host before it acts,
 //!   retries for ever, and reports in a condition what it waits for.
-//! - **One driver runs the background loops** of a store (`service/background`): a loop is a round and a schedule, and the driver
-//!   has the wake-ups, the backoff, the cancellation and the status. `daemon/loops.rs` lists them.
+//! - **One driver runs the background loops** (`reconcile/background`): a loop is a round and a schedule, and the driver has
+//!   the wake-ups, the backoff, the cancellation and the status.
+//! - **An actuator commits nothing.** What it needs of the cluster, such as an image of another server, it queues for a loop
+//!   of `workloads`.
 //! - **Two phases are states in the store**: a definition for each member, then the global create. Requests of a
 //!   client (`--target`) and the reconciler walk the same states.
 //! - **Nothing that a user wrote or stored is deleted because something failed.**
+//!
+//! # To add a feature
+//!
+//! A crate above `service` and `http` that exports `routes` and `start_loops`, as `workloads` does, and a line for each in
+//! `daemon/assembly.rs` and `daemon/loops.rs`.
 //!
 //! # To add a kind
 //!

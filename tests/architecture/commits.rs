@@ -1,16 +1,16 @@
-//! `http` reads requests and writes responses; `service` decides and commits.
+//! Routes read requests and write responses. Other code decides and commits.
 
 use super::{Source, imports, planted};
 
-/// What `http` may use of `service::commit`: checks and waits, which write nothing.
+/// What routes may use of `service::commit`: checks and waits, which write nothing.
 const READ_ONLY: [&str; 3] = ["host_check", "removal_check", "settle"];
 
 pub(super) fn http_commits_nothing(source: &Source) -> Vec<String> {
-    if !source.path.starts_with("src/http/") {
+    if !source.path.starts_with("src/http/") && !source.path.contains("/routes") {
         return Vec::new();
     }
     let committing = imports(source).into_iter().filter(|import| can_commit(&import.segments));
-    committing.map(|import| source.fault(import.at, "`http` commits: move the decision to `service`")).collect()
+    committing.map(|import| source.fault(import.at, "a route commits: move the decision out of it")).collect()
 }
 
 fn can_commit(path: &[String]) -> bool {
@@ -26,7 +26,9 @@ fn a_route_that_commits_is_caught() {
         ("fn f() { seedbed_service::commit_once(); }", 1),
         ("use seedbed_service::commit::host_check::check_here;", 0),
     ] {
-        assert_eq!(planted(http_commits_nothing, "src/http/lxd/root.rs", text), count, "{text}");
+        for route in ["src/http/lxd/root.rs", "src/sources/routes.rs"] {
+            assert_eq!(planted(http_commits_nothing, route, text), count, "{text}");
+        }
         assert_eq!(planted(http_commits_nothing, "src/sources/requests.rs", text), 0, "{text}");
     }
 }

@@ -10,10 +10,11 @@ use super::root;
 /// Libraries that few crates keep to themselves, so that they can be exchanged.
 const CONFINED: &[(&str, &[&str])] = &[
     ("bzip2", &["host"]),
-    ("clap", &["cli"]),
+    ("clap", &["cli", "lite", "terminal"]),
     ("granit-parser", &["manifest"]),
     ("lzma-rust2", &["host"]),
     ("maud", &["ui"]),
+    ("minijinja", &["kinds"]),
     ("openraft", &["store"]),
     ("rtnetlink", &["linux"]),
     ("rusqlite", &["store"]),
@@ -41,4 +42,24 @@ fn a_confined_library_is_used_by_exactly_its_crates() {
         let users: Vec<&String> = crates.iter().filter(|(_, uses)| uses.contains(*library)).map(|it| it.0).collect();
         assert_eq!(users, *homes, "the users of `{library}`");
     }
+}
+
+/// The crates of the workspace that one is built from, at any depth.
+fn below(name: &str, crates: &BTreeMap<String, BTreeSet<String>>) -> BTreeSet<String> {
+    let direct = crates[name].iter().filter_map(|package| package.strip_prefix("seedbed-"));
+    direct.flat_map(|used| below(used, crates).into_iter().chain([used.to_owned()])).collect()
+}
+
+#[test]
+fn the_small_program_has_no_daemon() {
+    assert_eq!(Vec::from_iter(below("lite", &dependencies())), ["host", "kinds", "manifest", "model", "terminal"]);
+}
+
+#[test]
+fn only_recovery_uses_another_feature() {
+    const FEATURES: [&str; 5] = ["membership", "recovery", "sources", "webhooks", "workloads"];
+    let crates = dependencies();
+    let pairs = FEATURES.into_iter().flat_map(|user| FEATURES.map(|used| (user, used)));
+    let found: Vec<_> = pairs.filter(|(user, used)| crates[*user].contains(&format!("seedbed-{used}"))).collect();
+    assert_eq!(found, [("recovery", "membership")]);
 }

@@ -180,7 +180,7 @@ const NOT_IN_FILES: [(&str, &str); 45] = [
     ("SB083", "src/plan"),
     ("SB084", "src/service"),
     // Only the machine that joins shows it.
-    ("SB141", "src/daemon/form"),
+    ("SB141", "src/membership/form"),
     // The schema tells it first.
     ("SB001", "src/kinds"),
     // Files may give the keys of the member that reads them: only a request to all members shows it.
@@ -209,7 +209,7 @@ const NOT_IN_FILES: [(&str, &str); 45] = [
     ("SB079", "src/plan"),
     ("SB080", "src/plan"),
     ("SB082", "src/service"),
-    ("SB140", "src/service"),
+    ("SB140", "src/membership"),
     ("SB142", "src/cli/command"),
     ("SB143", "src/cli/command"),
     // Options of `plan` and `apply`, not files.
@@ -226,7 +226,7 @@ const NOT_IN_FILES: [(&str, &str); 45] = [
     ("SB193", "src/sync"),
     ("SB194", "src/kinds/source"),
     ("SB195", "src/kinds"),
-    ("SB197", "src/daemon/sources"),
+    ("SB197", "src/sources"),
     ("SB160", "src/manifest"),
 ];
 
