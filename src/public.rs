@@ -155,8 +155,8 @@ pub mod service {
     pub use seedbed_daemon::released::{
         ClusterLifecycle, LifecycleFuture, Server, follow_shared_certificate, renew_shared_certificate,
     };
+    pub use seedbed_http::connection::limits::ConnectionLimits;
     pub use seedbed_http::server::bodies::Bodies;
-    pub use seedbed_http::server::connection_limits::ConnectionLimits;
     pub use seedbed_membership::form::LeaveReason;
     pub use seedbed_membership::{check_agreement, step_down};
     pub use seedbed_service::plans::hand_over::hand_over;

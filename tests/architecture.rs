@@ -100,7 +100,7 @@ const KIND_COMPARISONS: &[(&str, usize, &str)] = &[
 
 /// One Rust file, read.
 struct Source {
-    /// From the top of the package: `src/kinds/registry/actuator.rs`.
+    /// From the top of the package: `src/kinds/registry/actuator/mod.rs`.
     path: String,
     text: String,
     syntax: syn::File,

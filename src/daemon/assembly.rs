@@ -9,7 +9,7 @@ use crate::loops;
 use crate::options::{DaemonOptions, HostChoice};
 use seedbed_fake::FakeHost;
 use seedbed_host::{ClusterClock, Host};
-use seedbed_http::server::connection_limits::ConnectionLimits;
+use seedbed_http::connection::limits::ConnectionLimits;
 use seedbed_http::{Frontend, Ports};
 use seedbed_linux::{self as linux, SystemClock, limits};
 use seedbed_membership::error::DaemonError;

@@ -14,14 +14,14 @@ use seedbed_terminal::screen::{Palette, Screen};
 
 /// One `--report`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Report {
+pub struct ReportOption {
     /// `None` for the text that people read.
     pub format: Option<ReportFormat>,
     /// `None` for standard output.
     pub file: Option<PathBuf>,
 }
 
-impl FromStr for Report {
+impl FromStr for ReportOption {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -63,8 +63,8 @@ impl Renderer {
 }
 
 /// The outputs of a run: text after each set, reports for programs at the end.
-pub struct Output<'a> {
-    reports: &'a [Report],
+pub struct Outputs<'a> {
+    reports: &'a [ReportOption],
     pub screen: Screen,
     /// Whether people read standard output.
     shows_text: bool,
@@ -74,8 +74,8 @@ pub struct Output<'a> {
     texts: Vec<(&'a Path, File)>,
 }
 
-impl<'a> Output<'a> {
-    pub fn open(reports: &'a [Report], sarif_allowed: bool, screen: Screen) -> Result<Self, Failure> {
+impl<'a> Outputs<'a> {
+    pub fn open(reports: &'a [ReportOption], sarif_allowed: bool, screen: Screen) -> Result<Self, Failure> {
         let mut texts = Vec::new();
         for file in reports.iter().filter(|report| report.format.is_none()).filter_map(|report| report.file.as_deref())
         {
@@ -104,7 +104,7 @@ impl<'a> Output<'a> {
     }
 
     pub fn finish(&self, run: &Run<'_>) -> Result<(), Failure> {
-        for Report { format, file } in self.reports {
+        for ReportOption { format, file } in self.reports {
             let has_allowed = self.sarif_allowed || *format != Some(ReportFormat::Sarif);
             let run = &Run { allowed: if has_allowed { run.allowed } else { &[] }, ..*run };
             match (format, file) {
@@ -117,7 +117,7 @@ impl<'a> Output<'a> {
                 }
             }
         }
-        let takes_stdout = |report: &Report| report.file.is_none();
+        let takes_stdout = |report: &ReportOption| report.file.is_none();
         if !self.screen.format.is_for_programs() || self.reports.iter().any(takes_stdout) {
             return Ok(());
         }

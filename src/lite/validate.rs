@@ -6,7 +6,7 @@ use std::time::Instant;
 use clap::{Args, ValueEnum};
 
 use super::checkout;
-use crate::output::{Output, Rendered, Report, append};
+use crate::output::{Outputs, Rendered, ReportOption, append};
 use crate::parallel;
 use crate::total::{LeftOut, Total, trimmed};
 use seedbed_kinds::tables::dialect::Product;
@@ -41,7 +41,7 @@ pub struct ValidateArgs {
     fail_on: FailOn,
     /// Write a report for programs: text, json, sarif, github, gitlab or junit, to FILE or standard output; may be given several times
     #[arg(long, value_name = "FORMAT[=FILE]")]
-    report: Vec<Report>,
+    report: Vec<ReportOption>,
     #[command(flatten)]
     layers: LayerArgs,
     /// Append a summary in Markdown to FILE, such as "$GITHUB_STEP_SUMMARY"
@@ -143,7 +143,7 @@ pub async fn run_against(
 /// A run over one set or several.
 struct Validation<'a> {
     args: &'a ValidateArgs,
-    output: Output<'a>,
+    output: Outputs<'a>,
     total: Total,
     start: Instant,
 }
@@ -152,7 +152,12 @@ impl<'a> Validation<'a> {
     fn begin(args: &'a ValidateArgs, screen: Screen) -> Result<Self, Failure> {
         let has_reports = args.summary.is_some() || args.report.iter().any(|report| report.format.is_some());
         let total = Total::new(has_reports || screen.format.is_for_programs());
-        Ok(Self { args, start: Instant::now(), output: Output::open(&args.report, args.sarif_allowed, screen)?, total })
+        Ok(Self {
+            args,
+            start: Instant::now(),
+            output: Outputs::open(&args.report, args.sarif_allowed, screen)?,
+            total,
+        })
     }
 
     fn take(&mut self, (rendered, input): (Rendered, Input)) -> Result<(), Failure> {
@@ -278,9 +283,9 @@ mod tests {
 
     #[test]
     fn a_report_is_a_format_and_perhaps_a_file() {
-        let sarif = Report { format: Some(ReportFormat::Sarif), file: Some("out.sarif".into()) };
+        let sarif = ReportOption { format: Some(ReportFormat::Sarif), file: Some("out.sarif".into()) };
         assert_eq!("sarif=out.sarif".parse(), Ok(sarif));
-        assert_eq!("github=-".parse(), Ok(Report { format: Some(ReportFormat::Github), file: None }));
-        assert!("sarfi".parse::<Report>().is_err());
+        assert_eq!("github=-".parse(), Ok(ReportOption { format: Some(ReportFormat::Github), file: None }));
+        assert!("sarfi".parse::<ReportOption>().is_err());
     }
 }

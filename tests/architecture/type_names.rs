@@ -15,7 +15,7 @@ const KIND_AND_BODY: &str = "a kind, and an object of it in LXD's API";
 const SHARED: &[Shared] = &[
     ("Certificate", ["api", "kinds"], KIND_AND_BODY),
     ("ClusterGroup", ["api", "kinds"], KIND_AND_BODY),
-    ("Force", ["client", "service"], "one option of a member's removal, as sent and as received"),
+    ("Force", ["client", "membership"], "one option of a member's removal, as sent and as received"),
     ("Image", ["api", "kinds"], KIND_AND_BODY),
     ("Instance", ["api", "kinds"], KIND_AND_BODY),
     ("Network", ["api", "kinds"], KIND_AND_BODY),

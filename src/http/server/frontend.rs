@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::runtime::Handle;
 
 use super::bodies::Bodies;
-use super::connection_limits::ConnectionLimits;
+use crate::connection::limits::ConnectionLimits;
 use crate::seedbed::metrics::figures::MetricFamily;
 use crate::ui::sessions::Sessions;
 use seedbed_api::ApiError;

@@ -13,7 +13,7 @@ use crate::state::Membership;
 use crate::{certificate, initial_records};
 use seedbed_api::{ApiError, ClusterCertificatePut, SharedPair, internal};
 use seedbed_client::{der_of, fingerprint};
-use seedbed_http::server::tls;
+use seedbed_http::connection::tls;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::token::Token;

@@ -9,7 +9,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 
 use crate::cluster::group_changes;
-use crate::routes::state::RouteState;
+use crate::routes::state::MembershipRouteState;
 use seedbed_api::{ClusterGroup, paths};
 use seedbed_http::server::requests::CollectionRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult, url};
@@ -19,7 +19,7 @@ use seedbed_service::server::ServerCore;
 use seedbed_service::wire::{check_match, parse, patched};
 
 /// The routes of the groups.
-pub fn routes() -> Router<RouteState> {
+pub fn routes() -> Router<MembershipRouteState> {
     let one = get(show).put(replace).patch(replace).post(rename).delete(remove);
     Router::new().route(paths::GROUPS, get(list).post(create)).route(&format!("{}/{{name}}", paths::GROUPS), one)
 }

@@ -8,7 +8,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 
 use crate::form;
-use crate::routes::state::RouteState;
+use crate::routes::state::MembershipRouteState;
 use crate::state::Membership;
 use seedbed_api::joining::{CHOICES, InitChoices, PREFLIGHT};
 use seedbed_api::{InitRequest, paths};
@@ -20,7 +20,7 @@ use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
 /// The routes.
-pub fn routes() -> Router<RouteState> {
+pub fn routes() -> Router<MembershipRouteState> {
     Router::new().route(paths::INIT, post(init)).route(PREFLIGHT, post(preflight)).route(CHOICES, get(choices))
 }
 

@@ -6,7 +6,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 
 use crate::maintenance::{evacuation, upgrade};
-use crate::routes::state::RouteState;
+use crate::routes::state::MembershipRouteState;
 use seedbed_api::maintenance::{ClusterMemberStatePost, UpgradePost};
 use seedbed_api::paths;
 use seedbed_http::server::requests::{CollectionRequest, ObjectRequest};
@@ -15,7 +15,7 @@ use seedbed_model::MemberName;
 use seedbed_service::wire::parse;
 
 /// The routes.
-pub fn routes() -> Router<RouteState> {
+pub fn routes() -> Router<MembershipRouteState> {
     Router::new()
         .route(&format!("{}/{{name}}/state", paths::MEMBERS), post(change_state))
         .route(paths::UPGRADE, get(show).post(begin).delete(cancel))

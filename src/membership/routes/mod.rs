@@ -18,7 +18,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::{get, post, put};
 
-use self::state::RouteState;
+use self::state::MembershipRouteState;
 use crate::state::Membership;
 use seedbed_api::{internal, paths};
 
@@ -35,10 +35,10 @@ pub fn routes(membership: &Arc<Membership>) -> Router {
         .merge(init::routes())
         .merge(maintenance::routes())
         .merge(internal_routes())
-        .with_state(RouteState(Arc::clone(membership)))
+        .with_state(MembershipRouteState(Arc::clone(membership)))
 }
 
-fn internal_routes() -> Router<RouteState> {
+fn internal_routes() -> Router<MembershipRouteState> {
     Router::new()
         .route(internal::JOIN_CHALLENGE, get(join::challenge))
         .route(internal::JOIN_HELLO, post(join::hello))

@@ -8,16 +8,16 @@ use crate::state::Membership;
 use seedbed_service::ServerCore;
 
 #[derive(Clone)]
-pub struct RouteState(pub Arc<Membership>);
+pub struct MembershipRouteState(pub Arc<Membership>);
 
-impl FromRef<RouteState> for Arc<Membership> {
-    fn from_ref(state: &RouteState) -> Self {
+impl FromRef<MembershipRouteState> for Arc<Membership> {
+    fn from_ref(state: &MembershipRouteState) -> Self {
         Self::clone(&state.0)
     }
 }
 
-impl FromRef<RouteState> for Arc<ServerCore> {
-    fn from_ref(state: &RouteState) -> Self {
+impl FromRef<MembershipRouteState> for Arc<ServerCore> {
+    fn from_ref(state: &MembershipRouteState) -> Self {
         Self::clone(&state.0.server)
     }
 }

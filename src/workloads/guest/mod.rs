@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use seedbed_host::{GuestData, GuestSocket};
-use seedbed_http::server::serve::{pause, stopped};
+use seedbed_http::connection::serve::{pause, stopped};
 
 /// The open connections of one container. Further ones wait.
 const CONNECTIONS_MAX: usize = 32;

@@ -23,7 +23,7 @@ pub enum ImageWork {
 }
 
 /// A queued request. The actuator cancels it by dropping its end of `answer`.
-pub struct ImageRequest {
+pub struct QueuedRequest {
     pub work: ImageWork,
     /// The bytes that have arrived, and those of the whole image.
     pub progress: watch::Sender<(u64, u64)>,
@@ -33,7 +33,7 @@ pub struct ImageRequest {
 /// The queue of one member.
 pub struct ImageQueue {
     replica: Arc<Replica>,
-    waiting: Mutex<Vec<ImageRequest>>,
+    waiting: Mutex<Vec<QueuedRequest>>,
     arrived: Notify,
 }
 
@@ -43,7 +43,7 @@ impl ImageQueue {
         Self { replica, waiting: Mutex::default(), arrived: Notify::new() }
     }
 
-    pub(super) fn take(&self) -> Vec<ImageRequest> {
+    pub(super) fn take(&self) -> Vec<QueuedRequest> {
         std::mem::take(&mut self.waiting.lock())
     }
 
@@ -53,7 +53,7 @@ impl ImageQueue {
 
     async fn request(&self, work: ImageWork, context: &StepContext) -> Result<(), ApiError> {
         let ((progress, mut progressed), (answer, mut answered)) = (watch::channel((0, 0)), oneshot::channel());
-        self.waiting.lock().push(ImageRequest { work, progress, answer });
+        self.waiting.lock().push(QueuedRequest { work, progress, answer });
         self.arrived.notify_one();
         loop {
             tokio::select! {

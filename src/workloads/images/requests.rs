@@ -6,7 +6,7 @@ use tokio::task::JoinSet;
 
 use super::expiry::delete_expired;
 use super::pull::Pull;
-use super::queue::{ImageRequest, ImageWork};
+use super::queue::{ImageWork, QueuedRequest};
 use super::remote::OnProgress;
 use super::{BY, catalog};
 use crate::instances::base_image;
@@ -47,16 +47,16 @@ impl BackgroundLoop for ImageRequestLoop {
     }
 }
 
-async fn answer(server: Arc<ServerCore>, ImageRequest { work, progress, mut answer }: ImageRequest) {
+async fn answer(server: Arc<ServerCore>, QueuedRequest { work, progress, mut answer }: QueuedRequest) {
     let on_progress = |done, total| progress.send_modify(|last| *last = (done, total));
     tokio::select! {
         biased;
         () = answer.closed() => {}
-        outcome = carry_out(&server, &work, &on_progress) => drop(answer.send(outcome)),
+        outcome = apply(&server, &work, &on_progress) => drop(answer.send(outcome)),
     }
 }
 
-async fn carry_out(server: &ServerCore, work: &ImageWork, on_progress: OnProgress<'_>) -> Result<(), ApiError> {
+async fn apply(server: &ServerCore, work: &ImageWork, on_progress: OnProgress<'_>) -> Result<(), ApiError> {
     match work {
         ImageWork::Pull { alias, wanted } => {
             Pull::new(server, BY, &alias.project, on_progress)?.declare(&alias.name, wanted).await.map(drop)

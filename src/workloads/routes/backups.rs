@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde_json::{Map, json};
 
 use crate::instances::{self, place};
-use crate::routes::state::RouteState;
+use crate::routes::state::WorkloadRouteState;
 use crate::state::Workloads;
 use crate::transfer::backups::{self, BackupRecord, NewBackup};
 use crate::transfer::import::{Import, ImportRequest};
@@ -54,7 +54,7 @@ struct Here {
 }
 
 /// The routes below that of one instance or volume.
-pub fn routes(object: &str) -> Router<RouteState> {
+pub fn routes(object: &str) -> Router<WorkloadRouteState> {
     let all = get(|parts, request| on_its_member(parts, request, list))
         .post(|parts, request| on_its_member(parts, request, create));
     let one = get(|parts, request| on_its_member(parts, request, show))

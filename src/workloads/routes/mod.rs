@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use axum::Router;
 
-use self::state::RouteState;
+use self::state::WorkloadRouteState;
 use crate::state::Workloads;
 
 /// All routes of this feature.
@@ -22,5 +22,5 @@ pub fn routes(workloads: &Arc<Workloads>) -> Router {
         .merge(internal::images::routes())
         .merge(internal::instances::routes())
         .merge(internal::volumes::routes())
-        .with_state(RouteState(Arc::clone(workloads)))
+        .with_state(WorkloadRouteState(Arc::clone(workloads)))
 }

@@ -8,16 +8,16 @@ use crate::state::Workloads;
 use seedbed_service::ServerCore;
 
 #[derive(Clone)]
-pub struct RouteState(pub Arc<Workloads>);
+pub struct WorkloadRouteState(pub Arc<Workloads>);
 
-impl FromRef<RouteState> for Arc<Workloads> {
-    fn from_ref(state: &RouteState) -> Self {
+impl FromRef<WorkloadRouteState> for Arc<Workloads> {
+    fn from_ref(state: &WorkloadRouteState) -> Self {
         Self::clone(&state.0)
     }
 }
 
-impl FromRef<RouteState> for Arc<ServerCore> {
-    fn from_ref(state: &RouteState) -> Self {
+impl FromRef<WorkloadRouteState> for Arc<ServerCore> {
+    fn from_ref(state: &WorkloadRouteState) -> Self {
         Self::clone(&state.0.server)
     }
 }

@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 
 use super::backups;
 use crate::instances::progress::follow_existing;
-use crate::routes::state::RouteState;
+use crate::routes::state::WorkloadRouteState;
 use crate::state::Workloads;
 use crate::volumes::snapshots::restore;
 use crate::volumes::{OnMachine, VolumeRequest, copy, create, migration, view as volumes};
@@ -48,7 +48,7 @@ const EDITABLE: [&str; 2] = ["config", "description"];
 type OneRequest = (State<Arc<ServerCore>>, Extension<Caller>, Path<(String, String, String)>, RequestQuery);
 
 /// The routes.
-pub fn routes() -> Router<RouteState> {
+pub fn routes() -> Router<WorkloadRouteState> {
     let all = "/1.0/storage-pools/{name}/volumes";
     let one = format!("{all}/{{type}}/{{volume}}");
     Router::new()

@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 
 use crate::images::update::{ImageUpdate, update};
 use crate::images::{no_image, project_of, view};
-use crate::routes::state::RouteState;
+use crate::routes::state::WorkloadRouteState;
 use seedbed_api::{ApiError, paths};
 use seedbed_http::server::filter::ObjectFilter;
 use seedbed_http::server::requests::{CollectionRequest, ObjectRequest};
@@ -30,7 +30,7 @@ use seedbed_service::operations::Subject;
 use seedbed_service::server::ServerCore;
 
 /// The routes.
-pub fn routes() -> Router<RouteState> {
+pub fn routes() -> Router<WorkloadRouteState> {
     let one = format!("{}/{{fingerprint}}", paths::IMAGES);
     let all_aliases = format!("{}/aliases", paths::IMAGES);
     let one_alias =

@@ -21,7 +21,7 @@ use axum::{Extension, Router};
 
 use super::backups;
 use crate::instances::place::{self, InstanceLocation};
-use crate::routes::state::RouteState;
+use crate::routes::state::WorkloadRouteState;
 use crate::state::Workloads;
 use seedbed_api::{ApiError, paths};
 use seedbed_http::server::forwarding;
@@ -32,11 +32,11 @@ use seedbed_service::access::caller::Caller;
 use seedbed_service::server::ServerCore;
 
 /// The routes under both names.
-pub fn routes() -> Router<RouteState> {
+pub fn routes() -> Router<WorkloadRouteState> {
     below(paths::INSTANCES).merge(below(paths::CONTAINERS))
 }
 
-fn below(all: &'static str) -> Router<RouteState> {
+fn below(all: &'static str) -> Router<WorkloadRouteState> {
     let inner = |name: &str| format!("{all}/{{name}}/{name}");
     let list = move |request| collection::list(all, request);
     let one = get(one::show).put(one::replace).patch(one::replace).post(one::rename).delete(one::remove);

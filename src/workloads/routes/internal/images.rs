@@ -10,7 +10,7 @@ use axum::response::Response;
 use axum::routing::get;
 use axum::{Extension, Router};
 
-use crate::routes::state::RouteState;
+use crate::routes::state::WorkloadRouteState;
 use seedbed_api::{ApiError, internal};
 use seedbed_host::{Fingerprint, ImageFiles, ImagePart};
 use seedbed_http::server::response::{ApiResponse, ApiResult};
@@ -20,7 +20,7 @@ use seedbed_service::machine::failed;
 use seedbed_service::server::ServerCore;
 
 /// The routes.
-pub fn routes() -> Router<RouteState> {
+pub fn routes() -> Router<WorkloadRouteState> {
     Router::new()
         .route(&format!("{}/{{fingerprint}}", internal::IMAGES), get(show))
         .route(&format!("{}/{{fingerprint}}/{{part}}", internal::IMAGES), get(read))

@@ -6,7 +6,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Router};
 
 use crate::instances::runtime::{self, Detail};
-use crate::routes::state::RouteState;
+use crate::routes::state::WorkloadRouteState;
 use seedbed_api::internal;
 use seedbed_http::server::requests::CollectionRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
@@ -14,7 +14,7 @@ use seedbed_service::plans::sizes::measure_here;
 use seedbed_service::wire::parse;
 
 /// The routes.
-pub fn routes() -> Router<RouteState> {
+pub fn routes() -> Router<WorkloadRouteState> {
     Router::new().route(internal::INSTANCES, get(containers)).route(internal::SIZES, post(sizes))
 }
 

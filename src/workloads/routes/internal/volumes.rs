@@ -6,7 +6,7 @@ use axum::response::Response;
 use axum::routing::post;
 use axum::{Extension, Router};
 
-use crate::routes::state::RouteState;
+use crate::routes::state::WorkloadRouteState;
 use crate::transfer::peers;
 use seedbed_api::{ApiError, internal};
 use seedbed_http::server::requests::CollectionRequest;
@@ -14,7 +14,7 @@ use seedbed_http::server::streaming::body_of;
 use seedbed_service::wire::parse;
 
 /// The routes.
-pub fn routes() -> Router<RouteState> {
+pub fn routes() -> Router<WorkloadRouteState> {
     Router::new().route(internal::VOLUMES, post(send))
 }
 

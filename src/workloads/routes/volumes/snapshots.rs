@@ -10,7 +10,7 @@ use axum::{Extension, Router};
 use serde_json::Map;
 
 use super::{OneRequest, ROOT, following, show_other, volume_request};
-use crate::routes::state::RouteState;
+use crate::routes::state::WorkloadRouteState;
 use crate::snapshots::{begin, moment, revise};
 use crate::volumes::{VolumeRequest, snapshots};
 use seedbed_api::{ApiError, InstanceSnapshotPost, StorageVolumeSnapshot, paths};
@@ -25,7 +25,7 @@ use seedbed_service::wire::{check_match, parse, patched};
 type VolumeSnapshotRequest = ObjectRequest<(String, String, String, String)>;
 
 /// The routes below that of one volume.
-pub fn routes(volume: &str) -> Router<RouteState> {
+pub fn routes(volume: &str) -> Router<WorkloadRouteState> {
     let one = get(show).put(replace).patch(replace).post(rename).delete(remove);
     Router::new()
         .route(&format!("{volume}/snapshots"), get(list).post(create))

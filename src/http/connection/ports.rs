@@ -7,9 +7,9 @@ use axum::Router;
 use futures_util::future::BoxFuture;
 use tokio::sync::Mutex;
 
-use super::frontend::Frontend;
 use super::listen::Port;
-use super::router::metrics_router;
+use crate::server::frontend::Frontend;
+use crate::server::router::metrics_router;
 use seedbed_api::ApiError;
 use seedbed_model::{Config, address_covers, with_default_port};
 use seedbed_service::server::Listeners;

@@ -21,9 +21,9 @@ use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
 use tower::ServiceExt;
 
-use super::connection_limits::Slot;
-use super::frontend::Frontend;
-use super::main_runtime::AbortOnDrop;
+use super::limits::Slot;
+use crate::server::frontend::Frontend;
+use crate::server::main_runtime::AbortOnDrop;
 use seedbed_api::{MEMBER_NAME, internal};
 use seedbed_model::Origin;
 use seedbed_service::access::caller::{Caller, PeerCertificate};

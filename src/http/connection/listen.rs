@@ -11,9 +11,9 @@ use tokio::runtime::Handle;
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
 
-use super::frontend::Frontend;
 use super::tls;
 use crate::serve_tls;
+use crate::server::frontend::Frontend;
 use seedbed_api::ApiError;
 use seedbed_client::detect_dead_peer;
 use seedbed_model::with_port;

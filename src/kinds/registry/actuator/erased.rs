@@ -1,0 +1,199 @@
+//! An actuator with its types erased, and one attempt to converge with it.
+
+use std::collections::BTreeMap;
+use std::future::Future;
+use std::pin::Pin;
+
+use serde_json::Value;
+
+use super::{ActOutcome, Actuator, Intent, Local, Work};
+use crate::registry::inputs::Inputs;
+use crate::registry::start_order::StartOrder;
+use seedbed_host::{Host, HostError, Lasting, RejectedSetting, StepContext};
+use seedbed_model::{Config, Key, Spec};
+
+/// The future of [`AnyActuator::converge`].
+pub type OutcomeFuture<'a> = Pin<Box<dyn Future<Output = ActOutcome> + Send + 'a>>;
+
+/// The future of [`AnyActuator::preflight`].
+pub type PreflightFuture<'a> = Pin<Box<dyn Future<Output = Result<Option<RejectedSetting>, HostError>> + Send + 'a>>;
+
+/// The future of [`AnyActuator::unmanaged`].
+pub type UnmanagedFuture<'a> = Pin<Box<dyn Future<Output = Result<BTreeMap<String, Value>, HostError>> + Send + 'a>>;
+
+/// The future of [`AnyActuator::dry_run`].
+pub type DryRunFuture<'a> = Pin<Box<dyn Future<Output = Result<Vec<String>, HostError>> + Send + 'a>>;
+
+/// An actuator with its types erased.
+pub trait AnyActuator: Send + Sync {
+    /// See [`Actuator::inputs`]; empty for a spec that does not parse.
+    fn inputs(&self, key: &Key, spec: &Spec, found: &Inputs) -> Vec<Key>;
+
+    /// Observes and computes the steps without executing them. Empty when the host is as desired.
+    fn dry_run<'a>(&'a self, host: &'a Host, work: &'a Work) -> DryRunFuture<'a>;
+
+    /// Observes, computes the steps, and checks whether the host would accept them instead of the configuration in
+    /// `before`. Nothing is changed.
+    fn preflight<'a>(
+        &'a self,
+        host: &'a Host,
+        wanted: &'a Local<Spec>,
+        before: Option<&'a Local<Spec>>,
+    ) -> PreflightFuture<'a>;
+
+    /// See [`Actuator::unmanaged`].
+    fn unmanaged<'a>(&'a self, host: &'a Host) -> UnmanagedFuture<'a>;
+
+    /// Observes, computes the steps, executes them once, and observes again.
+    fn converge<'a>(&'a self, host: &'a Host, work: &'a Work, context: &'a StepContext) -> OutcomeFuture<'a>;
+
+    /// See [`Actuator::occupies`]; nothing for a spec that does not parse.
+    fn occupies(&self, local: &Local<Spec>) -> Vec<String>;
+
+    /// See [`Actuator::start_order`].
+    fn start_order(&self, local: &Local<Spec>) -> Option<StartOrder>;
+
+    /// See [`Actuator::parallel_max`].
+    fn parallel_max(&self) -> usize;
+}
+
+impl<A: Actuator> AnyActuator for A {
+    fn inputs(&self, key: &Key, spec: &Spec, found: &Inputs) -> Vec<Key> {
+        spec.read().map(|spec| Actuator::inputs(self, key, &spec, found)).unwrap_or_default()
+    }
+
+    fn dry_run<'a>(&'a self, host: &'a Host, work: &'a Work) -> DryRunFuture<'a> {
+        Box::pin(async move {
+            let local = typed::<A>(&work.local)?;
+            let have = self.observe(host, &local).await?;
+            let steps = self.steps(&local, work.intent, have.as_ref())?;
+            Ok(steps.iter().map(ToString::to_string).collect())
+        })
+    }
+
+    fn preflight<'a>(
+        &'a self,
+        host: &'a Host,
+        wanted: &'a Local<Spec>,
+        before: Option<&'a Local<Spec>>,
+    ) -> PreflightFuture<'a> {
+        Box::pin(async move {
+            let (local, before) = (typed::<A>(wanted)?, before.map(typed::<A>).transpose()?);
+            let have = self.observe(host, &local).await?;
+            let steps = match self.steps(&local, Intent::Present, have.as_ref()) {
+                Ok(steps) => steps,
+                // An object that exists already reports this error with its next observation.
+                Err(error)
+                    if error.lasting == Lasting::UntilMended && before.as_ref().is_none_or(|before| !before.known) =>
+                {
+                    return Ok(Some(RejectedSetting::in_the_way("its name or source", error)));
+                }
+                Err(error) => return Err(error),
+            };
+            match self.rejected_setting(host, &local, &steps).await? {
+                Some(rejected_setting) => Ok(Some(rejected_setting)),
+                None => self.conflict(host, &local, before.as_ref()).await,
+            }
+        })
+    }
+
+    fn unmanaged<'a>(&'a self, host: &'a Host) -> UnmanagedFuture<'a> {
+        Box::pin(Actuator::unmanaged(self, host))
+    }
+
+    fn converge<'a>(&'a self, host: &'a Host, work: &'a Work, context: &'a StepContext) -> OutcomeFuture<'a> {
+        Box::pin(async move {
+            match drive(self, host, work, context).await {
+                Ok(outcome) => outcome,
+                Err(error) => ActOutcome::Failed(error),
+            }
+        })
+    }
+
+    fn occupies(&self, local: &Local<Spec>) -> Vec<String> {
+        typed::<A>(local).map(|local| Actuator::occupies(self, &local)).unwrap_or_default()
+    }
+
+    fn start_order(&self, local: &Local<Spec>) -> Option<StartOrder> {
+        Actuator::start_order(self, &typed::<A>(local).ok()?)
+    }
+
+    fn parallel_max(&self) -> usize {
+        Actuator::parallel_max(self)
+    }
+}
+
+async fn drive<A: Actuator>(
+    actuator: &A,
+    host: &Host,
+    work: &Work,
+    context: &StepContext,
+) -> Result<ActOutcome, HostError> {
+    let local = typed::<A>(&work.local)?;
+    let mut have = actuator.observe(host, &local).await?;
+    let steps = actuator.steps(&local, work.intent, have.as_ref())?;
+    // The existing configuration stays in use while the new one is invalid.
+    if let Some(rejected_setting) = actuator.rejected_setting(host, &local, &steps).await? {
+        return Err(rejected_setting.into());
+    }
+    for step in &steps {
+        tracing::info!(object = %local.key, member = %local.member, %step, "acting");
+        let acting = actuator.act(host, &local, step, context);
+        tokio::select! {
+            biased;
+            done = acting => done?,
+            () = context.cancelled(), if actuator.is_cancellable(step) => return Ok(ActOutcome::Cancelled),
+        }
+        host.after_step.iter().for_each(|hook| hook(&format!("{}: {step}", local.key)));
+        if actuator.changes_object(step) {
+            return Ok(ActOutcome::Cancelled);
+        }
+    }
+    if !steps.is_empty() {
+        have = actuator.observe(host, &local).await?;
+        must_be_done(actuator, &local, work.intent, have.as_ref())?;
+    }
+    let steps = steps.iter().map(ToString::to_string).collect();
+    Ok(match (work.intent, &have) {
+        (Intent::Present, Some(have)) => {
+            let (computed, notice) = (actuator.computed(&local, have), actuator.notice(&local, have));
+            ActOutcome::Converged { computed, steps, notice }
+        }
+        (Intent::Present, None) => ActOutcome::Converged { computed: Config::default(), steps, notice: None },
+        (Intent::Absent, _) => ActOutcome::Gone,
+    })
+}
+
+// Steps that remain after the attempt would keep the loop acting forever.
+fn must_be_done<A: Actuator>(
+    actuator: &A,
+    local: &Local<A::Spec>,
+    intent: Intent,
+    have: Option<&A::Observed>,
+) -> Result<(), HostError> {
+    match actuator.steps(local, intent, have)?.first() {
+        None => Ok(()),
+        Some(step) => Err(HostError::passing(
+            format!("bring about {}", local.key),
+            "NotConverged",
+            format!("after all steps there is still to do: {step}"),
+        )),
+    }
+}
+
+pub(crate) fn typed<A: Actuator>(local: &Local<Spec>) -> Result<Local<A::Spec>, HostError> {
+    let spec = local.spec.read().map_err(|cause| {
+        HostError::lasting(format!("read the spec of {}", local.key), "UnreadableSpec", cause)
+            .hinting("a newer version may have written it: upgrade this member")
+    })?;
+    Ok(Local {
+        key: local.key.clone(),
+        uid: local.uid,
+        member: local.member.clone(),
+        spec,
+        config: local.config.clone(),
+        known: local.known,
+        declared: local.declared.clone(),
+        inputs: local.inputs.clone(),
+    })
+}
