@@ -62,7 +62,7 @@
 //!
 //! | step | where |
 //! |---|---|
-//! | authenticate, limit, route | `http/server` |
+//! | authenticate, limit, route | `http/connection`, `http/server` |
 //! | read the body | `http/lxd/objects.rs` |
 //! | read what the decision needs | `service/objects/change.rs`, [`plan::read_set`] |
 //! | decide | [`plan::lxd::define`] |
