@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::Router;
-use tokio::sync::{Mutex, watch};
+use tokio::sync::watch;
 
 use crate::loops;
 use crate::options::{DaemonOptions, HostChoice};
@@ -50,8 +50,8 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
         trust,
         credentials,
         peers,
-        operations: Operations::new(Arc::clone(&events), clock),
-        ports: Mutex::default(),
+        operations: Arc::new(Operations::new(Arc::clone(&events), clock)),
+        ports: Arc::default(),
         listeners: Arc::clone(&ports) as _,
         admission: Default::default(),
         events,

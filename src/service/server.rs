@@ -42,19 +42,19 @@ pub struct ServerCore {
     /// Connections to other members.
     pub peers: Arc<Peers>,
     /// Background operations.
-    pub operations: Operations,
+    pub operations: Arc<Operations>,
     /// Locked while the ports of this member change, from opening them until their addresses are stored.
-    pub ports: Mutex<()>,
+    pub ports: Arc<Mutex<()>>,
     /// The ports. They are changed through [`listen_on`](crate::cluster::listen::listen_on).
     pub listeners: Arc<dyn Listeners>,
     /// Holds entries to the limits and restrictions of projects.
-    pub admission: ProjectAdmission,
+    pub admission: Arc<ProjectAdmission>,
     /// Events for clients and other members.
     pub events: Arc<Events>,
     /// Rate limits for callers that are not trusted.
-    pub strangers: Strangers,
+    pub strangers: Arc<Strangers>,
     /// Hashes and compares passwords.
-    pub passwords: Passwords,
+    pub passwords: Arc<Passwords>,
     /// Where traces of applies go, if anywhere.
     pub traces: Option<TraceExporter>,
     /// The metrics of this member's reconciler since the daemon started.

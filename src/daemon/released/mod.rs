@@ -13,20 +13,65 @@ use tokio::runtime::Handle;
 use tokio::sync::{Mutex, Notify, watch};
 
 use crate::assembly::Assembly;
-use seedbed_api::ApiError;
-use seedbed_host::{ByteStream, Locks};
+use seedbed_api::{ApiError, Environment};
+use seedbed_host::{ByteStream, Host, Locks, StepsUnderWay};
 use seedbed_http::connection::limits::ConnectionLimits;
 use seedbed_http::server::bodies::Bodies;
 use seedbed_http::{Frontend, Sessions};
 use seedbed_membership::shared_certificate;
 use seedbed_membership::state::Membership;
+use seedbed_model::AttemptMetrics;
+use seedbed_service::access::{credentials::Credentials, password::Passwords, strangers::Strangers, trust::Trust};
+use seedbed_service::events::Events;
+use seedbed_service::failpoints::Failpoints;
+use seedbed_service::operations::Operations;
+use seedbed_service::peers::connections::Peers;
+use seedbed_service::projects::admission::ProjectAdmission;
+use seedbed_service::replica::{LocalMember, Replica};
+use seedbed_service::telemetry::traces::TraceExporter;
 use seedbed_service::{Pair, ServerCore};
 use seedbed_workloads::Recordings;
 
 pub use lifecycle::{ClusterLifecycle, LifecycleFuture};
 
-/// A running member. It dereferences to the parts that all features share, such as `replica`, `peers` and `host`.
+/// A running member. Its fields share their values with the features that own them.
 pub struct Server {
+    /// This member's replica of the cluster's state.
+    pub replica: Arc<Replica>,
+    /// The member that this one becomes when the join under way is committed. Its store answers Raft only.
+    pub joining: watch::Sender<Option<Arc<LocalMember>>>,
+    /// Set while the outcome of an interrupted join or of a departure is unknown: the text says what it waits for.
+    pub undecided: watch::Sender<Option<String>>,
+    /// The certificates that the store trusts.
+    pub trust: Arc<Trust>,
+    /// The certificates and keys of this member.
+    pub credentials: Arc<Credentials>,
+    /// Connections to other members.
+    pub peers: Arc<Peers>,
+    /// Background operations.
+    pub operations: Arc<Operations>,
+    /// Locked while the ports of this member change, from opening them until their addresses are stored.
+    pub ports: Arc<Mutex<()>>,
+    /// Holds entries to the limits and restrictions of projects.
+    pub admission: Arc<ProjectAdmission>,
+    /// Events for clients and other members.
+    pub events: Arc<Events>,
+    /// Rate limits for callers that are not trusted.
+    pub strangers: Arc<Strangers>,
+    /// Hashes and compares passwords.
+    pub passwords: Arc<Passwords>,
+    /// Where traces of applies go, if anywhere.
+    pub traces: Option<TraceExporter>,
+    /// The metrics of this member's reconciler since the daemon started.
+    pub tally: watch::Sender<AttemptMetrics>,
+    /// The progress of this member's long steps.
+    pub steps: watch::Sender<StepsUnderWay>,
+    /// The host.
+    pub host: Host,
+    /// The machine as the API describes it.
+    pub environment: Environment,
+    /// The failpoint of tests.
+    pub crash: Failpoints,
     /// Wakes the loop that keeps the liveness report current.
     pub members_changed: Arc<Notify>,
     /// Makes the daemon stop, as a signal does.
@@ -58,7 +103,26 @@ pub struct Server {
 
 impl Server {
     pub(crate) fn of(Assembly { membership, workloads, frontend, router }: Assembly) -> Self {
+        let core = &membership.server;
         Self {
+            replica: Arc::clone(&core.replica),
+            joining: core.joining.clone(),
+            undecided: core.undecided.clone(),
+            trust: Arc::clone(&core.trust),
+            credentials: Arc::clone(&core.credentials),
+            peers: Arc::clone(&core.peers),
+            operations: Arc::clone(&core.operations),
+            ports: Arc::clone(&core.ports),
+            admission: Arc::clone(&core.admission),
+            events: Arc::clone(&core.events),
+            strangers: Arc::clone(&core.strangers),
+            passwords: Arc::clone(&core.passwords),
+            traces: core.traces.clone(),
+            tally: core.tally.clone(),
+            steps: core.steps.clone(),
+            host: core.host.clone(),
+            environment: core.environment.clone(),
+            crash: core.crash.clone(),
             members_changed: Arc::clone(&membership.members_changed),
             shutdown_requested: Arc::clone(&membership.shutdown_requested),
             removals: Arc::clone(&membership.removals),
