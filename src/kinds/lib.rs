@@ -15,8 +15,18 @@ pub mod hold;
 pub mod image;
 pub mod image_spec;
 pub mod instance;
+#[doc(hidden)]
+pub mod listen_address;
+#[doc(hidden)]
+pub mod load_balancer;
 pub mod member;
 pub mod network;
+#[doc(hidden)]
+pub mod network_acl;
+#[doc(hidden)]
+pub mod network_forward;
+#[doc(hidden)]
+pub mod network_zone;
 mod never_created;
 pub mod profile;
 pub mod project;
@@ -28,12 +38,16 @@ pub mod secrets;
 pub mod server;
 pub mod snapshots;
 pub mod source;
+#[doc(hidden)]
+pub mod storage_bucket;
 pub mod storage_pool;
 pub mod storage_volume;
 pub mod tables;
 pub mod token;
 mod unsupported;
 pub mod webhook;
+#[doc(hidden)]
+pub mod zone_record;
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -62,7 +76,13 @@ static BUILT_IN: &[&dyn Kind] = &[
     &project::Project,
     &storage_pool::StoragePool,
     &storage_volume::StorageVolume,
+    &storage_bucket::StorageBucket,
+    &network_acl::NetworkAcl,
+    &network_zone::NetworkZone,
+    &zone_record::ZoneRecord,
     &network::Network,
+    &network_forward::NetworkForward,
+    &load_balancer::LoadBalancer,
     &profile::Profile,
     &image::Image,
     &remote_image::DeclaredImage,

@@ -2,12 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use super::registry::Problem;
+use super::registry::{Handling, Problem, Routes};
 use crate::tables::capability::{self, Support};
-use seedbed_model::{Config, MemberName};
+use seedbed_model::{Config, Key, MemberName};
 
 /// A configuration map in the table of capabilities, and its entities in the key table.
 pub type ConfigMap<'a> = (&'a str, &'a [&'a str]);
+
+/// The settings of a kind that Seedbed manages on LXD and Incus, and that its own members do not have.
+pub const ONLY_ON_LXD: Handling = Handling { routes: Routes::Own, ..Handling::USUAL };
+
+/// The error for an object of such a kind.
+pub fn only_on_lxd(key: &Key) -> Vec<Problem> {
+    let row = capability::of("kind", key.kind.as_str(), &key.name);
+    row.map(|row| Problem::at_value(row.code, &["name"], row.message(row.key, &key.name))).into_iter().collect()
+}
 
 /// The error for a field with a value that is refused.
 pub fn refused_field(map: &str, field: &str, value: &str) -> Option<Problem> {

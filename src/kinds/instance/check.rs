@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use super::InstanceSpec;
 use super::complete::{effective, image_of, is_fingerprint, is_to_be_pulled};
 use super::expand::{Expanded, expand_with};
-use super::{traffic, volumes};
+use super::{TYPE, traffic, volumes};
 use crate::device;
 use crate::device::unsupported::{add_without_effect, unsupported};
 use crate::registry::Problem;
@@ -26,6 +26,7 @@ pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
     {
         problems.push(Problem::at_value("SB018", &["image"], cause.to_string()));
     }
+    problems.extend(refused_field("instance-field", TYPE, spec.instance_type()));
     problems.extend(device::check(&spec.devices));
     problems.extend(unsupported(&spec.config, &spec.devices));
     add_without_effect(&mut problems, &spec.config, &spec.devices);
@@ -123,6 +124,9 @@ pub fn edit(old: &InstanceSpec, new: &InstanceSpec) -> Vec<Problem> {
     }
     if differs(&old.architecture, &new.architecture) {
         fixed.push(("architecture", "its programs are made for another processor"));
+    }
+    if old.instance_type() != new.instance_type() {
+        fixed.push((TYPE, "a container and a virtual machine have different disks"));
     }
     let problem = |(field, why): (&str, &str)| {
         Problem::at_value("SB061", &[field], format!("`{field}` cannot be changed: {why}"))

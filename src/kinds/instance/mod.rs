@@ -92,7 +92,7 @@ pub const CLUSTER_GROUP: &str = "volatile.cluster.group";
 
 /// What is stored of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(deny_unknown_fields, rename = "instance")]
+#[schemars(deny_unknown_fields, rename = "instance", transform = with_type)]
 pub struct InstanceSpec {
     /// Free text.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
@@ -147,7 +147,21 @@ pub struct InstanceSpec {
     pub unknown: UnknownFields,
 }
 
+/// The field with the type of an instance. It is among the unknown fields, because programs construct an [`InstanceSpec`].
+const TYPE: &str = "type";
+const CONTAINER: &str = "container";
+
+fn with_type(schema: &mut Schema) {
+    let description = "What it is. Only LXD and Incus run virtual machines.";
+    let field = json!({ "type": "string", "enum": [CONTAINER, "virtual-machine"], "default": CONTAINER, "description": description });
+    schema.get_mut("properties").into_iter().for_each(|properties| properties[TYPE] = field.clone());
+}
+
 impl InstanceSpec {
+    fn instance_type(&self) -> &str {
+        self.unknown.get(TYPE).and_then(serde_json::Value::as_str).unwrap_or(CONTAINER)
+    }
+
     /// Its turn in a rollout, once that has come.
     fn due_turn(&self) -> Option<InstanceTurn> {
         FollowUp::read(self.unknown.get(FOLLOW_UP))?.turn().filter(|turn| turn.is_due)
@@ -204,7 +218,7 @@ impl Resource for Instance {
     const HANDLING: Handling = Handling {
         // What is in it may be nowhere else.
         prune: Prune::UntilMade,
-        declared_fields: &["description", "image", "profiles", "config", "devices", "ephemeral", "state"],
+        declared_fields: &["description", TYPE, "image", "profiles", "config", "devices", "ephemeral", "state"],
         resolved_fields: &["image"],
         moves: false,
         of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP],

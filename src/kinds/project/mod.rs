@@ -77,7 +77,8 @@ fn default_profile(name: &str, spec: &ProjectSpec) -> Option<Spec> {
 }
 
 /// The key of the project's default profile, for a project with its own profiles.
-fn default_profile_key(name: &str) -> Key {
+#[doc(hidden)]
+pub fn default_profile_key(name: &str) -> Key {
     Key::in_project("profile", &ProjectName::from(name), ProjectName::DEFAULT)
 }
 

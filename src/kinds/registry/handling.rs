@@ -1,5 +1,9 @@
 //! Settings of a kind that planning, export and the API apply to all of its objects.
 
+use super::names::Scope;
+use super::need::Need;
+use seedbed_model::{Key, ProjectName};
+
 /// The settings of a kind. Most kinds use [`Handling::USUAL`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Handling {
@@ -63,6 +67,21 @@ pub struct Parent {
     pub field: &'static str,
     /// What stands between the two names in a key: `/custom/`.
     pub separator: &'static str,
+}
+
+impl Parent {
+    /// The name of the parent in a key, and the object's own name.
+    #[doc(hidden)]
+    pub fn split<'k>(&self, key: &'k Key) -> Option<(&'k str, &'k str)> {
+        key.name.split_once(self.separator)
+    }
+
+    /// The reference of an object to its parent, which is of this kind.
+    pub(crate) fn need(&self, key: &Key, kind: &str) -> Option<Need> {
+        let in_projects = crate::find(kind)?.scope() != Scope::Cluster;
+        let project = if in_projects { key.project.clone() } else { ProjectName::default() };
+        Some(Need::required(Key::in_project(kind, &project, self.split(key)?.0), &[self.field]))
+    }
 }
 
 /// Whether objects are pruned that their source no longer declares.

@@ -2,7 +2,8 @@
 
 #[doc(hidden)]
 pub mod access;
-mod address;
+#[doc(hidden)]
+pub mod address;
 mod status;
 mod trust;
 mod window;

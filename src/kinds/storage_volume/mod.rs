@@ -96,7 +96,7 @@ impl Resource for StorageVolume {
     const HANDLING: Handling = Handling {
         // What is in it may be nowhere else.
         prune: Prune::UntilMade,
-        declared_fields: &["description", "config"],
+        declared_fields: &["description", "content_type", "config"],
         parent: Some(Parent { field: "pool", separator: "/custom/" }),
         moves: false,
         of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP],

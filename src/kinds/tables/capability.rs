@@ -103,6 +103,12 @@ pub fn with_support<'a>(
     })
 }
 
+/// Whether Seedbed's own members can have objects of this kind. The other kinds are for LXD and Incus.
+#[doc(hidden)]
+pub fn has_kind(kind: &str) -> bool {
+    of("kind", kind, "any").is_none()
+}
+
 /// Whether findings with this code are about what Seedbed cannot host. They say nothing about LXD or Incus.
 pub fn is_about_seedbed(code: &str) -> bool {
     TABLE.iter().any(|row| row.support != Support::Works && row.code == code)

@@ -238,6 +238,13 @@ fn typed(json: Json, schema: Option<&Json>) -> Json {
             value::read_bool(&text).map_or(Json::String(text), Json::Bool)
         }
         Json::String(text) if is("integer") => text.parse::<i64>().map_or(Json::String(text), Json::from),
+        Json::Array(items) => {
+            items.into_iter().map(|item| typed(item, schema.and_then(|it| it.get("items")))).collect()
+        }
+        Json::Object(map) if schema.is_some_and(|it| it.get("properties").is_some()) => {
+            let of = |name: &str| schema?.get("properties")?.get(name);
+            map.into_iter().map(|(name, value)| (name.clone(), typed(value, of(&name)))).collect()
+        }
         other => other,
     }
 }

@@ -206,8 +206,8 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule("SB049", "a network that cannot be changed in place", "The change would need a new network."),
     rule(
         "SB050",
-        "an unsupported type of network, pool or volume",
-        "OVN networks need Open vSwitch and a control plane on every member, which this version does not manage. Its storage volumes hold files, begin empty, and are in dir, btrfs, zfs and lvm pools.",
+        "an unsupported kind or type of object",
+        "OVN networks need Open vSwitch and a control plane on every member, which this version does not manage. Its storage volumes hold files, begin empty, and are in dir, btrfs, zfs and lvm pools. Virtual machines, ACLs, zones, forwards, load balancers and buckets can be declared only for LXD and Incus.",
     ),
     rule(
         "SB051",
@@ -333,5 +333,20 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "SB084",
         "an object that the source does not own",
         "A source changes only what it has created and what a person has handed over, so that a commit cannot take an object by naming it. Hand one object over with seedbed adopt KEY --source NAME, or all that the files declare with seedbed apply PATH --source NAME. The server configuration, the members, the default project and default profiles need no adoption.",
+    ).mandatory(),
+    rule(
+        "SB085",
+        "not applied to LXD or Incus",
+        "Seedbed cannot do this through the API of LXD or Incus. docs/lxd-and-incus.md lists what it manages there. Leave the object out with --exclude, or change it with the client of the server.",
+    ).mandatory(),
+    rule(
+        "SB086",
+        "an apply that has ended halfway",
+        "LXD and Incus accept one change at a time, so an apply that fails leaves its earlier changes in place. The error lists what was done and what was not. Remove the cause, and run the same apply again: it continues with the rest.",
+    ).mandatory(),
+    rule(
+        "SB087",
+        "a member whose state is unknown",
+        "LXD and Incus cannot tell the keys and the instances of a member that is offline, and show them as empty. Seedbed plans nothing that depends on them. An apply waits for the member until its --timeout. To apply the other objects, select them with --target.",
     ).mandatory(),
 ];

@@ -1,0 +1,85 @@
+//! Network forwards: ports of an address that lead to instances. On a bridge, a forward belongs to one member.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::listen_address;
+use super::registry::{Handling, KindNames, Need, Parent, Problem, Resource, Scope, UnknownFields, lenient};
+use super::unsupported::{ONLY_ON_LXD, only_on_lxd};
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy};
+
+const PARENT: Parent = Parent { field: "network", separator: "/forwards/" };
+
+/// One forward. Its name is the address that it listens on, with `-` for each `:`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields, rename = "network-forward")]
+pub struct NetworkForwardSpec {
+    /// Free text.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    pub description: String,
+    /// The ports with a target of their own.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "Vec::is_empty")]
+    pub ports: Vec<ForwardedPort>,
+    /// `target_address` for all other ports, and `user.*` keys.
+    #[serde(default, deserialize_with = "lenient")]
+    pub config: Config,
+    /// Fields that a newer version has stored.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub unknown: UnknownFields,
+}
+
+/// Ports with one target.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields, rename = "forwarded-port")]
+pub struct ForwardedPort {
+    /// Free text.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    pub description: String,
+    /// The protocol.
+    #[schemars(extend("enum" = ["tcp", "udp"]))]
+    pub protocol: String,
+    /// Ports and ranges of ports, separated by commas.
+    pub listen_port: String,
+    /// The address that they lead to.
+    pub target_address: String,
+    /// The ports there; the same ones when it is left out.
+    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
+    pub target_port: String,
+    /// Whether the source address is translated too. Only Incus has it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub snat: bool,
+}
+
+/// The kind.
+pub struct NetworkForward;
+
+impl Resource for NetworkForward {
+    type Spec = NetworkForwardSpec;
+
+    const WORDS: KindNames = KindNames {
+        kind: "network-forward",
+        section: "network_forwards",
+        collection: "network-forwards",
+        noun: "network forward",
+        spoken: "network forward",
+    };
+    const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Fixed;
+    const SCOPE: Scope = Scope::Project { feature: "features.networks" };
+    const NAMES: &'static [&'static str] = &["network"];
+    const HANDLING: Handling = Handling { parent: Some(PARENT), ..ONLY_ON_LXD };
+
+    fn entities(&self, _: &NetworkForwardSpec) -> Vec<&'static str> {
+        vec!["network-forward"]
+    }
+
+    fn check(&self, key: &Key, _: &NetworkForwardSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
+        only_on_lxd(key).into_iter().chain(listen_address::problem(&PARENT, key)).collect()
+    }
+
+    fn needs(&self, key: &Key, _: &NetworkForwardSpec) -> Vec<Need> {
+        PARENT.need(key, "network").into_iter().collect()
+    }
+}
