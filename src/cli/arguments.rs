@@ -8,8 +8,8 @@ use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Su
 use super::command::{
     adopt, apply, audit, backup, cluster, completions, config, confirm, console, copy, daemon, drift, exec, export,
     file, get, history, hold, image, info, init, launch, list, logs, man, monitor, noun, operation, plan, power,
-    protect, publish, rebuild, snapshot, source, status, template, ui, undelete, volume, waitready, warning, watch,
-    webhook,
+    protect, publish, rebuild, remotes, snapshot, source, status, template, ui, undelete, volume, waitready, warning,
+    watch, webhook,
 };
 use super::remote::RemoteArgs;
 use super::sandbox;
@@ -73,6 +73,8 @@ pub enum Verb {
     Watch(watch::WatchArgs),
     /// Manage the directories and repositories that the cluster applies by itself
     Source(source::SourceArgs),
+    /// Manage the names of other servers: Seedbed, LXD or Incus
+    Remote(remotes::RemotesArgs),
     /// Hand objects over to a source
     Adopt(adopt::AdoptArgs),
     /// Protect objects from deletion
@@ -177,6 +179,27 @@ pub enum Verb {
     Completions(completions::CompletionsArgs),
     /// Write the manual pages
     Man(man::ManArgs),
+}
+
+impl Verb {
+    /// Whether it works on LXD and Incus in another way than on Seedbed.
+    pub fn is_for_manifests(&self) -> bool {
+        use Verb::{Adopt, Apply, Drift, Export, History, Hold, Plan, Protect, Status, Validate, Watch};
+        matches!(
+            self,
+            Adopt(_)
+                | Apply(_)
+                | Drift(_)
+                | Export(_)
+                | History(_)
+                | Hold(_)
+                | Plan(_)
+                | Protect(_)
+                | Status(_)
+                | Validate(_)
+                | Watch(_)
+        )
+    }
 }
 
 /// A parsed command line.

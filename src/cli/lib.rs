@@ -68,6 +68,8 @@ pub fn parses(arguments: impl IntoIterator<Item = String>) -> Result<(), String>
 }
 
 async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Failure> {
+    let is_for_manifests = matches!(&invocation, CommandLine::Verb(verb) if verb.is_for_manifests());
+    let session = &if is_for_manifests { session.detected().await? } else { session.clone() };
     let screen = session.screen;
     match invocation {
         CommandLine::Noun(kind, matches) => command::noun::run(kind, &matches, session).await,
@@ -80,6 +82,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::History(args) => command::history::run(&args, session).await,
             Verb::Source(args) => command::source::run(&args, session).await,
             Verb::Watch(args) => command::watch::run(&args, session).await,
+            Verb::Remote(args) => command::remotes::run(&args, session).await,
             Verb::Adopt(args) => command::adopt::run(&args, session).await,
             Verb::Protect(args) => command::protect::run(&args, session).await,
             Verb::Undelete(args) => command::undelete::run(&args, session).await,

@@ -1,4 +1,4 @@
-//! `--remote`: a cluster that is reached over HTTPS instead of the socket of this machine.
+//! `--remote`: a Seedbed cluster, an LXD or an Incus, instead of the daemon of this machine.
 
 use std::path::{Path, PathBuf};
 
@@ -6,15 +6,17 @@ use clap::Args;
 
 use seedbed_client::{Client, ClientError, Identity};
 use seedbed_model::split_address;
+use seedbed_remote::known::Remotes;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
 /// The options that name another machine, and the certificates of both sides.
 #[derive(Args, Clone, Debug, Default)]
 pub struct RemoteArgs {
-    /// Talk to the member at https://HOST:PORT instead of the daemon of this machine
+    /// Talk to this Seedbed, LXD or Incus instead of the daemon of this machine: a name (see seedbed remote list),
+    /// https://HOST:PORT, or the path of a socket
     // No variable of the environment: which cluster a command changes is to be seen in the command.
-    #[arg(long = "remote", global = true, value_name = "URL")]
+    #[arg(long = "remote", global = true, value_name = "REMOTE")]
     pub remote_url: Option<String>,
     /// For https: the certificate of the cluster [env: SEEDBED_CLUSTER_CERT]
     #[arg(long, global = true, value_name = "FILE")]
@@ -40,9 +42,56 @@ impl RemoteArgs {
         }
     }
 
+    /// The same for this remote, if one is named.
+    #[must_use]
+    pub fn or_named(self, name: Option<String>) -> Self {
+        Self { remote_url: name.or(self.remote_url), ..self }
+    }
+
     /// Whether a client certificate or its key is given.
     pub fn has_identity(&self) -> bool {
         self.client_cert.is_some() || self.client_key.is_some()
+    }
+
+    /// The client of `--remote`, if that is given. Nothing is sent yet.
+    ///
+    /// # Errors
+    /// When there is no remote of the name, or a certificate is missing or unusable.
+    pub fn named_client(&self) -> Result<Option<Client>, Failure> {
+        let Some(place) = self.remote_url.as_deref() else { return Ok(None) };
+        let client = if !is_url(place) {
+            socket_of(place)
+                .map_or_else(|| Remotes::OF_ENVIRONMENT.find(place)?.client(), |socket| Ok(Client::unix(socket)))
+        } else if self.has_identity() {
+            self.client(place)
+        } else {
+            Err(Failure::usage(format!("--client-cert and --client-key are needed to query {place}"))
+                .hint("on a member, trust the certificate: seedbed config trust add FILE")
+                .hint(format!("or enrol with a token: seedbed remote add NAME {place} --token TOKEN")))
+        };
+        client.map(Some)
+    }
+
+    /// The certificate of `--cluster-cert`, if that is given.
+    ///
+    /// # Errors
+    /// When it cannot be read.
+    pub fn server_pem(&self, url: &str) -> Result<Option<String>, Failure> {
+        self.cluster_cert.as_deref().map(|file| read(Some(file), "--cluster-cert", url)).transpose()
+    }
+
+    /// The client certificate and its key, if one of them is given.
+    ///
+    /// # Errors
+    /// When the other is missing, or one cannot be read.
+    pub fn identity_pems(&self, url: &str) -> Result<Option<(String, String)>, Failure> {
+        let both = || {
+            Ok((
+                read(self.client_cert.as_deref(), "--client-cert", url)?,
+                read(self.client_key.as_deref(), "--client-key", url)?,
+            ))
+        };
+        self.has_identity().then(both).transpose()
     }
 
     /// A client for `url` that accepts only the certificate of the cluster. Nothing is sent yet.
@@ -55,15 +104,22 @@ impl RemoteArgs {
         })?;
         let unusable = |error: ClientError| Failure::new(Exit::Failed, error.to_string());
         let cluster = read(self.cluster_cert.as_deref(), "--cluster-cert", url)?;
-        let identity = if self.has_identity() {
-            let certificate = read(self.client_cert.as_deref(), "--client-cert", url)?;
-            let key = read(self.client_key.as_deref(), "--client-key", url)?;
-            Some(Identity::from_pem(&certificate, &key).map_err(unusable)?)
-        } else {
-            None
-        };
+        let identity = self.identity_pems(url)?.map(|(certificate, key)| Identity::from_pem(&certificate, &key));
+        let identity = identity.transpose().map_err(unusable)?;
         Client::https(address, &cluster, identity.as_ref()).map_err(unusable)
     }
+}
+
+/// Whether a remote is given by its address. No name has a colon.
+pub fn is_url(place: &str) -> bool {
+    place.contains(':') && socket_of(place).is_none()
+}
+
+/// The socket of `unix://PATH`, or of a path with a slash. A directory stands for its `unix.socket`.
+pub fn socket_of(place: &str) -> Option<PathBuf> {
+    let path =
+        place.strip_prefix("unix://").or_else(|| Some(place).filter(|it| it.contains('/') && !it.contains("://")))?;
+    Some(if Path::new(path).is_dir() { Path::new(path).join("unix.socket") } else { path.into() })
 }
 
 /// The `HOST:PORT` of `https://HOST:PORT`.

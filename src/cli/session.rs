@@ -3,16 +3,19 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde_json::Value;
 
-use super::remote::RemoteArgs;
+use super::remote::{RemoteArgs, is_url};
 use super::status_view::{DisplayTime, Skew, spoken};
 use seedbed_api::{ClusterTime, paths};
 use seedbed_client::{BufferedResponse, Client, ClientError};
-use seedbed_manifest::{self as manifest, Source};
+use seedbed_manifest::{self as manifest, Options, Source};
 use seedbed_model::{Outdated, StaleReason};
+use seedbed_remote::info::Info;
+use seedbed_remote::{LxdTarget, product};
 use seedbed_sync::target::Target;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -22,6 +25,9 @@ use seedbed_terminal::screen::Screen;
 
 /// An election or a restart is over by then.
 const RECOVERY_HINT_AFTER_MS: u64 = 60_000;
+
+/// How long a remote may take to say what it is.
+const DETECTION_LIMIT: Duration = Duration::from_secs(30);
 
 /// The connection of one command to one daemon.
 #[derive(Clone)]
@@ -34,6 +40,8 @@ pub struct Session {
     pub client: Client,
     /// The output.
     pub screen: Screen,
+    /// The server as a target, when it is an LXD or an Incus.
+    lxd: Option<Arc<LxdTarget>>,
     /// Why the last answer was outdated, if it was.
     outdated: Arc<Mutex<Option<Outdated>>>,
     /// Whether warnings on outdated answers are off.
@@ -46,19 +54,12 @@ impl Session {
         Self::over(Client::unix(socket(state_dir)), state_dir, RemoteArgs::default(), screen)
     }
 
-    /// The same, or with `--remote` a session with that member.
+    /// The same, or with `--remote` a session with that server.
     ///
     /// # Errors
-    /// See [`RemoteArgs::client`].
+    /// See [`RemoteArgs::named_client`].
     pub fn open(state_dir: &Path, remote: RemoteArgs, screen: Screen) -> Result<Self, Failure> {
-        let client = match &remote.remote_url {
-            None => Client::unix(socket(state_dir)),
-            Some(url) if remote.has_identity() => remote.client(url)?,
-            Some(url) => {
-                return Err(Failure::usage(format!("--client-cert and --client-key are needed to query {url}"))
-                    .hint("on a member, trust the certificate: seedbed config trust add FILE"));
-            }
-        };
+        let client = remote.named_client()?.unwrap_or_else(|| Client::unix(socket(state_dir)));
         Ok(Self::over(client, state_dir, remote, screen))
     }
 
@@ -74,12 +75,55 @@ impl Session {
             *last = now;
         };
         let client = client.with_listener(listener);
-        Self { state_dir: state_dir.to_owned(), remote, client, screen, outdated, is_hushed }
+        Self { state_dir: state_dir.to_owned(), remote, client, screen, lxd: None, outdated, is_hushed }
+    }
+
+    /// Finds out whether `--remote` is an LXD or an Incus. The commands for manifests need to know that.
+    ///
+    /// # Errors
+    /// When it does not answer, or is one of them and does not trust this client.
+    pub async fn detected(&self) -> Result<Self, Failure> {
+        let Some(place) = self.remote.remote_url.as_deref() else { return Ok(self.clone()) };
+        let client = self.client.with_timeout(DETECTION_LIMIT);
+        let info = match Info::query(&client, None).await {
+            Ok(info) => info,
+            // For an address, the command has its own message and exit code.
+            Err(_) if is_url(place) => return Ok(self.clone()),
+            Err(error) => return Err(unanswered(place, error)),
+        };
+        let Some(product) = product::of(&info) else { return Ok(self.clone()) };
+        if info.is_seedbed(&client).await {
+            return Ok(self.clone());
+        }
+        if !info.is_trusted {
+            return Err(Failure::new(Exit::Refused, format!("{place} does not trust this client"))
+                .hint("make a token there with `lxc config trust add` or `incus config trust add NAME`")
+                .hint("then: seedbed remote add NAME https://HOST:PORT --token TOKEN"));
+        }
+        Ok(Self { lxd: Some(Arc::new(LxdTarget::new(&self.client, info, product, holder()))), ..self.clone() })
+    }
+
+    /// The server, when [`detected`](Self::detected) has found an LXD or an Incus.
+    pub fn lxd(&self) -> Option<&LxdTarget> {
+        self.lxd.as_deref()
+    }
+
+    /// Fails for an option that LXD and Incus cannot serve, if the server is one of them.
+    ///
+    /// # Errors
+    /// A usage error with this hint.
+    pub fn needs_seedbed(&self, option: &str, hint: &str) -> Result<(), Failure> {
+        let Some(lxd) = self.lxd() else { return Ok(()) };
+        Err(Failure::usage(format!("{option} needs a Seedbed cluster, and this is {}", lxd.info.display_name()))
+            .hint(hint))
     }
 
     /// What manifests are applied to.
     pub fn target(&self) -> &dyn Target<Error = ClientError> {
-        &self.client
+        match self.lxd() {
+            Some(lxd) => lxd,
+            None => &self.client,
+        }
     }
 
     /// Reads manifests for the target. Shows warnings, and fails on errors.
@@ -87,7 +131,14 @@ impl Session {
     /// # Errors
     /// The findings, when an error is among them.
     pub fn read_manifests(&self, paths: &[String], layers: &LayerArgs) -> Result<Input, Failure> {
-        Input::read_valid(paths, layers, self.target().capabilities().dialect, self.screen)
+        let mut input = Input::gather(paths, layers, &Options::default())?;
+        self.adapt(&mut input);
+        input.checked(paths, self.screen)
+    }
+
+    /// Replaces Seedbed's rules for manifests by those of the server.
+    pub fn adapt(&self, input: &mut Input) {
+        self.lxd().into_iter().for_each(|lxd| product::apply_api_rules(input, &lxd.info, lxd.product));
     }
 
     /// Switches warnings on outdated answers off, for a command that waits for current data and then reports it itself.
@@ -150,6 +201,28 @@ impl Session {
             None => Ok(()),
         }
     }
+}
+
+/// This process, for those who wait for its lock and for the history.
+fn holder() -> String {
+    let (user, host) = (
+        std::env::var("USER").unwrap_or_else(|_| rustix::process::getuid().as_raw().to_string()),
+        rustix::system::uname(),
+    );
+    format!("{user}@{}, process {}", host.nodename().to_string_lossy(), std::process::id())
+}
+
+fn unanswered(place: &str, error: ClientError) -> Failure {
+    let (cause, hint) = match error {
+        ClientError::NoDaemon { socket, cause, .. } => {
+            let is_denied = cause.kind() == std::io::ErrorKind::PermissionDenied;
+            let hint =
+                if is_denied { "join the group of the socket, or run this as root" } else { "is its daemon running?" };
+            (format!("cannot reach {}: {cause}", socket.display()), hint)
+        }
+        error => (error.to_string(), "check its address: seedbed remote list"),
+    };
+    Failure::new(Exit::NotConverged, format!("the state of {place} is unknown: {cause}")).hint(hint)
 }
 
 /// The warning above outdated data.

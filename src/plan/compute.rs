@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::change::{Action, Impact, PlannedChange};
-use super::context::{Context, PlanInput};
+use super::context::{Context, HostedBy, PlanInput};
 use super::diff::implied::{expand, explicit};
 use super::diff::object::change;
 use super::diff::outcome::DiffOutcome;
@@ -38,24 +38,38 @@ pub fn plan(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, Vec<Finding>> {
-    let (plan, findings) = compute(desired, state, context, rng);
+    let (plan, findings) = compute(desired, state, (context, HostedBy::Seedbed), rng);
     if findings.iter().any(Finding::is_error) { Err(findings) } else { Ok(plan) }
 }
 
 /// The same plan for display: errors are shown among the changes. A plan with errors commits nothing.
 pub fn preview(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
-    let (plan, findings) = compute(desired, state, context, rng);
+    for_display(compute(desired, state, (context, HostedBy::Seedbed), rng))
+}
+
+/// The same for LXD or Incus: what only Seedbed cannot host is no error.
+#[doc(hidden)]
+pub fn preview_for_lxd(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
+    for_display(compute(desired, state, (context, HostedBy::Lxd), rng))
+}
+
+fn for_display((plan, findings): (Plan, Vec<Finding>)) -> Plan {
     let barred: Vec<Finding> = findings.into_iter().filter(Finding::is_error).collect();
     if barred.is_empty() { plan } else { Plan { barred, planned_write: PlannedWrite::default(), ..plan } }
 }
 
 /// The plan and all findings. A plan with errors among its findings is only for display.
-fn compute(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> (Plan, Vec<Finding>) {
+fn compute(
+    desired: &Desired,
+    state: &ClusterState,
+    (context, hosts): (&Context<'_>, HostedBy),
+    rng: &mut dyn Rng,
+) -> (Plan, Vec<Finding>) {
     let (mut wanted, mut findings) = (expand(desired, state, context.mode), Vec::new());
-    let successions = Successions::find(&input(desired, &wanted, state, context), state, &mut findings);
+    let successions = Successions::find(&input(desired, &wanted, state, context, hosts), state, &mut findings);
     successions.take_users_along(&mut wanted);
     let assumed = successions.assumed(&wanted);
-    let input = input(desired, &wanted, &assumed, context);
+    let input = input(desired, &wanted, &assumed, context, hosts);
     findings.extend(references::check(&wanted, &assumed, context.mode));
     findings.extend(unknown_source(&input));
     findings.extend(ownership::hold_notes(&input));
@@ -77,7 +91,8 @@ fn compute(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: 
         });
     }
     if !findings.iter().any(Finding::is_error) {
-        findings.extend(violations(&changes, &completed, (state, &assumed)));
+        findings
+            .extend(violations(&changes, &completed, (state, &assumed)).into_iter().filter(|it| hosts.minds(&it.code)));
     }
     findings.extend(overlap::check(&input, changes.iter().map(|(_, change)| change)));
     let waves = arrange(&input, &mut changes, &completed.at_once).unwrap_or_else(|finding| {
@@ -126,6 +141,7 @@ fn input<'a>(
     wanted: &'a BTreeMap<Key, Declared>,
     state: &'a ClusterState,
     context: &'a Context<'a>,
+    hosts: HostedBy,
 ) -> PlanInput<'a> {
     let joined = state.members();
     let members = if joined.is_empty() { vec![context.here.clone()] } else { joined };
@@ -138,6 +154,7 @@ fn input<'a>(
         members,
         held: kinds::hold::held(state.of_kind(Hold::KIND), context.liveness.at),
         resumed: resumed(state, context.sync_policy),
+        hosts,
     }
 }
 

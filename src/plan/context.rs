@@ -49,4 +49,21 @@ pub(super) struct PlanInput<'a> {
     pub held: BTreeMap<Key, HoldSpec>,
     /// The paused rollouts that continue in spite of failures.
     pub resumed: BTreeSet<Revision>,
+    pub hosts: HostedBy,
+}
+
+/// Whose hosts realise the objects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HostedBy {
+    Seedbed,
+    /// LXD or Incus, which can do what the table of capabilities refuses.
+    Lxd,
+}
+
+impl HostedBy {
+    /// Whether a finding with this code counts.
+    pub fn minds(self, code: &str) -> bool {
+        // SB080 repeats the rules of the table for the instances that a change reaches.
+        self == Self::Seedbed || !(code == "SB080" || seedbed_kinds::tables::capability::is_about_seedbed(code))
+    }
 }

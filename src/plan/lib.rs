@@ -62,7 +62,7 @@ mod succession;
 mod text_diff;
 
 pub use change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
-pub use compute::{plan, preview};
+pub use compute::{plan, preview, preview_for_lxd};
 pub use context::{Context, Mode};
 pub use copies::{copies, further_copies};
 pub use diff::declared::{ComparedField, adopted, compared_fields};

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
-use seedbed_api::{extensions_digest, paths};
-use seedbed_client::{Client, ClientError};
+use crate::info::Info;
+use seedbed_api::extensions_digest;
+use seedbed_client::Client;
 use seedbed_kinds as kinds;
 use seedbed_kinds::project::FEATURES_BY_DEFAULT;
 use seedbed_kinds::tables::extension::{self, Required};
@@ -13,67 +12,6 @@ use seedbed_model::{Declared, Desired, Finding, Key, Severity};
 
 /// Limit for the findings. The rest is only counted.
 const FINDINGS_MAX: usize = 1_000;
-
-/// The answer of `GET /1.0`, also of LXD and Incus.
-#[derive(Clone, Debug, Default)]
-pub struct Info {
-    /// `seedbed`, `lxd` or `incus`; empty when the server hides it from untrusted clients.
-    pub product: String,
-    /// Its version; empty for untrusted clients.
-    pub version: String,
-    /// Its name as a member, or the name of its host.
-    pub name: String,
-    /// Whether it is a member of a cluster.
-    pub is_clustered: bool,
-    /// Whether the server trusts this client.
-    pub is_trusted: bool,
-    /// Its extensions, including those that Seedbed supports only for their configuration keys.
-    pub extensions: BTreeSet<String>,
-    /// The storage drivers that it can use; empty when they are unknown.
-    pub drivers: BTreeSet<String>,
-}
-
-impl Info {
-    /// Queries a server, or another member through it.
-    ///
-    /// # Errors
-    /// When the server gives no usable answer.
-    pub async fn query(client: &Client, member: Option<&str>) -> Result<Self, ClientError> {
-        let target = member.map(|name| format!("?target={}", paths::escape(name))).unwrap_or_default();
-        Ok(Self::read(&client.get(&format!("{}{target}", paths::SERVER)).await?))
-    }
-
-    /// Parses the answer.
-    pub fn read(answer: &Value) -> Self {
-        let machine = &answer["environment"];
-        let text = |field: &str| machine[field].as_str().unwrap_or_default().to_owned();
-        let texts = |value: &Value, field: &str| -> BTreeSet<String> {
-            let list = value.as_array().into_iter().flatten();
-            list.filter_map(|item| item.as_str().or_else(|| item[field].as_str())).map(str::to_owned).collect()
-        };
-        let of_keys = texts(&answer["key_extensions"], "");
-        Self {
-            product: text("server"),
-            version: text("server_version"),
-            name: text("server_name"),
-            is_clustered: machine["server_clustered"].as_bool().unwrap_or(false),
-            is_trusted: answer["auth"] == "trusted",
-            extensions: texts(&answer["api_extensions"], "").into_iter().chain(of_keys).collect(),
-            drivers: texts(&machine["storage_supported_drivers"], "Name"),
-        }
-    }
-
-    /// `LXD 5.0.2`.
-    pub fn display_name(&self) -> String {
-        let name = match self.product.as_str() {
-            "lxd" => "LXD",
-            "incus" => "Incus",
-            "seedbed" => "Seedbed",
-            _ => "the server",
-        };
-        if self.version.is_empty() { name.to_owned() } else { format!("{name} {}", self.version) }
-    }
-}
 
 /// The extensions of one server.
 #[derive(Clone, Debug)]

@@ -6,7 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use super::extensions::{Info, absent};
+use crate::extensions::absent;
+use crate::info::Info;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::Dialect;
 use seedbed_model::{Finding, Place, Severity};
@@ -92,6 +93,21 @@ pub fn apply_rules(input: &mut Input, info: &Info, product: Product) {
     findings.extend(refusals);
 }
 
+/// The same for manifests that Seedbed applies through the API. They may have all of its sections and fields, which a preseed
+/// file may not.
+pub fn apply_api_rules(input: &mut Input, info: &Info, product: Product) {
+    let unapplied: Vec<Finding> = input.loaded.findings.iter().filter(|it| it.code == "SB112").cloned().collect();
+    apply_rules(input, info, product);
+    input.loaded.findings.retain(|finding| !is_about_preseed_files(finding));
+    input.loaded.findings.extend(unapplied);
+}
+
+fn is_about_preseed_files(finding: &Finding) -> bool {
+    let is_field = |pointer: &str| pointer.matches('/').count() <= 3 && !pointer.starts_with("/config/");
+    ["SB142", "SB170", "SB171", "SB174"].contains(&finding.code.as_str())
+        && at(finding).is_some_and(|(_, pointer)| is_field(pointer))
+}
+
 /// Whether a finding is a rule of the product, and not about the meaning of the file.
 pub fn is_product_rule(finding: &Finding) -> bool {
     finding.code == "SB142" || is_size_of_dir(finding) || PRODUCT_RULES.contains(&finding.code.as_str())
@@ -110,13 +126,13 @@ pub fn at(finding: &Finding) -> Option<(&str, &str)> {
 
 /// How many objects have no error.
 pub fn valid(objects: usize, findings: &[Finding]) -> usize {
-    let sections = ["storage_pools", "networks", "profiles", "projects"];
+    let is_list = |name: &str| seedbed_kinds::all().iter().any(|kind| kind.words().section == name);
     let object = |place: &'_ Place| {
         let mut steps = place.pointer.split('/').skip(1);
         let (section, index) = (steps.next()?.to_owned(), steps.next().unwrap_or_default().to_owned());
         let object = match section.as_str() {
             "config" => (section, String::new()),
-            name if sections.contains(&name) => (section, index),
+            name if is_list(name) => (section, index),
             _ => return None,
         };
         Some((place.file.clone(), object))
@@ -139,15 +155,10 @@ fn is_still_supported(finding: &Finding, info: &Info, product: Product) -> bool 
     let name = last_step(finding);
     let row = REMOVED.iter().find(|(of, start, _)| *of == product && name.starts_with(start));
     row.is_some_and(|(_, _, until)| match until {
-        Until::Version(major, minor) => version(&info.version).is_none_or(|version| version < (*major, *minor)),
+        Until::Version(major, minor) => info.release().is_none_or(|version| version < (*major, *minor)),
         Until::Named(extension) => !info.extensions.contains(*extension),
         Until::NotNamed(extension) => info.extensions.contains(*extension),
     })
-}
-
-fn version(text: &str) -> Option<(u32, u32)> {
-    let mut numbers = text.split('.').map(|part| part.parse().ok());
-    Some((numbers.next()??, numbers.next()??))
 }
 
 // The finding for a section or field that LXD 5.0 does not have, if this server does not have it either.

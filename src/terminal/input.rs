@@ -56,6 +56,12 @@ impl Input {
         Ok(Self { sources: all.into_iter().flatten().collect(), loaded, reading })
     }
 
+    /// Manifests that were loaded from these layers.
+    pub fn of_loaded(loaded: Loaded, layers: Vec<Vec<Source>>, variables: Option<Variables>) -> Self {
+        let reading = Reading { layers: layers.iter().map(Vec::len).collect(), variables, has_unreadable: false };
+        Self { sources: layers.into_iter().flatten().collect(), loaded, reading }
+    }
+
     /// Loads the same texts for another product. This input does not change.
     pub fn written_for(&mut self, dialect: Dialect) -> Loaded {
         let Reading { layers, variables, .. } = &self.reading;
@@ -89,8 +95,15 @@ impl Input {
     /// # Errors
     /// The findings, when an error is among them.
     pub fn read_valid(paths: &[String], layers: &LayerArgs, dialect: Dialect, screen: Screen) -> Result<Self, Failure> {
-        let input = Self::gather(paths, layers, &Options { dialect, ..Options::default() })?;
-        if input.is_nothing() { Err(nothing(paths, &input.loaded.findings)) } else { Self::valid(input, paths, screen) }
+        Self::gather(paths, layers, &Options { dialect, ..Options::default() })?.checked(paths, screen)
+    }
+
+    /// The same for manifests that have been read from these paths.
+    ///
+    /// # Errors
+    /// The findings, when an error is among them.
+    pub fn checked(self, paths: &[String], screen: Screen) -> Result<Self, Failure> {
+        if self.is_nothing() { Err(nothing(paths, &self.loaded.findings)) } else { Self::valid(self, paths, screen) }
     }
 
     /// The same for a manifest that is in no file.

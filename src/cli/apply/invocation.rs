@@ -90,6 +90,8 @@ pub struct Invocation {
     pub reason: String,
     /// See [`How::show_secrets`].
     pub shows_secrets: bool,
+    /// How long to wait for a member of an LXD or Incus without which there is no plan.
+    pub patience: Duration,
 }
 
 impl Invocation {
@@ -107,6 +109,7 @@ impl Invocation {
             confirm: None,
             reason: String::new(),
             shows_secrets: how.show_secrets,
+            patience: Duration::ZERO,
         }
     }
 

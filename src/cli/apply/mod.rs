@@ -6,6 +6,7 @@ mod commit;
 mod invocation;
 mod plan;
 mod refusal;
+pub mod remote_plan;
 pub mod saved;
 mod secrets;
 

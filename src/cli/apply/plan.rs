@@ -1,13 +1,20 @@
 //! Requests plans, and renders them for people.
 
+use std::time::{Duration, Instant};
+
 use super::invocation::Invocation;
 use super::refusal::refused;
+use crate::duration;
 use crate::session::Session;
 use seedbed_api::ApiError;
 use seedbed_client::ClientError;
 use seedbed_plan::{Plan, RenderOptions, Style};
+use seedbed_remote::refusals::UNKNOWN_MEMBER;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Palette, Screen};
+
+/// The pause before a member that is offline is looked for again.
+const MEMBER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Plans an apply, and fails if something blocks it.
 ///
@@ -27,8 +34,20 @@ pub async fn plan(invocation: &Invocation, session: &Session) -> Result<Plan, Fa
 /// # Errors
 /// An error of the daemon.
 pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, Failure> {
-    let planned = session.target().plan(invocation.request(), invocation.secrets()).await;
-    planned.map_err(|error| refused(error, &invocation.sources))
+    let (begun, mut has_said) = (Instant::now(), false);
+    loop {
+        match session.target().plan(invocation.request(), invocation.secrets()).await {
+            Err(ClientError::Api { message, findings, .. })
+                if findings.iter().any(|it| it.code == UNKNOWN_MEMBER) && begun.elapsed() < invocation.patience =>
+            {
+                if !std::mem::replace(&mut has_said, true) {
+                    session.screen.say(&format!("Waiting up to {}: {message}", duration::show(invocation.patience)));
+                }
+                tokio::time::sleep(MEMBER_POLL_INTERVAL).await;
+            }
+            planned => return planned.map_err(|error| refused(error, &invocation.sources)),
+        }
+    }
 }
 
 /// The failure for a plan with blocked changes.

@@ -72,7 +72,7 @@ pub fn keep(file: &File, path: Option<&Path>, session: &Session) -> Result<(), F
 }
 
 // A plan may show private values: only its owner can read the file.
-fn write(path: &Path, value: &Value) -> std::io::Result<()> {
+pub(super) fn write(path: &Path, value: &Value) -> std::io::Result<()> {
     let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;
     writeln!(file, "{value:#}")
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::Args;
 
 use super::confirm;
+use crate::apply::remote_plan::{self, RemotePlan};
 use crate::apply::{self, ApplySelection, How, Invocation, saved};
 use crate::duration;
 use crate::session::Session;
@@ -61,14 +62,25 @@ enum Subject {
 /// Findings in the manifest, a stale plan, or an error of the daemon.
 pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     let screen = session.screen;
+    for (option, is_given) in [
+        ("--confirm", args.confirm.is_some()),
+        ("--plan", args.plan.is_some()),
+        ("--revision", args.revision.is_some()),
+    ] {
+        is_given
+            .then(|| session.needs_seedbed(option, "apply manifests, or a file of `seedbed plan --out`"))
+            .transpose()?;
+    }
+    let for_lxd = remote_plan::find(&args.paths);
     let subject = match saved::find(&args.paths, args.plan.as_deref(), session).await? {
         Some(file) => Subject::Saved(file),
-        None => Subject::New(Box::new(args.invocation(session).await?)),
+        None => Subject::New(Box::new(args.invocation(for_lxd.as_ref(), session).await?)),
     };
     let (plan, title) = match &subject {
         Subject::Saved(file) => (file.check(session).await?, file.title()),
         Subject::New(invocation) => (apply::plan(invocation, session).await?, invocation.title.as_str()),
     };
+    for_lxd.iter().try_for_each(|saved| saved.check(&plan))?;
     if !screen.format.is_for_programs() {
         screen.write(&apply::text(&plan, title, screen))?;
     }
@@ -88,10 +100,11 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
 }
 
 impl ApplyArgs {
-    async fn invocation(&self, session: &Session) -> Result<Invocation, Failure> {
-        let invocation = match self.revision {
-            Some(revision) => Invocation::back_to(Revision(revision)),
-            None => {
+    async fn invocation(&self, saved: Option<&RemotePlan>, session: &Session) -> Result<Invocation, Failure> {
+        let invocation = match (saved, self.revision) {
+            (Some(saved), _) => saved.invocation(session).await?,
+            (None, Some(revision)) => Invocation::back_to(Revision(revision)),
+            (None, None) => {
                 let input = session.read_manifests(&self.paths, &self.layers)?;
                 let desired = apply::resolved(input.loaded.desired, session).await?;
                 Invocation::new(desired, input.sources, &self.paths, &self.how).of(&self.part)
@@ -101,6 +114,7 @@ impl ApplyArgs {
             confirm: self.confirm,
             reason: self.reason().to_owned(),
             shows_secrets: self.how.show_secrets,
+            patience: self.timeout,
             ..invocation
         })
     }

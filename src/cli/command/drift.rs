@@ -71,6 +71,10 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
 }
 
 async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Result<Exit, Failure> {
+    session.needs_seedbed(
+        "this option",
+        "change the manifest or leave it, and apply it: seedbed apply PATH --target KEY",
+    )?;
     let request = DriftResolution { key: key.clone(), generation: None };
     session.client.post::<serde_json::Value>(path, &request).await.map_err(failure)?;
     session.screen.say(&format!("{key} {outcome}"));

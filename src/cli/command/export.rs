@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use clap::Args;
 use serde_json::json;
 
-use super::noun;
 use crate::session::{Session, failure};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::tables::key_table;
@@ -55,7 +54,13 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
             return Err(choice.nothing());
         }
     }
-    let left_out = if args.with_sources { Vec::new() } else { leave_out(&mut export, &owners) };
+    let mut left_out = if args.with_sources { Vec::new() } else { leave_out(&mut export, &owners) };
+    if let Some(lxd) = session.lxd() {
+        let unnamed = lxd.finish_export(&mut export.desired).map_err(failure)?;
+        let line =
+            |key: &Key| format!("the {} `{}` is left out: names in manifests have no `:` or `@`", key.kind, key.name);
+        left_out.extend(unnamed.iter().filter(|key| is_chosen(key)).map(line));
+    }
     let mut frame = frame(&export, choices.is_empty() && args.project.is_none());
     for (key, remark) in partly.into_iter().filter(|(key, _)| export.desired.objects.contains_key(key)) {
         frame.comments.entry(key).or_default().push(remark);
@@ -145,8 +150,9 @@ fn frame(export: &ExportedManifest, is_whole: bool) -> EmitOptions {
 // A client may store values that a manifest cannot have. The user should know before an apply.
 fn warn_if_invalid(text: &str, session: &Session) {
     let sources = [Source::new("export", text)];
-    let loaded = manifest::load(&sources, &Options::default());
-    let errors = loaded.findings.iter().filter(|finding| finding.is_error()).count();
+    let (loaded, dialect) = (manifest::load(&sources, &Options::default()), session.target().capabilities().dialect);
+    let errors =
+        loaded.findings.iter().filter(|finding| finding.is_error() && !dialect.leaves_out(&finding.code)).count();
     if errors > 0 {
         session
             .screen
@@ -186,8 +192,9 @@ fn choice(word: &str) -> Result<Choice, Failure> {
         Some((kind, name)) => (kind, Some(name.to_owned()).filter(|name| !name.is_empty())),
         None => (word, None),
     };
-    let of_cluster = [Key::MEMBER, Key::server().kind.as_str()].into_iter().filter_map(kinds::find).collect::<Vec<_>>();
-    let all: Vec<&'static dyn Kind> = noun::declared().chain(of_cluster).collect();
+    let is_exported =
+        |kind: &&dyn Kind| !kind.words().section.is_empty() && kind.handling().export != kinds::Export::Never;
+    let all: Vec<&'static dyn Kind> = kinds::all().iter().copied().filter(is_exported).collect();
     let is_meant = |candidate: &&&'static dyn Kind| {
         let words = candidate.words();
         [words.kind, words.section, words.collection, words.noun].contains(&kind)

@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use serde_json::Value;
 
-use crate::session::Session;
+use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
 use seedbed_api::paths;
 use seedbed_model::Timestamp;
@@ -48,7 +48,10 @@ pub async fn run(args: &HistoryArgs, session: &Session) -> Result<Exit, Failure>
 }
 
 async fn list(session: &Session) -> Result<(), Failure> {
-    let (value, _) = session.fetch(paths::HISTORY).await?;
+    let value = match session.lxd() {
+        Some(lxd) => Value::Array(lxd.history().await.map_err(failure)?),
+        None => session.fetch(paths::HISTORY).await?.0,
+    };
     let mut table = Table::new(["REVISION", "WHEN", "BY", "WHAT", "OBJECTS", "REASON"]);
     for apply in value.as_array().into_iter().flatten() {
         table.push([
@@ -61,17 +64,15 @@ async fn list(session: &Session) -> Result<(), Failure> {
         ]);
     }
     session.screen.write_table(&table, &value)?;
+    let rollback = if session.lxd().is_some() { "" } else { ". To roll back to it: seedbed apply --revision REVISION" };
     if session.screen.format == Format::Table {
-        session.screen.say(
-            "To see its changes: seedbed history show REVISION. To roll back to it: seedbed apply --revision REVISION",
-        );
+        session.screen.say(&format!("To see its changes: seedbed history show REVISION{rollback}"));
     }
     Ok(())
 }
 
 async fn show(revision: u64, shows_secrets: bool, session: &Session) -> Result<(), Failure> {
-    let query = if shows_secrets { "?secrets=1" } else { "" };
-    let (value, _) = session.fetch(&format!("{}/{revision}{query}", paths::HISTORY)).await?;
+    let value = one(revision, shows_secrets, session).await?;
     let screen = session.screen;
     if screen.format.is_for_programs() {
         return screen.write_value(&value);
@@ -92,6 +93,18 @@ async fn show(revision: u64, shows_secrets: bool, session: &Session) -> Result<(
         text.push_str(&lines(&change, screen));
     }
     screen.write(&text)
+}
+
+async fn one(revision: u64, shows_secrets: bool, session: &Session) -> Result<Value, Failure> {
+    let Some(lxd) = session.lxd() else {
+        let query = if shows_secrets { "?secrets=1" } else { "" };
+        return Ok(session.fetch(&format!("{}/{revision}{query}", paths::HISTORY)).await?.0);
+    };
+    let found = lxd.history().await.map_err(failure)?.into_iter().find(|apply| apply["revision"] == revision);
+    let missing = || {
+        Failure::new(Exit::Failed, format!("the history has no revision {revision}")).hint("list them: seedbed history")
+    };
+    found.ok_or_else(missing)
 }
 
 fn lines(change: &AppliedChange, screen: Screen) -> String {

@@ -7,11 +7,11 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use crate::duration;
-use crate::session::Session;
+use crate::session::{Session, failure};
 use crate::status_view::rfc3339;
 use seedbed_api::paths;
 use seedbed_kinds::hold::name_of;
-use seedbed_model::{Key, Timestamp};
+use seedbed_model::{Key, Spec, Timestamp};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -57,7 +57,7 @@ pub async fn run(args: &HoldArgs, session: &Session) -> Result<Exit, Failure> {
         (Some(HoldVerb::List), ..) => list(None, session).await?,
         (Some(HoldVerb::Release { key }), ..) => {
             selected(Some(&key.to_string()), session).await?;
-            session.change(Method::DELETE, &path(key), &Value::Null, None).await?;
+            set(key, None, session).await?;
             session.screen.say(&format!("{key} is not held any more"));
         }
         (None, Some(key), Some(time), Some(reason)) => hold(key, time, reason, session).await?,
@@ -79,7 +79,7 @@ async fn hold(key: &Key, time: Duration, reason: &str, session: &Session) -> Res
     match held.iter().find(|hold| hold["key"] == key.to_string()) {
         // A hold that has ended is replaced.
         Some(hold) if display_time.is_past(end(hold)) => {
-            session.change(Method::DELETE, &path(key), &Value::Null, None).await?;
+            set(key, None, session).await?;
         }
         Some(hold) => {
             let (until, why) = (display_time.when(end(hold)), hold["description"].as_str().unwrap_or_default());
@@ -89,7 +89,7 @@ async fn hold(key: &Key, time: Duration, reason: &str, session: &Session) -> Res
         None => {}
     }
     let body = json!({"name": name_of(key), "key": key.to_string(), "description": reason, "until": until});
-    session.change(Method::POST, HOLDS, &body, None).await?;
+    set(key, Some(body), session).await?;
     session.screen.say(&format!(
         "{key} is held until {}: no source changes or deletes it, and its members repair nothing. To end it: seedbed hold release {key}",
         display_time.when(until)
@@ -97,7 +97,19 @@ async fn hold(key: &Key, time: Duration, reason: &str, session: &Session) -> Res
     Ok(())
 }
 
+/// Stores a hold, or deletes it.
+async fn set(key: &Key, hold: Option<Value>, session: &Session) -> Result<(), Failure> {
+    match (session.lxd(), hold) {
+        (Some(lxd), hold) => lxd.set_hold(key, hold.and_then(|hold| Spec::of(&hold).ok())).await.map_err(failure),
+        (None, Some(hold)) => session.change(Method::POST, HOLDS, &hold, None).await,
+        (None, None) => session.change(Method::DELETE, &path(key), &Value::Null, None).await,
+    }
+}
+
 async fn all(session: &Session) -> Result<Vec<Value>, Failure> {
+    if let Some(lxd) = session.lxd() {
+        return lxd.holds().await.map_err(failure);
+    }
     let (value, _) = session.fetch(&format!("{HOLDS}?recursion=1")).await?;
     Ok(value.as_array().cloned().unwrap_or_default())
 }

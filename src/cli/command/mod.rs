@@ -41,6 +41,7 @@ pub mod proxy_device;
 pub mod publish;
 pub mod read_source;
 pub mod rebuild;
+pub mod remotes;
 pub mod shutdown;
 pub mod snapshot;
 pub mod source;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::apply::{self, saved};
+use crate::apply::{self, remote_plan, saved};
 use crate::duration;
 use crate::session::Session;
 use seedbed_plan::{Action, Plan};
@@ -50,10 +50,15 @@ struct Keep {
 /// Findings in the manifest, or an error of the daemon.
 pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
     let input = session.read_manifests(&args.paths, &args.layers)?;
+    if args.keep.save.is_some() {
+        session.needs_seedbed("--save", "save the plan in a file: --out FILE")?;
+    }
+    let for_lxd = session.lxd().zip(args.keep.out.as_deref()).map(|to| (to, input.loaded.desired.clone()));
+    for_lxd.iter().try_for_each(|(_, unresolved)| remote_plan::refuse_secrets(unresolved))?;
     let desired = apply::resolved(input.loaded.desired, session).await?;
     let invocation = apply::Invocation::new(desired, input.sources, &args.paths, &args.how).of(&args.part);
     let (plan, file) = match (&args.keep.out, &args.keep.save) {
-        (None, None) => (apply::whole(&invocation, session).await?, None),
+        (out, None) if out.is_none() || for_lxd.is_some() => (apply::whole(&invocation, session).await?, None),
         (_, name) => saved::save(&invocation, name.as_deref(), args.keep.expires, session).await?,
     };
     match session.screen.format {
@@ -66,12 +71,15 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
     if let Some(failure) = apply::barred(&plan, &invocation) {
         return Err(failure);
     }
-    match file {
-        Some(file) => saved::keep(&file, args.keep.out.as_deref(), session)?,
-        None if args.keep.out.is_some() || args.keep.save.is_some() => {
+    match (file, for_lxd.filter(|_| !plan.is_empty())) {
+        (Some(file), _) => saved::keep(&file, args.keep.out.as_deref(), session)?,
+        (None, Some(((lxd, path), unresolved))) => {
+            remote_plan::keep((&plan, &invocation, unresolved), (path, args.keep.expires), lxd, session)?;
+        }
+        _ if args.keep.out.is_some() || args.keep.save.is_some() => {
             session.screen.say("Nothing to do: no plan was saved.")
         }
-        None => {}
+        _ => {}
     }
     // Adopting an object changes only its owner.
     let changes = plan.changes.iter().any(|change| change.action != Action::Adopt);

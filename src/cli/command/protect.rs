@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use crate::session::Session;
+use crate::session::{Session, failure};
 use seedbed_api::{ManageRequest, paths};
 use seedbed_model::Key;
 use seedbed_terminal::exit::Exit;
@@ -29,6 +29,7 @@ pub async fn run(args: &ProtectArgs, session: &Session) -> Result<Exit, Failure>
     for key in &args.keys {
         session.screen.say(&match args.off {
             true => format!("{key} can be deleted again"),
+            false if session.lxd().is_some() => format!("{key} is protected: Seedbed does not prune it"),
             false => format!("{key} is protected: nobody can delete it. To lift that: seedbed protect {key} --off"),
         });
     }
@@ -40,6 +41,9 @@ pub async fn run(args: &ProtectArgs, session: &Session) -> Result<Exit, Failure>
 /// # Errors
 /// An error of the daemon.
 pub async fn manage(request: &ManageRequest, session: &Session) -> Result<(), Failure> {
+    if let Some(lxd) = session.lxd() {
+        return lxd.manage(request).await.map_err(failure);
+    }
     let body = serde_json::json!(request);
     session.change(hyper::Method::POST, paths::MANAGE, &body, None).await
 }

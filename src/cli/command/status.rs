@@ -9,7 +9,6 @@ use crate::session::{Session, failure};
 use crate::status_view::RenderStatus as _;
 use crate::status_view::{DisplayTime, StatusView};
 use seedbed_api::ObjectsReply;
-use seedbed_client::Waited;
 use seedbed_model::Key;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -54,7 +53,7 @@ pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> 
 /// # Errors
 /// An error of the daemon, or an object that does not exist.
 pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
-    let view = with_steps(&session.client.objects(keys).await.map_err(failure)?, keys, session).await;
+    let view = with_steps(&session.target().read(keys).await.map_err(failure)?, keys, session).await;
     for key in keys {
         if !view.rows.iter().any(|row| row.key == *key) {
             return Err(
@@ -109,7 +108,7 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     let is_for_programs = session.screen.format.is_for_programs();
     let is_terminal = std::io::stdout().is_terminal() && !is_for_programs;
     let skew = session.skew().await;
-    let mut reply = session.client.objects(keys).await.map_err(failure)?;
+    let mut reply = session.target().read(keys).await.map_err(failure)?;
     let mut view = with_steps(&reply, keys, session).await;
     loop {
         if is_terminal {
@@ -121,11 +120,10 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
         }
         loop {
             let limit = if view.is_in_progress() { PROGRESS_LIMIT } else { POLL_LIMIT };
-            let (update, has_changed) =
-                match session.client.objects_after(keys, reply.revision, limit).await.map_err(failure)? {
-                    Waited::Changed(update) => (update, true),
-                    Waited::Unchanged(update) => (update, false),
-                };
+            let update = session.target().wait(keys, reply.revision, limit).await.map_err(failure)?;
+            // On LXD and Incus only applies count as revisions.
+            let has_changed =
+                update.revision > reply.revision || (session.lxd().is_some() && update.objects != reply.objects);
             reply.update(update);
             let steps = view.steps;
             view = with_steps(&reply, keys, session).await;

@@ -79,7 +79,9 @@ pub fn change(
     problems.extend(must_stay);
     if action != Action::Adopt {
         let mut others = ProjectedObjects { draft: &mut *draft, input };
-        problems.extend(kind.check_with_others(key, &spec, &mut others));
+        problems.extend(
+            kind.check_with_others(key, &spec, &mut others).into_iter().filter(|it| input.hosts.minds(it.code)),
+        );
     }
     if problems.iter().any(|problem| problem.severity == Severity::Error) {
         let action = if may_move && diff.is_creatable(&spec, &placed) { Action::Recreate } else { Action::Refused };
@@ -201,7 +203,8 @@ impl ObjectDiff<'_> {
 
     /// The errors of the object itself, except in fields that a newer version has stored.
     fn own_problems(&self, spec: &Spec, placed: &Placed) -> Vec<Problem> {
-        let problems = kinds::check(self.kind, self.key, spec, &placed.placements, &Config::default());
+        let mut problems = kinds::check(self.kind, self.key, spec, &placed.placements, &Config::default());
+        problems.retain(|problem| self.input.hosts.minds(problem.code));
         kinds::unless_held(problems, spec, self.stored.map(|stored| &stored.spec))
     }
 

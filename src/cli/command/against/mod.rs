@@ -1,8 +1,6 @@
 //! `validate --against`: compares a manifest with a running server, without changing anything there.
 
-mod extensions;
 mod lxd;
-mod product;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -11,14 +9,16 @@ use std::time::Duration;
 use clap::Args;
 use serde::Deserialize;
 
-use extensions::{Info, extensions_of_members, lacking};
-
 use crate::remote::{RemoteArgs, address_of};
 use crate::session::{self, Session, socket};
 use seedbed_api::{ObjectsReply, PlanRequest};
 use seedbed_client::{Client, ClientError};
 use seedbed_manifest::locate;
-use seedbed_model::{Finding, Key, Object, Severity};
+use seedbed_model::{Finding, Key, Object, Severity, SyncPolicy};
+use seedbed_remote::extensions::{extensions_of_members, lacking};
+use seedbed_remote::info::Info;
+use seedbed_remote::{LxdTarget, product};
+use seedbed_sync::target::{SecretsInPlan, Target as _};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::{Input, plural};
@@ -50,21 +50,48 @@ impl Against {
     /// When the cluster cannot be queried: with an exit code of its own, because the manifest may be right or wrong.
     pub async fn check(&self, input: &mut Input, session: &Session) -> Result<(), Failure> {
         let Some(place) = self.place(session) else { return Ok(()) };
-        let client = connect(place, &session.remote)?.with_timeout(TIMEOUT);
+        if let Some(lxd) = session.lxd().filter(|_| self.against.is_none()) {
+            session.adapt(input);
+            let comparison = query_target(lxd, input).await.map_err(|error| not_compared(place, error))?;
+            comparison.report(place, input, session);
+            return Ok(());
+        }
+        let client = if self.against.is_some() { connect(place, &session.remote)? } else { session.client.clone() };
+        let client = client.with_timeout(TIMEOUT);
         let info = Info::query(&client, None).await.map_err(|error| not_compared(place, error))?;
-        let is_ours = info.product == "seedbed" || (info.product.is_empty() && is_seedbed(&client).await);
+        let is_ours = info.is_seedbed(&client).await;
         if !is_ours && !info.is_trusted && session.remote.has_identity() {
             return Err(untrusted(place));
         }
         let compared =
             if is_ours { query_seedbed(&client, &info, input).await } else { lxd::query(&client, &info, input).await };
-        let Comparison { server, is_whole, mut findings } = compared.map_err(|error| not_compared(place, error))?;
-        let what_next = if is_whole { "" } else { "; the plan is checked when the errors are fixed" };
-        session.screen.say(&format!("compared with {place}: {server}{what_next}"));
-        locate(&mut findings, &input.sources);
-        input.loaded.findings.extend(findings);
+        compared.map_err(|error| not_compared(place, error))?.report(place, input, session);
         Ok(())
     }
+}
+
+impl Comparison {
+    fn report(mut self, place: &str, input: &mut Input, session: &Session) {
+        let what_next = if self.is_whole { "" } else { "; the plan is checked when the errors are fixed" };
+        session.screen.say(&format!("compared with {place}: {}{what_next}", self.server));
+        locate(&mut self.findings, &input.sources);
+        input.loaded.findings.extend(self.findings);
+    }
+}
+
+/// Plans the manifests on an LXD or Incus, as `apply --remote` would.
+async fn query_target(lxd: &LxdTarget, input: &mut Input) -> Result<Comparison, ClientError> {
+    let is_whole = input.loaded.is_usable();
+    if is_whole {
+        // Whose the objects are is no fault of the files.
+        let sync_policy = SyncPolicy { take_over: true, ..SyncPolicy::default() };
+        let desired = std::mem::take(&mut input.loaded.desired);
+        let request = PlanRequest { desired, sync_policy, whole: true, ..PlanRequest::default() };
+        let plan = lxd.plan(request, SecretsInPlan::Masked).await?;
+        merge_findings(input, [plan.barred, plan.notes].concat());
+    }
+    input.loaded.counts.valid = product::valid(input.loaded.counts.objects, &input.loaded.findings);
+    Ok(Comparison { server: lxd.info.display_name(), is_whole, findings: Vec::new() })
 }
 
 fn connect(place: &str, remote: &RemoteArgs) -> Result<Client, Failure> {
@@ -105,12 +132,6 @@ struct Comparison {
     /// Whether the plan could be compared, too.
     is_whole: bool,
     findings: Vec<Finding>,
-}
-
-// Untrusted clients do not see the name of the product. Only Seedbed has this path.
-async fn is_seedbed(client: &Client) -> bool {
-    let answer = client.objects(&[]).await;
-    matches!(answer, Err(ClientError::Api { status: 403, .. }))
 }
 
 async fn query_seedbed(client: &Client, info: &Info, input: &mut Input) -> Result<Comparison, ClientError> {

@@ -1,13 +1,12 @@
-//! `seedbed watch PATH…`: applies a directory, and applies it again whenever it changes.
+//! One round of `seedbed watch`: a set is validated, planned and applied, and the outcome is reported.
 
 use std::convert::Infallible;
-use std::path::PathBuf;
-use std::time::Duration;
 
-use clap::Args;
 use serde_json::json;
 
-use crate::apply::{self, How, Invocation};
+use super::WatchArgs;
+use super::health::WatchHealth;
+use crate::apply::{self, Invocation};
 use crate::duration;
 use crate::follow::Ended;
 use crate::session::{Session, failure_in};
@@ -15,71 +14,21 @@ use crate::status_view::DisplayTime;
 use seedbed_api::PlanRequest;
 use seedbed_client::ClientError;
 use seedbed_manifest::{self as manifest, Loaded, Source};
-use seedbed_model::{Finding, Severity};
+use seedbed_model::{Finding, Severity, SyncPolicy};
 use seedbed_plan::Plan;
+use seedbed_remote::ServerChange;
 use seedbed_sync::child_protocol::LoadedSet;
 use seedbed_sync::round::{RoundError as _, Unfit, prepare, set_name};
-use seedbed_sync::{Follower, FollowerEvent, Recipe, Roots, Tree, Verdict, WatchTiming, load};
+use seedbed_sync::{FollowerEvent, RawSource, Recipe, Tree, Verdict, load};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
-use seedbed_terminal::input::{count, plural};
-use seedbed_terminal::layers::LayerArgs;
+use seedbed_terminal::input::{Input, count, plural};
 
-/// The arguments of `seedbed watch`.
-#[derive(Args, Debug)]
-pub struct WatchArgs {
-    /// Directories (every .yaml and .yml below) or files; together they are one desired state
-    #[arg(required = true, value_name = "PATH")]
-    paths: Vec<String>,
-    #[command(flatten)]
-    how: How,
-    #[command(flatten)]
-    layers: LayerArgs,
-    /// Apply once and end; the exit code is that of an apply
-    #[arg(long)]
-    once: bool,
-    /// Only show what would change
-    #[arg(long)]
-    dry_run: bool,
-    /// How often to look for changes without a notification, for file systems that send none
-    #[arg(long, value_parser = duration::parse, default_value = "20s", value_name = "TIME")]
-    interval: Duration,
-    /// How long each apply waits for the members; the cluster continues after that
-    #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
-    timeout: Duration,
-}
-
-/// Watches until Ctrl-C.
-///
-/// # Errors
-/// When standard output cannot be written. Errors of a set or of the daemon are reported, and the apply is tried again.
-pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
-    let timing = WatchTiming { poll: args.interval.max(Duration::from_millis(500)), ..WatchTiming::default() };
-    let paths = args.paths.iter().chain(&args.layers.overlays).map(PathBuf::from).collect();
-    let mut follower = Follower::new(Roots { paths, top: None }, timing, None);
-    let mut watch = Watch { args, session, last_shown: String::new() };
-    loop {
-        let round = tokio::select! {
-            round = follower.next() => round,
-            _ = tokio::signal::ctrl_c() => return Ok(watch.end(&follower, Exit::Done)),
-        };
-        let done = watch.round(round).await?;
-        match done {
-            RoundOutcome::Ended => return Ok(watch.end(&follower, Exit::Done)),
-            RoundOutcome::Round(verdict, exit) => {
-                follower.took(verdict);
-                if args.once {
-                    return Ok(exit);
-                }
-            }
-            RoundOutcome::NoSet(exit) if args.once => return Ok(exit),
-            RoundOutcome::NoSet(_) | RoundOutcome::Waits => {}
-        }
-    }
-}
+/// The owner of what is applied to an LXD or Incus without `--source`. Holds and the choice of a controller need one.
+const USUAL_SOURCE: &str = "watch";
 
 /// The outcome of one result of the follower.
-enum RoundOutcome {
+pub enum RoundOutcome {
     /// A set was applied or refused.
     Round(Verdict, Exit),
     /// There is no set.
@@ -90,17 +39,87 @@ enum RoundOutcome {
     Ended,
 }
 
-struct Watch<'a> {
-    args: &'a WatchArgs,
+pub struct Watch<'a> {
+    pub args: &'a WatchArgs,
+    pub health: WatchHealth,
     session: &'a Session,
+    /// The last set that could be planned.
+    in_force: Option<Invocation>,
     /// The last failure that was shown. The same one is not shown again.
     last_shown: String,
 }
 
-impl Watch<'_> {
-    async fn round(&mut self, round: FollowerEvent) -> Result<RoundOutcome, Failure> {
-        match round {
-            FollowerEvent::Load(tree) => self.load(&tree).await,
+impl<'a> Watch<'a> {
+    pub fn new(args: &'a WatchArgs, session: &'a Session) -> Self {
+        Self { args, health: WatchHealth::default(), session, in_force: None, last_shown: String::new() }
+    }
+
+    /// The owner of the applied objects.
+    pub fn source(&self) -> Option<String> {
+        self.args.how.source.clone().or_else(|| self.session.lxd().map(|_| USUAL_SOURCE.to_owned()))
+    }
+
+    /// `commit` is that of the set; empty for a directory.
+    pub async fn round(&mut self, event: FollowerEvent, commit: &str) -> Result<RoundOutcome, Failure> {
+        let outcome = self.outcome(event, commit).await?;
+        match outcome {
+            RoundOutcome::Round(Verdict::Later, _) => self.health.round_ended(false),
+            RoundOutcome::Round(verdict, _) => self.health.set_taken(verdict == Verdict::Good),
+            RoundOutcome::NoSet(_) => self.health.set_taken(false),
+            RoundOutcome::Waits | RoundOutcome::Ended => {}
+        }
+        Ok(outcome)
+    }
+
+    /// Applies the set in force again, if the server differs from it. `changes` are the events since the last time.
+    pub async fn repair(&mut self, changes: &[ServerChange]) -> Result<(), Failure> {
+        let (Some(invocation), session) = (&self.in_force, self.session) else { return Ok(()) };
+        let repaired = async {
+            let request = PlanRequest { whole: false, ..invocation.request() };
+            let plan = session.target().plan(request, invocation.secrets()).await;
+            let plan = plan.map_err(|error| failure_in(error, &invocation.sources))?;
+            if plan.is_empty() {
+                Ok(None)
+            } else {
+                apply::commit(plan, invocation, self.args.timeout, session).await.map(Some)
+            }
+        };
+        let repaired = repaired.await;
+        self.health.round_ended(repaired.is_ok());
+        match repaired {
+            Ok(done) => {
+                self.last_shown.clear();
+                done.map_or(Ok(()), |done| self.report_repair(&done, changes))
+            }
+            Err(failure) => {
+                self.show_once(&failure);
+                Ok(())
+            }
+        }
+    }
+
+    fn report_repair(&self, done: &apply::Done, changes: &[ServerChange]) -> Result<(), Failure> {
+        let screen = self.session.screen;
+        self.health.repaired(done.plan.changes.len());
+        if screen.format.is_for_programs() {
+            let value =
+                json!({ "format_version": 1, "outcome": "repaired", "plan": done.plan, "revision": done.revision });
+            return screen.write_value(&value);
+        }
+        screen.write(&apply::text(&done.plan, "drift", screen))?;
+        for key in done.plan.changes.iter().map(|change| change.key.unlocated().to_string()) {
+            let by = changes.iter().rev().find_map(|change| change.by.as_ref().filter(|_| change.object == key));
+            self.line(&format!(
+                "repaired {key}{}",
+                by.map(|by| format!(", which {by} had changed")).unwrap_or_default()
+            ));
+        }
+        Ok(())
+    }
+
+    async fn outcome(&mut self, event: FollowerEvent, commit: &str) -> Result<RoundOutcome, Failure> {
+        match event {
+            FollowerEvent::Load(tree) => self.load(&tree, commit).await,
             FollowerEvent::Nothing(why) => {
                 self.line(&format!("nothing to load: {why}; the last applied set stays in force"));
                 Ok(RoundOutcome::NoSet(Exit::NoInput))
@@ -116,14 +135,15 @@ impl Watch<'_> {
         }
     }
 
-    async fn load(&mut self, tree: &Tree) -> Result<RoundOutcome, Failure> {
-        let screen = self.session.screen;
+    async fn load(&mut self, tree: &Tree, commit: &str) -> Result<RoundOutcome, Failure> {
+        let (screen, session) = (self.session.screen, self.session);
         let recipe = Recipe { overlays: self.args.layers.overlays.len(), variables: self.args.layers.variables()? };
         let parse = async |tree| {
-            let Loaded { desired, findings, .. } = load(tree, &recipe);
+            let Loaded { desired, findings, .. } = load_for(session, tree, &recipe);
             Ok::<_, Infallible>(LoadedSet { desired, errors: count(&findings, Severity::Error), findings })
         };
-        let set = match prepare(tree.clone(), self.args.how.prune, parse, &apply::resolver()).await {
+        let set = match prepare(tree.clone(), self.args.how.prune && commit.is_empty(), parse, &apply::resolver()).await
+        {
             Ok(set) => set,
             Err(Unfit::HalfWritten(why)) => {
                 screen.fail(&Failure::new(Exit::Failed, why).untouched("The last applied set stays in force."));
@@ -138,7 +158,8 @@ impl Watch<'_> {
         };
         self.show_findings(tree, &set.findings);
         let invocation = Invocation::new(set.desired, texts(tree), &self.args.paths, &self.args.how);
-        let invocation = Invocation { reason: set_name(&tree.digest, ""), ..invocation };
+        let sync_policy = SyncPolicy { source: self.source(), ..self.args.how.sync_policy() };
+        let invocation = Invocation { reason: set_name(&tree.digest, commit), sync_policy, ..invocation };
         let request = PlanRequest { whole: false, ..invocation.request() };
         let plan: Plan = match self.session.target().plan(request, invocation.secrets()).await {
             Ok(plan) => plan,
@@ -150,7 +171,9 @@ impl Watch<'_> {
         if self.args.dry_run {
             return self.dry(tree, &plan);
         }
-        match apply::commit(plan, &invocation, self.args.timeout, self.session).await {
+        let done = apply::commit(plan, &invocation, self.args.timeout, session).await;
+        self.in_force = Some(invocation);
+        match done {
             Ok(done) => self.report(tree, &done),
             Err(failure) => Ok(self.failed_later(&failure)),
         }
@@ -222,6 +245,12 @@ impl Watch<'_> {
     }
 
     fn failed_later(&mut self, failure: &Failure) -> RoundOutcome {
+        self.show_once(failure);
+        RoundOutcome::Round(Verdict::Later, failure.exit)
+    }
+
+    /// Shows a failure that may pass, unless it is the last one shown.
+    pub fn show_once(&mut self, failure: &Failure) {
         if self.last_shown != failure.message {
             self.last_shown.clone_from(&failure.message);
             self.session.screen.fail(failure);
@@ -229,7 +258,6 @@ impl Watch<'_> {
                 self.line("trying again");
             }
         }
-        RoundOutcome::Round(Verdict::Later, failure.exit)
     }
 
     fn show_findings(&self, tree: &Tree, findings: &[Finding]) {
@@ -242,24 +270,29 @@ impl Watch<'_> {
         screen.print_talk(&screen.talk.own(&manifest::render(findings, &sources, colour)));
     }
 
-    fn line(&self, text: &str) {
+    pub fn line(&self, text: &str) {
         self.session.screen.say(&format!("{}  {text}", DisplayTime::here().clock()));
-    }
-
-    fn end(&self, follower: &Follower, exit: Exit) -> Exit {
-        let counters = follower.counters();
-        self.session.screen.say(&format!(
-            "\nYou have stopped watching; the cluster keeps what was applied. {}, {} unchanged, {} loaded.",
-            plural(usize::try_from(counters.reads).unwrap_or(usize::MAX), "read"),
-            counters.unchanged,
-            counters.loads
-        ));
-        exit
     }
 }
 
+/// Validates a set by the rules of the target.
+fn load_for(session: &Session, tree: Tree, recipe: &Recipe) -> Loaded {
+    if session.lxd().is_none() {
+        return load(tree, recipe);
+    }
+    let (base, overlays) = tree.roots.split_at(tree.roots.len().saturating_sub(recipe.overlays));
+    let layers =
+        [decoded(base.iter().flatten())].into_iter().chain(overlays.iter().map(|root| decoded(root.iter()))).collect();
+    let mut input = Input::of_loaded(load(tree, recipe), layers, recipe.variables.clone());
+    session.adapt(&mut input);
+    input.loaded
+}
+
 fn texts(tree: &Tree) -> Vec<Source> {
-    let files = tree.roots.iter().flatten();
+    decoded(tree.roots.iter().flatten())
+}
+
+fn decoded<'a>(files: impl Iterator<Item = &'a RawSource>) -> Vec<Source> {
     files
         .filter_map(|file| Some(Source::new(&file.path, manifest::decode(&file.path, file.bytes.clone()).ok()?)))
         .collect()

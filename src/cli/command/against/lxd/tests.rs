@@ -1,5 +1,7 @@
 //! Tests with the recorded answers of real servers.
 
+use std::collections::BTreeMap;
+
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixListener;
 

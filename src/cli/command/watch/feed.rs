@@ -1,0 +1,151 @@
+//! Where the sets of `seedbed watch` come from: files of this machine, or the commits of a repository.
+
+use std::path::{Component, Path, PathBuf};
+use std::time::Duration;
+
+use tempfile::TempDir;
+use tokio::task::JoinHandle;
+
+use super::WatchArgs;
+use seedbed_sync::git::{self, GitRemote};
+use seedbed_sync::{Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::input::plural;
+
+pub enum SetFeed {
+    Files(Box<Follower>),
+    Repository(Box<RepositoryFeed>),
+}
+
+pub struct RepositoryFeed {
+    remote: GitRemote,
+    paths: Vec<PathBuf>,
+    home: TempDir,
+    interval: Duration,
+    /// The next fetch. It is a task, so that a cancelled wait does not begin it again.
+    fetch: Option<JoinHandle<Result<(String, Tree), String>>>,
+    /// The pause before the next fetch.
+    pause: Duration,
+    /// The newest commit.
+    commit: String,
+    /// The commit or the error that was reported last, and need not be reported again.
+    settled: Option<String>,
+}
+
+impl SetFeed {
+    pub fn new(args: &WatchArgs) -> Result<Self, Failure> {
+        let paths: Vec<PathBuf> = args.paths.iter().chain(&args.layers.overlays).map(PathBuf::from).collect();
+        let Some(url) = args.git.clone() else {
+            let timing = WatchTiming { poll: args.interval(), ..WatchTiming::default() };
+            return Ok(Self::Files(Box::new(Follower::new(Roots { paths, top: None }, timing, None))));
+        };
+        let is_inside =
+            |path: &&PathBuf| path.components().all(|step| matches!(step, Component::Normal(_) | Component::CurDir));
+        if let Some(path) = paths.iter().find(|path| !is_inside(path)) {
+            return Err(
+                Failure::usage(format!("{} is no path in the repository", path.display())).hint("for all of it: .")
+            );
+        }
+        let signers = args.verify.as_deref().map(signers).transpose()?.unwrap_or_default();
+        let remote = GitRemote { url, reference: args.reference.clone().unwrap_or_default(), signers, user: None };
+        let home =
+            tempfile::tempdir().map_err(|cause| Failure::because("make a directory for the repository", &cause))?;
+        let (interval, pause) = (args.interval(), Duration::ZERO);
+        let feed =
+            RepositoryFeed { remote, paths, home, interval, fetch: None, pause, commit: String::new(), settled: None };
+        Ok(Self::Repository(Box::new(feed)))
+    }
+
+    /// Waits for the next set, or for the reason why there is none. Cancel-safe.
+    pub async fn next(&mut self) -> FollowerEvent {
+        match self {
+            Self::Files(follower) => follower.next().await,
+            Self::Repository(feed) => feed.next().await,
+        }
+    }
+
+    /// Reports the outcome of the last set.
+    pub fn took(&mut self, verdict: Verdict) {
+        match self {
+            Self::Files(follower) => follower.took(verdict),
+            Self::Repository(feed) => feed.settled = Some(feed.commit.clone()).filter(|_| verdict != Verdict::Later),
+        }
+    }
+
+    /// Gives the present set again, even if it is unchanged.
+    pub fn request_round(&mut self) {
+        match self {
+            Self::Files(follower) => follower.request_round(),
+            Self::Repository(feed) => feed.settled = None,
+        }
+    }
+
+    /// The commit of the last set; empty for files.
+    pub fn commit(&self) -> String {
+        if let Self::Repository(feed) = self { feed.commit.clone() } else { String::new() }
+    }
+
+    /// How often files were read, as a sentence after a blank.
+    pub fn counts(&self) -> String {
+        let Self::Files(follower) = self else { return String::new() };
+        let counters = follower.counters();
+        let reads = plural(usize::try_from(counters.reads).unwrap_or(usize::MAX), "read");
+        format!(" {reads}, {} unchanged, {} loaded.", counters.unchanged, counters.loads)
+    }
+}
+
+/// An empty list would accept every commit.
+fn signers(file: &Path) -> Result<String, Failure> {
+    let read = std::fs::read_to_string(file);
+    let text =
+        read.map_err(|cause| Failure::because(format!("read {}", file.display()), &cause).exiting(Exit::NoInput))?;
+    Some(text)
+        .filter(|text| !text.trim().is_empty())
+        .ok_or_else(|| Failure::usage(format!("{} names no signer", file.display())))
+}
+
+impl RepositoryFeed {
+    async fn next(&mut self) -> FollowerEvent {
+        loop {
+            let fetch = self.fetch.get_or_insert_with(|| {
+                let (remote, home, paths) = (self.remote.clone(), self.home.path().join("git"), self.paths.clone());
+                tokio::spawn(newest(std::mem::replace(&mut self.pause, self.interval), remote, home, paths))
+            });
+            let fetched = fetch.await.unwrap_or_else(|cause| Err(cause.to_string()));
+            self.fetch = None;
+            match fetched {
+                Ok((commit, tree)) if self.settled.as_ref() != Some(&commit) => {
+                    self.commit = commit;
+                    return FollowerEvent::Load(tree);
+                }
+                Err(why) if self.settled.as_ref() != Some(&why) => {
+                    self.settled = Some(why.clone());
+                    return FollowerEvent::Nothing(why);
+                }
+                Ok(_) | Err(_) => {}
+            }
+        }
+    }
+}
+
+async fn newest(
+    pause: Duration,
+    remote: GitRemote,
+    home: PathBuf,
+    paths: Vec<PathBuf>,
+) -> Result<(String, Tree), String> {
+    tokio::time::sleep(pause).await;
+    let checkout = git::fetch(&remote, &home).await.map_err(|error| error.to_string())?;
+    let roots =
+        Roots { paths: paths.iter().map(|path| checkout.dir.join(path)).collect(), top: Some(checkout.dir.clone()) };
+    let inside = |text: &str| text.replace(&format!("{}/", checkout.dir.display()), "");
+    match roots.scan().await.map(|read| read.outcome) {
+        Some(ReadOutcome::Whole(mut tree)) => {
+            tree.roots.iter_mut().flatten().for_each(|file| file.path = inside(&file.path));
+            Ok((checkout.commit, tree))
+        }
+        Some(ReadOutcome::Moving(why) | ReadOutcome::Nothing(why)) => Err(inside(&why)),
+        None => Err(format!("commit {} could not be read", checkout.commit)),
+    }
+}

@@ -1,0 +1,138 @@
+//! `seedbed watch PATH…`: applies a directory or a repository, and applies it again whenever it changes.
+//!
+//! A Seedbed cluster repairs drift by itself. On LXD and Incus this process does that, as their controller.
+
+mod controller;
+mod feed;
+mod health;
+mod round;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use tokio::signal::unix::{SignalKind, signal};
+
+use crate::apply::How;
+use crate::duration;
+use crate::session::Session;
+use controller::DriftHints;
+use feed::SetFeed;
+use round::{RoundOutcome, Watch};
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::layers::LayerArgs;
+
+/// The shortest `--interval`.
+const INTERVAL_MIN: Duration = Duration::from_millis(500);
+
+/// The arguments of `seedbed watch`.
+#[derive(Args, Debug)]
+pub struct WatchArgs {
+    /// Directories (every .yaml and .yml below) or files; together they are one desired state
+    #[arg(required = true, value_name = "PATH")]
+    paths: Vec<String>,
+    #[command(flatten)]
+    how: How,
+    #[command(flatten)]
+    layers: LayerArgs,
+    /// Apply once and end; the exit code is that of an apply
+    #[arg(long)]
+    once: bool,
+    /// Only show what would change
+    #[arg(long)]
+    dry_run: bool,
+    /// Follow this git repository; each PATH is a path in it
+    #[arg(long, value_name = "URL", value_parser = repository)]
+    git: Option<String>,
+    /// With --git: the branch or tag, if it is not the default one
+    #[arg(long = "ref", value_name = "NAME", requires = "git")]
+    reference: Option<String>,
+    /// With --git: apply only commits that are signed by one of these allowed signers
+    #[arg(long, value_name = "FILE", requires = "git")]
+    verify: Option<PathBuf>,
+    /// Serve /metrics and /healthz at this address, over plain HTTP
+    #[arg(long, value_name = "ADDRESS:PORT", conflicts_with = "once")]
+    listen: Option<SocketAddr>,
+    /// How often to look for changes without a notification: in the files, in the repository, and on an LXD or Incus
+    #[arg(long, value_parser = duration::parse, default_value = "20s", value_name = "TIME")]
+    interval: Duration,
+    /// How long each apply waits for the members; the cluster continues after that
+    #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
+    timeout: Duration,
+}
+
+fn repository(url: &str) -> Result<String, &'static str> {
+    seedbed_kinds::source::address::fault(url).map_or_else(|| Ok(url.to_owned()), Err)
+}
+
+impl WatchArgs {
+    fn interval(&self) -> Duration {
+        self.interval.max(INTERVAL_MIN)
+    }
+}
+
+/// Watches until Ctrl-C or SIGTERM.
+///
+/// # Errors
+/// When standard output cannot be written. Errors of a set or of the daemon are reported, and the apply is tried again.
+pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
+    let (mut feed, mut watch) = (SetFeed::new(args)?, Watch::new(args, session));
+    let _listener = match args.listen {
+        Some(address) => Some(health::serve(address, &watch.health).await?),
+        None => None,
+    };
+    let mut lease = None;
+    let work = async {
+        match session.lxd().filter(|_| !args.once && !args.dry_run) {
+            Some(lxd) => controller::run(lxd, &mut lease, &mut watch, &mut feed).await,
+            None => follow(&mut watch, &mut feed, None).await,
+        }
+    };
+    let ended = tokio::select! {
+        ended = work => ended,
+        () = stop_signal(), if !args.once => Ok(None),
+    };
+    if let Some(lease) = lease {
+        lease.release().await;
+    }
+    Ok(ended?.unwrap_or_else(|| {
+        session
+            .screen
+            .say(&format!("\nYou have stopped watching; the cluster keeps what was applied.{}", feed.counts()));
+        Exit::Done
+    }))
+}
+
+async fn stop_signal() {
+    let terminated = async { signal(SignalKind::terminate()).ok()?.recv().await };
+    tokio::select! {
+        _ = tokio::signal::ctrl_c() => {}
+        Some(()) = terminated => {}
+    }
+}
+
+/// Applies each set, and repairs after each hint. Returns the exit code of `--once`, or `None` when the user has interrupted.
+async fn follow(
+    watch: &mut Watch<'_>,
+    feed: &mut SetFeed,
+    mut hints: Option<DriftHints<'_>>,
+) -> Result<Option<Exit>, Failure> {
+    loop {
+        let event = tokio::select! {
+            biased;
+            event = feed.next() => event,
+            Some(changes) = async { Some(hints.as_mut()?.next().await) } => {
+                watch.repair(&changes).await?;
+                continue;
+            }
+        };
+        match watch.round(event, &feed.commit()).await? {
+            RoundOutcome::Ended => return Ok(None),
+            RoundOutcome::Round(_, exit) | RoundOutcome::NoSet(exit) if watch.args.once => return Ok(Some(exit)),
+            RoundOutcome::Round(verdict, _) => feed.took(verdict),
+            RoundOutcome::NoSet(_) | RoundOutcome::Waits => {}
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! Drift on a server: values that no longer have the digest of their last declaration.
+//!
+//! An object that was never applied is compared with its manifest, so the first report needs no write.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use crate::mapping;
+use crate::records::digests::{self, digest, leaves, restored};
+use crate::records::inventory::{Inventory, declarations};
+use crate::snapshot::ServerSnapshot;
+use crate::state;
+use seedbed_api::{DRIFT_FORMAT, DriftItem, DriftReport, DriftRequest, PendingItem, UnknownMember};
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_kinds::{self as kinds, Resource as _, secrets};
+use seedbed_model::{ApplyMode, ClusterState, Config, Declared, Key, MemberName, Object, Phase, Spec, own_of};
+
+pub fn report(request: &DriftRequest, snapshot: &ServerSnapshot, inventory: &Inventory) -> DriftReport {
+    let (state, desired) = (state::of(snapshot), request.desired.clone().map(mapping::respelled));
+    let unknown =
+        snapshot.unknown.iter().map(|(member, why)| UnknownMember { member: member.clone(), why: why.clone() });
+    let (format_version, revision) = (DRIFT_FORMAT.to_owned(), inventory.revision);
+    let mut report = DriftReport { format_version, revision, unknown: unknown.collect(), ..DriftReport::default() };
+    let subjects: Vec<(Key, Option<&Declared>)> = match &desired {
+        Some(desired) => {
+            declarations(desired, &state).into_iter().flat_map(|it| located(it, &state, inventory)).collect()
+        }
+        None => inventory.entries().map(|(key, _)| (key, None)).collect(),
+    };
+    for (key, declared) in &subjects {
+        let entry = inventory.get(key);
+        let owner = entry.and_then(|entry| entry.management.source.as_ref());
+        let mode =
+            entry.map(|entry| entry.management.apply).or_else(|| declared.as_ref()?.policy.apply).unwrap_or_default();
+        let is_left_alone = matches!(mode, ApplyMode::IfNotPresent | ApplyMode::Ignore);
+        if is_left_alone || request.source.as_ref().is_some_and(|source| owner != Some(source)) {
+            continue;
+        }
+        let mut pending =
+            |why: &str| report.pending.push(PendingItem { key: key.clone(), member: None, why: why.to_owned() });
+        let is_unknown = |it: &Object| {
+            key.kind.as_str() == Instance::KIND && it.placements.keys().any(|it| snapshot.unknown.contains_key(it))
+        };
+        match state.get(key) {
+            None if entry.is_none() => pending("it was not applied yet"),
+            None => report.drift.push(item(key, "object".to_owned(), [Some("there".to_owned()), None], false)),
+            Some(object) if is_unknown(object) => {}
+            Some(object) if object.phase != Phase::Created => pending(&format!("it is {}", object.phase.status())),
+            Some(object) => {
+                let of_manifest = || Some(inventory.digests(key, &declaration((*declared)?, &snapshot.here())));
+                let digests = entry.and_then(|entry| entry.digests.clone()).or_else(of_manifest).unwrap_or_default();
+                let compared = DriftComparison { object, values: restored(object, &digests, *declared), digests };
+                report.drift.extend(compared.shared().into_iter().chain(compared.own(snapshot)));
+            }
+        }
+    }
+    report
+}
+
+/// A declaration without a member stands for its namesakes on all members.
+fn located<'a>(
+    (key, declared): (Key, &'a Declared),
+    state: &ClusterState,
+    inventory: &Inventory,
+) -> Vec<(Key, Option<&'a Declared>)> {
+    let members = if kinds::is_local(&key) && key.location.is_none() { state.members() } else { Vec::new() };
+    let keys = members.iter().map(|member| key.clone().located(member));
+    let known: Vec<Key> = keys.filter(|key| state.get(key).is_some() || inventory.get(key).is_some()).collect();
+    (if known.is_empty() { vec![key] } else { known }).into_iter().map(|key| (key, Some(declared))).collect()
+}
+
+/// A declaration in the form in which an apply records it. Its references are not resolved, only marked as secrets.
+fn declaration(declared: &Declared, here: &MemberName) -> Spec {
+    let (mut spec, mut references) = (declared.spec.clone(), Vec::new());
+    for (name, value) in secrets::values(&mut spec) {
+        references.extend(secrets::is_reference(value).then_some(name));
+        *value = secrets::unescaped(value).to_owned();
+    }
+    secrets::mark(&mut spec, references);
+    spec.0.entry("members").or_insert_with(|| json!(declared.members));
+    spec.0.insert("here".to_owned(), json!({ here.as_str(): declared.here }));
+    spec
+}
+
+struct DriftComparison<'a> {
+    object: &'a Object,
+    digests: Spec,
+    /// The same with the values that are known.
+    values: Spec,
+}
+
+impl DriftComparison<'_> {
+    fn shared(&self) -> Vec<DriftItem> {
+        let (key, mut found) = (&self.object.key, self.object.spec.clone());
+        let Some(api) = mapping::of(key) else { return Vec::new() };
+        let absent =
+            api.kind.absent_values(key, &found).into_iter().map(|(name, means)| (name.to_owned(), means.to_owned()));
+        found.set_config(&Config(absent.collect()).overlaid(&found.config()));
+        let [digests, values, found] = [&self.digests, &self.values, &found].map(|spec| leaves(&spec.0));
+        let changed = digests.iter().filter(|(path, wanted)| {
+            let name = path.last().copied().unwrap_or_default();
+            api.fields.contains(&path[0])
+                && self.differs(name, wanted.as_str().unwrap_or_default(), found.get(*path).copied())
+        });
+        // A device is declared as a whole, so a key that was added to it is drift too.
+        let is_in_declared_device = |path: &[&str]| match path {
+            ["devices", name, _] => self.digests.0.get("devices").is_some_and(|all| all.get(name).is_some()),
+            _ => false,
+        };
+        let added = found.iter().filter(|(path, _)| is_in_declared_device(path) && !digests.contains_key(*path));
+        let drifted = |(path, _): (&Vec<&str>, _)| {
+            let [declared, found] = [&values, &found].map(|all| all.get(path).map(|value| shown(value)));
+            item(
+                key,
+                path.join("."),
+                [declared, found],
+                is_private(path) || digests::is_secret(key, &self.digests, path),
+            )
+        };
+        changed.chain(added).map(drifted).collect()
+    }
+
+    fn own(&self, snapshot: &ServerSnapshot) -> Vec<DriftItem> {
+        let (key, mut items) = (&self.object.key, Vec::new());
+        for (member, placement) in self.object.placements.iter().filter(|(it, _)| !snapshot.unknown.contains_key(*it)) {
+            // A pool stores another `source` than the one that it was created with.
+            let as_declared =
+                kinds::of(key).map(|kind| kind.declared_config(&key.name, &placement.config)).unwrap_or_default();
+            let values = of_member(&self.values, member);
+            for (name, wanted) in of_member(&self.digests, member).iter() {
+                let differs =
+                    |config: &Config| self.differs(name, wanted, config.value(name).map(Value::from).as_ref());
+                if differs(&placement.config) && differs(&as_declared) {
+                    let texts = [&values, &placement.config].map(|config| config.get(name).cloned());
+                    items.push(item(key, format!("members.{member}.config.{name}"), texts, false));
+                }
+            }
+        }
+        items
+    }
+
+    fn differs(&self, name: &str, wanted: &str, found: Option<&Value>) -> bool {
+        let is = |value: &Value| digest(name, value) == wanted;
+        let is_subnet = kinds::of(&self.object.key).is_some_and(|kind| kind.handling().subnets.contains(&name));
+        let is_same = match found {
+            // The value of a secret is not known, but its absence is.
+            Some(_) if wanted.is_empty() || name == TRUST_PASSWORD => true,
+            Some(found) => is(found) || (is_subnet && is(&json!("auto")) && found != "none"),
+            None => is(&json!(false)) || is(&json!([])),
+        };
+        !is_same && !is(&json!(""))
+    }
+}
+
+/// The member-specific keys of a recorded declaration.
+fn of_member(declaration: &Spec, member: &MemberName) -> Config {
+    let configs = |field: &str| -> BTreeMap<MemberName, Config> {
+        declaration.0.get(field).and_then(|value| serde_json::from_value(value.clone()).ok()).unwrap_or_default()
+    };
+    own_of(&configs("members"), member).overlaid(&configs("here").remove(member).unwrap_or_default())
+}
+
+/// Plans mask these values too.
+fn is_private(path: &[&str]) -> bool {
+    matches!(path, ["config", name] if name.starts_with("environment."))
+}
+
+fn shown(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+fn item(key: &Key, field: String, texts: [Option<String>; 2], secret: bool) -> DriftItem {
+    let [declared, found] = texts.map(|text| text.filter(|_| !secret));
+    let (since, by, revision, expected) = (None, None, None, None);
+    DriftItem { key: key.clone(), field, declared, found, steps: Vec::new(), secret, since, by, revision, expected }
+}

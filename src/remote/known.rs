@@ -1,0 +1,255 @@
+//! Remotes by name: those of `seedbed remote add`, those of `lxc` and `incus`, and the sockets of this machine.
+//!
+//! Seedbed keeps a directory for each remote: `address`, and for HTTPS `server.crt`, `client.crt` and `client.key`. The files of
+//! `lxc` and `incus` are only read.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use serde::Deserialize;
+
+use seedbed_client::{Client, Identity};
+use seedbed_model::split_address;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+
+const NAME_BYTES_MAX: usize = 64;
+
+/// The client of a product: its name, the name of its local remote, the prefix of its variables, and its default places.
+const CLIENTS: [(&str, &str, &str, &[&str], &[&str]); 2] = [
+    ("lxc", "lxd", "LXD", &["snap/lxd/common/config", ".config/lxc"], &["/var/snap/lxd/common/lxd", "/var/lib/lxd"]),
+    ("incus", "incus", "INCUS", &[".config/incus"], &["/run/incus", "/var/lib/incus"]),
+];
+
+/// A remote with a name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KnownRemote {
+    /// Its name.
+    pub name: String,
+    /// The program that knows it: `seedbed`, `lxc` or `incus`.
+    pub program: &'static str,
+    /// `https://HOST:PORT`, or the path of a socket.
+    pub address: String,
+    /// For HTTPS: the certificate of the server, that of the client, and its key.
+    files: [PathBuf; 3],
+}
+
+/// Where remotes are looked up.
+pub struct Remotes<'a> {
+    /// The environment.
+    pub variable: &'a dyn Fn(&str) -> Option<PathBuf>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ClientFile {
+    remotes: Option<BTreeMap<String, ClientRemote>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ClientRemote {
+    addr: String,
+    protocol: String,
+    public: bool,
+}
+
+impl Remotes<'_> {
+    /// Those of this process.
+    pub const OF_ENVIRONMENT: Remotes<'static> =
+        Remotes { variable: &|name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from) };
+
+    /// All remotes, Seedbed's own first.
+    ///
+    /// # Errors
+    /// When the configuration of `lxc` or `incus` is there, and cannot be read.
+    pub fn all(&self) -> Result<Vec<KnownRemote>, Failure> {
+        let mut all = self.own();
+        for (program, product, prefix, homes, directories) in CLIENTS {
+            let socket = self.socket(prefix, directories).map(|socket| socket.display().to_string());
+            let local = |name: &str| Some(KnownRemote::of_socket(name, program, socket.clone()?));
+            let in_home = homes.iter().filter_map(|dir| Some((self.variable)("HOME")?.join(dir)));
+            let dirs: Vec<PathBuf> =
+                (self.variable)(&format!("{prefix}_CONF")).map_or_else(|| in_home.collect(), |dir| vec![dir]);
+            let mut found = match dirs.iter().find(|dir| dir.join("config.yml").exists()) {
+                Some(dir) => of_client(program, dir, &local)?,
+                None => Vec::new(),
+            };
+            for name in [product, "local"] {
+                found.extend(local(name).filter(|_| !found.iter().any(|remote| remote.name == name)));
+            }
+            all.extend(found);
+        }
+        Ok(all)
+    }
+
+    /// The remote of this name.
+    ///
+    /// # Errors
+    /// When there is none, or `lxc` and `incus` mean different servers by it.
+    pub fn find(&self, name: &str) -> Result<KnownRemote, Failure> {
+        if let Some(own) = self.own().into_iter().find(|remote| remote.name == name) {
+            return Ok(own);
+        }
+        let found: Vec<KnownRemote> = self.all()?.into_iter().filter(|remote| remote.name == name).collect();
+        match found.as_slice() {
+            [] => Err(Failure::usage(format!("there is no remote `{name}`"))
+                .hint("list them: seedbed remote list")
+                .hint("--remote also takes https://HOST:PORT, or the path of a socket")),
+            [one, other] if one.address != other.address => {
+                let text = format!("`{name}` is {} for lxc, and {} for incus", one.address, other.address);
+                Err(Failure::usage(text)
+                    .hint("give the one that you mean a name of its own: seedbed remote add NAME ADDRESS"))
+            }
+            [first, ..] => Ok(first.clone()),
+        }
+    }
+
+    /// Fails unless [`add`](Self::add) accepts this name, and returns the directory of the remote.
+    ///
+    /// # Errors
+    /// When the name is invalid or taken, or there is no directory for the configuration.
+    pub fn vacant(&self, name: &str) -> Result<PathBuf, Failure> {
+        let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
+        if !name.starts_with(|it: char| it.is_ascii_alphanumeric())
+            || !name.chars().all(is_allowed)
+            || name.len() > NAME_BYTES_MAX
+        {
+            let rule = format!(
+                "a name has up to {NAME_BYTES_MAX} letters, digits, `-`, `_` and `.`, and begins with a letter or digit"
+            );
+            return Err(Failure::usage(format!("`{name}` cannot name a remote")).hint(rule));
+        }
+        let dir =
+            self.own_dir().ok_or_else(|| Failure::usage("HOME is not set").hint("name a directory in SEEDBED_CONF"))?;
+        if dir.join(name).exists() {
+            let failure = Failure::new(Exit::Refused, format!("the remote `{name}` exists"));
+            return Err(failure.hint(format!("remove it first: seedbed remote remove {name}")));
+        }
+        Ok(dir.join(name))
+    }
+
+    /// Stores a remote, whole or not at all. `pems` are the certificate of the server, that of the client, and its key.
+    ///
+    /// # Errors
+    /// See [`vacant`](Self::vacant), and when the files cannot be written.
+    pub fn add(&self, name: &str, address: &str, pems: Option<[&str; 3]>) -> Result<(), Failure> {
+        let dir = self.vacant(name)?;
+        let store = || {
+            let parent = dir.parent().unwrap_or(&dir);
+            fs::create_dir_all(parent)?;
+            let draft = tempfile::tempdir_in(parent)?;
+            let pems = own_files(draft.path()).into_iter().zip(pems.into_iter().flatten());
+            for (path, text) in pems.chain([(draft.path().join("address"), address)]) {
+                // Only its owner can read a temporary file.
+                let mut file = tempfile::NamedTempFile::new_in(draft.path())?;
+                file.write_all(text.as_bytes())?;
+                file.persist(path)?.sync_all()?;
+            }
+            fs::rename(draft.path(), &dir)
+        };
+        store().map_err(|cause| Failure::because(format!("write {}", dir.display()), &cause))
+    }
+
+    /// Deletes the files of one of Seedbed's own remotes.
+    ///
+    /// # Errors
+    /// When there is no such remote, or it belongs to another program.
+    pub fn remove(&self, name: &str) -> Result<KnownRemote, Failure> {
+        let remote = self.find(name)?;
+        let Some(dir) = self.own_dir().filter(|_| remote.program == "seedbed").map(|dir| dir.join(name)) else {
+            let failure = Failure::new(Exit::Refused, format!("`{name}` is a remote of {}", remote.program));
+            return Err(failure.hint(format!("remove it there: {} remote remove {name}", remote.program)));
+        };
+        fs::remove_dir_all(&dir).map_err(|cause| Failure::because(format!("remove {}", dir.display()), &cause))?;
+        Ok(remote)
+    }
+
+    fn own_dir(&self) -> Option<PathBuf> {
+        let base = || (self.variable)("XDG_CONFIG_HOME").or_else(|| Some((self.variable)("HOME")?.join(".config")));
+        Some((self.variable)("SEEDBED_CONF").or_else(|| Some(base()?.join("seedbed")))?.join("remotes"))
+    }
+
+    fn own(&self) -> Vec<KnownRemote> {
+        let entries = self.own_dir().and_then(|dir| fs::read_dir(dir).ok()).into_iter().flatten().flatten();
+        let remote = |entry: fs::DirEntry| {
+            let name = entry.file_name().into_string().ok().filter(|name| !name.starts_with('.'))?;
+            let address = fs::read_to_string(entry.path().join("address")).ok()?.trim().to_owned();
+            Some(KnownRemote { name, program: "seedbed", address, files: own_files(&entry.path()) })
+        };
+        let mut own: Vec<KnownRemote> = entries.filter_map(remote).collect();
+        own.sort_by(|one, other| one.name.cmp(&other.name));
+        own
+    }
+
+    /// A variable wins even if its socket is missing: the default would be another server.
+    fn socket(&self, prefix: &str, directories: &[&str]) -> Option<PathBuf> {
+        let in_dir = || Some((self.variable)(&format!("{prefix}_DIR"))?.join("unix.socket"));
+        let usual = || directories.iter().map(|dir| Path::new(dir).join("unix.socket")).find(|socket| socket.exists());
+        (self.variable)(&format!("{prefix}_SOCKET")).or_else(in_dir).or_else(usual)
+    }
+}
+
+fn own_files(dir: &Path) -> [PathBuf; 3] {
+    ["server.crt", "client.crt", "client.key"].map(|file| dir.join(file))
+}
+
+/// The servers in the `config.yml` of `lxc` or `incus`, without the servers of images.
+fn of_client(
+    program: &'static str,
+    dir: &Path,
+    local: &dyn Fn(&str) -> Option<KnownRemote>,
+) -> Result<Vec<KnownRemote>, Failure> {
+    let path = dir.join("config.yml");
+    let doing = format!("read {}", path.display());
+    let text = fs::read_to_string(&path).map_err(|cause| Failure::because(&doing, &cause))?;
+    let file: Option<ClientFile> = serde_saphyr::from_str(text.trim_start_matches('\u{feff}'))
+        .map_err(|cause| Failure::because(&doing, &cause))?;
+    let remote = |(name, remote): (String, ClientRemote)| {
+        if remote.public || !["", "lxd", "incus"].contains(&remote.protocol.as_str()) {
+            return None;
+        }
+        // Incus lists several addresses of one cluster.
+        let address = remote.addr.split(',').next().unwrap_or_default().trim().trim_end_matches('/');
+        match address.strip_prefix("unix:").map(|path| path.strip_prefix("//").unwrap_or(path)) {
+            Some("") => local(&name),
+            Some(path) => Some(KnownRemote::of_socket(&name, program, path.to_owned())),
+            None => {
+                let own =
+                    |ending: &str| Some(dir.join(format!("clientcerts/{name}.{ending}"))).filter(|file| file.exists());
+                let [certificate, key] =
+                    ["crt", "key"].map(|it| own(it).unwrap_or_else(|| dir.join(format!("client.{it}"))));
+                let files = [dir.join(format!("servercerts/{name}.crt")), certificate, key];
+                Some(KnownRemote { name, program, address: address.to_owned(), files })
+            }
+        }
+    };
+    Ok(file.and_then(|file| file.remotes).into_iter().flatten().filter_map(remote).collect())
+}
+
+impl KnownRemote {
+    fn of_socket(name: &str, program: &'static str, address: String) -> Self {
+        Self { name: name.to_owned(), program, address, files: Default::default() }
+    }
+
+    /// A client that accepts only the stored certificate of the server. Nothing is sent yet.
+    ///
+    /// # Errors
+    /// When a certificate or the key is missing or unusable.
+    pub fn client(&self) -> Result<Client, Failure> {
+        let Some(address) = self.address.strip_prefix("https://") else { return Ok(Client::unix(&self.address)) };
+        let has_port = split_address(address).is_some_and(|(_, port)| port.is_some());
+        let address = if has_port { address.to_owned() } else { format!("{address}:443") };
+        let [server, certificate, key] = self.files.each_ref().map(|file| {
+            fs::read_to_string(file).map_err(|cause| {
+                Failure::because(format!("read {} for the remote `{}`", file.display(), self.name), &cause)
+                    .hint(format!("to give Seedbed a certificate of its own: seedbed remote add NAME {}", self.address))
+            })
+        });
+        let unusable = |error| Failure::because(format!("use the remote `{}`", self.name), &error);
+        let identity = Identity::from_pem(&certificate?, &key?).map_err(unusable)?;
+        Client::https(&address, &server?, Some(&identity)).map_err(unusable)
+    }
+}

@@ -1,0 +1,35 @@
+//! An existing LXD or Incus as a target, through its REST API. Nothing is installed there, and no state is kept here.
+//!
+//! | step | module | from | to |
+//! |---|---|---|---|
+//! | connect | `known`, `enrol`, `info` | a name | a client, and the product behind it |
+//! | validate | `product`, `extensions` | manifests | findings by the rules of that product and version |
+//! | read | `snapshot` | the API | its answers |
+//! | convert | `mapping`, `state`, `records` | answers, and digests of the last declarations | the state that the planner reads |
+//! | plan | `planning`, `refusals` | desired and state | a plan |
+//! | commit | `write` | the plan | API calls under a lock; the server is then read and planned again |
+//!
+//! Only `snapshot`, `events`, the lock and the executor use the network.
+
+mod drift;
+pub mod enrol;
+mod events;
+pub mod extensions;
+pub mod info;
+pub mod known;
+mod mapping;
+mod ownership;
+mod paths;
+mod planning;
+pub mod product;
+mod records;
+pub mod refusals;
+pub mod snapshot;
+pub mod state;
+mod target;
+mod view;
+mod write;
+
+pub use events::{ServerChange, ServerEvents};
+pub use records::lease::Lease;
+pub use target::LxdTarget;

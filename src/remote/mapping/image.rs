@@ -1,0 +1,62 @@
+//! Images, and the aliases that stand for an image of a simplestreams server.
+
+use serde_json::{Map, Value, json};
+
+use seedbed_host::RemoteImage;
+use seedbed_kinds::instance::is_fingerprint;
+use seedbed_model::Spec;
+
+const SIMPLESTREAMS: &str = "simplestreams";
+
+pub fn read_aliases(image: &Value, spec: &mut Spec) {
+    let entry = |alias: &Value| Some((alias["name"].as_str()?.to_owned(), alias["description"].clone()));
+    spec.0.insert("aliases".to_owned(), Value::Object(aliases(image).filter_map(entry).collect::<Map<_, _>>()));
+}
+
+/// The aliases of a pulled image, each in the form of an entry of the section `images`.
+pub fn declarations(image: &Value) -> Vec<Value> {
+    let Some(source) = source_of(image) else { return Vec::new() };
+    let entry = |alias: &Value| {
+        json!({
+            "name": alias["name"], "description": alias["description"], "source": source.to_string(),
+            "certificate": image["update_source"]["certificate"], "auto_update": image["auto_update"],
+        })
+    };
+    aliases(image).map(entry).collect()
+}
+
+/// A name for an image that may mean something on another server too.
+pub fn portable_name(image: &Value) -> Option<String> {
+    let alias = aliases(image).filter_map(|alias| alias["name"].as_str()).min();
+    alias.map(str::to_owned).or_else(|| Some(source_of(image)?.to_string()))
+}
+
+pub fn respell(spec: &mut Spec) {
+    if let Ok(source) = spec.text("source").parse::<RemoteImage>() {
+        spec.0.insert("source".to_owned(), source.to_string().into());
+    }
+    if let Some(Value::String(certificate)) = spec.0.get_mut("certificate").filter(|it| *it != "") {
+        *certificate = format!("{}\n", certificate.trim());
+    }
+}
+
+/// The `source` of a request that makes a root or an image from the image of this name.
+pub fn request_source(name: &str) -> Value {
+    match name.parse::<RemoteImage>() {
+        _ if name.is_empty() => json!({ "type": "none" }),
+        _ if is_fingerprint(name) => json!({ "type": "image", "fingerprint": name }),
+        Ok(RemoteImage { server, alias, .. }) => {
+            json!({ "type": "image", "mode": "pull", "protocol": SIMPLESTREAMS, "server": server, "alias": alias })
+        }
+        Err(_) => json!({ "type": "image", "alias": name }),
+    }
+}
+
+fn aliases(image: &Value) -> impl Iterator<Item = &Value> {
+    image["aliases"].as_array().into_iter().flatten()
+}
+
+fn source_of(image: &Value) -> Option<RemoteImage> {
+    let source = Some(&image["update_source"]).filter(|source| source["protocol"] == SIMPLESTREAMS)?;
+    RemoteImage::new(source["server"].as_str()?, source["alias"].as_str()?).ok()
+}

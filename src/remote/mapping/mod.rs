@@ -1,0 +1,208 @@
+//! How each kind appears in the API of LXD and Incus. Most differ only in the rows of [`ALL`].
+
+pub mod cluster;
+pub mod image;
+pub mod instance;
+mod network;
+
+use serde_json::Value;
+
+use crate::info::Info;
+use seedbed_kinds::cluster_group::ClusterGroup;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::load_balancer::LoadBalancer;
+use seedbed_kinds::member::Members;
+use seedbed_kinds::network::Network;
+use seedbed_kinds::network_acl::NetworkAcl;
+use seedbed_kinds::network_forward::NetworkForward;
+use seedbed_kinds::network_zone::NetworkZone;
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::remote_image::DeclaredImage;
+use seedbed_kinds::server::ServerKind;
+use seedbed_kinds::storage_bucket::StorageBucket;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::storage_volume::StorageVolume;
+use seedbed_kinds::zone_record::ZoneRecord;
+use seedbed_kinds::{Kind, directives, image::Image};
+use seedbed_model::{Desired, Key, Spec};
+
+/// The field of the address that names a forward or a load balancer.
+pub const LISTEN_ADDRESS: &str = "listen_address";
+
+/// One kind in the API.
+pub struct ApiKind {
+    pub kind: &'static dyn Kind,
+    /// The fields of its spec that a server stores.
+    pub fields: &'static [&'static str],
+    /// The API extension that has introduced it.
+    pub extension: Option<&'static str>,
+    /// Whether only a cluster has it.
+    pub needs_cluster: bool,
+    /// The kind whose objects contain these, and the path of the collection below such an object.
+    pub below: Option<(&'static dyn Kind, &'static str)>,
+    /// Whether an object of that kind, given as its answer, can contain any.
+    pub is_in: fn(&Value) -> bool,
+    /// The field of an answer that names the object.
+    pub named_by: &'static str,
+    /// Adds to a spec what an answer has under other names.
+    pub read: fn(&Value, &mut Spec),
+    /// Brings a declared or stored spec into one spelling, where a server accepts several.
+    pub respell: fn(&mut Spec),
+    /// The beginnings of the configuration keys that name objects of later kinds. They are written after those.
+    pub late_keys: &'static [&'static str],
+    /// Reduces a spec to what can be written before the objects that it names; the second spec is the stored one.
+    pub early: fn(&mut Spec, Option<&Spec>),
+}
+
+const USUAL: ApiKind = ApiKind {
+    kind: &ServerKind,
+    fields: &["description", "config"],
+    extension: None,
+    needs_cluster: false,
+    below: None,
+    is_in: |_| true,
+    named_by: "name",
+    read: |_, _| {},
+    respell: |_| {},
+    late_keys: &[],
+    early: |_, _| {},
+};
+
+/// The kinds that are read, each after the kind that contains it.
+pub static ALL: [ApiKind; 17] = [
+    ApiKind {
+        kind: &Members,
+        fields: &["description", "failure_domain", "roles", "groups", "config", "architecture"],
+        needs_cluster: true,
+        named_by: "server_name",
+        read: cluster::read_member,
+        respell: cluster::respell,
+        early: cluster::keep_groups,
+        ..USUAL
+    },
+    ApiKind {
+        kind: &ClusterGroup,
+        fields: &["description", "members", "config"],
+        extension: Some("clustering_groups"),
+        needs_cluster: true,
+        respell: cluster::respell,
+        early: cluster::only_add_members,
+        ..USUAL
+    },
+    ApiKind { fields: &["config"], late_keys: &["storage.backups_volume", "storage.images_volume"], ..USUAL },
+    ApiKind { kind: &Project, late_keys: &["limits.disk.pool.", "restricted.networks.subnets"], ..USUAL },
+    ApiKind { kind: &StoragePool, fields: &["description", "driver", "config"], ..USUAL },
+    ApiKind {
+        kind: &StorageVolume,
+        fields: &["description", "content_type", "config"],
+        below: Some((&StoragePool, "volumes/custom")),
+        is_in: |pool| pool["driver"] != "cephobject",
+        respell: |spec| spec.0.retain(|field, value| !is_usual(field, value)),
+        ..USUAL
+    },
+    ApiKind {
+        kind: &StorageBucket,
+        extension: Some("storage_buckets"),
+        below: Some((&StoragePool, "buckets")),
+        is_in: |pool| pool["driver"] != "ceph" && pool["driver"] != "cephfs",
+        ..USUAL
+    },
+    ApiKind {
+        kind: &NetworkAcl,
+        fields: &["description", "ingress", "egress", "config"],
+        extension: Some("network_acl"),
+        respell: network::respell,
+        early: network::without_rules_on_acls,
+        ..USUAL
+    },
+    ApiKind { kind: &NetworkZone, extension: Some("network_dns"), ..USUAL },
+    ApiKind {
+        kind: &ZoneRecord,
+        fields: &["description", "entries", "config"],
+        extension: Some("network_dns_records"),
+        below: Some((&NetworkZone, "records")),
+        respell: network::respell,
+        ..USUAL
+    },
+    ApiKind { kind: &Network, fields: &["description", "type", "config"], ..USUAL },
+    ApiKind {
+        kind: &NetworkForward,
+        fields: &["description", "ports", "config"],
+        extension: Some("network_forward"),
+        below: Some((&Network, "forwards")),
+        is_in: |network| network["type"] == "bridge" || network["type"] == network::OVN,
+        named_by: LISTEN_ADDRESS,
+        respell: network::respell,
+        ..USUAL
+    },
+    ApiKind {
+        kind: &LoadBalancer,
+        fields: &["description", "backends", "ports", "config"],
+        extension: Some("network_load_balancer"),
+        below: Some((&Network, "load-balancers")),
+        is_in: |network| network["type"] == network::OVN,
+        named_by: LISTEN_ADDRESS,
+        respell: network::respell,
+        ..USUAL
+    },
+    ApiKind { kind: &Profile, fields: &["description", "config", "devices"], ..USUAL },
+    ApiKind { kind: &Image, fields: &["architecture"], named_by: "fingerprint", read: image::read_aliases, ..USUAL },
+    ApiKind {
+        kind: &DeclaredImage,
+        fields: &["description", "source", "certificate", "auto_update"],
+        respell: image::respell,
+        ..USUAL
+    },
+    ApiKind {
+        kind: &Instance,
+        fields: &["description", "type", "architecture", "profiles", "config", "devices", "ephemeral", "state"],
+        read: instance::read,
+        respell: |spec| spec.0.retain(|field, value| field != "stop" && !is_usual(field, value)),
+        ..USUAL
+    },
+];
+
+/// Whether a field has the value that it has when it is left out.
+fn is_usual(field: &str, value: &Value) -> bool {
+    matches!((field, value.as_str()), ("content_type", Some("filesystem")) | ("type", Some("custom" | "container")))
+}
+
+/// The kind of an object.
+pub fn of(key: &Key) -> Option<&'static ApiKind> {
+    ALL.iter().find(|api| api.is(key.kind.as_str()))
+}
+
+/// Whether a network exists once for all members, so that none of them defines it.
+pub fn is_ovn(network: &Spec) -> bool {
+    network.text("type") == network::OVN
+}
+
+impl ApiKind {
+    pub fn is(&self, kind: &str) -> bool {
+        self.kind.words().kind == kind
+    }
+
+    /// Whether a server has objects of this kind.
+    pub fn is_on(&self, info: &Info) -> bool {
+        (info.is_clustered || !self.needs_cluster) && self.extension.is_none_or(|name| info.extensions.contains(name))
+    }
+
+    /// Gives the lists of a spec their defaults, and respells it.
+    pub fn canonical(&self, key: &Key, spec: &mut Spec) {
+        let typed = self.kind.normalise(&directives::without(key, spec.clone()), Some(spec)).unwrap_or_default();
+        for (field, list) in spec.0.iter_mut().filter(|(_, value)| value.is_array()) {
+            typed.0.get(field).into_iter().for_each(|typed| list.clone_from(typed));
+        }
+        (self.respell)(spec);
+    }
+}
+
+/// The declarations in the spelling in which a server's objects are read.
+pub fn respelled(mut desired: Desired) -> Desired {
+    cluster::mirror_groups(&mut desired);
+    for (key, declared) in &mut desired.objects {
+        of(key).into_iter().for_each(|api| api.canonical(key, &mut declared.spec));
+    }
+    desired
+}

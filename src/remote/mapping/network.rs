@@ -1,0 +1,51 @@
+//! The lists of ACLs, zone records, forwards and load balancers, which a server rewrites.
+
+use std::net::IpAddr;
+
+use serde_json::{Map, Value};
+
+use seedbed_model::Spec;
+
+/// The type of a network that spans all members.
+pub const OVN: &str = "ovn";
+
+/// The fields that are lists with commas.
+const LISTS: [&str; 6] = ["source", "destination", "source_port", "destination_port", "listen_port", "target_port"];
+
+/// The time to live of a DNS record that names none.
+const USUAL_TTL: u64 = 300;
+
+/// Removes the blanks of lists, shortens addresses, and leaves the usual time to live out.
+pub fn respell(spec: &mut Spec) {
+    for value in spec.0.values_mut() {
+        match value {
+            Value::Array(items) => items.iter_mut().filter_map(Value::as_object_mut).for_each(respell_item),
+            Value::Object(config) => respell_item(config),
+            _ => {}
+        }
+    }
+}
+
+fn respell_item(item: &mut Map<String, Value>) {
+    item.retain(|field, value| field != "ttl" || (*value != 0 && *value != USUAL_TTL));
+    for (field, value) in item {
+        let Value::String(text) = value else { continue };
+        if LISTS.contains(&field.as_str()) {
+            *text = text.split(',').map(str::trim).collect::<Vec<_>>().join(",");
+        } else if let (Ok(address), "target_address") = (text.parse::<IpAddr>(), field.as_str()) {
+            *text = address.to_string();
+        }
+    }
+}
+
+/// ACLs may name each other, so one with such rules gets its rules when all ACLs exist.
+pub fn without_rules_on_acls(acl: &mut Spec, stored: Option<&Spec>) {
+    let is_acl = |subject: &str| subject.starts_with(|it: char| it.is_ascii_alphabetic()) && !subject.contains(':');
+    let rules = acl.0.values().filter_map(Value::as_array).flatten();
+    let subjects = rules.flat_map(|rule| [&rule["source"], &rule["destination"]]).filter_map(Value::as_str);
+    let names_acls = subjects.flat_map(|list| list.split(',')).any(is_acl);
+    if names_acls {
+        acl.0.retain(|_, value| !value.is_array());
+        acl.0.extend(stored.into_iter().flat_map(|stored| stored.0.clone()).filter(|(_, value)| value.is_array()));
+    }
+}

@@ -1,0 +1,84 @@
+//! Owners, protection, holds and the history. All of them are in the inventory, so none writes to the objects of users.
+
+use serde_json::{Value, json};
+
+use crate::records::inventory::Inventory;
+use crate::records::lease::{Lease, LockName};
+use crate::snapshot::ServerSnapshot;
+use crate::target::{LxdTarget, client_error, refused};
+use crate::write::commit::store;
+use seedbed_api::ManageRequest;
+use seedbed_client::ClientError;
+use seedbed_model::{Key, Spec};
+
+#[expect(clippy::missing_errors_doc, reason = "all fail when the server cannot be read, or refuses the inventory")]
+impl LxdTarget {
+    /// Changes the owner or the protection of objects.
+    pub async fn manage(&self, request: &ManageRequest) -> Result<(), ClientError> {
+        self.change_inventory(|inventory, snapshot| {
+            for key in &request.keys {
+                let management = &mut inventory.entry(&stored_key(key, snapshot)?).management;
+                if let Some(source) = &request.source {
+                    management.source = Some(source.clone()).filter(|name| !name.is_empty());
+                }
+                management.protect = request.protect.unwrap_or(management.protect);
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// The holds, in the form of a Seedbed cluster.
+    pub async fn holds(&self) -> Result<Vec<Value>, ClientError> {
+        Ok(self.inventory().await?.holds.values().map(|hold| json!(hold)).collect())
+    }
+
+    /// Sets the hold on an object, or ends it.
+    pub async fn set_hold(&self, key: &Key, hold: Option<Spec>) -> Result<(), ClientError> {
+        self.change_inventory(|inventory, snapshot| {
+            match hold {
+                Some(mut hold) => {
+                    let key = stored_key(key, snapshot)?.to_string();
+                    hold.0.insert("key".to_owned(), key.as_str().into());
+                    inventory.holds.insert(key, hold)
+                }
+                None => inventory.holds.remove(&key.to_string()),
+            };
+            Ok(())
+        })
+        .await
+    }
+
+    /// The past applies with their changes, newest first, in the form of a Seedbed cluster.
+    pub async fn history(&self) -> Result<Vec<Value>, ClientError> {
+        Ok(self.inventory().await?.history.iter().map(|apply| apply.view()).collect())
+    }
+
+    async fn inventory(&self) -> Result<Inventory, ClientError> {
+        Inventory::of(&self.snapshot().await?).map_err(client_error)
+    }
+
+    async fn change_inventory(
+        &self,
+        change: impl FnOnce(&mut Inventory, &ServerSnapshot) -> Result<(), ClientError>,
+    ) -> Result<(), ClientError> {
+        let locked = async {
+            let snapshot = self.snapshot().await?;
+            let mut inventory = Inventory::of(&snapshot).map_err(client_error)?;
+            change(&mut inventory, &snapshot)?;
+            inventory.bind(&snapshot);
+            store(&self.client, &inventory).await
+        };
+        Lease::with(&self.client, LockName::of_applies(), &self.holder, locked).await
+    }
+}
+
+/// The key of an object that exists. Its member may be left out when only one has an object of the name.
+fn stored_key(key: &Key, snapshot: &ServerSnapshot) -> Result<Key, ClientError> {
+    let found: Vec<&Key> = snapshot.objects.keys().filter(|it| *it == key || it.unlocated() == *key).collect();
+    match found.as_slice() {
+        [only] => Ok((*only).clone()),
+        [] => Err(refused(404, format!("there is no {key}: list the objects with `seedbed status`"))),
+        [first, ..] => Err(refused(400, format!("several members have {key}: name one, as in {first}"))),
+    }
+}

@@ -1,0 +1,149 @@
+//! Plans against a snapshot, with the planner of a Seedbed cluster, and adds what only the server knows or does.
+
+use std::borrow::Cow;
+
+use serde_json::json;
+
+use crate::extensions::{ServerExtensions, lacking};
+use crate::info::Info;
+use crate::records::inventory::{Inventory, add_source};
+use crate::snapshot::{ServerSnapshot, users};
+use crate::{mapping, refusals, state};
+use seedbed_api::{ApiError, PlanRequest};
+use seedbed_kinds::instance::power;
+use seedbed_kinds::network::Network;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
+use seedbed_model::{ClusterState, Desired, Key, Severity, SyncPolicy};
+use seedbed_plan::{Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, select};
+
+/// The value with which a server chooses a subnet.
+const AUTO: &str = "auto";
+
+/// The plan, with its errors in `barred`, and the state that it was made on.
+pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, ClusterState), ApiError> {
+    let server = snapshot.info.display_name();
+    refuse_options(request, &server)?;
+    let mode = if request.merge { Mode::Merge } else { Mode::Declarative };
+    let (desired, inventory) = (mapping::respelled(request.desired.clone()), Inventory::of(snapshot)?);
+    let mut state = inventory.state(snapshot, &desired);
+    add_virtual_features(&mut state, &snapshot.info);
+    request.sync_policy.source.iter().for_each(|source| add_source(&mut state, source));
+    let mut selected = select(&desired, &request.selection, mode, &state).map_err(|findings| {
+        ApiError::bad_request("these objects cannot be picked out: nothing was changed").with_findings(findings)
+    })?;
+    let mut findings = Vec::new();
+    selected.desired.objects.retain(|key, declared| {
+        refusals::not_applied(key, declared, &snapshot.info).map(|finding| findings.push(finding)).is_none()
+    });
+    let desired = &selected.desired;
+    refusals::unknown_members(desired, &state, snapshot)?;
+    let extensions = ServerExtensions { name: server, extensions: snapshot.info.extensions.clone(), is_seedbed: false };
+    findings.extend(lacking(desired, &[extensions], Severity::Error));
+    findings.extend(refusals::impossible(desired, snapshot));
+
+    // What is left out is declared nevertheless, so nothing is pruned.
+    let prune = request.sync_policy.prune.filter(|_| request.selection.is_everything());
+    let sync_policy = SyncPolicy { prune, ..request.sync_policy.clone() };
+    let (here, liveness) = (snapshot.here(), state::liveness(snapshot));
+    let context = Context { here: &here, liveness: &liveness, mode, sync_policy: Some(&sync_policy) };
+    let plan = without_used_deletions(desired, &state, &context, snapshot);
+    let mut plan = plan.of_part(&selected).with_users(&state);
+    plan.changes.iter_mut().for_each(|change| add_effects(change, snapshot));
+    if request.selection.is_everything() {
+        add_open_restarts(&mut plan, &inventory, &state);
+    }
+    findings.extend(refusals::of_changes(&plan, desired, &state, snapshot));
+    plan.barred.extend(findings);
+    plan.digest = plan.digest();
+    Ok((plan, state))
+}
+
+/// Plans, and prunes no object for which the server knows a user that the planner does not, such as the network of an ACL.
+fn without_used_deletions(
+    desired: &Desired,
+    state: &ClusterState,
+    context: &Context<'_>,
+    snapshot: &ServerSnapshot,
+) -> Plan {
+    let (mut state, mut notes) = (Cow::Borrowed(state), Vec::new());
+    loop {
+        // The seed is fixed, because the server replaces every value that is chosen with it.
+        let mut plan = preview_for_lxd(desired, &state, context, &mut SeededRng::new(0));
+        let is_owned = |key: &Key| state.get(key).is_some_and(|it| it.management.source.is_some());
+        let Some((key, note)) = refusals::used_deletions(&plan, snapshot).into_iter().find(|(key, _)| is_owned(key))
+        else {
+            plan.notes.extend(notes);
+            return plan;
+        };
+        state.to_mut().objects.entry(key).and_modify(|object| object.management.source = None);
+        notes.push(note);
+    }
+}
+
+fn refuse_options(request: &PlanRequest, server: &str) -> Result<(), ApiError> {
+    let policy = &request.sync_policy;
+    let used =
+        [("--revision", request.back_to.is_some()), ("--canary", policy.canary.is_some()), ("--resume", policy.resume)];
+    used.into_iter().find(|(_, is_used)| *is_used).map_or(Ok(()), |(option, _)| Err(needs_seedbed(option, server)))
+}
+
+pub fn needs_seedbed(option: &str, server: &str) -> ApiError {
+    ApiError::bad_request(format!("{option} needs a Seedbed cluster, and this is {server}: run the command without it"))
+}
+
+/// The feature that the planner gives every project, if this object is a project and the server lacks the feature. The state has
+/// it, so that it is never a change. Plans, calls and exports do not.
+pub fn virtual_feature(key: &Key, info: &Info) -> Option<&'static str> {
+    (key.kind.as_str() == Project::KIND && !info.extensions.contains("storage_buckets"))
+        .then_some("features.storage.buckets")
+}
+
+fn add_virtual_features(state: &mut ClusterState, info: &Info) {
+    for (key, object) in &mut state.objects {
+        let Some(feature) = virtual_feature(key, info) else { continue };
+        object.spec.set_config(&object.spec.config().overlaid(&[(feature, "true")].into()));
+    }
+}
+
+fn add_effects(change: &mut PlannedChange, snapshot: &ServerSnapshot) {
+    let feature = virtual_feature(&change.key, &snapshot.info);
+    change.fields.retain(|field| feature.is_none() || field.path.strip_prefix("config.") != feature);
+    // Only the server knows the routes of its hosts.
+    for field in change.fields.iter_mut().filter(|field| chosen_subnet(&change.key, field).is_some()) {
+        field.after = Some(AUTO.to_owned());
+    }
+    let Some(answers) = snapshot.objects.get(&change.key).filter(|_| change.action != Action::Adopt) else { return };
+    if change.key.kind.as_str() != Project::KIND {
+        change.used_by.extend(users(&answers.shared));
+        change.used_by.sort();
+        change.used_by.dedup();
+    }
+    let mut fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
+    let is_bridge = change.key.kind.as_str() == Network::KIND && answers.shared["type"] == "bridge";
+    let is_setting = |field: &FieldChange| field.path.starts_with("config.") && !field.path.starts_with("config.user.");
+    if is_bridge && change.action == Action::Update && fields.any(is_setting) {
+        (change.restarts, change.impact) = ("its DHCP and DNS server".to_owned(), Impact::Restart);
+    }
+}
+
+/// Adds the restarts that an earlier apply has not got to.
+fn add_open_restarts(plan: &mut Plan, inventory: &Inventory, state: &ClusterState) {
+    for (key, _) in inventory.entries().filter(|(_, entry)| entry.awaits_restart) {
+        let Some(instance) = state.get(&key).filter(|it| power::is_up(it)) else { continue };
+        let retry = json!({
+            "key": key, "action": Action::Retry, "precondition": instance.generation, "impact": Impact::Restart,
+            "restarts": "the instance, which an earlier apply has changed",
+        });
+        if plan.changes.iter().all(|change| change.key != key) {
+            plan.changes.extend(serde_json::from_value(retry).ok());
+            plan.summary.resume += 1;
+        }
+    }
+}
+
+/// The key and value that make the server choose, for a subnet that the planner has chosen.
+pub fn chosen_subnet<'a>(key: &Key, field: &'a FieldChange) -> Option<(&'a str, &'static str)> {
+    let name = field.path.strip_prefix("config.").filter(|_| field.computed)?;
+    kinds::of(key)?.handling().subnets.contains(&name).then_some((name, AUTO))
+}

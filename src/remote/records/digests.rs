@@ -1,0 +1,98 @@
+//! Declarations with digests in place of values.
+//!
+//! The three-way merge needs the names of the keys, and whether their values are the same. Digests give both, and show a reader of
+//! the default project no values from other projects. A secret has no digest, because it could be guessed from one. The exception
+//! is the trust password, which the server hides: nothing else tells whether it has changed, so it gets a password hash.
+
+use std::collections::BTreeMap;
+
+use argon2::Argon2;
+use data_encoding::HEXLOWER;
+use serde_json::{Map, Value, json};
+use sha2::{Digest as _, Sha256};
+
+use seedbed_kinds::directives::{self, IMAGE};
+use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_kinds::{self as kinds, secrets};
+use seedbed_model::{Declared, Key, Object, Spec};
+
+/// The bytes of SHA-256 that a digest keeps.
+const DIGEST_BYTES: usize = 8;
+
+/// The digest of the value of a key or field.
+pub fn digest(name: &str, value: &Value) -> String {
+    HEXLOWER.encode(&Sha256::digest(json!([name, value]).to_string())[..DIGEST_BYTES])
+}
+
+pub fn password_hash(password: &str, salt: &str) -> String {
+    let mut hash = [0; 32];
+    let hashed = Argon2::default().hash_password_into(password.as_bytes(), &Sha256::digest(salt), &mut hash);
+    hashed.map(|()| HEXLOWER.encode(&hash)).unwrap_or_default()
+}
+
+/// Whether the value at this path of a declaration is secret.
+pub fn is_secret(key: &Key, declaration: &Spec, path: &[&str]) -> bool {
+    let is_named = path.len() > 1 && path.last().is_some_and(|name| kinds::is_secret(key.kind.as_str(), name));
+    is_named || secrets::paths([declaration]).contains(&path.join("."))
+}
+
+/// A declaration with digests. An empty text stands for a secret.
+pub fn of(key: &Key, declaration: &Spec, salt: &str) -> Spec {
+    map_leaves(key, declaration, &|path, value| {
+        let name = path.last().copied().unwrap_or_default();
+        match value.as_str() {
+            Some(password) if name == TRUST_PASSWORD => password_hash(password, salt).into(),
+            Some(_) if is_secret(key, declaration, path) => json!(""),
+            _ => digest(name, value).into(),
+        }
+    })
+}
+
+/// The declaration of some digests. A value that is neither stored nor declared any more reads `sha256:DIGEST`.
+pub fn restored(object: &Object, digests: &Spec, declared: Option<&Declared>) -> Spec {
+    let own = object.placements.values().map(|placement| &placement.config);
+    let sources = own.clone().filter_map(|own| Some(kinds::of(&object.key)?.declared_config(&object.key.name, own)));
+    let of_declared = declared.into_iter().flat_map(|it| [json!(it.spec), json!(it.members), json!(it.here)]);
+    let of_stored = own.map(|own| json!(own)).chain(sources.map(|own| json!(own))).chain([json!(object.spec)]);
+    let seen: Vec<Value> = of_declared.chain(of_stored).collect();
+    let mut values: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+    for (path, value) in seen.iter().filter_map(Value::as_object).flat_map(leaves) {
+        values.entry(path.last().copied().unwrap_or_default()).or_default().push(value);
+    }
+    // These are declared, and never stored as they are written.
+    let requests = [json!(""), json!("auto"), json!("none"), json!(false), json!([])];
+    map_leaves(&object.key, digests, &|path, wanted| {
+        let name = path.last().copied().unwrap_or_default();
+        let mut candidates = values.get(name).into_iter().flatten().copied().chain(&requests);
+        let is_secret = wanted == "" || name == TRUST_PASSWORD;
+        let found = candidates.find(|value| is_secret || *wanted == digest(name, value));
+        found.cloned().unwrap_or_else(|| format!("sha256:{}", wanted.as_str().unwrap_or_default()).into())
+    })
+}
+
+/// The values that are no maps, by their paths.
+pub fn leaves(map: &Map<String, Value>) -> BTreeMap<Vec<&str>, &Value> {
+    let mut found = BTreeMap::new();
+    for (name, value) in map {
+        match value {
+            Value::Object(inner) => {
+                found.extend(leaves(inner).into_iter().map(|(path, it)| ([&[&**name], &*path].concat(), it)))
+            }
+            leaf => drop(found.insert(vec![name.as_str()], leaf)),
+        }
+    }
+    found
+}
+
+/// Replaces each value that is no map. Directives and the name of an image stay: they are needed to plan, and a server has neither.
+fn map_leaves(key: &Key, spec: &Spec, change: &dyn Fn(&[&str], &Value) -> Value) -> Spec {
+    fn changed(path: &[&str], value: &Value, change: &dyn Fn(&[&str], &Value) -> Value) -> Value {
+        let Value::Object(map) = value else { return change(path, value) };
+        map.iter().map(|(name, value)| (name.clone(), changed(&[path, &[name]].concat(), value, change))).collect()
+    }
+    let field = |(field, value): (&String, &Value)| {
+        let stays = field == IMAGE || directives::has(key, field);
+        (field.clone(), if stays { value.clone() } else { changed(&[field], value, change) })
+    };
+    Spec(spec.0.iter().map(field).collect())
+}

@@ -1,0 +1,181 @@
+//! What was applied to a server: for each object its owner and its last declaration, the holds, and the history.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::digests;
+use super::history::{APPLIES_MAX, PastApply};
+use crate::snapshot::ServerSnapshot;
+use crate::state::{self, HIDDEN};
+use seedbed_api::ApiError;
+use seedbed_kinds::hold::{self, Hold};
+use seedbed_kinds::project::Project;
+use seedbed_kinds::server::TRUST_PASSWORD;
+use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{Change, ClusterState, Declared, Desired, Key, Management, Object, Put, Revision, Spec};
+
+/// The format that is written. A later one is refused, because writing it back would lose what it has added.
+const FORMAT: u32 = 1;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Inventory {
+    format: u32,
+    /// The number of applies.
+    pub revision: Revision,
+    /// By the texts of their keys.
+    objects: BTreeMap<String, InventoryEntry>,
+    /// The specs of the holds, by the texts of the held keys.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub holds: BTreeMap<String, Spec>,
+    /// Newest first.
+    pub history: Vec<PastApply>,
+    /// The salt of password hashes: the fingerprint of the server's certificate.
+    #[serde(skip)]
+    salt: String,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct InventoryEntry {
+    /// The last declaration, see [`digests`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub digests: Option<Spec>,
+    #[serde(skip_serializing_if = "Management::is_default")]
+    pub management: Management,
+    /// What tells the object from a later one of the same name, where the server has something like it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub uuid: Option<String>,
+    /// Whether an apply has changed the instance, and has not restarted it yet.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_restart: bool,
+}
+
+impl Inventory {
+    /// The inventory of a server, without the entries of objects that were replaced by hand.
+    pub fn of(snapshot: &ServerSnapshot) -> Result<Self, ApiError> {
+        let read = snapshot.inventory.as_deref().map_or_else(|| Ok(Self::default()), Self::parse).map_err(|cause| {
+            let (server, remedy) = (snapshot.info.display_name(), "to start without it: seedbed remote release");
+            ApiError::conflict(format!("cannot read the profile {} of {server}: {cause}; {remedy}", super::INVENTORY))
+        })?;
+        let mut inventory = Self { format: FORMAT, salt: snapshot.info.fingerprint.clone(), ..read };
+        inventory.objects.retain(|key, entry| {
+            let now = key.parse().ok().and_then(|key| uuid(snapshot, &key));
+            entry.uuid.as_deref().zip(now).is_none_or(|(then, now)| then == now)
+        });
+        Ok(inventory)
+    }
+
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+        let value: Value = serde_json::from_str(text).map_err(|cause| cause.to_string())?;
+        if value["format"].as_u64().is_some_and(|format| format > u64::from(FORMAT)) {
+            return Err("a newer version of Seedbed has written it".to_owned());
+        }
+        serde_json::from_value(value).map_err(|cause| cause.to_string())
+    }
+
+    pub fn text(&self) -> String {
+        json!(self).to_string()
+    }
+
+    pub fn get(&self, key: &Key) -> Option<&InventoryEntry> {
+        self.objects.get(&key.to_string())
+    }
+
+    pub fn entry(&mut self, key: &Key) -> &mut InventoryEntry {
+        self.objects.entry(key.to_string()).or_default()
+    }
+
+    pub fn entries(&self) -> impl Iterator<Item = (Key, &InventoryEntry)> {
+        self.objects.iter().filter_map(|(key, entry)| Some((key.parse().ok()?, entry)))
+    }
+
+    pub fn remove(&mut self, key: &Key) -> Option<InventoryEntry> {
+        self.objects.remove(&key.to_string())
+    }
+
+    /// Records a change that the server has accepted.
+    pub fn record(&mut self, change: &Change) {
+        match change {
+            Change::Put(Put { key, applied, management, .. }) => {
+                let digests = applied.as_ref().map(|applied| self.digests(key, applied));
+                let entry = self.entry(key);
+                entry.digests = digests.or(entry.digests.take());
+                entry.management = management.clone().unwrap_or_else(|| entry.management.clone());
+            }
+            Change::Delete { key } | Change::Forget { key } => drop(self.remove(key)),
+            Change::ForgetMember { .. } | Change::Remember { .. } | Change::RenameMember { .. } => {}
+        }
+    }
+
+    pub fn add_to_history(&mut self, apply: PastApply) {
+        self.revision = apply.revision;
+        self.history.insert(0, apply);
+        self.history.truncate(APPLIES_MAX);
+    }
+
+    /// Binds the entries to the objects that a server has now.
+    pub fn bind(&mut self, snapshot: &ServerSnapshot) {
+        for (key, entry) in self.objects.iter_mut().filter(|(_, entry)| entry.uuid.is_none()) {
+            entry.uuid = key.parse().ok().and_then(|key| uuid(snapshot, &key)).map(str::to_owned);
+        }
+    }
+
+    /// A declaration as this inventory records it.
+    pub fn digests(&self, key: &Key, declaration: &Spec) -> Spec {
+        digests::of(key, declaration, &self.salt)
+    }
+
+    /// The state of a server with its owners, holds and last declarations.
+    pub fn state(&self, snapshot: &ServerSnapshot, desired: &Desired) -> ClusterState {
+        let mut state = ClusterState { revision: self.revision, ..state::of(snapshot) };
+        let declarations = declarations(desired, &state);
+        for (key, entry) in self.entries() {
+            entry.management.source.iter().for_each(|source| add_source(&mut state, source));
+            let Some(object) = state.objects.get_mut(&key) else { continue };
+            object.management = entry.management.clone();
+            let declared = declarations.get(&key).or_else(|| declarations.get(&key.unlocated())).copied();
+            if let Some(digests) = &entry.digests {
+                self.reveal_password(object, digests, declared);
+                object.applied = Some(digests::restored(object, digests, declared));
+            }
+        }
+        for (held, spec) in self.holds.iter().filter_map(|(held, spec)| Some((held.parse().ok()?, spec))) {
+            let key = Hold::key(&hold::name_of(&held));
+            state.objects.insert(key.clone(), state::record(key, spec.clone()));
+        }
+        state
+    }
+
+    fn reveal_password(&self, object: &mut Object, recorded: &Spec, declared: Option<&Declared>) {
+        let Some(password) = declared.and_then(|it| it.spec.config().get(TRUST_PASSWORD).cloned()) else { return };
+        let mut config = object.spec.config();
+        let is_hidden = config.value(TRUST_PASSWORD) == Some(HIDDEN);
+        if is_hidden && recorded.config().value(TRUST_PASSWORD) == Some(&digests::password_hash(&password, &self.salt))
+        {
+            config.insert(TRUST_PASSWORD.to_owned(), password);
+            object.spec.set_config(&config);
+        }
+    }
+}
+
+/// The declarations by the keys of their objects: a project without the feature declares those of the default project.
+pub fn declarations<'a>(desired: &'a Desired, state: &ClusterState) -> BTreeMap<Key, &'a Declared> {
+    let features =
+        |project: &seedbed_model::ProjectName| Some(state.get(&Project::key(project.as_str()))?.spec.config());
+    desired.objects.iter().map(|(key, declared)| (kinds::effective_key(key, features), declared)).collect()
+}
+
+/// On a server, a source is only the name of an owner. It needs no grants, because it acts with the rights of its user.
+pub fn add_source(state: &mut ClusterState, name: &str) {
+    let (key, spec) = (SourceKind::key(name), Spec([("raw".to_owned(), json!(true))].into_iter().collect()));
+    state.objects.entry(key.clone()).or_insert_with(|| state::record(key, spec));
+}
+
+/// Instances have one, and the volumes of newer servers.
+fn uuid<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
+    snapshot.objects.get(key)?.shared["config"]["volatile.uuid"].as_str()
+}

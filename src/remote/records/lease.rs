@@ -1,0 +1,243 @@
+//! The locks of a server: one keeps two applies apart, and one for each source chooses the controller that acts.
+//!
+//! A server checks `If-Match` and writes in separate transactions, so two writers with one `ETag` both succeed. Only a create has
+//! exactly one winner. A lock is therefore the profile `seedbed-lock-N` with the highest N. Whoever finds it expired creates
+//! N + 1, and has the lock unless a higher one exists by then. The highest is never deleted, so no number is won twice.
+//!
+//! Expiry is judged by the server's clock. The holder stops by its own clock, a margin earlier: a server does no fencing.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use hyper::Method;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::LOCK_PREFIX;
+use crate::snapshot::users;
+use crate::target::refused;
+use crate::write::executor::{delete, write};
+use crate::{paths, records};
+use seedbed_client::{Client, ClientError};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::project::Project;
+use seedbed_model::{Key, ProjectName};
+
+/// How long a lock lasts without a renewal, and so how long a killed holder delays the next.
+const LEASE: Duration = Duration::from_secs(20);
+/// The `Date` header has whole seconds, and the clocks of members differ.
+const MARGIN: Duration = Duration::from_secs(3);
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long an apply waits for another.
+const WAIT_MAX: Duration = Duration::from_secs(60);
+
+/// The name of a lock, without its number.
+#[derive(Clone, Debug)]
+pub struct LockName(String);
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct LockRecord {
+    holder: String,
+    /// The end of the lease in Unix seconds, by the server's clock; 0 when the lock is released.
+    until: u64,
+}
+
+/// A lock that is held.
+pub struct Lease {
+    client: Client,
+    name: LockName,
+    holder: String,
+    number: u64,
+    /// When the holder has to stop, unless it has renewed the lease.
+    deadline: Instant,
+}
+
+/// The records of a server, and its time.
+struct RecordList {
+    keys: Vec<Key>,
+    now: u64,
+    read_at: Instant,
+}
+
+impl LockName {
+    pub fn of_applies() -> Self {
+        Self(LOCK_PREFIX.to_owned())
+    }
+
+    pub fn of_controller(source: &str) -> Self {
+        Self(format!("{LOCK_PREFIX}watch-{source}-"))
+    }
+
+    fn key(&self, number: u64) -> Key {
+        paths::profile(&format!("{}{number}", self.0))
+    }
+
+    /// The numbers of this lock, in ascending order.
+    fn numbers(&self, list: &RecordList) -> Vec<u64> {
+        let mut numbers: Vec<u64> =
+            list.keys.iter().filter_map(|key| key.name.strip_prefix(&self.0)?.parse().ok()).collect();
+        numbers.sort_unstable();
+        numbers
+    }
+}
+
+impl Lease {
+    /// Runs `work` under a lock. When the lease cannot be renewed in time, `work` is cancelled.
+    pub(crate) async fn with<T>(
+        client: &Client,
+        name: LockName,
+        holder: &str,
+        work: impl Future<Output = Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        let mut lease = Self::acquire(client, name, holder).await?;
+        let outcome = tokio::select! {
+            biased;
+            lost = lease.keep() => Err(lost),
+            done = work => done,
+        };
+        lease.release().await;
+        outcome
+    }
+
+    /// Takes a lock, after waiting for its holder.
+    async fn acquire(client: &Client, name: LockName, holder: &str) -> Result<Self, ClientError> {
+        let begun = Instant::now();
+        loop {
+            match Self::try_acquire(client, name.clone(), holder).await? {
+                Ok(lease) => return Ok(lease),
+                Err(other) if begun.elapsed() >= WAIT_MAX => {
+                    let seconds = WAIT_MAX.as_secs();
+                    return Err(refused(
+                        503,
+                        format!("another apply ({other}) has not ended in {seconds} s: apply again later"),
+                    ));
+                }
+                Err(_) => sleep(POLL_INTERVAL).await,
+            }
+        }
+    }
+
+    /// Takes a lock, or names its holder.
+    pub(crate) async fn try_acquire(
+        client: &Client,
+        name: LockName,
+        holder: &str,
+    ) -> Result<Result<Self, String>, ClientError> {
+        let list = RecordList::read(client).await?;
+        let highest = name.numbers(&list).last().copied();
+        let record = match highest {
+            Some(number) => record(client, &name.key(number)).await?,
+            None => LockRecord::default(),
+        };
+        if record.until >= list.now {
+            return Ok(Err(record.holder));
+        }
+        let number = highest.map_or(1, |number| number.saturating_add(1));
+        let lease = Self { client: client.clone(), name, holder: holder.to_owned(), number, deadline: list.deadline() };
+        Ok(if lease.claim(list.now).await? { Ok(lease) } else { Err("another process".to_owned()) })
+    }
+
+    async fn claim(&self, now: u64) -> Result<bool, ClientError> {
+        let path = paths::of_collection(&self.name.key(self.number), None);
+        let created = write(&self.client, Method::POST, &path, &self.profile(now + LEASE.as_secs())).await;
+        let numbers = self.name.numbers(&RecordList::read(&self.client).await?);
+        match created {
+            // The loser of a create gets 500, like any other failure.
+            Err(_) if numbers.last() >= Some(&self.number) => return Ok(false),
+            created => created?,
+        }
+        for number in numbers.iter().rev().skip(1) {
+            // A lock that stays is deleted by the next holder.
+            drop(delete(&self.client, &paths::of_object(&self.name.key(*number), None)).await);
+        }
+        Ok(numbers.last() == Some(&self.number))
+    }
+
+    /// Renews the lease for as long as that succeeds, and returns why the lock is lost.
+    pub async fn keep(&mut self) -> ClientError {
+        let mut why = "the server has not answered in time".to_owned();
+        loop {
+            let renewal = async {
+                sleep(RENEWAL_INTERVAL).await;
+                self.renew().await
+            };
+            match timeout_at(self.deadline, renewal).await {
+                Ok(Ok(Some(deadline))) => self.deadline = deadline,
+                Ok(Ok(None)) => return refused(503, "another process has taken the lock".to_owned()),
+                Ok(Err(error)) => why = error.to_string(),
+                Err(_) => return refused(503, format!("the lock could not be renewed: {why}")),
+            }
+        }
+    }
+
+    /// The next deadline; `None` when the lock is lost.
+    async fn renew(&self) -> Result<Option<Instant>, ClientError> {
+        let list = RecordList::read(&self.client).await?;
+        if self.name.numbers(&list).last() != Some(&self.number) {
+            return Ok(None);
+        }
+        self.put(list.now + LEASE.as_secs()).await?;
+        Ok(Some(list.deadline()))
+    }
+
+    /// Releases the lock. If that fails, the lock expires.
+    pub async fn release(self) {
+        drop(timeout_at(self.deadline, self.put(0)).await);
+    }
+
+    async fn put(&self, until: u64) -> Result<(), ClientError> {
+        write(&self.client, Method::PUT, &paths::of_object(&self.name.key(self.number), None), &self.profile(until))
+            .await
+    }
+
+    fn profile(&self, until: u64) -> Value {
+        let record = json!(LockRecord { holder: self.holder.clone(), until });
+        records::profile(&self.name.key(self.number).name, &record.to_string())
+    }
+}
+
+/// Deletes all records of a server, unless a controller is at work there.
+pub async fn remove_records(client: &Client, holder: &str) -> Result<(), ClientError> {
+    let lease = Lease::acquire(client, LockName::of_applies(), holder).await?;
+    let (list, own) = (RecordList::read(client).await?, lease.name.key(lease.number));
+    let others = || list.keys.iter().filter(|key| **key != own);
+    for key in others() {
+        let LockRecord { holder, until } = record(client, key).await?;
+        if until >= list.now {
+            lease.release().await;
+            return Err(refused(409, format!("a controller ({holder}) is watching this server: stop it first")));
+        }
+    }
+    for key in others().chain([&own]) {
+        delete(client, &paths::of_object(key, None)).await?;
+    }
+    Ok(())
+}
+
+impl RecordList {
+    /// The project names its profiles much faster than LXD 5.0 lists them.
+    async fn read(client: &Client) -> Result<Self, ClientError> {
+        let (read_at, path) = (Instant::now(), paths::of_object(&Project::key(ProjectName::DEFAULT), None));
+        let answer = client.send(Method::GET, &path, Bytes::new()).await?;
+        let date = answer.header("date").and_then(|date| jiff::fmt::rfc2822::parse(date).ok());
+        let now = date.and_then(|date| u64::try_from(date.timestamp().as_second()).ok());
+        let now =
+            now.ok_or_else(|| refused(500, "the server's answers have no `Date`, which the lock needs".to_owned()))?;
+        Ok(Self { keys: users(&answer.metadata()?).filter(records::is_record).collect(), now, read_at })
+    }
+
+    fn deadline(&self) -> Instant {
+        self.read_at + LEASE.saturating_sub(MARGIN)
+    }
+}
+
+/// A lock that is gone or unreadable counts as released.
+async fn record(client: &Client, key: &Key) -> Result<LockRecord, ClientError> {
+    match client.get::<Value>(&paths::of_object(key, None)).await {
+        Ok(profile) => Ok(serde_json::from_str(records::text(&profile)).unwrap_or_default()),
+        Err(error) if error.status() == Some(404) => Ok(LockRecord::default()),
+        Err(error) => Err(error),
+    }
+}

@@ -1,0 +1,37 @@
+//! Seedbed's own records on a server. Each is one key of a profile in the default project that no instance uses: a key on the
+//! objects of users would reach their guests and their copies.
+
+pub mod digests;
+pub mod history;
+pub mod inventory;
+pub mod lease;
+
+use serde_json::{Value, json};
+
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::profile::Profile;
+use seedbed_model::Key;
+
+/// The profile with the inventory.
+pub const INVENTORY: &str = "seedbed-inventory";
+/// How the names of locks begin.
+pub const LOCK_PREFIX: &str = "seedbed-lock-";
+
+const CONFIG_KEY: &str = "user.seedbed.record";
+
+pub fn is_record(key: &Key) -> bool {
+    key.kind.as_str() == Profile::KIND
+        && key.project.is_default()
+        && (key.name == INVENTORY || key.name.starts_with(LOCK_PREFIX))
+}
+
+/// The profile that holds a record, for `POST` and `PUT`.
+pub fn profile(name: &str, record: &str) -> Value {
+    let description = "Kept by Seedbed, not for instances. To remove it: seedbed remote release";
+    json!({ "name": name, "description": description, "config": { CONFIG_KEY: record }, "devices": {} })
+}
+
+/// The record in a profile; empty when it has none.
+pub fn text(profile: &Value) -> &str {
+    profile["config"][CONFIG_KEY].as_str().unwrap_or_default()
+}

@@ -1,0 +1,181 @@
+//! What a server cannot do, or Seedbed cannot do there. It is found before the first write.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::extensions::{absent, listed};
+use crate::info::Info;
+use crate::snapshot::{ServerSnapshot, is_on_all_members};
+use crate::{mapping, paths, records};
+use seedbed_api::ApiError;
+use seedbed_kinds::instance::Instance;
+use seedbed_kinds::network::Network;
+use seedbed_kinds::network_acl::NetworkAcl;
+use seedbed_kinds::network_zone::NetworkZone;
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_model::{ClusterState, Declared, Desired, Finding, Key, MemberName, Severity};
+use seedbed_plan::{Action, Plan, PlannedChange};
+
+/// The code of what Seedbed does not apply to LXD or Incus.
+const NOT_APPLIED: &str = "SB085";
+/// The code of a member whose state is unknown.
+pub const UNKNOWN_MEMBER: &str = "SB087";
+
+/// Findings for what this server cannot do, whatever its extensions are.
+pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> {
+    let info = &snapshot.info;
+    let drivers: Vec<String> = info.drivers.iter().map(|driver| format!("`{driver}`")).collect();
+    let mut findings = Vec::new();
+    for (key, declared) in &desired.objects {
+        let driver = declared.spec.text("driver");
+        if key.kind.as_str() == StoragePool::KIND && !drivers.is_empty() && !info.drivers.contains(driver) {
+            let text = format!("{key}: {} on {} cannot use the driver `{driver}`", info.display_name(), info.name);
+            findings.push(
+                Finding { place: Some(declared.place(&["driver"])), ..Finding::error("SB143", text) }
+                    .helping(format!("it has {}; others need their tools on the host", listed(&drivers))),
+            );
+        }
+        if key.kind.as_str() == Network::KIND && snapshot.interfaces.contains(&key.name) {
+            let text = format!(
+                "{key}: the host of {} has an interface of this name, which {} does not manage",
+                info.name,
+                info.display_name()
+            );
+            findings.push(
+                Finding { place: Some(declared.place(&["name"])), ..Finding::error("SB143", text) }
+                    .helping("choose another name, or remove the interface"),
+            );
+        }
+    }
+    findings
+}
+
+/// The finding for a declaration that Seedbed does not apply to this server.
+pub(crate) fn not_applied(key: &Key, declared: &Declared, info: &Info) -> Option<Finding> {
+    let (server, spoken) = (info.display_name(), kinds::of(key).map_or("object", |kind| kind.words().spoken));
+    let refusal = |text: String| Finding::error(NOT_APPLIED, format!("{key}: {text}"));
+    let finding = match mapping::of(key) {
+        _ if records::is_record(key) => refusal("Seedbed keeps its records in profiles of such names".to_owned()),
+        Some(api) if api.is_on(info) => return None,
+        Some(api) if api.needs_cluster && !info.is_clustered => {
+            refusal(format!("{server} is no cluster, so it has no {spoken}"))
+        }
+        Some(api) => absent(&key.to_string(), api.extension.unwrap_or_default(), &[server], Severity::Error),
+        None => refusal(format!("{server} has no {spoken}")),
+    };
+    Some(finding.at(declared.at.clone()).helping(format!("to apply the rest: --exclude {key}")))
+}
+
+/// Fails for the first declared object that cannot be planned without a member that has not answered.
+pub(crate) fn unknown_members(
+    desired: &Desired,
+    state: &ClusterState,
+    snapshot: &ServerSnapshot,
+) -> Result<(), ApiError> {
+    for member in snapshot.unknown.keys() {
+        let needs = |(key, declared): &(&Key, &Declared)| match state.get(key) {
+            _ if **key == Key::server() => !declared.members.is_empty(),
+            _ if is_on_all_members(key) => true,
+            Some(stored) => key.kind.as_str() == Instance::KIND && stored.placements.contains_key(member),
+            None => state.get(&(*key).clone().located(member)).is_none() && declared.members.contains_key(member),
+        };
+        if let Some((key, _)) = desired.objects.iter().find(needs) {
+            return Err(unknown_member(member, &format!("plan {key}"), snapshot));
+        }
+    }
+    Ok(())
+}
+
+/// The error for something that needs a member which has not answered.
+pub(crate) fn unknown_member(member: &MemberName, doing: &str, snapshot: &ServerSnapshot) -> ApiError {
+    let why = snapshot.unknown.get(member).map_or("", String::as_str);
+    let text = format!("cannot {doing}: the state of the member {member} is unknown, because {why}");
+    let finding = Finding::error(UNKNOWN_MEMBER, text.clone()).helping("run the command again when the member answers");
+    ApiError::unavailable(text).with_findings(vec![finding])
+}
+
+/// Findings for the changes that the planner allows, and that the server would refuse or ignore.
+pub(crate) fn of_changes(
+    plan: &Plan,
+    desired: &Desired,
+    state: &ClusterState,
+    snapshot: &ServerSnapshot,
+) -> Vec<Finding> {
+    let finding = |change: &PlannedChange| {
+        let finding = match change.action {
+            Action::Adopt | Action::Delete | Action::Recreate | Action::Refused => None,
+            _ => unsupported(change, state, snapshot).or_else(|| dangling(change, desired, state)),
+        };
+        Some(Finding { place: change.at.clone(), ..finding? })
+    };
+    plan.changes.iter().filter_map(finding).collect()
+}
+
+/// The deletions of objects that the server knows to be in use, each with its note.
+pub(crate) fn used_deletions(plan: &Plan, snapshot: &ServerSnapshot) -> Vec<(Key, Finding)> {
+    let changed: BTreeSet<Key> =
+        plan.changes.iter().filter(|it| it.action != Action::Adopt).map(|it| it.key.unlocated()).collect();
+    let deleted = plan.changes.iter().filter(|change| change.action == Action::Delete);
+    deleted.filter_map(|it| Some((it.key.clone(), in_use(&it.key, &changed, snapshot)?))).collect()
+}
+
+fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Option<Finding> {
+    let urls = snapshot.objects.get(key)?.shared["used_by"].as_array()?.iter().filter_map(Value::as_str);
+    // A snapshot goes with its instance or volume, and a pool deletes its copies of images.
+    let user = |url: &str| match url.split_once("/snapshots/") {
+        Some((parent, rest)) => paths::key_of(&format!("{parent}?{}", rest.split_once('?').unwrap_or_default().1)),
+        None => paths::key_of(url),
+    };
+    let stays = |url: &&str| {
+        let is_cache = key.kind.as_str() == StoragePool::KIND && url.starts_with("/1.0/images/");
+        !is_cache && user(url).is_none_or(|user| !changed.contains(&user))
+    };
+    let users: BTreeSet<String> =
+        urls.filter(stays).map(|url| user(url).map_or_else(|| url.to_owned(), |it| it.to_string())).collect();
+    let text = format!("{key} is no longer declared, but stays: {} uses it", users.first()?);
+    Some(Finding { severity: Severity::Note, ..Finding::warning("SB071", text) })
+}
+
+fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSnapshot) -> Option<Finding> {
+    let (key, old, server) = (&change.key, change.stored_key(), snapshot.info.display_name());
+    let stored = state.get(&old)?;
+    let is_elsewhere = |row: &seedbed_plan::MemberRow| !stored.placements.contains_key(&row.member);
+    let is_moved = old.location != key.location
+        || paths::names(&old).0 != paths::names(key).0
+        || (key.kind.as_str() == Instance::KIND && change.members.iter().any(is_elsewhere));
+    let is_used = snapshot.objects.get(&old)?.shared["used_by"].as_array().is_some_and(|users| !users.is_empty());
+    let text = if is_moved {
+        format!("Seedbed moves nothing on {server}: move it with the client of the server, and apply again")
+    } else if change.is_rebuild() && !snapshot.info.extensions.contains("instances_rebuild") {
+        format!("{server} cannot rebuild an instance: keep its `image`, or delete it and apply again")
+    } else if old != *key && key.kind.as_str() == Network::KIND && (is_used || snapshot.info.is_clustered) {
+        format!("{server} renames no network that is in use or in a cluster")
+    } else {
+        return None;
+    };
+    Some(Finding::error(NOT_APPLIED, format!("{key}: {text}")))
+}
+
+/// An ACL or a zone that a changed key names, and that will not exist.
+fn dangling(change: &PlannedChange, desired: &Desired, state: &ClusterState) -> Option<Finding> {
+    let kind_of = |path: &str| match path {
+        _ if path.ends_with(".security.acls") => Some(NetworkAcl::KIND),
+        _ => path.starts_with("config.dns.zone.").then_some(NetworkZone::KIND),
+    };
+    change.fields.iter().find_map(|field| {
+        let kind = kind_of(&field.path)?;
+        let exists = |name: &&str| {
+            state.objects.keys().chain(desired.objects.keys()).any(|it| it.kind.as_str() == kind && it.name == *name)
+        };
+        let name = field.after.as_deref()?.split(',').map(str::trim).find(|name| !exists(name))?;
+        let text = format!(
+            "{} names {} in {}, which neither exists nor is declared",
+            change.key,
+            Key::new(kind, name),
+            field.path
+        );
+        Some(Finding::error("SB062", text))
+    })
+}

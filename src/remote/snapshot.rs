@@ -1,0 +1,238 @@
+//! Reads a server. What could not be read is recorded as unknown, because the API shows much of it as empty.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use serde_json::Value;
+
+use crate::info::Info;
+use crate::mapping::{self, ApiKind, image};
+use crate::{paths, records};
+use seedbed_api::paths::SERVER;
+use seedbed_client::{Client, ClientError};
+use seedbed_kinds::image::Image;
+use seedbed_kinds::network_zone::NetworkZone;
+use seedbed_kinds::profile::Profile;
+use seedbed_kinds::project::Project;
+use seedbed_kinds::remote_image::DeclaredImage;
+use seedbed_kinds::zone_record::ZoneRecord;
+use seedbed_kinds::{self as kinds, Resource as _, Routes, Scope};
+use seedbed_model::{Key, MemberName, PlacementPolicy, ProjectName, Timestamp, read_bool};
+
+/// Each member has one connection to its database, so more requests at once only wait there.
+const PARALLEL_READS: usize = 4;
+
+/// LXD 5.0 lists profiles in quadratic time, and fails near 600. Above this number they are read one by one.
+const LISTED_PROFILES_MAX: usize = 50;
+
+/// How much of a server is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reach {
+    /// The members, and the kinds that every preseed file may have.
+    Preseed,
+    /// All kinds.
+    Everything,
+}
+
+/// The answers of a server.
+#[derive(Clone, Debug, Default)]
+pub struct ServerSnapshot {
+    /// The server.
+    pub info: Info,
+    /// When it was read, by the clock of this machine.
+    pub at: Timestamp,
+    /// The members by name; without a cluster, the server itself.
+    pub members: Vec<MemberName>,
+    /// The members whose own keys and instances could not be read, each with the reason.
+    pub unknown: BTreeMap<MemberName, String>,
+    /// The objects, without Seedbed's records.
+    pub objects: BTreeMap<Key, ObjectAnswers>,
+    /// The objects whose names no manifest can have.
+    pub unnamed: Vec<Key>,
+    /// The interfaces of the host that the server does not manage.
+    pub interfaces: BTreeSet<String>,
+    /// The text of the inventory, if there is one.
+    pub inventory: Option<String>,
+}
+
+/// The answers about one object.
+#[derive(Clone, Debug, Default)]
+pub struct ObjectAnswers {
+    /// The object without `?target=`.
+    pub shared: Value,
+    /// In a cluster, the object on each member that has it, for kinds with member-specific keys.
+    pub own: BTreeMap<MemberName, Value>,
+}
+
+impl ServerSnapshot {
+    /// Reads a server. It writes nothing.
+    ///
+    /// # Errors
+    /// When a list cannot be read.
+    pub async fn read(client: &Client, reach: Reach) -> Result<Self, ClientError> {
+        let server: Value = client.get(SERVER).await?;
+        let at = Timestamp(jiff::Timestamp::now().as_millisecond());
+        let mut snapshot = Self { info: Info::read(&server), at, ..Self::default() };
+        snapshot.members.extend((!snapshot.info.is_clustered).then(|| snapshot.here()));
+        snapshot.add(Key::server(), server);
+        for api in mapping::ALL.iter().filter(|api| is_listed(api, reach)) {
+            for (project, parent) in snapshot.lists_of(api) {
+                for item in snapshot.list(client, api, &project, &parent).await? {
+                    snapshot.add_item(api, &project, &parent, item);
+                }
+            }
+        }
+        snapshot.members.sort();
+        snapshot.read_own_keys(client).await;
+        Ok(snapshot)
+    }
+
+    /// The member that answers.
+    pub fn here(&self) -> MemberName {
+        MemberName(self.info.name.clone())
+    }
+
+    /// The member that has an object. What belongs to all members, such as a volume in Ceph, counts as the first one's.
+    pub fn location(&self, item: &Value) -> MemberName {
+        let named = self.members.iter().find(|member| item["location"] == member.as_str());
+        named.or_else(|| self.members.iter().min()).cloned().unwrap_or_else(|| self.here())
+    }
+
+    /// The lists that hold the objects of a kind: each is that of a project, and of the object that contains them.
+    fn lists_of(&self, api: &ApiKind) -> Vec<(ProjectName, String)> {
+        let projects: Vec<ProjectName> = match self.feature(api) {
+            _ if !api.is_on(&self.info) => Vec::new(),
+            None => vec![ProjectName::default()],
+            Some(feature) => {
+                // A project without the feature shows the objects of the default project, which must not be read twice.
+                let has_own = |(key, it): &(&Key, &ObjectAnswers)| {
+                    let is_on = || read_bool(text(&it.shared["config"], feature)) == Some(true);
+                    key.name == ProjectName::DEFAULT || api.kind.scope() == Scope::OWN_PROJECT || is_on()
+                };
+                self.of_kind(Project::KIND).filter(has_own).map(|(key, _)| key.name.as_str().into()).collect()
+            }
+        };
+        let Some((parent, _)) = api.below else { return projects.into_iter().map(|it| (it, String::new())).collect() };
+        let is_created = |it: &Value| it.get("status").is_none_or(|status| status != "Pending" && status != "Errored");
+        let parents =
+            self.of_kind(parent.words().kind).filter(|(_, it)| is_created(&it.shared) && (api.is_in)(&it.shared));
+        let lists = |(key, _): (&Key, &ObjectAnswers)| {
+            let sees = |project: &&ProjectName| parent.scope() == Scope::Cluster || **project == key.project;
+            projects.iter().filter(sees).map(|project| (project.clone(), key.name.clone())).collect::<Vec<_>>()
+        };
+        parents.flat_map(lists).collect()
+    }
+
+    /// The feature that gives a project its own objects of a kind.
+    fn feature(&self, api: &ApiKind) -> Option<&'static str> {
+        let is_of_zones = api.is(NetworkZone::KIND) || api.is(ZoneRecord::KIND);
+        match api.kind.scope() {
+            Scope::Cluster => None,
+            _ if is_of_zones && !self.info.extensions.contains("projects_networks_zones") => Some("features.networks"),
+            Scope::Project { feature } => Some(feature),
+        }
+    }
+
+    fn of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = (&'a Key, &'a ObjectAnswers)> {
+        self.objects.iter().filter(move |(key, _)| key.kind.as_str() == kind)
+    }
+
+    async fn list(
+        &self,
+        client: &Client,
+        api: &ApiKind,
+        project: &ProjectName,
+        parent: &str,
+    ) -> Result<Vec<Value>, ClientError> {
+        if api.is(DeclaredImage::KIND) {
+            let images = self.of_kind(Image::KIND).filter(|(key, _)| key.project == *project);
+            return Ok(images.flat_map(|(_, it)| image::declarations(&it.shared)).collect());
+        }
+        let in_project = self.objects.get(&Project::key(project.as_str())).into_iter().flat_map(|it| users(&it.shared));
+        if api.is(Profile::KIND) && self.info.lists_profiles_slowly() {
+            let keys: Vec<Key> = in_project.filter(|key| key.kind.as_str() == Profile::KIND).collect();
+            if keys.len() > LISTED_PROFILES_MAX {
+                let reads: Vec<_> = keys.iter().map(|key| unless_deleted(client, key)).collect();
+                let found: Vec<Option<Value>> = stream::iter(reads).buffered(PARALLEL_READS).try_collect().await?;
+                return Ok(found.into_iter().flatten().collect());
+            }
+        }
+        Ok(client.get::<Option<Vec<Value>>>(&paths::of_list(api, project, parent)).await?.unwrap_or_default())
+    }
+
+    fn add_item(&mut self, api: &ApiKind, project: &ProjectName, parent: &str, item: Value) {
+        let name = text(&item, api.named_by);
+        let mut key = paths::key(api, project, parent, name);
+        if api.is(Key::MEMBER) {
+            // A request to an offline member fails only after ten seconds.
+            self.unknown.extend((item["status"] == "Offline").then(|| (name.into(), "it is offline".to_owned())));
+            self.members.push(name.into());
+        }
+        if kinds::is_local(&key) {
+            key = key.located(&self.location(&item));
+        }
+        // The list of volumes has their snapshots too.
+        if api.below.is_none() || !name.contains('/') {
+            self.add(key, item);
+        }
+    }
+
+    fn add(&mut self, key: Key, item: Value) {
+        if item["managed"] == false {
+            self.interfaces.insert(key.name);
+        } else if key == paths::profile(records::INVENTORY) {
+            self.inventory = Some(records::text(&item).to_owned());
+        } else if key.name.contains(Key::SEPARATORS) {
+            self.unnamed.push(key);
+        } else if !records::is_record(&key) {
+            self.objects.insert(key, ObjectAnswers { shared: item, own: BTreeMap::new() });
+        }
+    }
+
+    async fn read_own_keys(&mut self, client: &Client) {
+        let here = self.here();
+        for (key, answers) in self.objects.iter_mut().filter(|(key, _)| is_on_all_members(key)) {
+            for member in &self.members {
+                // The configuration of the server includes the keys of the member that answers.
+                if !self.info.is_clustered || (*key == Key::server() && *member == here) {
+                    answers.own.insert(member.clone(), answers.shared.clone());
+                } else if !self.unknown.contains_key(member) {
+                    match client.get::<Value>(&paths::of_object(key, Some(member))).await {
+                        Ok(own) if own["status"] == "Unknown" && answers.shared["type"] != "ovn" => {}
+                        Ok(own) => drop(answers.own.insert(member.clone(), own)),
+                        Err(error) => {
+                            drop(self.unknown.insert(member.clone(), format!("{key} cannot be read there: {error}")))
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn is_listed(api: &ApiKind, reach: Reach) -> bool {
+    let handling = api.kind.handling();
+    let is_in_preseed = api.is(Key::MEMBER) || (handling.in_lxd && handling.routes == Routes::Generic);
+    !api.kind.words().collection.is_empty() && (reach == Reach::Everything || is_in_preseed)
+}
+
+/// Whether every member has keys of its own for an object.
+pub fn is_on_all_members(key: &Key) -> bool {
+    kinds::of(key).is_some_and(|kind| kind.placement_policy() == PlacementPolicy::Everywhere)
+}
+
+async fn unless_deleted(client: &Client, key: &Key) -> Result<Option<Value>, ClientError> {
+    match client.get(&paths::of_object(key, None)).await {
+        Err(error) if error.status() == Some(404) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+/// The objects in the `used_by` of an answer.
+pub fn users(item: &Value) -> impl Iterator<Item = Key> {
+    item["used_by"].as_array().into_iter().flatten().filter_map(|url| paths::key_of(url.as_str()?))
+}
+
+fn text<'a>(item: &'a Value, field: &str) -> &'a str {
+    item[field].as_str().unwrap_or_default()
+}

@@ -1,0 +1,71 @@
+//! A server as `status` and `export` see it.
+
+use std::collections::BTreeSet;
+
+use crate::mapping::image;
+use crate::planning::virtual_feature;
+use crate::records::inventory::Inventory;
+use crate::snapshot::{ServerSnapshot, is_on_all_members};
+use crate::{mapping, refusals, state};
+use seedbed_api::{ApiError, ObjectsReply};
+use seedbed_kinds::directives::{self, IMAGE};
+use seedbed_kinds::image::Image;
+use seedbed_kinds::{self as kinds, Resource as _, secrets};
+use seedbed_model::{Desired, Key, Object, ProjectName, Spec};
+
+/// The objects with these keys, or all objects for none, without their secrets.
+pub fn reply(snapshot: &ServerSnapshot, keys: &[Key]) -> Result<ObjectsReply, ApiError> {
+    let state = Inventory::of(snapshot)?.state(snapshot, &Desired::default());
+    let (liveness, offline) = (state::liveness(snapshot).members, snapshot.unknown.keys().cloned().collect());
+    let mut reply = ObjectsReply { revision: state.revision, liveness, offline, ..ObjectsReply::default() };
+    let keys: BTreeSet<&Key> = keys.iter().collect();
+    let is_asked = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
+    let is_read = |key: &Key| mapping::of(key).is_some() || *key == Key::membership();
+    for mut object in state.objects.into_values().filter(|it| is_read(&it.key) && is_asked(&it.key)) {
+        let hidden = take_secrets(&mut object);
+        reply.hidden.extend((!hidden.is_empty()).then(|| (object.key.to_string(), hidden)));
+        object.applied = Some(remembered(&object, snapshot));
+        reply.objects.push(object);
+    }
+    Ok(reply)
+}
+
+/// Removes the secrets of an object, and returns their keys. A server shows nearly all of them in clear.
+fn take_secrets(object: &mut Object) -> Vec<String> {
+    let by_name = object.spec.config().0.into_keys().filter(|name| kinds::is_secret(object.key.kind.as_str(), name));
+    let names: BTreeSet<String> =
+        by_name.chain(object.applied.iter().flat_map(secrets::marked).map(str::to_owned)).collect();
+    names.into_iter().filter(|name| secrets::take(&mut object.spec, name).is_some()).collect()
+}
+
+/// What an export takes from the last declaration: the directives, and the name of the image.
+fn remembered(object: &Object, snapshot: &ServerSnapshot) -> Spec {
+    let mut spec = object.applied.clone().unwrap_or_default();
+    spec.0.retain(|field, _| field == IMAGE || directives::has(&object.key, field));
+    let in_project =
+        |project: &ProjectName| snapshot.objects.get(&Key::in_project(Image::KIND, project, object.spec.text(IMAGE)));
+    let image = in_project(&object.key.project).or_else(|| in_project(&ProjectName::default()));
+    if let Some(name) = image.and_then(|image| image::portable_name(&image.shared)) {
+        spec.0.entry(IMAGE).or_insert(name.into());
+    }
+    spec
+}
+
+/// Removes from an export what the server would refuse, and returns the objects whose names no manifest can have.
+pub fn finish_export(desired: &mut Desired, snapshot: &ServerSnapshot) -> Result<Vec<Key>, ApiError> {
+    for member in snapshot.unknown.keys() {
+        if let Some(key) = desired
+            .objects
+            .keys()
+            .find(|key| is_on_all_members(key) || desired.objects[*key].members.contains_key(member))
+        {
+            return Err(refusals::unknown_member(member, &format!("export {key}"), snapshot));
+        }
+    }
+    for (key, declared) in &mut desired.objects {
+        virtual_feature(key, &snapshot.info)
+            .into_iter()
+            .for_each(|feature| drop(secrets::take(&mut declared.spec, feature)));
+    }
+    Ok(snapshot.unnamed.clone())
+}

@@ -1,0 +1,277 @@
+//! Turns the change of one object into API calls.
+//!
+//! In a cluster, a pool or network is defined for each member and then created once. Both steps resume: a Pending object gets the
+//! missing definitions, and an Errored one is created again without any configuration, which is all that a server accepts.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value, json};
+
+use crate::mapping::instance::{self, STATE};
+use crate::mapping::{self, cluster, image};
+use crate::paths;
+use crate::snapshot::is_on_all_members;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::instance::{Instance, PowerState};
+use seedbed_kinds::project::default_profile_key;
+use seedbed_kinds::remote_image::DeclaredImage;
+use seedbed_model::{Config, Key, MemberName, Phase, Spec};
+
+/// How many seconds an instance may take to stop.
+const STOP_SECONDS: u32 = 30;
+
+/// One write.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ApiCall {
+    /// What it does with its object, for messages: `create`.
+    pub verb: &'static str,
+    /// The member that it is about, for messages.
+    pub member: Option<MemberName>,
+    pub path: String,
+    pub request: WriteRequest,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum WriteRequest {
+    Post(Value),
+    Put(Value),
+    /// A `GET`, and a `PUT` of the whole answer with this difference. A `PATCH` would empty other fields.
+    Edit {
+        before: Spec,
+        after: Spec,
+    },
+    Delete,
+    /// Pulls an image, and points an alias at it. The alias keeps its old image until the new one is there.
+    Pull {
+        image: Value,
+        alias: Value,
+    },
+}
+
+/// An object as it is stored, or as it is to be.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ObjectContent {
+    pub spec: Spec,
+    /// The members that have it, with their own keys.
+    pub own: BTreeMap<MemberName, Config>,
+    pub phase: Phase,
+}
+
+/// The object of some calls.
+#[derive(Clone, Copy)]
+pub struct CallSubject<'a> {
+    pub key: &'a Key,
+    pub is_clustered: bool,
+}
+
+impl CallSubject<'_> {
+    /// The calls that create or update it.
+    pub fn put(self, before: Option<&ObjectContent>, after: &ObjectContent) -> Vec<ApiCall> {
+        match self.key.kind.as_str() {
+            Instance::KIND => self.put_instance(before, after),
+            DeclaredImage::KIND => self.put_image(before, after),
+            _ if self.is_clustered && is_on_all_members(self.key) && !mapping::is_ovn(&after.spec) => {
+                self.put_on_all(before, after)
+            }
+            _ => self.put_once(before, after),
+        }
+    }
+
+    /// The calls that delete it.
+    pub fn delete(self, stored: &ObjectContent) -> Vec<ApiCall> {
+        let path = match self.key.kind.as_str() {
+            DeclaredImage::KIND => self.alias_path(),
+            _ => paths::of_object(self.key, self.location()),
+        };
+        let stop = self.power(stored.spec.text(STATE), PowerState::Stopped.word());
+        let delete = (!self.comes_with_project()).then(|| self.call("delete", path, WriteRequest::Delete));
+        stop.into_iter().chain(delete).collect()
+    }
+
+    /// The calls that give it the name of `new`. An instance is stopped for that.
+    pub fn rename(self, stored: &mut ObjectContent, new: &Key) -> Vec<ApiCall> {
+        let mut calls = self.power(stored.spec.text(STATE), PowerState::Stopped.word());
+        stored.spec.0.remove(STATE);
+        let request = WriteRequest::Post(json!({ "name": paths::names(new).1 }));
+        calls.push(self.call("rename", paths::of_object(self.key, self.location()), request));
+        calls
+    }
+
+    /// The calls that lead from one power of an instance to another.
+    pub fn power(self, from: &str, to: &str) -> Vec<ApiCall> {
+        instance::actions(from, to).iter().map(|action| self.action(action)).collect()
+    }
+
+    pub fn action(self, action: &'static str) -> ApiCall {
+        let request = WriteRequest::Put(json!({ "action": action, "timeout": STOP_SECONDS }));
+        self.call(action, paths::below_object(self.key, "/state", None), request)
+    }
+
+    pub fn rebuild(self, image: &str) -> ApiCall {
+        let request = WriteRequest::Post(json!({ "source": image::request_source(image) }));
+        self.call("rebuild", paths::below_object(self.key, "/rebuild", None), request)
+    }
+
+    fn put_once(self, before: Option<&ObjectContent>, after: &ObjectContent) -> Vec<ApiCall> {
+        let whole = |it: &ObjectContent| {
+            let own = it.own.values().next().filter(|_| !self.is_clustered).cloned().unwrap_or_default();
+            self.stored_fields(&it.spec, &it.spec.config().overlaid(&own))
+        };
+        match before
+            .filter(|it| it.phase == Phase::Created)
+            .map(whole)
+            .or_else(|| self.comes_with_project().then(Spec::default))
+        {
+            Some(before) => self.edit(self.location(), before, whole(after)).into_iter().collect(),
+            None => vec![self.create(self.location(), whole(after))],
+        }
+    }
+
+    fn put_on_all(self, before: Option<&ObjectContent>, after: &ObjectContent) -> Vec<ApiCall> {
+        let shared = |it: &ObjectContent| self.stored_fields(&it.spec, &it.spec.config());
+        let mut variant = after.spec.clone();
+        variant.0.retain(|field, _| ["driver", "type"].contains(&field.as_str()));
+        let own = |config: &Config| self.stored_fields(&variant, config);
+        let of_member = |(member, config): (&MemberName, &Config)| match before.and_then(|it| it.own.get(member)) {
+            Some(held) => self.edit(Some(member), own(held), own(config)),
+            None => Some(self.create(Some(member), own(config))),
+        };
+        let mut calls: Vec<ApiCall> = after.own.iter().filter_map(of_member).collect();
+        let created = match before {
+            Some(before) if before.phase != Phase::Pending => {
+                calls.extend((before.phase == Phase::Errored).then(|| self.create(None, variant.clone())));
+                shared(before)
+            }
+            _ => {
+                calls.push(self.create(None, shared(after)));
+                // The global create ignores the description, and keeps that of the first definition.
+                let mut created = shared(after);
+                created.0.insert("description".to_owned(), before.map_or("", |it| it.spec.text("description")).into());
+                created
+            }
+        };
+        calls.extend(self.edit(None, created, shared(after)));
+        calls
+    }
+
+    /// An instance stops before its other changes, and starts after them.
+    fn put_instance(self, before: Option<&ObjectContent>, after: &ObjectContent) -> Vec<ApiCall> {
+        let fields = |it: &ObjectContent| {
+            let mut spec = self.stored_fields(&it.spec, &it.spec.config());
+            spec.0.remove(STATE);
+            spec
+        };
+        let write = match before {
+            Some(before) => self.edit(None, fields(before), fields(after)),
+            None => {
+                let mut body = fields(after);
+                body.0.insert("source".to_owned(), image::request_source(after.spec.text(IMAGE)));
+                Some(self.create(after.own.keys().next().filter(|_| self.is_clustered), body))
+            }
+        };
+        let mut calls = self.power(before.map_or("", |it| it.spec.text(STATE)), after.spec.text(STATE));
+        let place = if after.spec.text(STATE) == PowerState::Stopped.word() { calls.len() } else { 0 };
+        calls.splice(place..place, write);
+        calls
+    }
+
+    fn put_image(self, before: Option<&ObjectContent>, after: &ObjectContent) -> Vec<ApiCall> {
+        if before.is_some_and(|before| before.spec == after.spec) {
+            return Vec::new();
+        }
+        let mut source = image::request_source(after.spec.text("source"));
+        source["certificate"] = after.spec.text("certificate").into();
+        let image =
+            json!({ "source": source, "auto_update": after.spec.0.get("auto_update").is_some_and(|it| it == true) });
+        let alias = json!({ "name": self.key.name, "description": after.spec.text("description") });
+        vec![self.call("pull", self.alias_path(), WriteRequest::Pull { image, alias })]
+    }
+
+    fn alias_path(self) -> String {
+        let name = seedbed_api::paths::escape(&self.key.name);
+        format!("{}/images/aliases/{name}{}", seedbed_api::paths::SERVER, paths::query(&self.key.project, None))
+    }
+
+    /// The member of an object that has one in its key.
+    fn location(&self) -> Option<&MemberName> {
+        self.key.location.as_ref().filter(|_| self.is_clustered)
+    }
+
+    /// A server creates and deletes the default profile together with its project.
+    fn comes_with_project(self) -> bool {
+        *self.key == default_profile_key(self.key.project.as_str())
+    }
+
+    /// The fields that a server stores, with another configuration.
+    fn stored_fields(self, spec: &Spec, config: &Config) -> Spec {
+        let (mut spec, fields) = (spec.clone(), mapping::of(self.key).map(|api| api.fields).unwrap_or_default());
+        spec.0.entry("description").or_insert_with(|| json!(""));
+        spec.set_config(config);
+        spec.0.retain(|field, _| fields.contains(&field.as_str()));
+        spec
+    }
+
+    fn call(self, verb: &'static str, path: String, request: WriteRequest) -> ApiCall {
+        ApiCall { verb, member: None, path, request }
+    }
+
+    fn create(self, member: Option<&MemberName>, Spec(mut body): Spec) -> ApiCall {
+        body.extend(mapping::of(self.key).map(|api| (api.named_by.to_owned(), paths::names(self.key).1.into())));
+        let call = self.call("create", paths::of_collection(self.key, member), WriteRequest::Post(Value::Object(body)));
+        ApiCall { member: member.cloned(), ..call }
+    }
+
+    fn edit(self, member: Option<&MemberName>, before: Spec, after: Spec) -> Option<ApiCall> {
+        let is_changed = before != after;
+        let call = self.call("update", paths::of_object(self.key, member), WriteRequest::Edit { before, after });
+        is_changed.then(|| ApiCall { member: member.cloned(), ..call })
+    }
+}
+
+/// The body of a `PUT`: what the server has now, with only those fields, keys and devices changed that the plan changes.
+pub fn edited(now: &Value, before: &Spec, after: &Spec) -> Value {
+    let (mut body, nothing) = (now.as_object().cloned().unwrap_or_default(), Map::new());
+    change(&mut body, &before.0, &after.0);
+    for field in ["config", "devices"] {
+        let Some(held) = now.get(field) else { continue };
+        let [before, after] =
+            [before, after].map(|spec| spec.0.get(field).and_then(Value::as_object).unwrap_or(&nothing));
+        let mut map = held.as_object().cloned().unwrap_or_default();
+        change(&mut map, before, after);
+        body.insert(field.to_owned(), Value::Object(map));
+    }
+    if let Some(held) = now["roles"].as_array().filter(|_| before.0.get("roles") != after.0.get("roles")) {
+        let declared = after.0.get("roles").and_then(Value::as_array).into_iter().flatten();
+        body.insert(
+            "roles".to_owned(),
+            held.iter().filter(|it| cluster::is_automatic(it)).chain(declared).cloned().collect(),
+        );
+    }
+    Value::Object(body)
+}
+
+fn change(map: &mut Map<String, Value>, before: &Map<String, Value>, after: &Map<String, Value>) {
+    map.retain(|name, _| after.contains_key(name) || !before.contains_key(name));
+    let changed = after.iter().filter(|(name, value)| before.get(*name) != Some(value));
+    map.extend(changed.map(|(name, value)| (name.clone(), value.clone())));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_edit_keeps_what_others_have_written_since_the_plan() {
+        let spec = |value: Value| Spec::of(&value).expect("a spec");
+        let before =
+            spec(json!({"description": "old", "config": {"a": "1", "b": "1", "c": "1"}, "roles": ["event-hub"]}));
+        let after = spec(json!({"description": "old", "config": {"a": "2", "c": "1"}}));
+        let now = json!({
+            "description": "theirs", "config": {"a": "1", "b": "1", "c": "9", "volatile.x": "9"}, "ingress": [1],
+            "roles": ["database", "event-hub"],
+        });
+        let expected = json!({"description": "theirs", "config": {"a": "2", "c": "9", "volatile.x": "9"}, "ingress": [1], "roles": ["database"]});
+        assert_eq!(edited(&now, &before, &after), expected);
+    }
+}

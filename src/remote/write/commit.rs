@@ -1,0 +1,198 @@
+//! An apply: under the lock, the server is read and planned again, the calls are made, and the result is read back.
+
+use hyper::Method;
+
+use super::executor::{execute, write};
+use super::steps::{self, WriteStage, WriteStep};
+use super::turn;
+use crate::extensions::listed;
+use crate::records::history::PastApply;
+use crate::records::inventory::Inventory;
+use crate::records::lease::{Lease, LockName};
+use crate::snapshot::ServerSnapshot;
+use crate::target::{LxdTarget, client_error, refused};
+use crate::{paths, planning, records};
+use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
+use seedbed_client::{Client, ClientError};
+use seedbed_kinds::secrets;
+use seedbed_model::{Change, Finding, Key, Revision};
+use seedbed_plan::{Action, Plan, PlannedChange};
+use seedbed_sync::refusal::barred;
+
+/// The code of an apply that has ended halfway.
+const INCOMPLETE: &str = "SB086";
+
+/// How many objects an error names as done, and as not done.
+const NAMED_MAX: usize = 20;
+
+/// The changes of an apply, and those that the server has accepted.
+#[derive(Default)]
+struct ApplyProgress {
+    all: Vec<Key>,
+    done: Vec<Key>,
+}
+
+/// Applies a request, and returns the server as it is afterwards.
+pub async fn commit(target: &LxdTarget, request: &ApplyRequest) -> Result<(ApplyReply, ServerSnapshot), ClientError> {
+    if request.confirm_ms.is_some() {
+        return Err(client_error(planning::needs_seedbed("--confirm", &target.info.display_name())));
+    }
+    let mut progress = ApplyProgress::default();
+    let outcome =
+        Lease::with(&target.client, LockName::of_applies(), &target.holder, locked(target, request, &mut progress))
+            .await;
+    outcome.map_err(|error| progress.explain(error))
+}
+
+async fn locked(
+    target: &LxdTarget,
+    request: &ApplyRequest,
+    progress: &mut ApplyProgress,
+) -> Result<(ApplyReply, ServerSnapshot), ClientError> {
+    let ApplyRequest { desired, merge, selection, sync_policy, back_to, expect, reason, .. } = request.clone();
+    let request = PlanRequest { desired, merge, selection, sync_policy, back_to, whole: false };
+    let snapshot = target.snapshot().await?;
+    let (plan, state) = planning::plan(&request, &snapshot).map_err(client_error)?;
+    if !plan.barred.is_empty() {
+        return Err(client_error(barred(plan.barred)));
+    }
+    if expect.is_some_and(|expect| expect != plan.digest) {
+        return Err(refused(412, "the server has changed since the plan was made".to_owned()));
+    }
+    if plan.is_empty() {
+        return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
+    }
+    let (client, mut inventory) = (&target.client, Inventory::of(&snapshot).map_err(client_error)?);
+    let steps = steps::of(&plan, &state, &snapshot.info);
+    if prepare(&steps, &mut inventory) {
+        store(client, &inventory).await?;
+    }
+    progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
+    let mut done = Vec::new();
+    let executed = execute_steps(client, &steps, &mut inventory, (&mut done, progress)).await;
+    let after = target.snapshot().await;
+    // What was done is recorded also after a failure.
+    after.iter().for_each(|after| inventory.bind(after));
+    let revision = Revision(inventory.revision.0 + 1);
+    if !done.is_empty() {
+        inventory.add_to_history(PastApply::new(
+            revision,
+            (snapshot.at, &target.holder, &reason),
+            &done,
+            executed.is_err(),
+        ));
+    }
+    let stored = store(client, &inventory).await;
+    let after = ServerSnapshot { inventory: Some(inventory.text()), ..executed.and(stored).and(after)? };
+    verify(&planning::plan(&request, &after).map_err(client_error)?.0, &after)?;
+    Ok((ApplyReply { revision: Some(revision), notes: plan.notes, confirm_until: None }, after))
+}
+
+/// Forgets what was deleted by hand and is created again. Notes the restarts, which no later plan could tell from the server,
+/// and returns whether there are any.
+fn prepare(steps: &[WriteStep<'_>], inventory: &mut Inventory) -> bool {
+    for step in steps.iter().filter(|step| step.planned.action == Action::Create) {
+        inventory.remove(&step.planned.key);
+    }
+    let restarted = || steps.iter().filter(|step| step.calls.iter().any(|call| call.verb == "restart"));
+    restarted().for_each(|step| inventory.entry(&step.planned.key).awaits_restart = true);
+    restarted().next().is_some()
+}
+
+async fn execute_steps<'a>(
+    client: &Client,
+    steps: &[WriteStep<'a>],
+    inventory: &mut Inventory,
+    (done, progress): (&mut Vec<&'a PlannedChange>, &mut ApplyProgress),
+) -> Result<(), ClientError> {
+    for step in steps {
+        let key = &step.planned.key;
+        let is_turn = matches!(step.stage, WriteStage::Turn(_));
+        let needs_address = is_turn && turn::has_address(client, key).await?;
+        for call in &step.calls {
+            execute(client, call).await.map_err(|error| {
+                let on = call.member.as_ref().map(|member| format!(" on {member}")).unwrap_or_default();
+                let cause = without_secrets(error.to_string(), step.change.as_ref());
+                refused(
+                    if error.status().is_some() { 500 } else { 503 },
+                    format!("cannot {} {key}{on}: {cause}", call.verb),
+                )
+            })?;
+            match call.verb {
+                // The object has its owner from now on, even if a later call fails.
+                "create" => step.change.iter().for_each(|change| inventory.record(change)),
+                "rename" => *inventory.entry(key) = inventory.remove(&step.planned.stored_key()).unwrap_or_default(),
+                _ => {}
+            }
+        }
+        if needs_address {
+            turn::wait_for_address(client, key).await?;
+        }
+        if is_turn || step.calls.iter().any(|call| call.verb == "start") {
+            inventory.entry(key).awaits_restart = false;
+        }
+        if step.is_last {
+            step.change.iter().for_each(|change| inventory.record(change));
+            done.push(step.planned);
+            progress.done.push(key.clone());
+        }
+    }
+    Ok(())
+}
+
+/// A server quotes the values that it refuses.
+fn without_secrets(message: String, change: Option<&Change>) -> String {
+    let Some(Change::Put(put)) = change else { return message };
+    let (mut spec, marked) = (put.spec.clone(), put.applied.iter().flat_map(secrets::marked).collect::<Vec<_>>());
+    let is_secret = |name: &str| seedbed_kinds::is_secret(put.key.kind.as_str(), name) || marked.contains(&name);
+    let values = secrets::values(&mut spec).into_iter().filter(|(name, value)| is_secret(name) && !value.is_empty());
+    values.fold(message, |message, (_, value)| message.replace(value.as_str(), "***"))
+}
+
+/// Writes the inventory. The caller has the lock.
+pub async fn store(client: &Client, inventory: &Inventory) -> Result<(), ClientError> {
+    let (key, profile) = (paths::profile(records::INVENTORY), records::profile(records::INVENTORY, &inventory.text()));
+    let written = match write(client, Method::PUT, &paths::of_object(&key, None), &profile).await {
+        Err(error) if error.status() == Some(404) => {
+            write(client, Method::POST, &paths::of_collection(&key, None), &profile).await
+        }
+        written => written,
+    };
+    written.map_err(|error| refused(503, format!("cannot write {key}: {error}")))
+}
+
+/// A server accepts some values and ignores them. Then the plan after the apply is not empty.
+fn verify(rest: &Plan, snapshot: &ServerSnapshot) -> Result<(), ClientError> {
+    let Some(change) = rest.changes.iter().find(|change| change.action != Action::Adopt) else { return Ok(()) };
+    let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
+    let paths: Vec<&str> = fields.map(|field| field.path.as_str()).collect();
+    let what = if paths.is_empty() { String::new() } else { format!(" in {}", listed(&paths)) };
+    let server = snapshot.info.display_name();
+    Err(refused(
+        503,
+        format!("{server} has accepted {}, but has stored something else{what}: see `seedbed plan`", change.key),
+    ))
+}
+
+impl ApplyProgress {
+    /// Adds what was done and what was not to an error of an unfinished apply.
+    fn explain(&self, error: ClientError) -> ClientError {
+        let done: std::collections::BTreeSet<&Key> = self.done.iter().collect();
+        let open: Vec<&Key> = self.all.iter().filter(|key| !done.contains(key)).collect();
+        if open.is_empty() {
+            return error;
+        }
+        let (status, message) = (error.status().filter(|status| *status >= 500).unwrap_or(503), error.to_string());
+        let finding = Finding::error(INCOMPLETE, message.clone())
+            .helping(format!("done: {}", named(&self.done.iter().collect::<Vec<_>>())))
+            .helping(format!("not done: {}", named(&open)))
+            .helping("the same apply continues with the rest");
+        ClientError::Api { status, message, findings: vec![finding] }
+    }
+}
+
+fn named(keys: &[&Key]) -> String {
+    let mut names: Vec<String> = keys.iter().take(NAMED_MAX).map(ToString::to_string).collect();
+    names.extend((keys.len() > NAMED_MAX).then(|| format!("{} more", keys.len() - NAMED_MAX)));
+    if names.is_empty() { "nothing".to_owned() } else { listed(&names) }
+}

@@ -1,0 +1,102 @@
+//! Makes the calls of a plan.
+
+use bytes::Bytes;
+use hyper::Method;
+use serde_json::Value;
+
+use super::calls::{ApiCall, WriteRequest, edited};
+use crate::target::refused;
+use seedbed_api::paths::SERVER;
+use seedbed_client::{Client, ClientError};
+use seedbed_model::Spec;
+
+/// How often an edit is made again when another client has changed the object between the `GET` and the `PUT`.
+const EDIT_RETRIES: usize = 3;
+
+/// The seconds of one wait for an operation. Incus closes a connection that is idle for 30.
+const WAIT_SECONDS: u32 = 20;
+
+pub(super) async fn execute(client: &Client, ApiCall { path, request, .. }: &ApiCall) -> Result<(), ClientError> {
+    match request {
+        WriteRequest::Post(body) => write(client, Method::POST, path, body).await,
+        WriteRequest::Put(body) => write(client, Method::PUT, path, body).await,
+        WriteRequest::Delete => delete(client, path).await,
+        WriteRequest::Edit { before, after } => edit(client, path, before, after).await,
+        WriteRequest::Pull { image, alias } => pull(client, path, image, alias.clone()).await,
+    }
+}
+
+/// Sends a write, and waits for its end.
+pub async fn write(client: &Client, method: Method, path: &str, body: &Value) -> Result<(), ClientError> {
+    send(client, method, path, body, None).await.map(drop)
+}
+
+/// Deletes an object, unless it is gone: an ephemeral instance goes when it stops.
+pub async fn delete(client: &Client, path: &str) -> Result<(), ClientError> {
+    match write(client, Method::DELETE, path, &Value::Null).await {
+        Err(error) if error.status() == Some(404) => Ok(()),
+        outcome => outcome,
+    }
+}
+
+async fn edit(client: &Client, path: &str, before: &Spec, after: &Spec) -> Result<(), ClientError> {
+    let mut retries = 0;
+    loop {
+        let now = client.send(Method::GET, path, Bytes::new()).await?;
+        let body = edited(&now.metadata()?, before, after);
+        match send(client, Method::PUT, path, &body, now.header("etag")).await {
+            Err(error) if error.status() == Some(412) && retries < EDIT_RETRIES => retries += 1,
+            outcome => return outcome.map(drop),
+        }
+    }
+}
+
+/// `path` is that of the alias.
+async fn pull(client: &Client, path: &str, image: &Value, mut alias: Value) -> Result<(), ClientError> {
+    let query = path.rsplit_once('?').map_or("", |(_, query)| query);
+    let pulled = send(client, Method::POST, &format!("{SERVER}/images?{query}"), image, None).await?;
+    let fingerprint = pulled["fingerprint"].as_str().unwrap_or_default();
+    // An image that was there already keeps its own setting.
+    let updates = Spec([("auto_update".to_owned(), image["auto_update"].clone())].into_iter().collect());
+    edit(client, &format!("{SERVER}/images/{fingerprint}?{query}"), &Spec::default(), &updates).await?;
+    alias["target"] = fingerprint.into();
+    match write(client, Method::PUT, path, &alias).await {
+        Err(error) if error.status() == Some(404) => {
+            write(client, Method::POST, &format!("{SERVER}/images/aliases?{query}"), &alias).await
+        }
+        outcome => outcome,
+    }
+}
+
+/// Returns the metadata of the operation, if the answer has one. Which writes have one depends on the version of a server.
+async fn send(
+    client: &Client,
+    method: Method,
+    path: &str,
+    body: &Value,
+    etag: Option<&str>,
+) -> Result<Value, ClientError> {
+    let body = if body.is_null() { Bytes::new() } else { Bytes::from(body.to_string()) };
+    let Some(operation) = client.send_matching(method, path, body, etag).await?.operation() else {
+        return Ok(Value::Null);
+    };
+    let wait = match operation.split_once('?') {
+        Some((operation, query)) => format!("{operation}/wait?timeout={WAIT_SECONDS}&{query}"),
+        None => format!("{operation}/wait?timeout={WAIT_SECONDS}"),
+    };
+    loop {
+        let mut operation: Value = match client.get(&wait).await {
+            // Newer servers answer so when the time of the wait is over.
+            Err(error) if error.status().is_some() && error.to_string() == "context deadline exceeded" => continue,
+            answer => answer?,
+        };
+        match operation["status_code"].as_u64() {
+            Some(100..200) => {}
+            Some(200..400) => return Ok(operation["metadata"].take()),
+            _ => {
+                let message = operation["err"].as_str().filter(|text| !text.is_empty());
+                return Err(refused(400, message.unwrap_or("the operation has failed").to_owned()));
+            }
+        }
+    }
+}

@@ -1,0 +1,37 @@
+//! The readiness of an instance after its restart or rebuild. The next instance has its turn only then.
+
+use std::time::Duration;
+
+use serde_json::Value;
+use tokio::time::{Instant, sleep};
+
+use crate::paths;
+use crate::target::refused;
+use seedbed_client::{Client, ClientError};
+use seedbed_model::Key;
+
+/// How long an instance may take to get an address again.
+const READY_MAX: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Whether an instance has an address at which others can reach it.
+pub async fn has_address(client: &Client, instance: &Key) -> Result<bool, ClientError> {
+    let state: Value = client.get(&paths::below_object(instance, "/state", None)).await?;
+    let interfaces = state["network"].as_object().into_iter().flat_map(|interfaces| interfaces.values());
+    Ok(interfaces.filter_map(|it| it["addresses"].as_array()).flatten().any(|address| address["scope"] == "global"))
+}
+
+pub async fn wait_for_address(client: &Client, instance: &Key) -> Result<(), ClientError> {
+    let begun = Instant::now();
+    while !has_address(client, instance).await? {
+        if begun.elapsed() >= READY_MAX {
+            let seconds = READY_MAX.as_secs();
+            return Err(refused(
+                503,
+                format!("{instance} had an address before its restart, and has none after {seconds} s"),
+            ));
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
+}

@@ -1,0 +1,78 @@
+//! Remotes over HTTPS: tokens, passwords, pinned certificates, and the remotes of the server's own client.
+
+use crate::server::{Server, assert_has, with};
+
+const URL: &str = "https://10.86.0.1:8443";
+
+fn token(server: &Server, options: &str) -> String {
+    let name = if server.is_incus { "ci" } else { "--name ci" };
+    server.sh(&format!("lxc config set core.https_address=10.86.0.1:8443; lxc config trust add {name} {options} --quiet | tail -n 1")).trim().to_owned()
+}
+
+#[track_caller]
+fn fails(server: &Server, script: &str, code: i32, parts: &[&str]) {
+    let (found, output) = server.try_on(1, script);
+    assert_eq!(found, code, "{script}\n{output}");
+    assert_has(&output, parts);
+}
+
+#[test]
+fn a_token_enrols_a_remote_whose_certificate_is_pinned() {
+    with(|server| {
+        let token = token(server, "");
+        fails(server, &format!("seedbed remote add prod {URL}"), 5, &["has the fingerprint", "--fingerprint"]);
+        fails(
+            server,
+            &format!("seedbed remote add prod {URL} --token {token} --fingerprint 000000000000"),
+            5,
+            &["another server"],
+        );
+        server.sh(&format!("seedbed remote add prod 10.86.0.1 --token {token}"));
+        assert_has(&server.sh("seedbed remote list"), &["prod", URL, "local"]);
+        server.write("site.yaml", "profiles: [{name: web}]");
+        server.sh("seedbed apply site.yaml --remote prod; lxc profile show web");
+        assert_eq!(server.sh("stat -c %a .config/seedbed/remotes/prod/client.key"), "600\n");
+        fails(server, &format!("seedbed remote add again {URL} --token {token}"), 5, &["does not trust this client"]);
+
+        let files = ".config/seedbed/remotes/prod";
+        let identity = format!(
+            "--cluster-cert {files}/server.crt --client-cert {files}/client.crt --client-key {files}/client.key"
+        );
+        server
+            .sh(&format!("seedbed plan site.yaml --remote {URL} {identity}; seedbed remote add copy {URL} {identity}"));
+        server.sh(&format!("cp {files}/client.crt {files}/server.crt"));
+        fails(server, "seedbed plan site.yaml --remote prod", 4, &["another certificate"]);
+        server.sh("seedbed remote remove prod; seedbed plan site.yaml --remote copy");
+        fails(server, "seedbed plan site.yaml --remote prod", 64, &["there is no remote `prod`"]);
+    });
+}
+
+#[test]
+fn the_remotes_of_the_servers_own_client_work_by_name() {
+    with(|server| {
+        server.sh(&format!("lxc remote add theirs {}", token(server, "")));
+        assert_has(&server.sh("seedbed export --remote theirs"), &["name: default"]);
+        assert_has(&server.sh("seedbed export --remote ./node1/unix.socket"), &["name: default"]);
+        fails(server, "seedbed remote remove theirs", 5, &["remote remove theirs"]);
+        if !server.is_incus {
+            let fingerprint = server.get("/1.0")["environment"]["certificate_fingerprint"].clone();
+            server.sh("lxc config set core.trust_password=sesame");
+            server.sh(&format!(
+                "printf 'sesame\\r\\n' | seedbed remote add old {URL} --password-file - --fingerprint {fingerprint}"
+            ));
+            server.sh("seedbed status --remote old");
+        }
+    });
+}
+
+#[test]
+fn a_restricted_certificate_sees_an_unknown_server_not_an_empty_one() {
+    with(|server| {
+        server.sh("lxc project create shop");
+        server.sh(&format!(
+            "seedbed remote add tenant {URL} --token {}",
+            token(server, "--restricted --projects shop,default")
+        ));
+        fails(server, "seedbed export --remote tenant", 4, &["is unknown"]);
+    });
+}

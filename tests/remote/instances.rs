@@ -1,0 +1,114 @@
+//! Instances: their power, their data, and the changes that interrupt them.
+
+use serde_json::Value;
+
+use crate::server::{Server, assert_has, with};
+
+const BASE: &str = "\
+storage_pools: [{name: data, driver: dir}]
+profiles:
+- {name: default, devices: {root: {type: disk, path: /, pool: data}}}
+";
+
+fn state(server: &Server, name: &str) -> Value {
+    server.get(&format!("/1.0/instances/{name}/state"))
+}
+
+#[test]
+fn an_instance_has_the_declared_power_and_keeps_its_identity() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |fields: &str| format!("{BASE}instances: [{{name: power, image: tiny, {fields}}}]");
+        server.apply(&manifest("state: running"), "");
+        let (uuid, pid) = (
+            server.get("/1.0/instances/power")["config"]["volatile.uuid"].clone(),
+            state(server, "power")["pid"].clone(),
+        );
+        server.apply(&manifest("state: running, config: {user.a: b}"), "");
+        assert_eq!(state(server, "power")["pid"], pid);
+        for (word, status) in [("frozen", "Frozen"), ("stopped", "Stopped"), ("running", "Running")] {
+            server.apply(&manifest(&format!("state: {word}")), "");
+            assert_eq!(state(server, "power")["status"], status);
+        }
+        server.sh("lxc stop --force power");
+        assert_has(&server.seedbed(2, "drift"), &["instance/power", "state", "stopped"]);
+        assert_eq!(server.get("/1.0/instances/power")["config"]["volatile.uuid"], uuid);
+    });
+}
+
+#[test]
+fn a_plan_names_the_instances_that_a_profile_reaches_and_restarts_those_that_allow_it() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |value: &str| {
+            format!(
+                "{BASE}- {{name: app, config: {{environment.MODE: {value}}}}}
+instances:
+- {{name: willing, image: tiny, profiles: [default, app], state: running, restart: allow}}
+- {{name: steady, image: tiny, profiles: [default, app], state: running}}"
+            )
+        };
+        server.apply(&manifest("one"), "");
+        let pids = || ["willing", "steady"].map(|name| state(server, name)["pid"].clone());
+        let before = pids();
+        assert_has(&server.apply(&manifest("two"), ""), &["instance/steady", "instance/willing", "restart"]);
+        assert!(pids()[0] != before[0] && pids()[1] == before[1]);
+        assert_has(&server.sh("lxc exec willing -- cat /proc/1/environ"), &["MODE=two"]);
+    });
+}
+
+#[test]
+fn a_rename_keeps_the_data_and_another_image_needs_permission() {
+    with(|server| {
+        ["tiny", "newer"].into_iter().for_each(|alias| server.import_image(alias));
+        let manifest = format!(
+            "{BASE}- {{name: app}}
+storage_volumes: [{{name: home, pool: data}}]
+instances: [{{name: first, image: tiny, state: running, profiles: [default, app]}}]"
+        );
+        server.apply(&manifest, "");
+        server.sh("lxc exec first -- touch /root/kept; lxc storage volume set data home user.kept=yes");
+        let renamed = manifest
+            .replace("name: app}", "name: role, renamed_from: app}")
+            .replace("default, app]", "default, role]")
+            .replace("name: home,", "name: files, renamed_from: home,")
+            .replace("name: first,", "name: second, renamed_from: first,");
+        server.apply(&renamed, "");
+        server.sh("lxc exec second -- ls /root/kept; lxc storage volume show data files | grep user.kept");
+        assert!(!server.has("/1.0/profiles/app") && !server.has("/1.0/instances/first"));
+        assert_has(&server.seedbed(0, "drift"), &["No drift"]);
+
+        server.write("site.yaml", &renamed.replace("image: tiny", "image: newer"));
+        assert_has(&server.seedbed(1, "apply site.yaml"), &["SB061", "rebuild: allow"]);
+        let rebuilt = renamed.replace("image: tiny", "image: newer, rebuild: allow");
+        if server.is_incus {
+            server.apply(&rebuilt, "");
+            assert_eq!(server.sh("lxc exec second -- cat /etc/alias"), "newer\n");
+        } else {
+            server.write("site.yaml", &rebuilt);
+            assert_has(&server.seedbed(1, "apply site.yaml"), &["SB085", "cannot rebuild"]);
+            server.sh("lxc exec second -- ls /root/kept");
+        }
+    });
+}
+
+#[test]
+fn an_instance_that_does_not_start_has_its_owner_and_is_started_by_the_next_apply() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = format!(
+            "{BASE}instances: [{{name: late, image: tiny, state: running, devices: {{eth0: {{type: nic, nictype: macvlan, parent: lan9}}}}}}]"
+        );
+        server.write("site.yaml", &manifest);
+        assert_has(
+            &server.seedbed(1, "apply site.yaml --source site"),
+            &["cannot start instance/late", "not done: instance/late"],
+        );
+        assert_has(&server.seedbed(5, "apply site.yaml"), &["instance/late belongs to the source `site`"]);
+        for member in 1..=server.members() {
+            server.sh_on(member, "ip link add lan9 up type veth peer name lan9-far");
+        }
+        server.apply(&manifest, "--source site");
+        assert_eq!(state(server, "late")["status"], "Running");
+    });
+}

@@ -1,0 +1,80 @@
+//! Clusters: the keys of single members, half-made objects, and members that are down.
+
+use crate::server::{assert_has, eventually, with};
+
+#[test]
+#[ignore = "needs a cluster: make test-remote"]
+fn a_pending_object_is_finished_with_each_members_own_keys() {
+    with(|server| {
+        server
+            .sh("lxc storage create data dir source=/srv/bulk1 --target node1; lxc network create br0 --target node2");
+        let manifest = "\
+storage_pools: [{name: data, driver: dir, config: {user.all: x}, members: {node1: {source: /srv/bulk1}, node2: {source: /srv/bulk2}}}]
+networks: [{name: br0, config: {ipv4.address: none, ipv6.address: none}, members: {node2: {bridge.external_interfaces: spare}}}]";
+        server.apply(manifest, "");
+        assert_eq!(server.get("/1.0/storage-pools/data?target=node2")["config"]["source"], "/srv/bulk2");
+        assert_has(&server.sh_on(2, "ip link show spare"), &["master br0"]);
+        server.sh("lxc network unset br0 bridge.external_interfaces --target node2");
+        assert_has(&server.seedbed(2, "drift"), &["members.node2.config.bridge.external_interfaces"]);
+        server.apply(manifest, "");
+    });
+}
+
+#[test]
+#[ignore = "needs a cluster: make test-remote"]
+fn a_member_moves_between_groups_in_one_apply() {
+    with(|server| {
+        let manifest = |group: &str| {
+            format!(
+                "cluster: {{members: {{node2: {{address: '10.86.0.2:8443', groups: [{group}], failure_domain: rack2}}}}}}
+cluster_groups: [{{name: {group}}}]"
+            )
+        };
+        for group in ["fast", "slow"] {
+            server.apply(&manifest(group), "");
+            let member = server.get("/1.0/cluster/members/node2");
+            assert_eq!(
+                (&member["groups"], member["failure_domain"].as_str()),
+                (&serde_json::json!([group]), Some("rack2"))
+            );
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs a cluster: make test-remote"]
+fn a_member_that_is_down_is_unknown_and_waited_for() {
+    with(|server| {
+        let last = server.members();
+        server.import_image("tiny");
+        let manifest = format!(
+            "config: {{cluster.offline_threshold: 11}}
+storage_pools: [{{name: data, driver: dir}}]
+profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}}}}}]
+instances: [{{name: far, image: tiny, config: {{user.a: b}}, members: {{node{last}: {{}}}}}}]
+"
+        );
+        server.apply(&manifest, "");
+        server.kill_member(last);
+        eventually("it counts as offline", || {
+            server.get(&format!("/1.0/cluster/members/node{last}"))["status"] == "Offline"
+        });
+        for command in ["plan site.yaml", "export", "apply site.yaml --timeout 1s"] {
+            assert_has(&server.seedbed(4, command), &[&format!("the state of the member node{last} is unknown")]);
+        }
+        assert_has(&server.seedbed(4, "drift"), &["No drift", "gives no answer"]);
+        assert_has(&server.seedbed(4, "status"), &[&format!("node{last}")]);
+        server.write("profile.yaml", "profiles: [{name: meanwhile}]");
+        server.seedbed(0, "apply profile.yaml");
+
+        server.write(
+            "site.yaml",
+            &format!("{manifest}networks: [{{name: br0, config: {{ipv4.address: none, ipv6.address: none}}}}]"),
+        );
+        let mut apply = server.spawn("apply.log", "apply site.yaml --timeout 3m");
+        eventually("it waits", || server.read("apply.log").contains("Waiting up to"));
+        server.start_member(last);
+        assert!(apply.0.wait().expect("its end").success(), "{}", server.read("apply.log"));
+        assert_eq!(server.get("/1.0/networks/br0")["status"], "Created");
+    });
+}
