@@ -15,6 +15,8 @@ PACKAGES += iptables ufw
 PACKAGES += xz-utils
 # Tests delay packets with these.
 PACKAGES += vde-switch vde-wirefilter
+# What the daemon of LXD needs besides. It is unpacked, not installed.
+PACKAGES += libdqlite0 rsync
 # The linters of scripts.
 PACKAGES += shellcheck python3-venv
 
@@ -39,7 +41,7 @@ demo: packages toolchain
 # A plain `cargo test` is built incrementally and without optimising: sooner there after an edit, and slower to run.
 test: export CARGO_INCREMENTAL = 0
 test: export RUSTC_WORKSPACE_WRAPPER = $(CURDIR)/tests/optimise
-test: packages toolchain lint-scripts
+test: packages toolchain lint-scripts lxd
 	cargo fmt --check
 	cargo clippy --all-targets -- -D warnings
 	cargo test --no-run
@@ -127,6 +129,24 @@ ui: PACKAGES += fonts-inter $(if $(shell command -v npm),,npm)
 ui: packages toolchain
 	npm install --prefix target/axe --ignore-scripts --no-audit --no-fund axe-core@$(AXE_VERSION)
 	cargo test --test cluster ui:: -- --ignored --nocapture --test-threads 1
+
+# Seedbed against real servers. `make test` has LXD alone; these are a cluster of it, and Incus alone and as a cluster. Needs root.
+.PHONY: test-remote bench-remote lxd
+test-remote: PACKAGES += python3
+test-remote: export SEEDBED_REQUIRE_ROOT = 1
+test-remote: packages toolchain lxd
+	tests/remote/install-incus
+	for server in lxd-1 incus-1; do SEEDBED_REMOTE=$$server cargo test --test remote || exit 1; done
+	for server in lxd-3 incus-2; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored || exit 1; done
+
+# Profiles on a real LXD, beside the bare API calls, a loop of `lxc` and Ansible. Needs root and some minutes.
+bench-remote: PACKAGES += ansible python3 time
+bench-remote: packages toolchain lxd
+	cargo build --release --locked --package seedbed-lite
+	unshare --net --mount --pid --fork --kill-child --mount-proc tests/bench/remote.py target/release/seedbed-lite
+
+lxd: packages
+	tests/remote/unpack-lxd
 
 # The tests of the web page drive a browser.
 test ui: PACKAGES += chromium curl openssl python3

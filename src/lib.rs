@@ -17,12 +17,13 @@
 //! | `kinds` | the registry, the tables of keys and capabilities, and one folder for each kind of resource |
 //! | `manifest` | YAML text to documents with positions to a validated desired state |
 //! | `terminal` | screens, tables, failures and exit codes |
-//! | `lite` | `validate`, `schema` and `explain`. **The program `seedbed-lite` needs nothing below this row** |
 //! | `api` | LXD's wire format and Seedbed's own; server and client share it |
 //! | `plan` | desired and stored state to a plan, or to findings; pure |
 //! | `status` | what the terminal and the web page say of objects, so that both say the same |
 //! | `client` | the typed HTTP client |
 //! | `sync` | `trait Target`; directories, git checkouts, and the round that applies them |
+//! | `remote` | an existing LXD or Incus as a `Target`, through its REST API |
+//! | `lite` | the commands for manifests, from `validate` to `watch`. **The program `seedbed-lite` needs nothing below this row** |
 //! | `linux` | the real host |
 //! | `fake` | the simulated host |
 //! | `store` | Raft and SQLite; it knows no kind |
@@ -36,7 +37,7 @@
 //! | `membership` | feature: forming, joining, leaving, liveness, maintenance; the state directory |
 //! | `recovery` | feature: database backups, restores, lost quorums, new addresses |
 //! | `daemon` | wiring only: picks the host, and merges the routes and loops of the features |
-//! | `cli` | one file for each command of the program `seedbed` |
+//! | `cli` | one file for each further command of the program `seedbed` |
 //!
 //! A **feature** has its state, requests, routes and loops in its crate. A function takes the feature's state only when
 //! `ServerCore` or the replica is not enough. Features do not use each other, except that `recovery` replaces the store

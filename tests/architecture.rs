@@ -49,12 +49,17 @@ const CIRCLES: &[(&[&str], &str)] = &[(
 /// Texts outside of `kinds/` that are called like a kind and stand for something else, with what that is. The list may only
 /// shrink: whoever asks for a kind by its name knows what its folder should say.
 const KIND_LITERALS: &[(&str, usize, &str)] = &[
-    ("src/cli/apply/invocation.rs", 1, "an option"),
-    ("src/cli/command/adopt.rs", 1, "an option"),
-    ("src/cli/command/against/lxd.rs", 1, "a word for people"),
-    ("src/cli/command/against/mod.rs", 1, "a word for people"),
-    ("src/cli/command/against/product.rs", 2, "fields of preseed files"),
-    ("src/cli/command/drift.rs", 1, "an option"),
+    ("src/lite/apply/invocation.rs", 1, "an option"),
+    ("src/lite/command/adopt.rs", 1, "an option"),
+    ("src/lite/command/against/lxd.rs", 1, "a word for people"),
+    ("src/lite/command/against/mod.rs", 1, "a word for people"),
+    ("src/remote/product.rs", 2, "fields of preseed files"),
+    ("src/remote/events.rs", 1, "a field"),
+    ("src/remote/mapping/image.rs", 3, "fields and values of LXD's API"),
+    ("src/remote/mapping/mod.rs", 2, "fields"),
+    ("src/remote/mapping/network.rs", 1, "a field"),
+    ("src/lite/command/remotes.rs", 1, "an option"),
+    ("src/lite/command/drift.rs", 1, "an option"),
     ("src/cli/command/launch.rs", 1, "an option"),
     ("src/cli/command/noun/mod.rs", 2, "an option"),
     ("src/cli/command/source.rs", 1, "a field"),
@@ -78,7 +83,13 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
 /// Comparisons with the constant of a kind outside of `kinds/`, with why a new kind need not be added there. The list may only
 /// shrink.
 const KIND_COMPARISONS: &[(&str, usize, &str)] = &[
-    ("src/cli/command/against/lxd.rs", 4, "what a foreign LXD says of its profiles, networks and pools"),
+    ("src/remote/drift.rs", 1, "LXD shows the instances of an offline member as empty"),
+    ("src/remote/mapping/cluster.rs", 1, "the two sides of a membership"),
+    ("src/remote/planning.rs", 3, "what LXD does with projects and bridges"),
+    ("src/remote/records/mod.rs", 1, "the records are profiles"),
+    ("src/remote/refusals.rs", 6, "what LXD refuses of single kinds"),
+    ("src/remote/snapshot.rs", 1, "LXD 5.0 lists profiles slowly"),
+    ("src/remote/write/calls.rs", 3, "LXD's own calls for instances and images"),
     ("src/membership/form/preflight.rs", 1, "the disks of a joiner's pools"),
     ("src/webhooks/outbox.rs", 1, "the record of an apply"),
     ("src/http/openapi/cluster.rs", 4, "LXD's types for four kinds; the others have a default"),

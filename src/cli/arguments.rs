@@ -1,26 +1,23 @@
 //! The command line: global options, the verbs, and one noun for each resource kind.
 
 use std::ffi::OsString;
-use std::path::PathBuf;
 
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::command::{
-    adopt, apply, audit, backup, cluster, completions, config, confirm, console, copy, daemon, drift, exec, export,
-    file, get, history, hold, image, info, init, launch, list, logs, man, monitor, noun, operation, plan, power,
-    protect, publish, rebuild, remotes, snapshot, source, status, template, ui, undelete, volume, waitready, warning,
-    watch, webhook,
+    audit, backup, cluster, completions, config, console, copy, daemon, exec, file, get, image, info, init, launch,
+    list, logs, man, monitor, noun, operation, power, publish, rebuild, snapshot, source, template, ui, undelete,
+    volume, waitready, warning, webhook,
 };
-use super::remote::RemoteArgs;
 use super::sandbox;
-use crate::command::validate;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Kind, Resource as _};
+use seedbed_lite::command::ManifestVerb;
+use seedbed_lite::global::Global;
 use seedbed_lite::{explain, schema};
 use seedbed_model::program::full_version;
-use seedbed_terminal::options::OutputArgs;
 use seedbed_terminal::process::exit_codes;
-use seedbed_terminal::screen::{ListOptions, with_list_options};
+use seedbed_terminal::screen::with_list_options;
 
 const PROGRAM: &str = "seedbed";
 
@@ -36,65 +33,23 @@ pub struct Cli {
     pub verb: Verb,
 }
 
-/// Options of every command.
-#[derive(Args, Clone, Debug)]
-#[command(next_help_heading = "Options of every command")]
-pub struct Global {
-    /// The state directory of the daemon to talk to (its socket is DIR/unix.socket) [env: SEEDBED_DIR] [default:
-    /// /var/lib/seedbed]
-    // A default, not clap's `env`: usage lines would show the variable as if the option had been typed.
-    #[arg(long, global = true, value_name = "DIR", default_value_os_t = state_dir(), hide_default_value = true)]
-    pub state_dir: PathBuf,
-    /// Another machine to talk to.
-    #[command(flatten)]
-    pub remote: RemoteArgs,
-    /// How the output looks.
-    #[command(flatten)]
-    pub output: OutputArgs,
-    /// The options of a list, if the command is one and has any.
-    #[arg(skip)]
-    pub list: Option<&'static ListOptions>,
-}
-
 /// The commands that do not belong to a resource kind.
 #[derive(Subcommand, Debug)]
 pub enum Verb {
-    /// Check manifests without any daemon
-    Validate(validate::ValidateAgainstArgs),
-    /// Show what an apply would change
-    Plan(plan::PlanArgs),
-    /// Bring the cluster to the state that manifests declare
-    Apply(apply::ApplyArgs),
-    /// Keep the changes of an apply with --confirm
-    Confirm(confirm::ConfirmArgs),
-    /// Show the changes of past applies
-    History(history::HistoryArgs),
-    /// Keep the cluster at the state that a directory declares, in the foreground
-    Watch(watch::WatchArgs),
+    #[command(flatten)]
+    Manifests(ManifestVerb),
     /// Manage the directories and repositories that the cluster applies by itself
     Source(source::SourceArgs),
-    /// Manage the names of other servers: Seedbed, LXD or Incus
-    Remote(remotes::RemotesArgs),
-    /// Hand objects over to a source
-    Adopt(adopt::AdoptArgs),
-    /// Protect objects from deletion
-    Protect(protect::ProtectArgs),
     /// Cancel the deletion of objects while it is in progress
     Undelete(undelete::UndeleteArgs),
-    /// Show the status of every object on every member
-    Status(status::StatusArgs),
     /// Watch objects, members and instances on the whole screen
     Top,
     /// Show what is missing on this machine and wrong in this cluster, with the command for each
     Doctor,
     /// Show the logs of the daemons of all members
     Logs(logs::LogsArgs),
-    /// Show where the cluster differs from its manifests, or a member from the cluster
-    Drift(drift::DriftArgs),
     /// Print a link that opens the web page of the cluster
     Ui(ui::UiArgs),
-    /// Suspend sources and healing for an object for a time
-    Hold(hold::HoldArgs),
     /// Show who changed what, and verify the audit log
     Audit(audit::AuditArgs),
     /// Print the events of the whole cluster as they happen
@@ -105,8 +60,6 @@ pub enum Verb {
     Warning(warning::WarningArgs),
     /// Send events of the cluster to addresses outside of it
     Webhook(webhook::WebhookArgs),
-    /// Print the stored state as a manifest
-    Export(export::ExportArgs),
     /// List the objects of a kind, or show one
     Get(get::GetArgs),
     /// Make an instance from an image, and start it
@@ -181,27 +134,6 @@ pub enum Verb {
     Man(man::ManArgs),
 }
 
-impl Verb {
-    /// Whether it works on LXD and Incus in another way than on Seedbed.
-    pub fn is_for_manifests(&self) -> bool {
-        use Verb::{Adopt, Apply, Drift, Export, History, Hold, Plan, Protect, Status, Validate, Watch};
-        matches!(
-            self,
-            Adopt(_)
-                | Apply(_)
-                | Drift(_)
-                | Export(_)
-                | History(_)
-                | Hold(_)
-                | Plan(_)
-                | Protect(_)
-                | Status(_)
-                | Validate(_)
-                | Watch(_)
-        )
-    }
-}
-
 /// A parsed command line.
 pub enum CommandLine {
     /// A verb.
@@ -246,9 +178,7 @@ fn matches(arguments: &[OsString]) -> Result<ArgMatches, clap::Error> {
 /// Help, the version, or a usage error.
 pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Global, CommandLine), clap::Error> {
     let matches = matches(&Vec::from_iter(arguments))?;
-    // They last as long as the process, so that a `Screen` can be copied.
-    let list = ListOptions::of(&matches).map(|list| &*Box::leak(Box::new(list)));
-    let global = Global { list, ..Global::from_arg_matches(&matches)? };
+    let global = Global::of(&matches)?;
     if global.remote.remote_url.is_some() {
         refuse_local(&matches)?;
     }
@@ -281,11 +211,6 @@ fn refuse_local(matches: &ArgMatches) -> Result<(), clap::Error> {
     Ok(())
 }
 
-fn state_dir() -> PathBuf {
-    let named = std::env::var_os("SEEDBED_DIR").filter(|dir| !dir.is_empty());
-    named.map_or_else(|| PathBuf::from("/var/lib/seedbed"), PathBuf::from)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -315,7 +240,7 @@ mod tests {
         {
             let parsed = |program: Command| {
                 let mut matches = program.try_get_matches_from(words(line)).expect(line);
-                (matches.remove_one::<PathBuf>("state_dir"), matches.remove_subcommand())
+                (matches.remove_one::<std::path::PathBuf>("state_dir"), matches.remove_subcommand())
             };
             assert_eq!(parsed(reachable(&words(line))), parsed(command()), "{line}");
         }

@@ -1,19 +1,12 @@
 //! The command line. Everything a person reads or types goes through here; no other layer prints.
 
-mod apply;
 mod arguments;
 mod command;
-mod duration;
 mod editor;
-mod follow;
 mod instance;
 mod log_targets;
-mod remote;
 mod sandbox;
-mod session;
-mod status_view;
 mod terminal;
-mod time_left;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -21,6 +14,7 @@ use std::process::ExitCode;
 pub use seedbed_terminal::exit::Exit;
 
 use arguments::{CommandLine, Verb};
+use seedbed_lite::{apply, duration, follow, session, status_view, time_left};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::process;
 use session::Session;
@@ -41,19 +35,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
         Ok(parsed) => parsed,
         Err(refusal) => return process::refuse(&refusal),
     };
-    let screen = global.output.screen(global.list);
-    let session = match Session::open(&global.state_dir, global.remote.or_environment(), screen) {
-        Ok(session) => session,
-        Err(failure) => return screen.fail(&failure),
-    };
-    let ended = runtime(&invocation).and_then(|runtime| runtime.block_on(dispatch(invocation, &session)));
-    match ended {
-        Ok(_) if screen.list.is_some_and(|list| !list.is_used()) => {
-            screen.fail(&Failure::usage("--columns, --sort and --filter are for lists, and this is none"))
-        }
-        Ok(exit) => session.ended(exit),
-        Err(failure) => screen.fail(&failure),
-    }
+    global.run(runtime(&invocation), async |session| dispatch(invocation, session).await)
 }
 
 /// Checks that this program accepts a command line.
@@ -68,38 +50,24 @@ pub fn parses(arguments: impl IntoIterator<Item = String>) -> Result<(), String>
 }
 
 async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Failure> {
-    let is_for_manifests = matches!(&invocation, CommandLine::Verb(verb) if verb.is_for_manifests());
-    let session = &if is_for_manifests { session.detected().await? } else { session.clone() };
     let screen = session.screen;
     match invocation {
         CommandLine::Noun(kind, matches) => command::noun::run(kind, &matches, session).await,
         CommandLine::Volume(verb) => command::volume::run(&verb, session).await,
         CommandLine::Verb(verb) => match verb {
-            Verb::Validate(args) => command::validate::run(&args, session).await,
-            Verb::Plan(args) => command::plan::run(&args, session).await,
-            Verb::Apply(args) => command::apply::run(&args, session).await,
-            Verb::Confirm(args) => command::confirm::run(&args, session).await,
-            Verb::History(args) => command::history::run(&args, session).await,
+            Verb::Manifests(verb) => verb.run(session).await,
             Verb::Source(args) => command::source::run(&args, session).await,
-            Verb::Watch(args) => command::watch::run(&args, session).await,
-            Verb::Remote(args) => command::remotes::run(&args, session).await,
-            Verb::Adopt(args) => command::adopt::run(&args, session).await,
-            Verb::Protect(args) => command::protect::run(&args, session).await,
             Verb::Undelete(args) => command::undelete::run(&args, session).await,
             Verb::Explain(args) => seedbed_lite::explain::run(&args, screen),
-            Verb::Status(args) => command::status::run(&args, session).await,
             Verb::Top => command::top::run(session).await,
             Verb::Logs(args) => command::logs::run(&args, session).await,
             Verb::Doctor => command::doctor::run(session).await,
-            Verb::Drift(args) => command::drift::run(&args, session).await,
             Verb::Ui(args) => command::ui::run(&args, session).await,
-            Verb::Hold(args) => command::hold::run(&args, session).await,
             Verb::Audit(args) => command::audit::run(&args, session).await,
             Verb::Monitor(args) => command::monitor::run(&args, session).await,
             Verb::Operation(args) => command::operation::run(&args, session).await,
             Verb::Warning(args) => command::warning::run(&args, session).await,
             Verb::Webhook(args) => command::webhook::run(&args, session).await,
-            Verb::Export(args) => command::export::run(&args, session).await,
             Verb::Get(args) => command::get::run(args, session).await,
             Verb::Launch(args) => command::launch::run(&args, session).await,
             Verb::List(args) => command::list::run(&args, session).await,
@@ -138,12 +106,11 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
 }
 
 // A daemon uses all cores. A command is done before a second thread would have started.
-fn runtime(invocation: &CommandLine) -> Result<tokio::runtime::Runtime, Failure> {
-    let mut builder = match invocation {
+fn runtime(invocation: &CommandLine) -> tokio::runtime::Builder {
+    match invocation {
         CommandLine::Verb(Verb::Daemon(_)) => tokio::runtime::Builder::new_multi_thread(),
         CommandLine::Verb(_) | CommandLine::Noun(..) | CommandLine::Volume(_) => {
             tokio::runtime::Builder::new_current_thread()
         }
-    };
-    builder.enable_all().build().map_err(|cause| Failure::because("start the runtime", &cause))
+    }
 }

@@ -1,10 +1,19 @@
-//! The commands that need no daemon: `validate`, `schema` and `explain`. The program `seedbed-lite` has only these, and the
-//! full program has the same code.
+//! The commands that need no daemon in their own process: those for manifests. The program `seedbed-lite` has only these, and
+//! the full program has the same code.
 
+pub mod apply;
 mod checkout;
+pub mod command;
+pub mod duration;
 pub mod explain;
+pub mod follow;
+pub mod global;
 mod output;
 mod parallel;
+pub mod remote;
 pub mod schema;
+pub mod session;
+pub mod status_view;
+pub mod time_left;
 mod total;
 pub mod validate;

@@ -2,32 +2,34 @@
 
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
-use seedbed_lite::{explain, schema, validate};
+use seedbed_lite::command::ManifestVerb;
+use seedbed_lite::global::Global;
+use seedbed_lite::session::Session;
+use seedbed_lite::{explain, schema};
 use seedbed_model::program;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
-use seedbed_terminal::options::OutputArgs;
 use seedbed_terminal::process::{self, exit_codes};
-use seedbed_terminal::screen::Screen;
+use seedbed_terminal::screen::with_list_options;
 
 const PROGRAM: &str = env!("CARGO_BIN_NAME");
 
-/// Checks Seedbed manifests and the preseed files of LXD and Incus. To plan and apply, use the full program `seedbed`.
+/// Validates manifests, and applies them to Seedbed, LXD or Incus. The daemon is in the full program `seedbed`.
 #[derive(Parser)]
 #[command(name = PROGRAM, version, arg_required_else_help = true, max_term_width = 110, after_help = exit_codes())]
 struct LiteCommandLine {
-    #[command(flatten, next_help_heading = "Options of every command")]
-    output: OutputArgs,
+    #[command(flatten)]
+    global: Global,
     #[command(subcommand)]
     verb: LiteVerb,
 }
 
 #[derive(Subcommand)]
 enum LiteVerb {
-    /// Check manifests
-    Validate(Box<validate::ValidateArgs>),
+    #[command(flatten)]
+    Manifests(Box<ManifestVerb>),
     /// Explain a code of a finding, or a configuration key
     Explain(explain::ExplainArgs),
     /// Print the JSON Schema of manifests
@@ -39,24 +41,24 @@ enum LiteVerb {
 fn main() -> ExitCode {
     process::report_panics();
     program::declare_name(PROGRAM);
-    match LiteCommandLine::try_parse() {
-        Ok(LiteCommandLine { output, verb }) => {
-            let screen = output.screen(None);
-            run(&verb, screen).unwrap_or_else(|failure| screen.fail(&failure)).into()
+    let matches = with_list_options(LiteCommandLine::command()).try_get_matches();
+    match matches.and_then(|matches| Ok((Global::of(&matches)?, LiteVerb::from_arg_matches(&matches)?))) {
+        Ok((global, verb)) => {
+            global.run(tokio::runtime::Builder::new_current_thread(), async |session| run(&verb, session).await).into()
         }
         Err(refusal) => process::refuse(&refusal).into(),
     }
 }
 
-fn run(verb: &LiteVerb, screen: Screen) -> Result<Exit, Failure> {
+async fn run(verb: &LiteVerb, session: &Session) -> Result<Exit, Failure> {
     match verb {
-        LiteVerb::Validate(args) => validate::run(args, screen),
-        LiteVerb::Explain(args) => explain::run(args, screen),
-        LiteVerb::Schema(args) => schema::run(args, screen),
+        LiteVerb::Manifests(verb) => verb.run(session).await,
+        LiteVerb::Explain(args) => explain::run(args, session.screen),
+        LiteVerb::Schema(args) => schema::run(args, session.screen),
         LiteVerb::Other(words) => {
             let word = words.first().map_or("", String::as_str);
-            Err(Failure::usage(format!("{PROGRAM} has no command `{word}`: it has validate, explain and schema"))
-                .hint("the commands that need a cluster are in the full program: seedbed --help"))
+            Err(Failure::usage(format!("{PROGRAM} has no command `{word}`: see {PROGRAM} --help"))
+                .hint("the daemon and the commands for single objects are in the full program: seedbed --help"))
         }
     }
 }

@@ -6,13 +6,19 @@ use hyper::Method;
 use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, KeyPair, PKCS_ECDSA_P384_SHA384};
 use serde_json::json;
 
+use crate::info::Info;
+use crate::product;
 use crate::write::executor::write;
 use seedbed_api::{CertificateToken, paths};
 use seedbed_client::{Client, ClientError};
+use seedbed_kinds::tables::dialect::Product;
 use seedbed_model::Secret;
 
+/// The name of a new certificate in the trust store.
+const CLIENT_NAME: &str = "seedbed";
+
 /// What a server accepts from a client that it does not trust yet.
-pub enum Credential {
+pub enum TrustProof {
     /// The output of `config trust add`.
     Token(Secret),
     /// `core.trust_password`.
@@ -29,9 +35,9 @@ pub fn fingerprint_in(token: &Secret) -> Option<String> {
 ///
 /// # Errors
 /// When the system gives no random numbers.
-pub fn new_identity(name: &str) -> Result<(String, Secret), rcgen::Error> {
+pub fn new_identity() -> Result<(String, Secret), rcgen::Error> {
     let (mut parameters, key) = (CertificateParams::default(), KeyPair::generate_for(&PKCS_ECDSA_P384_SHA384)?);
-    parameters.distinguished_name.push(DnType::CommonName, name);
+    parameters.distinguished_name.push(DnType::CommonName, CLIENT_NAME);
     parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
     Ok((parameters.self_signed(&key)?.pem(), Secret::new(key.serialize_pem())))
 }
@@ -40,13 +46,15 @@ pub fn new_identity(name: &str) -> Result<(String, Secret), rcgen::Error> {
 ///
 /// # Errors
 /// When the server refuses the credential.
-pub async fn enrol(client: &Client, name: &str, credential: &Credential) -> Result<(), ClientError> {
-    let body = match credential {
-        // LXD 5.0 and Seedbed read a token from the first field, Incus and later LXD from the second.
-        Credential::Token(token) => {
-            json!({ "type": "client", "password": token.reveal(), "trust_token": token.reveal() })
+pub async fn enrol(client: &Client, info: &Info, proof: &TrustProof) -> Result<(), ClientError> {
+    // LXD 5.0 and Seedbed take a token in place of the password.
+    let has_field = info.extensions.contains("explicit_trust_token") || product::of(info) == Some(Product::Incus);
+    let body = match proof {
+        TrustProof::Token(token) if has_field => json!({ "type": "client", "trust_token": token.reveal() }),
+        TrustProof::Token(token) => json!({ "type": "client", "password": token.reveal() }),
+        TrustProof::Password(password) => {
+            json!({ "type": "client", "name": CLIENT_NAME, "password": password.reveal() })
         }
-        Credential::Password(password) => json!({ "type": "client", "name": name, "password": password.reveal() }),
     };
     write(client, Method::POST, paths::CERTIFICATES, &body).await
 }

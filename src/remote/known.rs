@@ -253,3 +253,32 @@ impl KnownRemote {
         Client::https(&address, &server?, Some(&identity)).map_err(unusable)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn found(home: &Path, config: &str) -> Result<Vec<String>, String> {
+        fs::write(home.join("config.yml"), config).expect("a file");
+        let variable = |name: &str| ["INCUS_CONF", "INCUS_DIR", "LXD_DIR"].contains(&name).then(|| home.to_owned());
+        let all = Remotes { variable: &variable }.all().map_err(|failure| failure.message)?;
+        let of_incus = all.iter().filter(|remote| remote.program == "incus");
+        Ok(of_incus
+            .map(|it| format!("{} {}", it.name, it.address.replace(&home.display().to_string(), "DIR")))
+            .collect())
+    }
+
+    #[test]
+    fn the_servers_of_a_client_are_remotes_and_its_image_servers_are_not() {
+        let home = tempfile::tempdir().expect("a directory");
+        let config = "default-remote: local\nremotes:\n  images: {addr: 'https://images.test', protocol: simplestreams, public: true}
+  local: {addr: 'unix://'}\n  other: {addr: 'unix:///run/other.socket'}\n  prod: {addr: 'https://a:8443, https://b:8443', protocol: incus}\n";
+        let expected =
+            ["local DIR/unix.socket", "other /run/other.socket", "prod https://a:8443", "incus DIR/unix.socket"];
+        for text in [config.to_owned(), format!("\u{feff}{}", config.replace('\n', "\r\n"))] {
+            assert_eq!(found(home.path(), &text), Ok(expected.map(str::to_owned).to_vec()));
+        }
+        assert_eq!(found(home.path(), "").expect("remotes").len(), 2);
+        assert!(found(home.path(), "remotes: [").expect_err("an error").contains("config.yml"));
+    }
+}

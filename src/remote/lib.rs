@@ -13,10 +13,12 @@
 
 mod drift;
 pub mod enrol;
+mod errors;
 mod events;
 pub mod extensions;
 pub mod info;
 pub mod known;
+mod link;
 mod mapping;
 mod ownership;
 mod paths;
@@ -31,5 +33,8 @@ mod view;
 mod write;
 
 pub use events::{ServerChange, ServerEvents};
-pub use records::lease::Lease;
+pub use records::lease::ServerLock;
 pub use target::LxdTarget;
+
+#[cfg(test)]
+mod tests;

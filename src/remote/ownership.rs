@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
+use crate::errors::{client_error, refused};
 use crate::records::inventory::Inventory;
-use crate::records::lease::{Lease, LockName};
 use crate::snapshot::ServerSnapshot;
-use crate::target::{LxdTarget, client_error, refused};
+use crate::target::LxdTarget;
 use crate::write::commit::store;
 use seedbed_api::ManageRequest;
 use seedbed_client::ClientError;
@@ -55,7 +55,7 @@ impl LxdTarget {
     }
 
     async fn inventory(&self) -> Result<Inventory, ClientError> {
-        Inventory::of(&self.snapshot().await?).map_err(client_error)
+        Inventory::of(&self.link.snapshot().await?).map_err(client_error)
     }
 
     async fn change_inventory(
@@ -63,13 +63,13 @@ impl LxdTarget {
         change: impl FnOnce(&mut Inventory, &ServerSnapshot) -> Result<(), ClientError>,
     ) -> Result<(), ClientError> {
         let locked = async {
-            let snapshot = self.snapshot().await?;
+            let snapshot = self.link.snapshot().await?;
             let mut inventory = Inventory::of(&snapshot).map_err(client_error)?;
             change(&mut inventory, &snapshot)?;
             inventory.bind(&snapshot);
-            store(&self.client, &inventory).await
+            store(&self.link.client, &inventory).await
         };
-        Lease::with(&self.client, LockName::of_applies(), &self.holder, locked).await
+        self.link.locked(locked).await
     }
 }
 

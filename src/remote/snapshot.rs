@@ -27,7 +27,7 @@ const LISTED_PROFILES_MAX: usize = 50;
 
 /// How much of a server is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reach {
+pub enum ReadExtent {
     /// The members, and the kinds that every preseed file may have.
     Preseed,
     /// All kinds.
@@ -69,13 +69,13 @@ impl ServerSnapshot {
     ///
     /// # Errors
     /// When a list cannot be read.
-    pub async fn read(client: &Client, reach: Reach) -> Result<Self, ClientError> {
+    pub async fn read(client: &Client, extent: ReadExtent) -> Result<Self, ClientError> {
         let server: Value = client.get(SERVER).await?;
         let at = Timestamp(jiff::Timestamp::now().as_millisecond());
         let mut snapshot = Self { info: Info::read(&server), at, ..Self::default() };
         snapshot.members.extend((!snapshot.info.is_clustered).then(|| snapshot.here()));
         snapshot.add(Key::server(), server);
-        for api in mapping::ALL.iter().filter(|api| is_listed(api, reach)) {
+        for api in mapping::ALL.iter().filter(|api| is_listed(api, extent)) {
             for (project, parent) in snapshot.lists_of(api) {
                 for item in snapshot.list(client, api, &project, &parent).await? {
                     snapshot.add_item(api, &project, &parent, item);
@@ -210,10 +210,10 @@ impl ServerSnapshot {
     }
 }
 
-fn is_listed(api: &ApiKind, reach: Reach) -> bool {
+fn is_listed(api: &ApiKind, extent: ReadExtent) -> bool {
     let handling = api.kind.handling();
     let is_in_preseed = api.is(Key::MEMBER) || (handling.in_lxd && handling.routes == Routes::Generic);
-    !api.kind.words().collection.is_empty() && (reach == Reach::Everything || is_in_preseed)
+    !api.kind.words().collection.is_empty() && (extent == ReadExtent::Everything || is_in_preseed)
 }
 
 /// Whether every member has keys of its own for an object.

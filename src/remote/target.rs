@@ -4,28 +4,24 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
+use crate::errors::client_error;
 use crate::events::ServerEvents;
 use crate::info::Info;
+use crate::link::{READ_LIMIT, ServerLink};
 use crate::records::inventory::Inventory;
-use crate::records::lease::{Lease, LockName, remove_records};
-use crate::snapshot::{ObjectAnswers, Reach, ServerSnapshot};
+use crate::records::lease::{LockName, ServerLock, remove_records};
+use crate::snapshot::ServerSnapshot;
 use crate::write::commit::commit;
 use crate::{drift, planning, view};
-use seedbed_api::{ApiError, ApplyReply, ApplyRequest, DriftReport, DriftRequest, ObjectsReply, PlanRequest};
+use seedbed_api::{ApplyReply, ApplyRequest, DriftReport, DriftRequest, ObjectsReply, PlanRequest};
 use seedbed_client::{Client, ClientError};
-use seedbed_kinds::Resource as _;
-use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::Dialect;
-use seedbed_model::{Desired, Key, ProjectName, Revision};
+use seedbed_model::{Desired, Key, Revision};
 use seedbed_plan::Plan;
 use seedbed_sync::refusal::barred;
 use seedbed_sync::target::{SecretsInPlan, Target, TargetCapabilities, TargetFuture};
 
-/// The time limit of a read.
-const READ_LIMIT: Duration = Duration::from_secs(60);
-/// The time limit of a write. A server formats the disk of a pool before it answers.
-const WRITE_LIMIT: Duration = Duration::from_secs(600);
 /// How long the snapshot of a plan or a commit also answers the read that follows it.
 const REUSE_MAX: Duration = Duration::from_secs(1);
 
@@ -35,9 +31,7 @@ pub struct LxdTarget {
     pub info: Info,
     /// Its product.
     pub product: Product,
-    pub(crate) client: Client,
-    /// Who has the lock, for those who wait for it.
-    pub(crate) holder: String,
+    pub(crate) link: ServerLink,
     /// The last snapshot, with its time while it may answer a read.
     last: Mutex<Option<(Option<Instant>, ServerSnapshot)>>,
 }
@@ -45,7 +39,7 @@ pub struct LxdTarget {
 impl LxdTarget {
     /// The target behind a client. `holder` names this process in the lock.
     pub fn new(client: &Client, info: Info, product: Product, holder: String) -> Self {
-        Self { info, product, client: client.with_timeout(WRITE_LIMIT), holder, last: Mutex::new(None) }
+        Self { link: ServerLink::new(client, &info, holder), info, product, last: Mutex::new(None) }
     }
 
     /// Removes the inventory and the locks. The objects stay.
@@ -53,15 +47,20 @@ impl LxdTarget {
     /// # Errors
     /// When another apply has the lock, or the server refuses.
     pub async fn release(&self) -> Result<(), ClientError> {
-        remove_records(&self.client, &self.holder).await
+        remove_records(&self.link.client, &self.link.holder).await
     }
 
     /// Makes this process the controller of a source, or names the process that is.
     ///
     /// # Errors
     /// When the server does not answer.
-    pub async fn lead(&self, source: &str) -> Result<Result<Lease, String>, ClientError> {
-        Lease::try_acquire(&self.client.with_timeout(READ_LIMIT), LockName::of_controller(source), &self.holder).await
+    pub async fn lead(&self, source: &str) -> Result<Result<ServerLock, String>, ClientError> {
+        ServerLock::try_acquire(
+            &self.link.client.with_timeout(READ_LIMIT),
+            LockName::of_controller(source),
+            &self.link.holder,
+        )
+        .await
     }
 
     /// Listens to the changes on the server.
@@ -69,7 +68,7 @@ impl LxdTarget {
     /// # Errors
     /// When the server does not answer.
     pub async fn events(&self) -> Result<ServerEvents, ClientError> {
-        ServerEvents::open(&self.client).await
+        ServerEvents::open(&self.link.client).await
     }
 
     /// Fits the export of the last read to this server, and returns the objects whose names no manifest can have.
@@ -82,23 +81,6 @@ impl LxdTarget {
             .map_or(Ok(Vec::new()), |(_, snapshot)| view::finish_export(desired, snapshot).map_err(client_error))
     }
 
-    /// Reads the server. A failure means that its state is unknown.
-    pub(crate) async fn snapshot(&self) -> Result<ServerSnapshot, ClientError> {
-        let server = self.info.display_name();
-        let unknown = |why: String| refused(503, format!("the state of {server} is unknown: {why}"));
-        let read = ServerSnapshot::read(&self.client.with_timeout(READ_LIMIT), Reach::Everything).await;
-        let snapshot = read.map_err(|error| unknown(error.to_string()))?;
-        // A server that answers over HTTPS has at least `core.https_address`, and every server has the default project.
-        let is_configured = |it: &ObjectAnswers| it.shared["config"].as_object().is_some_and(|it| !it.is_empty());
-        let hides_keys =
-            self.client.socket().is_none() && !snapshot.objects.get(&Key::server()).is_some_and(is_configured);
-        if hides_keys || !snapshot.objects.contains_key(&Project::key(ProjectName::DEFAULT)) {
-            let why = "it hides its configuration from a restricted client; use a certificate or socket that is not restricted";
-            return Err(unknown(why.to_owned()));
-        }
-        Ok(snapshot)
-    }
-
     fn keep(&self, snapshot: ServerSnapshot) {
         *self.last.lock() = Some((Some(Instant::now()), snapshot));
     }
@@ -107,7 +89,7 @@ impl LxdTarget {
         let last = self.last.lock().take().filter(|(at, _)| at.is_some_and(|at| at.elapsed() < REUSE_MAX));
         let snapshot = match last {
             Some((_, snapshot)) => snapshot,
-            None => self.snapshot().await?,
+            None => self.link.snapshot().await?,
         };
         let reply = view::reply(&snapshot, keys).map_err(client_error);
         *self.last.lock() = Some((None, snapshot));
@@ -128,7 +110,7 @@ impl Target for LxdTarget {
 
     fn plan(&self, request: PlanRequest, secrets: SecretsInPlan) -> TargetFuture<'_, Plan, ClientError> {
         Box::pin(async move {
-            let snapshot = self.snapshot().await?;
+            let snapshot = self.link.snapshot().await?;
             let (mut plan, state) = planning::plan(&request, &snapshot).map_err(client_error)?;
             if !request.whole && !plan.barred.is_empty() {
                 return Err(client_error(barred(plan.barred)));
@@ -143,14 +125,14 @@ impl Target for LxdTarget {
 
     fn drift<'a>(&'a self, request: &'a DriftRequest) -> TargetFuture<'a, DriftReport, ClientError> {
         Box::pin(async move {
-            let snapshot = self.snapshot().await?;
+            let snapshot = self.link.snapshot().await?;
             Ok(drift::report(request, &snapshot, &Inventory::of(&snapshot).map_err(client_error)?))
         })
     }
 
     fn commit<'a>(&'a self, request: &'a ApplyRequest) -> TargetFuture<'a, ApplyReply, ClientError> {
         Box::pin(async move {
-            let (reply, snapshot) = commit(self, request).await?;
+            let (reply, snapshot) = commit(&self.link, request).await?;
             self.keep(snapshot);
             Ok(reply)
         })
@@ -174,14 +156,4 @@ impl Target for LxdTarget {
             self.objects(keys).await
         })
     }
-}
-
-/// An error as if the server had answered with it.
-pub fn refused(status: u16, message: String) -> ClientError {
-    ClientError::Api { status, message, findings: Vec::new() }
-}
-
-/// An error of a decision as that of a call, as if a member had answered with it.
-pub fn client_error(ApiError { status, message, findings }: ApiError) -> ClientError {
-    ClientError::Api { status, message, findings }
 }

@@ -19,9 +19,9 @@ pub fn reply(snapshot: &ServerSnapshot, keys: &[Key]) -> Result<ObjectsReply, Ap
     let (liveness, offline) = (state::liveness(snapshot).members, snapshot.unknown.keys().cloned().collect());
     let mut reply = ObjectsReply { revision: state.revision, liveness, offline, ..ObjectsReply::default() };
     let keys: BTreeSet<&Key> = keys.iter().collect();
-    let is_asked = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
+    let is_requested = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
     let is_read = |key: &Key| mapping::of(key).is_some() || *key == Key::membership();
-    for mut object in state.objects.into_values().filter(|it| is_read(&it.key) && is_asked(&it.key)) {
+    for mut object in state.objects.into_values().filter(|it| is_read(&it.key) && is_requested(&it.key)) {
         let hidden = take_secrets(&mut object);
         reply.hidden.extend((!hidden.is_empty()).then(|| (object.key.to_string(), hidden)));
         object.applied = Some(remembered(&object, snapshot));

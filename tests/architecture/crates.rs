@@ -52,7 +52,9 @@ fn below(name: &str, crates: &BTreeMap<String, BTreeSet<String>>) -> BTreeSet<St
 
 #[test]
 fn the_small_program_has_no_daemon() {
-    assert_eq!(Vec::from_iter(below("lite", &dependencies())), ["host", "kinds", "manifest", "model", "terminal"]);
+    let without_daemon =
+        ["api", "client", "host", "kinds", "manifest", "model", "plan", "remote", "status", "sync", "terminal"];
+    assert_eq!(Vec::from_iter(below("lite", &dependencies())), without_daemon);
 }
 
 #[test]

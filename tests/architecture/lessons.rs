@@ -74,10 +74,10 @@ const LESSONS: &[Lesson] = &[
                 "drift_is_told_with_who_and_since_when_and_nothing_is_changed_by_looking",
             ),
             (
-                "src/cli/command/drift/expect.rs",
+                "src/lite/command/drift/expect.rs",
                 "entries_match_a_field_or_any_and_those_that_match_nothing_are_reported",
             ),
-            ("src/cli/command/drift/expect.rs", "an_entry_holds_until_its_day_is_over_and_is_reported_then"),
+            ("src/lite/command/drift/expect.rs", "an_entry_holds_until_its_day_is_over_and_is_reported_then"),
         ],
     ),
     (

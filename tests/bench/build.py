@@ -16,7 +16,7 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 RIVAL = "a5b9871b"
 # For each crate: a file of it in the release, and the same file now.
 EDITED = {
-    "cli": ("src/cli/duration.rs", "src/cli/duration.rs"),
+    "cli": ("src/cli/editor.rs", "src/cli/editor.rs"),
     "ui": ("src/ui/links.rs", "src/ui/links.rs"),
     "linux": ("src/host/linux/clock.rs", "src/linux/clock.rs"),
 }

@@ -175,7 +175,7 @@ fn every_code_that_the_source_uses_is_explained() {
 }
 
 /// What no file shows by itself, and the text in the tests that holds it instead.
-const NOT_IN_FILES: [(&str, &str); 45] = [
+const NOT_IN_FILES: [(&str, &str); 48] = [
     // Only the stored objects show these.
     ("SB083", "src/plan"),
     ("SB084", "src/service"),
@@ -195,7 +195,7 @@ const NOT_IN_FILES: [(&str, &str); 45] = [
     ("SB065", "src/plan"),
     ("SB066", "src/plan"),
     ("SB067", "src/plan"),
-    ("SB068", "src/cli/command"),
+    ("SB068", "src/lite/command"),
     ("SB069", "src/plan"),
     ("SB074", "src/plan"),
     ("SB075", "src/plan"),
@@ -210,8 +210,11 @@ const NOT_IN_FILES: [(&str, &str); 45] = [
     ("SB080", "src/plan"),
     ("SB082", "src/service"),
     ("SB140", "src/membership"),
-    ("SB142", "src/cli/command"),
-    ("SB143", "src/cli/command"),
+    ("SB142", "src/remote"),
+    ("SB143", "src/remote"),
+    ("SB085", "src/remote"),
+    ("SB086", "src/remote"),
+    ("SB087", "src/remote"),
     // Options of `plan` and `apply`, not files.
     ("SB180", "src/plan"),
     ("SB181", "src/plan"),

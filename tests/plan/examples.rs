@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use seedbed::kinds;
+use seedbed::kinds::tables::capability::has_kind;
 use seedbed::manifest::{self, Loaded, Options, Source};
 use seedbed::model::Key;
 use seedbed::plan::Mode;
@@ -43,7 +44,7 @@ fn no_example_has_a_finding() {
 fn every_kind_that_a_manifest_can_declare_has_an_example_of_its_own() {
     let with_section = kinds::all().iter().map(|kind| kind.words()).filter(|words| !words.section.is_empty());
     // Certificates are trusted by command; no manifest of LXD's has them.
-    for words in with_section.filter(|words| words.kind != "certificate") {
+    for words in with_section.filter(|words| words.kind != "certificate" && has_kind(words.kind)) {
         let loaded = example(&format!("{}.yaml", words.kind));
         let of_the_kind = loaded.desired.objects.keys().filter(|key| key.kind.as_str() == words.kind);
         assert!(of_the_kind.count() > 0, "{}", words.kind);

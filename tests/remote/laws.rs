@@ -208,3 +208,12 @@ fn the_next_apply_finishes_one_whose_server_was_killed() {
         server.apply(&manifest, "");
     });
 }
+
+#[test]
+fn the_example_converges() {
+    with(|server| {
+        let example = std::fs::read_to_string(seedbed_test_support::repository_file("examples/lxd-or-incus/site.yaml"));
+        server.apply(&example.expect("the example"), "");
+        assert_eq!(server.get("/1.0/network-zones/example.test/records/www")["entries"][0]["ttl"], 60);
+    });
+}

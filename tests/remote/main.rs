@@ -6,6 +6,7 @@
 mod access;
 mod controller;
 mod failures;
+mod images;
 mod instances;
 mod laws;
 mod members;

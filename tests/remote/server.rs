@@ -3,7 +3,7 @@
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,8 @@ const PATIENCE: Duration = Duration::from_secs(180);
 /// `/sys` has to show the interfaces of the namespace, and still the cgroups of the machine.
 const DAEMON: &str =
     "mount --rbind /sys/fs/cgroup cgroup; mount -t sysfs sysfs /sys; mount --rbind cgroup /sys/fs/cgroup
-umount -l cgroup; mount -t tmpfs none /run; mount --bind \"srv$MEMBER\" /srv; exec \"$0\" --group root";
+umount -l cgroup; mount -t tmpfs none /run; mount --bind \"srv$MEMBER\" /srv
+mount --bind subids /etc/subuid; mount --bind subids /etc/subgid; exec \"$0\" --group root";
 
 pub struct Server {
     pub is_incus: bool,
@@ -40,7 +41,9 @@ impl Drop for Process {
 pub fn with(test: impl FnOnce(&mut Server)) {
     match Server::start() {
         Some(mut server) => test(&mut server),
-        None => seedbed_test_support::skip("it needs root, and the daemon that SEEDBED_REMOTE names"),
+        None => {
+            seedbed_test_support::skip("it needs root, and the daemon that `make test` or `make test-remote` provides")
+        }
     }
 }
 
@@ -66,7 +69,7 @@ impl Server {
         let (product, members) = chosen.split_once('-').expect("PRODUCT-MEMBERS");
         let dir = tempfile::Builder::new().prefix("seedbed-remote").tempdir().expect("a directory");
         let mut server = Self { is_incus: product == "incus", networks: Vec::new(), daemons: Vec::new(), dir };
-        if !rustix::process::geteuid().is_root() || !Path::new(server.daemon()).exists() {
+        if !rustix::process::geteuid().is_root() || !server.daemon().exists() {
             return None;
         }
         // The users of containers pass through it.
@@ -77,6 +80,8 @@ impl Server {
         symlink(env!("CARGO_BIN_EXE_seedbed"), server.path("bin/seedbed")).expect("a link");
         symlink(if server.is_incus { "/usr/bin/incus" } else { "/usr/bin/lxc" }, server.path("bin/lxc"))
             .expect("a link");
+        symlink(server.daemon(), server.path("bin/daemon")).expect("a link");
+        server.write("subids", "root:1000000:1000000000\n");
         server.write("client/config.yml", "{}\n");
         (1..=members.parse().expect("a number")).for_each(|member| server.add_member(member));
         if server.is_clustered() {
@@ -85,8 +90,8 @@ impl Server {
         Some(server)
     }
 
-    fn daemon(&self) -> &'static str {
-        if self.is_incus { "/usr/libexec/incus/incusd" } else { "/usr/bin/lxd" }
+    fn daemon(&self) -> PathBuf {
+        if self.is_incus { "/usr/libexec/incus/incusd".into() } else { seedbed_test_support::lxd_program() }
     }
 
     pub fn members(&self) -> usize {
@@ -118,19 +123,11 @@ impl Server {
     pub fn start_member(&mut self, member: usize) {
         let log = fs::File::create(self.path(&format!("node{member}.log"))).expect("a log");
         let mut command = self.command(member, "unshare");
-        command.args([
-            "--mount",
-            "--pid",
-            "--fork",
-            "--kill-child",
-            "--mount-proc",
-            "sh",
-            "-ec",
-            DAEMON,
-            self.daemon(),
-        ]);
+        command
+            .args(["--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", DAEMON])
+            .arg(self.daemon());
         self.daemons[member - 1] = Some(Process(command.stdout(Stdio::null()).stderr(log).spawn().expect("a daemon")));
-        self.sh_on(member, &format!("{} waitready --timeout {}", self.daemon(), PATIENCE.as_secs()));
+        self.sh_on(member, &format!("daemon waitready --timeout {}", PATIENCE.as_secs()));
     }
 
     pub fn kill_member(&mut self, member: usize) {
@@ -140,7 +137,7 @@ impl Server {
     }
 
     fn form_cluster(&self) {
-        let init = if self.is_incus { "lxc admin init --preseed" } else { "lxd init --preseed" };
+        let init = if self.is_incus { "lxc admin init --preseed" } else { "daemon init --preseed" };
         self.sh(&format!("echo '{{config: {{core.https_address: \"10.86.0.1:8443\"}}, cluster: {{server_name: node1, enabled: true}}}}' | {init}"));
         for member in 2..=self.members() {
             let token = self.sh(&format!("lxc cluster add node{member} --quiet | tail -n 1"));
@@ -208,8 +205,11 @@ impl Server {
 
     /// Starts the same in the background, with its output in a file.
     pub fn spawn(&self, log: &str, arguments: &str) -> Process {
-        let script = format!("exec seedbed --remote local {arguments} >{log} 2>&1");
-        Process(self.command(1, "sh").args(["-c", &script]).spawn().expect("a shell"))
+        self.spawn_program(log, &format!("seedbed --remote local {arguments}"))
+    }
+
+    pub fn spawn_program(&self, log: &str, line: &str) -> Process {
+        Process(self.command(1, "sh").args(["-c", &format!("exec {line} >{log} 2>&1")]).spawn().expect("a shell"))
     }
 
     /// Applies a manifest as `site.yaml`, and checks that a second plan is empty.
@@ -232,13 +232,18 @@ impl Server {
         self.try_on(1, &format!("lxc query '{path}'")).0 == 0
     }
 
-    /// Imports a busybox image under an alias. Each alias has another fingerprint.
     pub fn import_image(&self, alias: &str) {
+        self.build_image(alias);
+        self.sh(&format!("lxc image import {alias}.tar --alias {alias}"));
+    }
+
+    /// Builds a busybox image as `ALIAS.tar`. Its fingerprint depends only on the alias.
+    pub fn build_image(&self, alias: &str) {
         let build = seedbed_test_support::repository_file("examples/busybox-image.sh");
         self.sh(&format!(
             "{} made.tar.gz; rm -rf image; mkdir image; tar -C image -xf made.tar.gz; echo {alias} > image/rootfs/etc/alias
             sed -i 's/^creation_date.*/creation_date: 1700000000/' image/metadata.yaml
-            tar -C image --sort=name --mtime=@1700000000 -cf image.tar metadata.yaml rootfs; lxc image import image.tar --alias {alias}",
+            tar -C image --sort=name --mtime=@1700000000 -cf {alias}.tar metadata.yaml rootfs",
             build.display()
         ));
     }

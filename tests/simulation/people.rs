@@ -47,7 +47,8 @@ fn in_the_manifest() -> Vec<(&'static str, &'static str)> {
         // Members, trust and sources are there by other ways.
         let is_plain = kind.handling().prune != Prune::Never && kind.owner(&Key::new("", "")).is_none();
         // Images are pulled by the service, which does not run here.
-        let is_plain = is_plain && kind.words().kind != "remote-image";
+        let is_plain =
+            is_plain && kind.words().kind != "remote-image" && kinds::tables::capability::has_kind(kind.words().kind);
         is_plain && !kind.words().section.is_empty() && !is_known(kind.words().kind)
     });
     let name = |kind: &dyn kinds::Kind| if kind.handling().parent.is_some() { "data/custom/sample" } else { "sample" };

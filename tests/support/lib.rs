@@ -22,3 +22,8 @@ pub fn skip(reason: &str) {
         "SEEDBED_REQUIRE_ROOT is set, and this test cannot run: {reason}"
     );
 }
+
+/// The daemon of LXD, where `make test` has unpacked it.
+pub fn lxd_program() -> PathBuf {
+    repository_file("target/lxd/usr/bin/lxd")
+}

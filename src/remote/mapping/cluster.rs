@@ -39,8 +39,9 @@ pub fn keep_groups(member: &mut Spec, stored: Option<&Spec>) {
 /// A group loses members after they have joined their other groups.
 pub fn only_add_members(group: &mut Spec, stored: Option<&Spec>) {
     let held = stored.and_then(|stored| stored.0.get(MEMBERS)?.as_array().cloned()).unwrap_or_default();
-    if let Some(members) = group.0.entry(MEMBERS).or_insert_with(|| json!([])).as_array_mut() {
-        members.extend(held);
+    if !held.is_empty() {
+        let declared = list(group, MEMBERS).cloned().unwrap_or_default();
+        group.0.insert(MEMBERS.to_owned(), [declared, held].concat().into());
     }
     respell(group);
 }

@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::LOCK_PREFIX;
+use crate::errors::refused;
 use crate::snapshot::users;
-use crate::target::refused;
 use crate::write::executor::{delete, write};
 use crate::{paths, records};
 use seedbed_client::{Client, ClientError};
@@ -45,7 +45,7 @@ struct LockRecord {
 }
 
 /// A lock that is held.
-pub struct Lease {
+pub struct ServerLock {
     client: Client,
     name: LockName,
     holder: String,
@@ -83,7 +83,7 @@ impl LockName {
     }
 }
 
-impl Lease {
+impl ServerLock {
     /// Runs `work` under a lock. When the lease cannot be renewed in time, `work` is cancelled.
     pub(crate) async fn with<T>(
         client: &Client,
@@ -200,7 +200,7 @@ impl Lease {
 
 /// Deletes all records of a server, unless a controller is at work there.
 pub async fn remove_records(client: &Client, holder: &str) -> Result<(), ClientError> {
-    let lease = Lease::acquire(client, LockName::of_applies(), holder).await?;
+    let lease = ServerLock::acquire(client, LockName::of_applies(), holder).await?;
     let (list, own) = (RecordList::read(client).await?, lease.name.key(lease.number));
     let others = || list.keys.iter().filter(|key| **key != own);
     for key in others() {

@@ -1,5 +1,5 @@
 //! Seedbed's own records on a server. Each is one key of a profile in the default project that no instance uses: a key on the
-//! objects of users would reach their guests and their copies.
+//! objects of users would extent their guests and their copies.
 
 pub mod digests;
 pub mod history;

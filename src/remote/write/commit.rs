@@ -5,12 +5,12 @@ use hyper::Method;
 use super::executor::{execute, write};
 use super::steps::{self, WriteStage, WriteStep};
 use super::turn;
+use crate::errors::{client_error, refused};
 use crate::extensions::listed;
+use crate::link::ServerLink;
 use crate::records::history::PastApply;
 use crate::records::inventory::Inventory;
-use crate::records::lease::{Lease, LockName};
 use crate::snapshot::ServerSnapshot;
-use crate::target::{LxdTarget, client_error, refused};
 use crate::{paths, planning, records};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_client::{Client, ClientError};
@@ -33,25 +33,23 @@ struct ApplyProgress {
 }
 
 /// Applies a request, and returns the server as it is afterwards.
-pub async fn commit(target: &LxdTarget, request: &ApplyRequest) -> Result<(ApplyReply, ServerSnapshot), ClientError> {
+pub async fn commit(link: &ServerLink, request: &ApplyRequest) -> Result<(ApplyReply, ServerSnapshot), ClientError> {
     if request.confirm_ms.is_some() {
-        return Err(client_error(planning::needs_seedbed("--confirm", &target.info.display_name())));
+        return Err(client_error(planning::needs_seedbed("--confirm", &link.server)));
     }
     let mut progress = ApplyProgress::default();
-    let outcome =
-        Lease::with(&target.client, LockName::of_applies(), &target.holder, locked(target, request, &mut progress))
-            .await;
+    let outcome = link.locked(locked(link, request, &mut progress)).await;
     outcome.map_err(|error| progress.explain(error))
 }
 
 async fn locked(
-    target: &LxdTarget,
+    link: &ServerLink,
     request: &ApplyRequest,
     progress: &mut ApplyProgress,
 ) -> Result<(ApplyReply, ServerSnapshot), ClientError> {
     let ApplyRequest { desired, merge, selection, sync_policy, back_to, expect, reason, .. } = request.clone();
     let request = PlanRequest { desired, merge, selection, sync_policy, back_to, whole: false };
-    let snapshot = target.snapshot().await?;
+    let snapshot = link.snapshot().await?;
     let (plan, state) = planning::plan(&request, &snapshot).map_err(client_error)?;
     if !plan.barred.is_empty() {
         return Err(client_error(barred(plan.barred)));
@@ -62,7 +60,7 @@ async fn locked(
     if plan.is_empty() {
         return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
     }
-    let (client, mut inventory) = (&target.client, Inventory::of(&snapshot).map_err(client_error)?);
+    let (client, mut inventory) = (&link.client, Inventory::of(&snapshot).map_err(client_error)?);
     let steps = steps::of(&plan, &state, &snapshot.info);
     if prepare(&steps, &mut inventory) {
         store(client, &inventory).await?;
@@ -70,14 +68,14 @@ async fn locked(
     progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
     let mut done = Vec::new();
     let executed = execute_steps(client, &steps, &mut inventory, (&mut done, progress)).await;
-    let after = target.snapshot().await;
+    let after = link.snapshot().await;
     // What was done is recorded also after a failure.
     after.iter().for_each(|after| inventory.bind(after));
     let revision = Revision(inventory.revision.0 + 1);
     if !done.is_empty() {
         inventory.add_to_history(PastApply::new(
             revision,
-            (snapshot.at, &target.holder, &reason),
+            (snapshot.at, &link.holder, &reason),
             &done,
             executed.is_err(),
         ));

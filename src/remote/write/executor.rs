@@ -5,7 +5,7 @@ use hyper::Method;
 use serde_json::Value;
 
 use super::calls::{ApiCall, WriteRequest, edited};
-use crate::target::refused;
+use crate::errors::refused;
 use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError};
 use seedbed_model::Spec;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+use crate::errors::refused;
 use crate::paths;
-use crate::target::refused;
 use seedbed_client::{Client, ClientError};
 use seedbed_model::Key;
 

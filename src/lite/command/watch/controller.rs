@@ -6,9 +6,9 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::feed::SetFeed;
 use super::follow;
-use super::round::Watch;
+use super::round::Watcher;
 use crate::session::failure;
-use seedbed_remote::{Lease, LxdTarget, ServerChange, ServerEvents};
+use seedbed_remote::{LxdTarget, ServerChange, ServerEvents, ServerLock};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -22,8 +22,8 @@ const CHANGES_MAX: usize = 1_000;
 /// Follows the sets whenever this process has the lock. `lease` outlives a cancellation, so that the caller can release it.
 pub async fn run(
     lxd: &LxdTarget,
-    lease: &mut Option<Lease>,
-    watch: &mut Watch<'_>,
+    lease: &mut Option<ServerLock>,
+    watch: &mut Watcher<'_>,
     feed: &mut SetFeed,
 ) -> Result<Option<Exit>, Failure> {
     loop {
@@ -43,7 +43,7 @@ pub async fn run(
 }
 
 /// Waits until this process has the lock.
-async fn lead(lxd: &LxdTarget, watch: &mut Watch<'_>) -> Lease {
+async fn lead(lxd: &LxdTarget, watch: &mut Watcher<'_>) -> ServerLock {
     let (source, mut named) = (watch.source().unwrap_or_default(), None);
     loop {
         let answer = lxd.lead(&source).await;

@@ -1,10 +1,10 @@
-//! `seedbed validate PATH…`: the validation of the crate `lite`, and the comparison with a running server.
+//! `seedbed validate PATH…`: the validation of the files, and the comparison with a running server.
 
 use clap::Args;
 
 use super::against::Against;
 use crate::session::Session;
-use seedbed_lite::validate;
+use crate::validate;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 

@@ -1,6 +1,6 @@
 //! Commits a plan, waits until all members have applied it, and reports the result.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::json;
 
@@ -49,6 +49,7 @@ pub async fn execute(invocation: &Invocation, limit: Duration, session: &Session
 /// # Errors
 /// A stale plan, or an error of the daemon.
 pub async fn commit(plan: Plan, invocation: &Invocation, limit: Duration, session: &Session) -> Result<Done, Failure> {
+    let begun = Instant::now();
     let sent = if plan.is_empty() { None } else { Some(send(&plan, invocation, session).await?) };
     let revision = sent.as_ref().and_then(|reply| reply.revision);
     let confirm_until = sent.and_then(|reply| reply.confirm_until);
@@ -58,7 +59,11 @@ pub async fn commit(plan: Plan, invocation: &Invocation, limit: Duration, sessio
         None => invocation.desired.objects.keys().filter(|key| !plan.left_out.contains(key)).cloned().collect(),
     };
     let goal = Goal { keys: &keys, revision: revision.unwrap_or_default(), limit };
-    let followed = follow(&goal, session).await?;
+    let mut followed = follow(&goal, session).await?;
+    // LXD and Incus do their work before they answer.
+    if session.lxd().is_some() {
+        followed.elapsed = begun.elapsed();
+    }
     Ok(Done { plan, revision, confirm_until, followed })
 }
 

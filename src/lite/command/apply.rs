@@ -114,7 +114,7 @@ impl ApplyArgs {
             confirm: self.confirm,
             reason: self.reason().to_owned(),
             shows_secrets: self.how.show_secrets,
-            patience: self.timeout,
+            member_timeout: self.timeout,
             ..invocation
         })
     }

@@ -19,7 +19,7 @@ use crate::duration;
 use crate::session::Session;
 use controller::DriftHints;
 use feed::SetFeed;
-use round::{RoundOutcome, Watch};
+use round::{RoundOutcome, Watcher};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
@@ -78,7 +78,7 @@ impl WatchArgs {
 /// # Errors
 /// When standard output cannot be written. Errors of a set or of the daemon are reported, and the apply is tried again.
 pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
-    let (mut feed, mut watch) = (SetFeed::new(args)?, Watch::new(args, session));
+    let (mut feed, mut watch) = (SetFeed::new(args)?, Watcher::new(args, session));
     let _listener = match args.listen {
         Some(address) => Some(health::serve(address, &watch.health).await?),
         None => None,
@@ -115,7 +115,7 @@ async fn stop_signal() {
 
 /// Applies each set, and repairs after each hint. Returns the exit code of `--once`, or `None` when the user has interrupted.
 async fn follow(
-    watch: &mut Watch<'_>,
+    watch: &mut Watcher<'_>,
     feed: &mut SetFeed,
     mut hints: Option<DriftHints<'_>>,
 ) -> Result<Option<Exit>, Failure> {

@@ -34,14 +34,17 @@ pub async fn plan(invocation: &Invocation, session: &Session) -> Result<Plan, Fa
 /// # Errors
 /// An error of the daemon.
 pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, Failure> {
-    let (begun, mut has_said) = (Instant::now(), false);
+    let (begun, mut has_reported) = (Instant::now(), false);
     loop {
         match session.target().plan(invocation.request(), invocation.secrets()).await {
             Err(ClientError::Api { message, findings, .. })
-                if findings.iter().any(|it| it.code == UNKNOWN_MEMBER) && begun.elapsed() < invocation.patience =>
+                if findings.iter().any(|it| it.code == UNKNOWN_MEMBER)
+                    && begun.elapsed() < invocation.member_timeout =>
             {
-                if !std::mem::replace(&mut has_said, true) {
-                    session.screen.say(&format!("Waiting up to {}: {message}", duration::show(invocation.patience)));
+                if !std::mem::replace(&mut has_reported, true) {
+                    session
+                        .screen
+                        .say(&format!("Waiting up to {}: {message}", duration::show(invocation.member_timeout)));
                 }
                 tokio::time::sleep(MEMBER_POLL_INTERVAL).await;
             }

@@ -65,7 +65,12 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     if !session.screen.format.is_for_programs() {
         session.screen.say(&view.summary());
     }
+    let unknown = view.offline.iter().filter(|_| session.lxd().is_some());
+    unknown.clone().for_each(|member| {
+        session.screen.say(&format!("{member} does not answer: its keys and instances are unknown"))
+    });
     let is_well = view.is_converged()
+        && unknown.count() == 0
         && view.log_faults.is_empty()
         && !view.notices.iter().any(|notice| notice.is_stalled_source());
     Ok(if is_well { Exit::Done } else { Exit::NotConverged })
@@ -95,7 +100,12 @@ pub fn show(view: &StatusView, display_time: &DisplayTime, session: &Session) ->
 
 /// The status with the long steps of all members. When these cannot be read, the rest is still true.
 async fn with_steps(reply: &ObjectsReply, keys: &[Key], session: &Session) -> StatusView {
-    let view = StatusView::of(reply, keys);
+    let mut view = StatusView::of(reply, keys);
+    if session.lxd().is_some() {
+        // The advice on silent members is for Seedbed's own.
+        view.silent.clear();
+        return view;
+    }
     if !view.is_in_progress() {
         return view;
     }

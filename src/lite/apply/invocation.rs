@@ -91,7 +91,7 @@ pub struct Invocation {
     /// See [`How::show_secrets`].
     pub shows_secrets: bool,
     /// How long to wait for a member of an LXD or Incus without which there is no plan.
-    pub patience: Duration,
+    pub member_timeout: Duration,
 }
 
 impl Invocation {
@@ -109,7 +109,7 @@ impl Invocation {
             confirm: None,
             reason: String::new(),
             shows_secrets: how.show_secrets,
-            patience: Duration::ZERO,
+            member_timeout: Duration::ZERO,
         }
     }
 

@@ -39,7 +39,7 @@ pub enum RoundOutcome {
     Ended,
 }
 
-pub struct Watch<'a> {
+pub struct Watcher<'a> {
     pub args: &'a WatchArgs,
     pub health: WatchHealth,
     session: &'a Session,
@@ -49,7 +49,7 @@ pub struct Watch<'a> {
     last_shown: String,
 }
 
-impl<'a> Watch<'a> {
+impl<'a> Watcher<'a> {
     pub fn new(args: &'a WatchArgs, session: &'a Session) -> Self {
         Self { args, health: WatchHealth::default(), session, in_force: None, last_shown: String::new() }
     }

@@ -16,7 +16,7 @@ use seedbed_plan::{Context, Mode, plan};
 use seedbed_remote::extensions::{ServerExtensions, extensions_of_members, lacking};
 use seedbed_remote::info::Info;
 use seedbed_remote::refusals::impossible;
-use seedbed_remote::snapshot::{Reach, ServerSnapshot};
+use seedbed_remote::snapshot::{ReadExtent, ServerSnapshot};
 use seedbed_remote::{product, state};
 use seedbed_terminal::input::{Input, plural};
 
@@ -51,7 +51,7 @@ async fn compare(client: &Client, info: &Info, input: &mut Input) -> Result<Comp
         let server = format!("{}, as an untrusted client: only its extensions", info.display_name());
         return Ok(Comparison { server, is_whole, findings });
     }
-    let answers = ServerSnapshot::read(client, Reach::Preseed).await?;
+    let answers = ServerSnapshot::read(client, ReadExtent::Preseed).await?;
     let state = state::of(&answers);
     if has_root(&state) {
         input.loaded.findings.retain(|finding| finding.code != "SB116");

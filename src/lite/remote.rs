@@ -112,7 +112,7 @@ impl RemoteArgs {
 
 /// Whether a remote is given by its address. No name has a colon.
 pub fn is_url(place: &str) -> bool {
-    place.contains(':') && socket_of(place).is_none()
+    (place.is_empty() || place.contains(':')) && socket_of(place).is_none()
 }
 
 /// The socket of `unix://PATH`, or of a path with a slash. A directory stands for its `unix.socket`.

@@ -206,7 +206,7 @@ impl Session {
 /// This process, for those who wait for its lock and for the history.
 fn holder() -> String {
     let (user, host) = (
-        std::env::var("USER").unwrap_or_else(|_| rustix::process::getuid().as_raw().to_string()),
+        std::env::var("USER").unwrap_or_else(|_| format!("uid {}", rustix::process::getuid().as_raw())),
         rustix::system::uname(),
     );
     format!("{user}@{}, process {}", host.nodename().to_string_lossy(), std::process::id())

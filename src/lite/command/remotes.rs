@@ -11,7 +11,7 @@ use crate::remote::{RemoteArgs, socket_of};
 use crate::session::{Session, failure};
 use seedbed_client::{Client, Identity, fetch_certificate, fingerprint};
 use seedbed_model::{Secret, split_address};
-use seedbed_remote::enrol::{self, Credential};
+use seedbed_remote::enrol::{self, TrustProof};
 use seedbed_remote::info::Info;
 use seedbed_remote::known::{KnownRemote, Remotes};
 use seedbed_terminal::exit::Exit;
@@ -134,14 +134,13 @@ async fn add_https(args: &AddRemoteArgs, session: &Session) -> Result<Info, Fail
     };
     let (certificate, key) = match session.remote.identity_pems(&url)? {
         Some((certificate, key)) => (certificate, Secret::new(key)),
-        None => enrol::new_identity("seedbed").map_err(|cause| Failure::because("make a certificate", &cause))?,
+        None => enrol::new_identity().map_err(|cause| Failure::because("make a certificate", &cause))?,
     };
     let identity = Identity::from_pem(&certificate, key.reveal()).map_err(failure)?;
     let client = Client::https(&address, &server, Some(&identity)).map_err(failure)?.with_timeout(ANSWER_LIMIT);
-    if let Some(credential) = credential
-        && !query(&client).await?.is_trusted
-    {
-        enrol::enrol(&client, "seedbed", &credential).await.map_err(|error| untrusted(&url, &format!(": {error}")))?;
+    let stranger = query(&client).await?;
+    if let Some(credential) = credential.filter(|_| !stranger.is_trusted) {
+        enrol::enrol(&client, &stranger, &credential).await.map_err(|error| untrusted(&url, &format!(": {error}")))?;
     }
     let info = Some(query(&client).await?).filter(|info| info.is_trusted).ok_or_else(|| untrusted(&url, ""))?;
     Remotes::OF_ENVIRONMENT.add(&args.name, &url, Some([&server, &certificate, key.reveal()]))?;
@@ -204,8 +203,8 @@ fn untrusted(url: &str, cause: &str) -> Failure {
 }
 
 impl AddRemoteArgs {
-    fn credential(&self) -> Result<Option<Credential>, Failure> {
-        let Some(file) = &self.password_file else { return Ok(self.token.clone().map(Credential::Token)) };
+    fn credential(&self) -> Result<Option<TrustProof>, Failure> {
+        let Some(file) = &self.password_file else { return Ok(self.token.clone().map(TrustProof::Token)) };
         let text = if file == Path::new("-") {
             std::io::read_to_string(std::io::stdin())
         } else {
@@ -214,6 +213,6 @@ impl AddRemoteArgs {
         let text =
             text.map_err(|cause| Failure::because(format!("read {}", file.display()), &cause).exiting(Exit::NoInput))?;
         let password = text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
-        Ok(Some(Credential::Password(Secret::new(password.to_owned()))))
+        Ok(Some(TrustProof::Password(Secret::new(password.to_owned()))))
     }
 }

@@ -7,7 +7,6 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use super::session::{Session, failure};
 use super::status_view::{Row, StatusView};
-use super::terminal;
 use super::time_left::StepTimer;
 use seedbed_model::{Key, Revision};
 use seedbed_terminal::failure::Failure;
@@ -164,9 +163,9 @@ impl Progress {
             }
         }
         lines.append(&mut others);
-        let room = match terminal::size() {
-            (_, 0) => OPEN_LINES_MAX,
-            (_, height) => OPEN_LINES_MAX.min(usize::from(height / 2)),
+        let room = match rustix::termios::tcgetwinsize(std::io::stdout()).map_or(0, |size| size.ws_row) {
+            0 => OPEN_LINES_MAX,
+            height => OPEN_LINES_MAX.min(usize::from(height / 2)),
         };
         if lines.len() > room {
             let more = lines.split_off(room).len();

@@ -1,0 +1,67 @@
+//! The options of every command, and the run of a command with them.
+
+use std::path::PathBuf;
+
+use clap::{ArgMatches, Args, FromArgMatches as _};
+use tokio::runtime::Builder;
+
+use crate::remote::RemoteArgs;
+use crate::session::Session;
+use seedbed_terminal::exit::Exit;
+use seedbed_terminal::failure::Failure;
+use seedbed_terminal::options::OutputArgs;
+use seedbed_terminal::screen::ListOptions;
+
+/// Options of every command.
+#[derive(Args, Clone, Debug)]
+#[command(next_help_heading = "Options of every command")]
+pub struct Global {
+    /// The state directory of the daemon to talk to (its socket is DIR/unix.socket) [env: SEEDBED_DIR] [default:
+    /// /var/lib/seedbed]
+    // A default, not clap's `env`: usage lines would show the variable as if the option had been typed.
+    #[arg(long, global = true, value_name = "DIR", default_value_os_t = state_dir(), hide_default_value = true)]
+    pub state_dir: PathBuf,
+    /// Another machine to talk to.
+    #[command(flatten)]
+    pub remote: RemoteArgs,
+    /// How the output looks.
+    #[command(flatten)]
+    pub output: OutputArgs,
+    /// The options of a list, if the command is one and has any.
+    #[arg(skip)]
+    pub list: Option<&'static ListOptions>,
+}
+
+impl Global {
+    /// The options of a parsed command line.
+    ///
+    /// # Errors
+    /// When the command line has no such options.
+    pub fn of(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        // They last as long as the process, so that a `Screen` can be copied.
+        let list = ListOptions::of(matches).map(|list| &*Box::leak(Box::new(list)));
+        Ok(Self { list, ..Self::from_arg_matches(matches)? })
+    }
+
+    /// Runs a command on a runtime of this kind, shows its failure, and returns its exit code.
+    pub fn run(self, mut runtime: Builder, command: impl AsyncFnOnce(&Session) -> Result<Exit, Failure>) -> Exit {
+        let screen = self.output.screen(self.list);
+        let ended = Session::open(&self.state_dir, self.remote.or_environment(), screen).and_then(|session| {
+            let runtime =
+                runtime.enable_all().build().map_err(|cause| Failure::because("start the runtime", &cause))?;
+            Ok(session.ended(runtime.block_on(command(&session))?))
+        });
+        match ended {
+            Ok(_) if screen.list.is_some_and(|list| !list.is_used()) => {
+                screen.fail(&Failure::usage("--columns, --sort and --filter are for lists, and this is none"))
+            }
+            Ok(exit) => exit,
+            Err(failure) => screen.fail(&failure),
+        }
+    }
+}
+
+fn state_dir() -> PathBuf {
+    let named = std::env::var_os("SEEDBED_DIR").filter(|dir| !dir.is_empty());
+    named.map_or_else(|| PathBuf::from("/var/lib/seedbed"), PathBuf::from)
+}

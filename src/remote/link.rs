@@ -1,0 +1,53 @@
+//! The connection to a server: reads that tell "unknown" from "empty", and writes under the lock.
+
+use std::time::Duration;
+
+use crate::errors::refused;
+use crate::info::Info;
+use crate::records::lease::{LockName, ServerLock};
+use crate::snapshot::{ObjectAnswers, ReadExtent, ServerSnapshot};
+use seedbed_client::{Client, ClientError};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::project::Project;
+use seedbed_model::{Key, ProjectName};
+
+/// The time limit of a read.
+pub const READ_LIMIT: Duration = Duration::from_secs(60);
+/// The time limit of a write. A server formats the disk of a pool before it answers.
+const WRITE_LIMIT: Duration = Duration::from_secs(600);
+
+pub struct ServerLink {
+    pub client: Client,
+    /// The product and its version.
+    pub server: String,
+    /// This process, for the history and for those who wait for its lock.
+    pub holder: String,
+}
+
+impl ServerLink {
+    pub fn new(client: &Client, info: &Info, holder: String) -> Self {
+        Self { client: client.with_timeout(WRITE_LIMIT), server: info.display_name(), holder }
+    }
+
+    /// Runs `work` under the lock of applies.
+    pub async fn locked<T>(&self, work: impl Future<Output = Result<T, ClientError>>) -> Result<T, ClientError> {
+        ServerLock::with(&self.client.with_timeout(READ_LIMIT), LockName::of_applies(), &self.holder, work).await
+    }
+
+    /// Reads the server. A failure means that its state is unknown.
+    pub async fn snapshot(&self) -> Result<ServerSnapshot, ClientError> {
+        let server = &self.server;
+        let unknown = |why: String| refused(503, format!("the state of {server} is unknown: {why}"));
+        let read = ServerSnapshot::read(&self.client.with_timeout(READ_LIMIT), ReadExtent::Everything).await;
+        let snapshot = read.map_err(|error| unknown(error.to_string()))?;
+        // A server that answers over HTTPS has at least `core.https_address`, and every server has the default project.
+        let is_configured = |it: &ObjectAnswers| it.shared["config"].as_object().is_some_and(|it| !it.is_empty());
+        let hides_keys =
+            self.client.socket().is_none() && !snapshot.objects.get(&Key::server()).is_some_and(is_configured);
+        if hides_keys || !snapshot.objects.contains_key(&Project::key(ProjectName::DEFAULT)) {
+            let why = "it hides its configuration from a restricted client; use a certificate or socket that is not restricted";
+            return Err(unknown(why.to_owned()));
+        }
+        Ok(snapshot)
+    }
+}
