@@ -19,7 +19,7 @@ install: $(BUILT)
 
 uninstall:
 	cd "$(DESTDIR)$(PREFIX)" && rm -rf bin/seedbed lib/systemd/system/seedbed.service lib/systemd/system/seedbed-containers.service \
-	    lib/sysusers.d/seedbed.conf lib/tmpfiles.d/seedbed.conf share/seedbed share/man/man1/seedbed.1 share/man/man1/seedbed-*.1 \
+	    lib/systemd/system/seedbed-watch@.service lib/sysusers.d/seedbed.conf lib/tmpfiles.d/seedbed.conf share/seedbed share/man/man1/seedbed.1 share/man/man1/seedbed-*.1 \
 	    share/bash-completion/completions/seedbed share/fish/vendor_completions.d/seedbed.fish share/zsh/*/_seedbed
 
 sbom: toolchain
