@@ -19,6 +19,8 @@ fn the_readme_works_as_it_is_typed() {
         lab.start_imagined();
         let mut page = Page::read("README.md");
         page.prepare(lab);
+        // These are typed beside a real LXD.
+        ["seedbed export", "seedbed plan", "lxc", "seedbed drift"].into_iter().for_each(|start| drop(page.take(start)));
         page.replace("https://git.example.org/ops/site.git", &repository(lab, "site"));
         page.run_rest(lab);
         lab.nodes[1].wait_members(2, "Online");
