@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+"""remote.py PROGRAM: applies 200 profiles to a real LXD with Seedbed, the bare API calls, a loop of `lxc` and Ansible.
+
+`make bench-remote` runs it in namespaces of its own. Each round has a new LXD for each tool. Prints a table of medians.
+"""
+
+import http.client
+import json
+import os
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+PROFILES = 200
+ROUNDS = int(os.environ.get("ROUNDS", "3"))
+LXD = str(Path(__file__).resolve().parents[2] / "target/lxd/usr/bin/lxd")
+STAGES = ("first", "again", "one changed")
+
+Profile = dict[str, Any]
+Tool = Callable[[Path, list[Profile]], None]
+
+
+class Api(http.client.HTTPConnection):
+    def __init__(self, home: Path) -> None:
+        super().__init__("lxd")
+        self.sock = socket.socket(socket.AF_UNIX)
+        self.sock.connect(str(home / "unix.socket"))
+
+    def call(self, method: str, path: str, body: Profile | None = None) -> Any:
+        self.request(method, path, None if body is None else json.dumps(body))
+        answer = json.loads(self.getresponse().read())
+        if answer["type"] == "error":
+            raise RuntimeError(answer["error"])
+        return answer["metadata"]
+
+
+def run(home: Path, *command: str, text: str = "", check: bool = True) -> None:
+    environment = {**os.environ, "LXD_DIR": str(home), "LXD_CONF": str(home / "client"), "HOME": str(home)}
+    done = subprocess.run(command, input=text, text=True, env=environment, cwd=home, capture_output=True, check=False)
+    if check and done.returncode:
+        raise RuntimeError(f"{command}: {done.stdout}{done.stderr}")
+
+
+@contextmanager
+def server() -> Iterator[Path]:
+    with tempfile.TemporaryDirectory() as name:
+        home, quiet = Path(name), subprocess.DEVNULL
+        command = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", LXD]
+        daemon = subprocess.Popen(command, env={**os.environ, "LXD_DIR": name}, stdout=quiet, stderr=quiet)
+        try:
+            run(home, LXD, "waitready", "--timeout", "120")
+            yield home
+        finally:
+            daemon.kill()
+            daemon.wait()
+            time.sleep(0.5)
+
+
+def profiles(count: int, first_cpu: str = "1") -> list[Profile]:
+    def one(number: int) -> Profile:
+        config = {"limits.cpu": "1" if number else first_cpu, "user.number": str(number)}
+        devices = {"data": {"type": "disk", "path": "/data", "source": "/srv"}}
+        return {"name": f"p{number}", "description": "", "config": config, "devices": devices}
+
+    return [one(number) for number in range(count)]
+
+
+def floor(home: Path, wanted: list[Profile]) -> None:
+    api = Api(home)
+    found = {profile["name"]: profile for profile in api.call("GET", "/1.0/profiles?recursion=1")}
+    for profile in wanted:
+        if profile["name"] not in found:
+            api.call("POST", "/1.0/profiles", profile)
+        elif found[profile["name"]]["config"] != profile["config"]:
+            api.call("PUT", f"/1.0/profiles/{profile['name']}", profile)
+
+
+def seedbed(home: Path, wanted: list[Profile]) -> None:
+    (home / "site.yaml").write_text(json.dumps({"profiles": wanted}))
+    program = str(Path(sys.argv[1]).resolve())
+    run(home, "/usr/bin/time", "-f", "%M", "-a", "-o", "memory", program, "apply", "site.yaml", "--remote", "lxd")
+
+
+def loop(home: Path, wanted: list[Profile]) -> None:
+    for profile in wanted:
+        run(home, "lxc", "profile", "create", profile["name"], check=False)
+        run(home, "lxc", "profile", "edit", profile["name"], text=json.dumps(profile))
+
+
+def ansible(home: Path, wanted: list[Profile]) -> None:
+    module = {field: f"{{{{ item.{field} }}}}" for field in ("name", "config", "devices")}
+    task = {"community.general.lxd_profile": {**module, "url": f"unix:{home}/unix.socket"}, "loop": wanted}
+    (home / "play.yml").write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": [task]}]))
+    run(
+        home,
+        "ansible-playbook",
+        "-e",
+        "ansible_python_interpreter=/usr/bin/python3",
+        "-e",
+        "ansible_pipelining=1",
+        "play.yml",
+    )
+
+
+def stages(tool: Tool, count: int) -> tuple[list[float], int]:
+    """The seconds of each stage, and the most memory of Seedbed in MiB."""
+    with server() as home:
+        seconds = []
+        for wanted in (profiles(count), profiles(count), profiles(count, "2")):
+            begun = time.monotonic()
+            tool(home, wanted)
+            seconds.append(time.monotonic() - begun)
+        for profile in (wanted[0], wanted[-1]):
+            if Api(home).call("GET", f"/1.0/profiles/{profile['name']}")["config"] != profile["config"]:
+                raise RuntimeError(f"{tool.__name__} has not applied {profile['name']}")
+        memory = home / "memory"
+        return seconds, max(map(int, memory.read_text().split())) // 1024 if memory.exists() else 0
+
+
+def row(name: str, tool: Tool, count: int, rounds: int) -> None:
+    runs = [stages(tool, count) for _ in range(rounds)]
+    cells = [f"{statistics.median(seconds[stage] for seconds, _ in runs):.2f} s" for stage in range(len(STAGES))]
+    memory = max(memory for _, memory in runs)
+    print("|", " | ".join([name, *cells, f"{memory} MiB" if memory else ""]), "|", flush=True)
+
+
+def main() -> None:
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    subprocess.run(["mount", "-t", "tmpfs", "none", "/run"], check=True)
+    print(f"| {PROFILES} profiles |", " | ".join(STAGES), "| memory |\n|---|---|---|---|---|")
+    row("the bare API calls", floor, PROFILES, ROUNDS)
+    row("Seedbed", seedbed, PROFILES, ROUNDS)
+    row("Seedbed, 1,000 profiles", seedbed, 1000, 1)
+    row("a loop of `lxc`", loop, PROFILES, 1)
+    row("Ansible", ansible, PROFILES, 1)
+
+
+if __name__ == "__main__":
+    main()
