@@ -6,16 +6,17 @@ use serde_json::Value;
 
 use crate::extensions::{absent, listed};
 use crate::info::Info;
+use crate::mapping::instance::STATE;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
 use seedbed_api::ApiError;
-use seedbed_kinds::instance::Instance;
+use seedbed_kinds::instance::{Instance, PowerState, power};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::network_acl::NetworkAcl;
 use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{ClusterState, Declared, Desired, Finding, Key, MemberName, Severity};
+use seedbed_model::{ClusterState, Declared, Desired, Finding, Key, MemberName, Object, Severity};
 use seedbed_plan::{Action, Plan, PlannedChange};
 
 /// The code of what Seedbed does not apply to LXD or Incus.
@@ -148,6 +149,10 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
     let is_used = snapshot.objects.get(&old)?.shared["used_by"].as_array().is_some_and(|users| !users.is_empty());
     let text = if is_moved {
         format!("Seedbed moves nothing on {server}: move it with the client of the server, and apply again")
+    } else if stops_ephemeral(change, stored) {
+        format!(
+            "{server} deletes an ephemeral instance when it stops: apply it without `ephemeral` first, or delete it"
+        )
     } else if change.is_rebuild() && !snapshot.info.extensions.contains("instances_rebuild") {
         format!("{server} cannot rebuild an instance: keep its `image`, or delete it and apply again")
     } else if old != *key && key.kind.as_str() == Network::KIND && (is_used || snapshot.info.is_clustered) {
@@ -156,6 +161,15 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         return None;
     };
     Some(Finding::error(NOT_APPLIED, format!("{key}: {text}")))
+}
+
+/// Whether a change stops an instance that is ephemeral, or that it makes so. A rename and a rebuild stop it too.
+fn stops_ephemeral(change: &PlannedChange, stored: &Object) -> bool {
+    let becomes =
+        |path: &str, value: &str| change.fields.iter().any(|it| it.path == path && it.after.as_deref() == Some(value));
+    let is_ephemeral = stored.spec.0.get("ephemeral").is_some_and(|it| it == true) || becomes("ephemeral", "true");
+    let stops = change.earlier_key().is_some() || change.is_rebuild() || becomes(STATE, PowerState::Stopped.word());
+    is_ephemeral && stops && power::is_up(stored)
 }
 
 /// An ACL or a zone that a changed key names, and that will not exist.

@@ -112,3 +112,24 @@ fn an_instance_that_does_not_start_has_its_owner_and_is_started_by_the_next_appl
         assert_eq!(state(server, "late")["status"], "Running");
     });
 }
+
+#[test]
+fn an_ephemeral_instance_is_never_stopped_and_so_deleted() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |fields: &str| format!("{BASE}instances: [{{image: tiny, {fields}}}]");
+        server.apply(&manifest("name: brief, ephemeral: true, state: running"), "");
+        for fields in [
+            "name: other, renamed_from: brief, ephemeral: true",
+            "name: brief, ephemeral: true, state: stopped",
+            "name: brief, state: stopped",
+        ] {
+            server.write("site.yaml", &manifest(fields));
+            assert_has(&server.seedbed(1, "apply site.yaml"), &["SB085", "deletes an ephemeral instance"]);
+            assert_eq!(state(server, "brief")["status"], "Running");
+        }
+        server.apply(&manifest("name: brief, state: running"), "");
+        server.apply(&manifest("name: brief, state: stopped"), "");
+        assert_eq!(state(server, "brief")["status"], "Stopped");
+    });
+}
