@@ -14,7 +14,7 @@ use seedbed_kinds::instance::power;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
-use seedbed_model::{ClusterState, Desired, Key, Severity, SyncPolicy};
+use seedbed_model::{ClusterState, Desired, Finding, Key, Severity, SyncPolicy};
 use seedbed_plan::{Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, select};
 
 /// The value with which a server chooses a subnet.
@@ -54,7 +54,9 @@ pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, C
         add_open_restarts(&mut plan, &inventory, &state);
     }
     findings.extend(refusals::of_changes(&plan, desired, &state, snapshot));
-    plan.barred.extend(findings);
+    let is_new = |it: &Finding| findings.iter().all(|known| known.message != it.message);
+    let retyped: Vec<Finding> = refusals::retyped(&request.desired, &state).into_iter().filter(is_new).collect();
+    plan.barred.extend(findings.into_iter().chain(retyped));
     plan.digest = plan.digest();
     Ok((plan, state))
 }

@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::extensions::{absent, listed};
 use crate::info::Info;
 use crate::mapping::instance::STATE;
+use crate::records::inventory::declarations;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
 use seedbed_api::ApiError;
@@ -97,6 +98,25 @@ pub(crate) fn unknown_member(member: &MemberName, doing: &str, snapshot: &Server
     ApiError::unavailable(text).with_findings(vec![finding])
 }
 
+/// Findings for declarations of the usual `content_type` or `type` where an object has another. The planner cannot see them,
+/// because the usual values count as undeclared. `desired` is as it was written.
+pub(crate) fn retyped(desired: &Desired, state: &ClusterState) -> Vec<Finding> {
+    let declarations = declarations(desired, state);
+    let finding = |stored: &Object| {
+        let declared = declarations.get(&stored.key).or_else(|| declarations.get(&stored.key.unlocated()))?;
+        let (field, usual) = mapping::USUAL_TYPES
+            .into_iter()
+            .find(|(field, usual)| declared.spec.text(field) == *usual && !stored.spec.text(field).is_empty())?;
+        Some(fixed(&stored.key, field, stored.spec.text(field), usual).at(declared.place(&[field])))
+    };
+    state.objects.values().filter_map(finding).collect()
+}
+
+fn fixed(key: &Key, field: &str, old: &str, new: &str) -> Finding {
+    Finding::error("SB061", format!("{key}: `{field}` cannot be changed from {old} to {new}"))
+        .helping("declare another object, or delete this one and apply again")
+}
+
 /// Findings for the changes that the planner allows, and that the server would refuse or ignore.
 pub(crate) fn of_changes(
     plan: &Plan,
@@ -142,6 +162,10 @@ fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Opti
 fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSnapshot) -> Option<Finding> {
     let (key, old, server) = (&change.key, change.stored_key(), snapshot.info.display_name());
     let stored = state.get(&old)?;
+    if let Some(field) = change.fields.iter().find(|field| field.path == mapping::CONTENT_TYPE) {
+        let [old, new] = [&field.before, &field.after].map(|value| value.as_deref().unwrap_or(mapping::FILESYSTEM));
+        return Some(fixed(key, &field.path, old, new));
+    }
     let is_elsewhere = |row: &seedbed_plan::MemberRow| !stored.placements.contains_key(&row.member);
     let is_moved = old.location != key.location
         || paths::names(&old).0 != paths::names(key).0

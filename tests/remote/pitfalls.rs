@@ -146,3 +146,26 @@ fn secrets_reach_no_plan_no_export_and_no_record() {
         assert_has(&server.seedbed(5, "plan plain.yaml --out plain.json"), &["environment.API_TOKEN", "reference"]);
     });
 }
+
+#[test]
+fn the_content_type_of_a_volume_cannot_be_changed() {
+    with(|server| {
+        let manifest =
+            |volumes: &str| format!("storage_pools: [{{name: data, driver: dir}}]\nstorage_volumes: [{volumes}]");
+        let block = "{name: disk, pool: data, content_type: block, config: {size: 8MiB}}";
+        server.apply(&manifest(&format!("{block}, {{name: files, pool: data}}")), "");
+        let refused = |volume: &str| {
+            server.write("site.yaml", &manifest(volume));
+            assert_eq!(
+                server.seedbed(1, "apply site.yaml").matches("`content_type` cannot be changed").count(),
+                1,
+                "{volume}"
+            );
+        };
+        refused("{name: files, pool: data, content_type: block}");
+        refused("{name: disk, pool: data}");
+        refused(&block.replace("block", "filesystem"));
+        server.seedbed(0, "remote release");
+        refused(&block.replace("block", "filesystem"));
+    });
+}

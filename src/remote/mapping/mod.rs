@@ -30,6 +30,12 @@ use seedbed_model::{Desired, Key, Spec};
 /// The field of the address that names a forward or a load balancer.
 pub const LISTEN_ADDRESS: &str = "listen_address";
 
+pub const CONTENT_TYPE: &str = "content_type";
+pub const FILESYSTEM: &str = "filesystem";
+
+/// The values that a volume and an instance have when the field is left out. No server can change these fields.
+pub const USUAL_TYPES: [(&str, &str); 2] = [(CONTENT_TYPE, FILESYSTEM), ("type", "container")];
+
 /// One kind in the API.
 pub struct ApiKind {
     pub kind: &'static dyn Kind,
@@ -165,7 +171,7 @@ pub static ALL: [ApiKind; 17] = [
 
 /// Whether a field has the value that it has when it is left out.
 fn is_usual(field: &str, value: &Value) -> bool {
-    matches!((field, value.as_str()), ("content_type", Some("filesystem")) | ("type", Some("custom" | "container")))
+    value.as_str().is_some_and(|value| USUAL_TYPES.contains(&(field, value)) || (field, value) == ("type", "custom"))
 }
 
 /// The kind of an object.
