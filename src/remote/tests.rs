@@ -62,11 +62,13 @@ async fn a_write_that_has_become_an_operation_is_waited_for() {
         [(json!({"status_code": 200}), None), (json!({"status_code": 400, "err": "no space"}), Some("no space"))]
     {
         let dir = tempfile::tempdir().expect("a directory");
-        let (client, requests) =
-            mock(&dir, vec![begun.clone(), answer(json!({"status_code": 103})), late.clone(), answer(end)]);
+        let (client, requests) = mock(
+            &dir,
+            vec![begun.clone(), answer(json!({"status_code": 103})), late.clone(), (200, late.1.clone()), answer(end)],
+        );
         let outcome = write(&client, Method::PUT, "/1.0/profiles/web?project=shop", &json!({})).await;
         assert_eq!(outcome.err().map(|error| error.to_string()).as_deref(), expected);
-        assert_eq!(requests.lock()[1..], ["GET /1.0/operations/7/wait?timeout=20&project=shop "; 3]);
+        assert_eq!(requests.lock()[1..], ["GET /1.0/operations/7/wait?timeout=20&project=shop "; 4]);
     }
 }
 

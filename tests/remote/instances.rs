@@ -102,7 +102,7 @@ fn an_instance_that_does_not_start_has_its_owner_and_is_started_by_the_next_appl
         server.write("site.yaml", &manifest);
         assert_has(
             &server.seedbed(1, "apply site.yaml --source site"),
-            &["cannot start instance/late", "not done: instance/late"],
+            &["cannot start instance/late", "lan9", "not done: instance/late"],
         );
         assert_has(&server.seedbed(5, "apply site.yaml"), &["instance/late belongs to the source `site`"]);
         for member in 1..=server.members() {

@@ -85,7 +85,7 @@ async fn send(
         None => format!("{operation}/wait?timeout={WAIT_SECONDS}"),
     };
     loop {
-        let mut operation: Value = match client.get(&wait).await {
+        let mut operation = match wait_once(client, &wait).await {
             // Newer servers answer so when the time of the wait is over.
             Err(error) if error.status().is_some() && error.to_string() == "context deadline exceeded" => continue,
             answer => answer?,
@@ -98,5 +98,15 @@ async fn send(
                 return Err(refused(400, message.unwrap_or("the operation has failed").to_owned()));
             }
         }
+    }
+}
+
+/// Incus sends the status 200 before it waits, so its errors are only in the envelope.
+async fn wait_once(client: &Client, path: &str) -> Result<Value, ClientError> {
+    let answer = client.send(Method::GET, path, Bytes::new()).await?;
+    let envelope: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
+    match envelope["error"].as_str().filter(|_| envelope["type"] == "error") {
+        Some(message) => Err(refused(500, message.to_owned())),
+        None => answer.metadata(),
     }
 }
