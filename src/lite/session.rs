@@ -118,6 +118,13 @@ impl Session {
             .hint(hint))
     }
 
+    /// The reminder for messages that name commands: without `--remote`, these address the daemon of this machine.
+    pub fn remote_reminder<'a>(&self, mut messages: impl Iterator<Item = &'a String>) -> Option<String> {
+        let remote = self.remote.remote_url.as_deref().filter(|_| self.lxd.is_some())?;
+        let names_command = messages.any(|text| text.contains(": seedbed ") && !text.contains("--remote"));
+        names_command.then(|| format!("add `--remote {remote}` to the commands that are named here"))
+    }
+
     /// What manifests are applied to.
     pub fn target(&self) -> &dyn Target<Error = ClientError> {
         match self.lxd() {

@@ -49,7 +49,11 @@ fn data_protected_and_held_objects_are_not_pruned() {
         assert_has(&server.seedbed(0, "hold list"), &["profile/held", "testing"]);
         assert_has(&server.seedbed(1, "adopt profile/missing --source site"), &["there is no profile/missing"]);
         let output = server.apply("profiles: [{name: kept}]", PRUNING);
-        assert_has(&output, &["it may contain data", "it is protected", "it is held (testing)", "1 to delete"]);
+        assert_has(
+            &output,
+            &["it may contain data", "it is protected", "it is held (testing)", "1 to delete", "add `--remote local`"],
+        );
+        assert!(!output.contains("seedbed storage delete"), "{output}");
         assert!(!server.has("/1.0/profiles/found"));
         server.seedbed(0, "hold release profile/held");
         server.apply("profiles: [{name: kept}]", PRUNING);

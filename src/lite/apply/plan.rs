@@ -48,7 +48,12 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
                 }
                 tokio::time::sleep(MEMBER_POLL_INTERVAL).await;
             }
-            planned => return planned.map_err(|error| refused(error, &invocation.sources)),
+            Err(error) => return Err(refused(error, &invocation.sources)),
+            Ok(plan) => {
+                let notes = plan.notes.iter().flat_map(|note| note.help.iter().chain([&note.message]));
+                session.remote_reminder(notes).iter().for_each(|line| session.screen.say(&format!("hint: {line}")));
+                return Ok(plan);
+            }
         }
     }
 }

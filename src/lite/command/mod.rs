@@ -59,7 +59,7 @@ impl ManifestVerb {
     /// Those of the command.
     pub async fn run(&self, session: &Session) -> Result<Exit, Failure> {
         let session = &session.detected().await?;
-        match self {
+        let ended = match self {
             Self::Validate(args) => validate::run(args, session).await,
             Self::Plan(args) => plan::run(args, session).await,
             Self::Apply(args) => apply::run(args, session).await,
@@ -73,6 +73,10 @@ impl ManifestVerb {
             Self::Drift(args) => drift::run(args, session).await,
             Self::Hold(args) => hold::run(args, session).await,
             Self::Export(args) => export::run(args, session).await,
-        }
+        };
+        ended.map_err(|mut failure| {
+            failure.hints.extend(session.remote_reminder(failure.details.iter().chain(&failure.hints)));
+            failure
+        })
     }
 }

@@ -5,7 +5,7 @@
 
 use super::canary::instance_waves;
 use crate::change::{FieldChange, Impact, PlannedChange, unchanged};
-use crate::context::PlanInput;
+use crate::context::{HostedBy, PlanInput};
 use crate::maintenance::held;
 use crate::rules::effective;
 use seedbed_kinds::Problem;
@@ -33,12 +33,12 @@ pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
 }
 
 /// Tells the ways to another image in the refusal of one.
-pub fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec) {
+pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec, hosts: HostedBy) {
     if directives::has(key, REBUILD) && problem.code == "SB061" && problem.path == [IMAGE] {
         let (image, name, project) = (declared.text(IMAGE), &key.name, key.project.option());
         problem.help = vec!["to replace its root and keep its volumes, declare it with `rebuild: allow`".to_owned()];
         let by_hand = format!("or by hand: seedbed stop {name}{project}; seedbed rebuild '{image}' {name}{project}");
-        problem.help.extend((!image.is_empty()).then_some(by_hand));
+        problem.help.extend((!image.is_empty() && hosts == HostedBy::Seedbed).then_some(by_hand));
     }
 }
 

@@ -8,7 +8,7 @@ use super::order::order;
 use super::ownership;
 use super::references;
 use crate::change::{Action, PlannedChange};
-use crate::context::PlanInput;
+use crate::context::{HostedBy, PlanInput};
 use crate::diff::fields;
 use crate::impact::liveness::offline;
 use seedbed_kinds::source::SourceKind;
@@ -130,6 +130,9 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     let may_hold_data = object.may_hold_data();
     let keeps_data = kinds::of(&object.key).filter(|kind| kind.handling().prune == Prune::UntilMade && may_hold_data);
     if let Some(kind) = keeps_data.filter(|_| !object.management.may_delete) {
+        if input.hosts == HostedBy::Lxd {
+            return Some("it may contain data; to delete it, declare it with `delete: allow` first".to_owned());
+        }
         let (noun, name) = (kind.words().noun, kind.arguments(&object.key));
         return Some(format!(
             "it may contain data; to delete it: seedbed {noun} delete {name}, or declare it with `delete: allow` first"

@@ -337,7 +337,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         "SB085",
         "not applied to LXD or Incus",
-        "Seedbed cannot do this through the API of LXD or Incus. docs/lxd-and-incus.md lists what it manages there. Leave the object out with --exclude, or change it with the client of the server.",
+        "Seedbed cannot do this through the API of LXD or Incus. docs/remotes.md lists what it manages there. Leave the object out with --exclude, or change it with the client of the server.",
     ).mandatory(),
     rule(
         "SB086",
