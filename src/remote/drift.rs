@@ -172,6 +172,11 @@ fn shown(value: &Value) -> String {
 }
 
 fn item(key: &Key, field: String, texts: [Option<String>; 2], secret: bool) -> DriftItem {
+    // The report words every secret item as another secret, which one that is missing is not.
+    let (texts, secret) = match texts {
+        [_, None] if secret => ([Some("(secret)".to_owned()), None], false),
+        texts => (texts, secret),
+    };
     let [declared, found] = texts.map(|text| text.filter(|_| !secret));
     let (since, by, revision, expected) = (None, None, None, None);
     DriftItem { key: key.clone(), field, declared, found, steps: Vec::new(), secret, since, by, revision, expected }

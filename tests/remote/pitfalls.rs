@@ -141,6 +141,9 @@ fn secrets_reach_no_plan_no_export_and_no_record() {
             seen += &server.seedbed(0, command);
         }
         seen += &(server.read("plan.json") + &server.sh("lxc profile show seedbed-inventory"));
+        let drift = server.sh("lxc profile unset p user.code") + &server.seedbed(2, "drift");
+        assert_has(&drift, &["config.user.code", "(secret)", "(none)"]);
+        seen += &drift;
         assert!(!seen.contains("sesame"), "{seen}");
         server.write("plain.yaml", "profiles: [{name: p, config: {environment.API_TOKEN: sesame}}]");
         assert_has(&server.seedbed(5, "plan plain.yaml --out plain.json"), &["environment.API_TOKEN", "reference"]);
