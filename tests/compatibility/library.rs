@@ -28,3 +28,8 @@ macro_rules! associated {
 
 include!("../fixtures/a5b9871b/library.txt");
 include!("../fixtures/bc97785/library.txt");
+
+// A pattern does not follow `Deref`, as the access to a field does.
+const _: fn(&seedbed::service::Server) = |server| {
+    let seedbed::service::Server { replica: _, peers: _, host: _, operations: _, lifecycle: _, .. } = server;
+};
