@@ -213,7 +213,9 @@ impl Session {
 /// This process, for those who wait for its lock and for the history.
 fn holder() -> String {
     let (user, host) = (
-        std::env::var("USER").unwrap_or_else(|_| format!("uid {}", rustix::process::getuid().as_raw())),
+        std::env::var_os("USER")
+            .and_then(|user| user.into_string().ok())
+            .unwrap_or_else(|| format!("uid {}", rustix::process::getuid().as_raw())),
         rustix::system::uname(),
     );
     format!("{user}@{}, process {}", host.nodename().to_string_lossy(), std::process::id())

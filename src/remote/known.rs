@@ -17,10 +17,34 @@ use seedbed_terminal::failure::Failure;
 
 const NAME_BYTES_MAX: usize = 64;
 
-/// The client of a product: its name, the name of its local remote, the prefix of its variables, and its default places.
-const CLIENTS: [(&str, &str, &str, &[&str], &[&str]); 2] = [
-    ("lxc", "lxd", "LXD", &["snap/lxd/common/config", ".config/lxc"], &["/var/snap/lxd/common/lxd", "/var/lib/lxd"]),
-    ("incus", "incus", "INCUS", &[".config/incus"], &["/run/incus", "/var/lib/incus"]),
+/// The client of LXD or Incus.
+struct ProductClient {
+    program: &'static str,
+    /// The name of its local remote.
+    product: &'static str,
+    /// How the names of its variables begin.
+    prefix: &'static str,
+    /// Where its configuration may be, below the home directory.
+    homes: &'static [&'static str],
+    /// Where the socket of its server may be.
+    directories: &'static [&'static str],
+}
+
+const CLIENTS: [ProductClient; 2] = [
+    ProductClient {
+        program: "lxc",
+        product: "lxd",
+        prefix: "LXD",
+        homes: &["snap/lxd/common/config", ".config/lxc"],
+        directories: &["/var/snap/lxd/common/lxd", "/var/lib/lxd"],
+    },
+    ProductClient {
+        program: "incus",
+        product: "incus",
+        prefix: "INCUS",
+        homes: &[".config/incus"],
+        directories: &["/run/incus", "/var/lib/incus"],
+    },
 ];
 
 /// A remote with a name.
@@ -67,7 +91,7 @@ impl Remotes<'_> {
     /// When the configuration of `lxc` or `incus` is there, and cannot be read.
     pub fn all(&self) -> Result<Vec<KnownRemote>, Failure> {
         let mut all = self.own();
-        for (program, product, prefix, homes, directories) in CLIENTS {
+        for ProductClient { program, product, prefix, homes, directories } in CLIENTS {
             let socket = self.socket(prefix, directories).map(|socket| socket.display().to_string());
             let local = |name: &str| Some(KnownRemote::of_socket(name, program, socket.clone()?));
             let in_home = homes.iter().filter_map(|dir| Some((self.variable)("HOME")?.join(dir)));

@@ -36,7 +36,7 @@ pub(crate) fn liveness(snapshot: &ServerSnapshot) -> Liveness {
     let seen = |member: &MemberName| {
         (member.clone(), LastSeen { heard: snapshot.at, reachable: !snapshot.unknown.contains_key(member) })
     };
-    Liveness { at: snapshot.at, members: snapshot.members.iter().map(seen).collect(), ..Liveness::default() }
+    Liveness { at: snapshot.at, members: snapshot.members.iter().map(seen).collect() }
 }
 
 /// An object that is on no member.

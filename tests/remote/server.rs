@@ -65,8 +65,8 @@ pub fn assert_has(text: &str, parts: &[&str]) {
 
 impl Server {
     pub fn start() -> Option<Self> {
-        let chosen = std::env::var("SEEDBED_REMOTE").unwrap_or_else(|_| "lxd-1".to_owned());
-        let (product, members) = chosen.split_once('-').expect("PRODUCT-MEMBERS");
+        let chosen = std::env::var_os("SEEDBED_REMOTE").unwrap_or_else(|| "lxd-1".into());
+        let (product, members) = chosen.to_str().and_then(|text| text.split_once('-')).expect("PRODUCT-MEMBERS");
         let dir = tempfile::Builder::new().prefix("seedbed-remote").tempdir().expect("a directory");
         let mut server = Self { is_incus: product == "incus", networks: Vec::new(), daemons: Vec::new(), dir };
         if !rustix::process::geteuid().is_root() || !server.daemon().exists() {

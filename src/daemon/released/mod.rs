@@ -122,7 +122,7 @@ impl Server {
             steps: core.steps.clone(),
             host: core.host.clone(),
             environment: core.environment.clone(),
-            crash: core.crash.clone(),
+            crash: core.crash,
             members_changed: Arc::clone(&membership.members_changed),
             shutdown_requested: Arc::clone(&membership.shutdown_requested),
             removals: Arc::clone(&membership.removals),
