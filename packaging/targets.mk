@@ -76,6 +76,7 @@ test-install: packages toolchain
 	tests/install/run $(ONLY)
 
 PORTABLE_TARGETS := aarch64-apple-darwin x86_64-apple-darwin x86_64-unknown-freebsd
+# Only the Rust is checked: the C code of ring would need a compiler for each target.
 check-portable: toolchain
 	rustup target add $(PORTABLE_TARGETS)
-	cargo check --locked --package seedbed-lite $(addprefix --target ,$(PORTABLE_TARGETS))
+	CC=true AR=true cargo check --locked --package seedbed-lite $(addprefix --target ,$(PORTABLE_TARGETS))
