@@ -10,6 +10,13 @@ use seedbed_remote::known::Remotes;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
+/// The remotes that the environment of this process leads to.
+pub(crate) const REMOTES: Remotes<'static> = Remotes { variable: &named_path };
+
+fn named_path(variable: &str) -> Option<PathBuf> {
+    std::env::var_os(variable).filter(|path| !path.is_empty()).map(PathBuf::from)
+}
+
 /// The options that name another machine, and the certificates of both sides.
 #[derive(Args, Clone, Debug, Default)]
 pub struct RemoteArgs {
@@ -33,12 +40,11 @@ impl RemoteArgs {
     /// The same, with the files that the environment names where no option does.
     #[must_use]
     pub fn or_environment(self) -> Self {
-        let named = |name: &str| std::env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
         Self {
             remote_url: self.remote_url,
-            cluster_cert: self.cluster_cert.or_else(|| named("SEEDBED_CLUSTER_CERT")),
-            client_cert: self.client_cert.or_else(|| named("SEEDBED_CLIENT_CERT")),
-            client_key: self.client_key.or_else(|| named("SEEDBED_CLIENT_KEY")),
+            cluster_cert: self.cluster_cert.or_else(|| named_path("SEEDBED_CLUSTER_CERT")),
+            client_cert: self.client_cert.or_else(|| named_path("SEEDBED_CLIENT_CERT")),
+            client_key: self.client_key.or_else(|| named_path("SEEDBED_CLIENT_KEY")),
         }
     }
 
@@ -60,8 +66,7 @@ impl RemoteArgs {
     pub fn named_client(&self) -> Result<Option<Client>, Failure> {
         let Some(place) = self.remote_url.as_deref() else { return Ok(None) };
         let client = if !is_url(place) {
-            socket_of(place)
-                .map_or_else(|| Remotes::OF_ENVIRONMENT.find(place)?.client(), |socket| Ok(Client::unix(socket)))
+            socket_of(place).map_or_else(|| REMOTES.find(place)?.client(), |socket| Ok(Client::unix(socket)))
         } else if self.has_identity() {
             self.client(place)
         } else {

@@ -81,10 +81,6 @@ struct ClientRemote {
 }
 
 impl Remotes<'_> {
-    /// Those of this process.
-    pub const OF_ENVIRONMENT: Remotes<'static> =
-        Remotes { variable: &|name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from) };
-
     /// All remotes, Seedbed's own first.
     ///
     /// # Errors

@@ -7,13 +7,13 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
-use crate::remote::{RemoteArgs, socket_of};
+use crate::remote::{REMOTES, RemoteArgs, socket_of};
 use crate::session::{Session, failure};
 use seedbed_client::{Client, Identity, fetch_certificate, fingerprint};
 use seedbed_model::{Secret, split_address};
 use seedbed_remote::enrol::{self, TrustProof};
 use seedbed_remote::info::Info;
-use seedbed_remote::known::{KnownRemote, Remotes};
+use seedbed_remote::known::KnownRemote;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -74,7 +74,7 @@ struct AddRemoteArgs {
 /// # Errors
 /// When a name is taken or unknown, or the server does not accept this client.
 pub async fn run(args: &RemotesArgs, session: &Session) -> Result<Exit, Failure> {
-    let remotes = Remotes::OF_ENVIRONMENT;
+    let remotes = REMOTES;
     match &args.verb {
         RemoteVerb::Add(args) => add(args, session).await?,
         RemoteVerb::List => list(&remotes.all()?, session)?,
@@ -107,7 +107,7 @@ async fn release(remote: RemoteArgs, session: &Session) -> Result<(), Failure> {
 }
 
 async fn add(args: &AddRemoteArgs, session: &Session) -> Result<(), Failure> {
-    let (remotes, name) = (Remotes::OF_ENVIRONMENT, &args.name);
+    let (remotes, name) = (REMOTES, &args.name);
     remotes.vacant(name)?;
     let info = match socket_of(&args.address) {
         Some(socket) => {
@@ -143,7 +143,7 @@ async fn add_https(args: &AddRemoteArgs, session: &Session) -> Result<Info, Fail
         enrol::enrol(&client, &stranger, &credential).await.map_err(|error| untrusted(&url, &format!(": {error}")))?;
     }
     let info = Some(query(&client).await?).filter(|info| info.is_trusted).ok_or_else(|| untrusted(&url, ""))?;
-    Remotes::OF_ENVIRONMENT.add(&args.name, &url, Some([&server, &certificate, key.reveal()]))?;
+    REMOTES.add(&args.name, &url, Some([&server, &certificate, key.reveal()]))?;
     Ok(info)
 }
 
