@@ -47,6 +47,8 @@ pub struct Client {
     connections: Arc<ConnectionPool>,
     timeout: Option<Duration>,
     listener: Option<Listener>,
+    /// The fingerprint of the certificate that it presents.
+    fingerprint: Option<Arc<str>>,
 }
 
 /// Called for each response, with the reason when it is outdated.
@@ -59,6 +61,7 @@ impl Client {
             connections: Arc::new(ConnectionPool::new(DaemonAddress::Unix(path.into()))),
             timeout: None,
             listener: None,
+            fingerprint: None,
         }
     }
 
@@ -69,7 +72,8 @@ impl Client {
     pub fn https(address: &str, pinned: &str, identity: Option<&Identity>) -> Result<Self, ClientError> {
         let config = tls::client_config(pinned, identity)?;
         let target = DaemonAddress::Https { address: address.to_owned(), name: tls::server_name(address), config };
-        Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None })
+        let fingerprint = identity.map(|identity| identity.fingerprint().into());
+        Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None, fingerprint })
     }
 
     /// A client for the member at `host:port`, which must present exactly its own certificate (PEM), not the shared
@@ -80,7 +84,8 @@ impl Client {
     pub fn to_member(address: &str, own: &str, identity: &Identity) -> Result<Self, ClientError> {
         let config = tls::client_config(own, Some(identity))?;
         let target = DaemonAddress::Https { address: address.to_owned(), name: tls::member_name(), config };
-        Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None })
+        let fingerprint = Some(identity.fingerprint().into());
+        Ok(Self { connections: Arc::new(ConnectionPool::new(target)), timeout: None, listener: None, fingerprint })
     }
 
     /// The same client with a time limit for every response.
@@ -93,6 +98,12 @@ impl Client {
     #[must_use]
     pub fn with_listener(self, listener: impl Fn(Option<Outdated>) + Send + Sync + 'static) -> Self {
         Self { listener: Some(Arc::new(listener)), ..self }
+    }
+
+    /// The fingerprint of the certificate that this client presents, if it has one.
+    #[doc(hidden)]
+    pub fn fingerprint(&self) -> Option<&str> {
+        self.fingerprint.as_deref()
     }
 
     /// The socket of this client, if it uses one.

@@ -32,6 +32,10 @@ impl Identity {
     pub fn from_pem(certificate: &str, key: &str) -> Result<Self, ClientError> {
         Ok(Self { certificate: certificate_der(certificate)?, key: Arc::new(key_der(key)?) })
     }
+
+    pub(crate) fn fingerprint(&self) -> String {
+        fingerprint_der(&self.certificate)
+    }
 }
 
 /// The fingerprint of a certificate (PEM): its SHA-256 in hex, as in LXD.

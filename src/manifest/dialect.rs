@@ -3,7 +3,7 @@
 use seedbed_kinds::tables::capability;
 use seedbed_kinds::tables::dialect::Product;
 
-/// The rule for sections that this version does not apply.
+/// The rule for sections that a Seedbed cluster does not apply.
 const NOT_APPLIED: &str = "SB112";
 
 /// For whom a set of manifests is written.

@@ -223,7 +223,7 @@ impl<'s> Loader<'s> {
             let findings = std::mem::take(&mut validation.findings).into_vec();
             part.schema_findings.extend(findings.into_iter().filter(is_new));
             if !validation.is_foreign {
-                collect::gather(document, &validation, &mut part.set);
+                collect::gather(document, &validation, self.options.dialect, &mut part.set);
                 part.schema_findings
                     .extend(self.may_lack_variables.then(|| unsubstituted(document)).into_iter().flatten());
                 also(document, validation);

@@ -74,8 +74,16 @@ pub fn of(info: &Info) -> Option<Product> {
 
 /// Replaces the findings that only Seedbed has by those of the product.
 pub fn apply_rules(input: &mut Input, info: &Info, product: Product) {
-    let is_rule = |finding: &Finding| PRODUCT_RULES.contains(&finding.code.as_str());
-    let mut refusals = input.written_for(Dialect::Of(product)).findings;
+    let findings = input.written_for(Dialect::Of(product)).findings;
+    replace_rules(input, findings, info, product);
+}
+
+fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, info: &Info, product: Product) {
+    // Only LXD and Incus read the entries of `certificates`.
+    let is_rule = |finding: &Finding| {
+        PRODUCT_RULES.contains(&finding.code.as_str())
+            || at(finding).is_some_and(|(_, it)| it.starts_with("/certificates/"))
+    };
     refusals
         .retain(|finding| is_rule(finding) && !(finding.code == "SB173" && is_still_supported(finding, info, product)));
     let newer = input.written_for(Dialect::Of(Product::Lxd50)).findings;
@@ -96,10 +104,9 @@ pub fn apply_rules(input: &mut Input, info: &Info, product: Product) {
 /// The same for manifests that Seedbed applies through the API. They may have all of its sections and fields, which a preseed
 /// file may not.
 pub fn apply_api_rules(input: &mut Input, info: &Info, product: Product) {
-    let unapplied: Vec<Finding> = input.loaded.findings.iter().filter(|it| it.code == "SB112").cloned().collect();
-    apply_rules(input, info, product);
+    let findings = input.read_as(Dialect::Of(product));
+    replace_rules(input, findings, info, product);
     input.loaded.findings.retain(|finding| !is_about_preseed_files(finding));
-    input.loaded.findings.extend(unapplied);
 }
 
 fn is_about_preseed_files(finding: &Finding) -> bool {

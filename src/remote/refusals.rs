@@ -11,6 +11,7 @@ use crate::records::inventory::declarations;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
 use seedbed_api::ApiError;
+use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::instance::{Instance, PowerState, power};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::network_acl::NetworkAcl;
@@ -18,14 +19,16 @@ use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{ClusterState, Declared, Desired, Finding, Key, MemberName, Object, Severity};
-use seedbed_plan::{Action, Plan, PlannedChange};
+use seedbed_plan::{Action, FieldChange, Plan, PlannedChange};
 
 /// The code of what Seedbed does not apply to LXD or Incus.
 const NOT_APPLIED: &str = "SB085";
 /// The code of a member whose state is unknown.
 pub const UNKNOWN_MEMBER: &str = "SB087";
 
-/// Findings for what this server cannot do, whatever its extensions are.
+const DESCRIBED_CERTIFICATES: &str = "certificate_description";
+
+/// Findings for what this server cannot do, where the table of extensions does not tell.
 pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> {
     let info = &snapshot.info;
     let drivers: Vec<String> = info.drivers.iter().map(|driver| format!("`{driver}`")).collect();
@@ -38,6 +41,16 @@ pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> 
                 Finding { place: Some(declared.place(&["driver"])), ..Finding::error("SB143", text) }
                     .helping(format!("it has {}; others need their tools on the host", listed(&drivers))),
             );
+        }
+        let is_described = key.kind.as_str() == Certificate::KIND && !declared.spec.text("description").is_empty();
+        if is_described && !info.extensions.contains(DESCRIBED_CERTIFICATES) {
+            let finding = absent(
+                &format!("{key}: `description`"),
+                DESCRIBED_CERTIFICATES,
+                &[info.display_name()],
+                Severity::Error,
+            );
+            findings.push(finding.at(declared.place(&["description"])));
         }
         if key.kind.as_str() == Network::KIND && snapshot.interfaces.contains(&key.name) {
             let text = format!(
@@ -60,6 +73,9 @@ pub(crate) fn not_applied(key: &Key, declared: &Declared, info: &Info) -> Option
     let refusal = |text: String| Finding::error(NOT_APPLIED, format!("{key}: {text}"));
     let finding = match mapping::of(key) {
         _ if records::is_record(key) => refusal("Seedbed keeps its records in profiles of such names".to_owned()),
+        Some(api) if api.is(Certificate::KIND) && declared.spec.text("type") == mapping::certificate::OF_MEMBER => {
+            refusal("a cluster manages the certificates of its members by itself".to_owned())
+        }
         Some(api) if api.is_on(info) => return None,
         Some(api) if api.needs_cluster && !info.is_clustered => {
             refusal(format!("{server} is no cluster, so it has no {spoken}"))
@@ -143,6 +159,13 @@ pub(crate) fn used_deletions(plan: &Plan, snapshot: &ServerSnapshot) -> Vec<(Key
 }
 
 fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Option<Finding> {
+    let note = |user: &str| {
+        let text = format!("{key} is no longer declared, but stays: {user} uses it");
+        Finding { severity: Severity::Note, ..Finding::warning("SB071", text) }
+    };
+    if snapshot.own_certificate.as_ref() == Some(key) {
+        return Some(note("this client"));
+    }
     let urls = snapshot.objects.get(key)?.shared["used_by"].as_array()?.iter().filter_map(Value::as_str);
     // A snapshot goes with its instance or volume, and a pool deletes its copies of images.
     let user = |url: &str| match url.split_once("/snapshots/") {
@@ -155,8 +178,7 @@ fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Opti
     };
     let users: BTreeSet<String> =
         urls.filter(stays).map(|url| user(url).map_or_else(|| url.to_owned(), |it| it.to_string())).collect();
-    let text = format!("{key} is no longer declared, but stays: {} uses it", users.first()?);
-    Some(Finding { severity: Severity::Note, ..Finding::warning("SB071", text) })
+    Some(note(users.first()?))
 }
 
 fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSnapshot) -> Option<Finding> {
@@ -173,6 +195,8 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
     let is_used = snapshot.objects.get(&old)?.shared["used_by"].as_array().is_some_and(|users| !users.is_empty());
     let text = if is_moved {
         format!("Seedbed moves nothing on {server}: move it with the client of the server, and apply again")
+    } else if snapshot.own_certificate.as_ref() == Some(key) && change.fields.iter().any(limits_access) {
+        "this client would lose its own access: apply it with another certificate, or on the socket".to_owned()
     } else if stops_ephemeral(change, stored) {
         format!(
             "{server} deletes an ephemeral instance when it stops: apply it without `ephemeral` first, or delete it"
@@ -185,6 +209,10 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         return None;
     };
     Some(Finding::error(NOT_APPLIED, format!("{key}: {text}")))
+}
+
+fn limits_access(field: &FieldChange) -> bool {
+    field.path == "type" || field.path == "restricted" && field.after.as_deref() == Some("true")
 }
 
 /// Whether a change stops an instance that is ephemeral, or that it makes so. A rename and a rebuild stop it too.

@@ -6,10 +6,11 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::Value;
 
 use crate::info::Info;
-use crate::mapping::{self, ApiKind, image};
+use crate::mapping::{self, ApiKind, certificate, image};
 use crate::{paths, records};
 use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError};
+use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::image::Image;
 use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_kinds::profile::Profile;
@@ -53,6 +54,8 @@ pub struct ServerSnapshot {
     pub interfaces: BTreeSet<String>,
     /// The text of the inventory, if there is one.
     pub inventory: Option<String>,
+    /// The entry of the trust store by which the server knows this client.
+    pub own_certificate: Option<Key>,
 }
 
 /// The answers about one object.
@@ -72,7 +75,8 @@ impl ServerSnapshot {
     pub async fn read(client: &Client, extent: ReadExtent) -> Result<Self, ClientError> {
         let server: Value = client.get(SERVER).await?;
         let at = Timestamp(jiff::Timestamp::now().as_millisecond());
-        let mut snapshot = Self { info: Info::read(&server), at, ..Self::default() };
+        let own_certificate = client.fingerprint().map(Certificate::key);
+        let mut snapshot = Self { info: Info::read(&server), at, own_certificate, ..Self::default() };
         snapshot.members.extend((!snapshot.info.is_clustered).then(|| snapshot.here()));
         snapshot.add(Key::server(), server);
         for api in mapping::ALL.iter().filter(|api| is_listed(api, extent)) {
@@ -172,7 +176,9 @@ impl ServerSnapshot {
             key = key.located(&self.location(&item));
         }
         // The list of volumes has their snapshots too.
-        if api.below.is_none() || !name.contains('/') {
+        let is_snapshot = api.below.is_some() && name.contains('/');
+        let is_of_member = api.is(Certificate::KIND) && item["type"] == certificate::OF_MEMBER;
+        if !is_snapshot && !is_of_member {
             self.add(key, item);
         }
     }

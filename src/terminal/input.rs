@@ -64,11 +64,23 @@ impl Input {
 
     /// Loads the same texts for another product. This input does not change.
     pub fn written_for(&mut self, dialect: Dialect) -> Loaded {
+        self.load_again(&Options { dialect, only_findings: true, ..Options::default() })
+    }
+
+    /// Takes the objects as another product reads the same texts, and returns the findings for that product.
+    #[doc(hidden)]
+    pub fn read_as(&mut self, dialect: Dialect) -> Vec<Finding> {
+        self.loaded.desired.objects.clear();
+        let Loaded { desired, findings, counts, .. } = self.load_again(&Options { dialect, ..Options::default() });
+        (self.loaded.desired, self.loaded.counts.objects) = (desired, counts.objects);
+        findings
+    }
+
+    fn load_again(&mut self, options: &Options) -> Loaded {
         let Reading { layers, variables, .. } = &self.reading;
         let mut sources = std::mem::take(&mut self.sources).into_iter();
         let all: Vec<Vec<Source>> = layers.iter().map(|count| sources.by_ref().take(*count).collect()).collect();
-        let options = Options { dialect, only_findings: true, ..Options::default() };
-        let loaded = manifest::load_layers(&Layers { layers: &all, variables: variables.as_ref() }, &options);
+        let loaded = manifest::load_layers(&Layers { layers: &all, variables: variables.as_ref() }, options);
         self.sources = all.into_iter().flatten().collect();
         loaded
     }
@@ -79,7 +91,9 @@ impl Input {
         let is_ours = |finding: &&mut Finding| finding.is_error() && Dialect::is_about_seedbed(&finding.code);
         for finding in self.loaded.findings.iter_mut().filter(is_ours) {
             finding.severity = Severity::Warning;
-            finding.help.push("`seedbed plan` and `apply` refuse it, and so does --dialect seedbed".to_owned());
+            finding
+                .help
+                .push("`plan` and `apply` refuse it for a Seedbed cluster, and so does --dialect seedbed".to_owned());
         }
         self
     }

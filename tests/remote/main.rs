@@ -4,6 +4,7 @@
 //! `make test-remote` runs all four, the clusters with the tests that are ignored otherwise.
 
 mod access;
+mod certificates;
 mod controller;
 mod failures;
 mod images;

@@ -7,8 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{
-    Export, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem, Prune, Resource, Routes, UnknownFields,
-    lenient,
+    Export, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem, Resource, Routes, UnknownFields, lenient,
 };
 use seedbed_model::{Config, Key, MemberName, PlacementPolicy, is_sha256_hex};
 
@@ -68,8 +67,7 @@ impl Resource for Certificate {
     };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const NAMES: &'static [&'static str] = &["project"];
-    const HANDLING: Handling =
-        Handling { prune: Prune::Never, export: Export::Never, routes: Routes::Own, ..Handling::USUAL };
+    const HANDLING: Handling = Handling { export: Export::Never, routes: Routes::Own, ..Handling::USUAL };
 
     fn check(&self, key: &Key, spec: &CertificateSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
         let mut problems = Vec::new();

@@ -7,11 +7,12 @@ use serde_json::json;
 
 use crate::session::{Session, failure};
 use seedbed_api::ObjectsReply;
+use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::tables::key_table;
-use seedbed_kinds::{self as kinds, Kind};
+use seedbed_kinds::{self as kinds, Kind, Resource as _};
 use seedbed_kinds::{directives, secrets};
 use seedbed_manifest::{self as manifest, EmitOptions, Options, Source, emit};
-use seedbed_model::{ClusterState, Key, Object, Phase, PlacementPolicy, printable};
+use seedbed_model::{ClusterState, Declared, Key, Object, Phase, PlacementPolicy, printable};
 use seedbed_plan::{ExportedManifest, export};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -42,11 +43,13 @@ struct Choice {
 /// # Errors
 /// A kind or an object that does not exist, or an error of the daemon.
 pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> {
-    let choices = args.only.iter().map(|word| choice(word)).collect::<Result<Vec<_>, _>>()?;
+    let choices = args.only.iter().map(|word| choice(word, session)).collect::<Result<Vec<_>, _>>()?;
     let reply = session.target().read(&[]).await.map_err(failure)?;
     let partly = partly_defined(&reply);
     let owners = owners(&reply);
+    let trusted = certificates(&reply, &choices);
     let mut export = exported(reply);
+    export.desired.objects.extend(trusted);
     let is_chosen = |key: &Key| choices.is_empty() || choices.iter().any(|choice| choice.names(key));
     export.desired.objects.retain(|key, _| is_chosen(key) && args.is_in_project(key));
     for choice in &choices {
@@ -75,6 +78,14 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
     session.screen.write_exactly(&text)?;
     warn_if_invalid(&text, session);
     Ok(Exit::Done)
+}
+
+/// The trust store is exported only on request: wherever the manifest is applied, its clients get access.
+fn certificates(reply: &ObjectsReply, choices: &[Choice]) -> Vec<(Key, Declared)> {
+    let is_chosen =
+        |it: &&Object| it.key.kind.as_str() == Certificate::KIND && choices.iter().any(|by| by.names(&it.key));
+    let declared = |it: &Object| (it.key.clone(), Declared { spec: it.spec.clone(), ..Declared::default() });
+    reply.objects.iter().filter(is_chosen).map(declared).collect()
 }
 
 /// Which source each object belongs to.
@@ -187,13 +198,15 @@ impl Choice {
     }
 }
 
-fn choice(word: &str) -> Result<Choice, Failure> {
+fn choice(word: &str, session: &Session) -> Result<Choice, Failure> {
     let (kind, name) = match word.split_once('/') {
         Some((kind, name)) => (kind, Some(name.to_owned()).filter(|name| !name.is_empty())),
         None => (word, None),
     };
-    let is_exported =
-        |kind: &&dyn Kind| !kind.words().section.is_empty() && kind.handling().export != kinds::Export::Never;
+    let is_exported = |kind: &&dyn Kind| match kind.handling().export {
+        kinds::Export::Never => session.lxd().is_some() && kind.words().kind == Certificate::KIND,
+        kinds::Export::Always | kinds::Export::Clustered => !kind.words().section.is_empty(),
+    };
     let all: Vec<&'static dyn Kind> = kinds::all().iter().copied().filter(is_exported).collect();
     let is_meant = |candidate: &&&'static dyn Kind| {
         let words = candidate.words();

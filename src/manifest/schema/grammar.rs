@@ -78,7 +78,7 @@ pub struct MemberGrammar {
 
 /// One entry of `certificates`.
 #[derive(JsonSchema)]
-#[expect(dead_code, reason = "only the schema is used: this version does not apply the section")]
+#[expect(dead_code, reason = "only the schema is used")]
 pub struct CertificateGrammar {
     /// A display name.
     name: String,

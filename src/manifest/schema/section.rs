@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use seedbed_kinds::{self as kinds, Kind, Scope};
+use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::{self as kinds, Kind, Resource as _, Scope};
 use seedbed_model::{Key, Spec};
 
 /// A section with objects of one kind.
@@ -14,8 +15,8 @@ pub struct KindSection {
     pub kind: &'static dyn Kind,
 }
 
-/// Sections of LXD or Incus that Seedbed does not apply yet.
-const UNAPPLIED: [&str; 1] = ["certificates"];
+/// The trust store. It is applied only to LXD and Incus, so it is not among the [`applied`] sections.
+pub const CERTIFICATES: KindSection = KindSection { name: Certificate::WORDS.section, kind: &Certificate };
 
 /// Fields that LXD prints or had in the past, and that have no effect: section and field.
 pub const LEGACY_FIELDS: [(&str, &str); 10] = [
@@ -34,21 +35,16 @@ pub const LEGACY_FIELDS: [(&str, &str); 10] = [
 /// The sections that this version applies, in the order of creation.
 pub fn applied() -> impl Iterator<Item = KindSection> {
     // Members are declared inside `cluster:`, and the names of trusted certificates do not identify them.
-    let is_plain = |name: &str| !name.is_empty() && !name.contains('.') && !UNAPPLIED.contains(&name);
+    let is_plain = |name: &str| !name.is_empty() && !name.contains('.') && name != CERTIFICATES.name;
     kinds::all()
         .iter()
         .map(|kind| KindSection { name: kind.words().section, kind: *kind })
         .filter(move |section| is_plain(section.name))
 }
 
-/// The sections that are validated but not applied.
-pub fn unapplied() -> impl Iterator<Item = &'static str> {
-    UNAPPLIED.into_iter()
-}
-
 /// The names of all sections.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    applied().map(|section| section.name).chain(unapplied()).chain(["cluster"])
+    applied().map(|section| section.name).chain([CERTIFICATES.name, "cluster"])
 }
 
 impl KindSection {

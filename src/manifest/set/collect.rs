@@ -5,9 +5,11 @@ use std::sync::LazyLock;
 
 use serde_json::{Map, Value as Json};
 
+use super::certificates;
 use super::object_set::{DeclaringNode, ObjectSet, SetObject};
+use crate::dialect::Dialect;
 use crate::schema::json_schema::SCHEMA;
-use crate::schema::section::{self, KindSection, LEGACY_FIELDS};
+use crate::schema::section::{self, CERTIFICATES, KindSection, LEGACY_FIELDS};
 use crate::schema::validate::SchemaResult;
 use crate::yaml::dom::{Document, Entry, YamlNode};
 use seedbed_kinds::storage_pool::FIND;
@@ -26,7 +28,7 @@ pub fn server<'d>(document: &'d Document<'d>, validation: &SchemaResult, set: &m
 }
 
 /// Adds the objects of one document to the set, except the server configuration.
-pub fn gather<'d>(document: &'d Document<'d>, validation: &SchemaResult, set: &mut ObjectSet<'d>) {
+pub fn gather<'d>(document: &'d Document<'d>, validation: &SchemaResult, dialect: Dialect, set: &mut ObjectSet<'d>) {
     for section in section::applied().filter(|section| !section.is_map()) {
         let Some(entry) = document.root.entry(section.name) else { continue };
         let reader = Reader { document, validation, section, fields: FIELDS.get(section.name).copied() };
@@ -34,11 +36,16 @@ pub fn gather<'d>(document: &'d Document<'d>, validation: &SchemaResult, set: &m
             reader.object(vec![section.name.to_owned(), index.to_string()], node, set);
         }
     }
-    for entry in document.root.entries().iter().filter(|entry| section::unapplied().any(|name| name == entry.key)) {
-        if entry.value.items().is_empty() {
-            continue;
+    let Some(entry) = document.root.entry(CERTIFICATES.name).filter(|it| !it.value.items().is_empty()) else { return };
+    if matches!(dialect, Dialect::Of(_)) {
+        let reader =
+            Reader { document, validation, section: CERTIFICATES, fields: FIELDS.get(CERTIFICATES.name).copied() };
+        for (index, node) in entry.value.items().iter().enumerate() {
+            reader.certificate(vec![CERTIFICATES.name.to_owned(), index.to_string()], node, set);
         }
-        let message = format!("this version checks `{}` but does not apply it", entry.key);
+    } else {
+        let message =
+            format!("a Seedbed cluster does not apply `{}`: they are for LXD and Incus, with --remote", entry.key);
         let place = document.place(entry.key_span, pointer(&[&entry.key]));
         set.findings.push(Finding::warning("SB112", message).at(place));
     }
@@ -50,7 +57,7 @@ type Fields = Map<String, Json>;
 /// The schemas of the fields in each section.
 static FIELDS: LazyLock<BTreeMap<&'static str, &'static Fields>> = LazyLock::new(|| {
     let fields = |name: &str| SCHEMA.pointer(&format!("/properties/{name}/items/properties"))?.as_object();
-    section::applied().filter_map(|section| Some((section.name, fields(section.name)?))).collect()
+    section::applied().chain([CERTIFICATES]).filter_map(|section| Some((section.name, fields(section.name)?))).collect()
 });
 
 struct Reader<'a, 'd> {
@@ -104,6 +111,36 @@ impl<'d> Reader<'_, 'd> {
         let mut found = self.found(spec, members, path, name.span);
         found.declared.policy = policy;
         set.insert(key, found);
+    }
+
+    fn certificate(&self, path: Vec<String>, node: &YamlNode<'d>, set: &mut ObjectSet<'d>) {
+        let Some(name) = node.get("name") else { return };
+        let place = |field: &str| match node.get(field) {
+            Some(value) => self.document.place(value.span, pointer(&path) + &pointer(&[field])),
+            None => self.document.place(name.span, pointer(&path)),
+        };
+        let text = |field: &str| node.get(field).and_then(YamlNode::text).unwrap_or_default();
+        if value::read_bool(text("token")) == Some(true) {
+            let finding = Finding::warning("SB105", "`token` has no effect in a manifest: nobody would see the token");
+            set.findings.push(finding.at(place("token")).helping("make it with `lxc config trust add`"));
+            return;
+        }
+        let (fingerprint, pem) = match certificates::read(text("certificate")) {
+            Ok(read) => read,
+            Err(reason) => {
+                let finding = Finding::error("SB121", format!("this is no certificate: {reason}"));
+                set.findings.push(finding.at(place("certificate")).helping("paste the whole client.crt of the client"));
+                return;
+            }
+        };
+        let mut spec = Spec([("certificate".to_owned(), pem.into())].into_iter().collect());
+        let is_stored = |field: &str| !["certificate", "token", "trust_token"].contains(&field);
+        for entry in node.entries().iter().filter(|it| is_stored(&it.key) && !self.is_broken(|| path.clone(), &it.key))
+        {
+            self.field(&entry.key, &entry.value, || [path.as_slice(), &[entry.key.to_string()]].concat(), &mut spec);
+        }
+        let key = Key::new(self.section.kind.words().kind, &fingerprint);
+        set.insert(key, self.found(spec, BTreeMap::new(), path, name.span));
     }
 
     /// `None` when the parent is missing, which the schema has reported.

@@ -1,5 +1,6 @@
 //! Merges a set of documents into one desired state: objects, layers, the `cluster:` section.
 
+mod certificates;
 pub mod cluster;
 pub mod collect;
 pub mod compact_place;

@@ -5,8 +5,10 @@ use base64::engine::general_purpose::STANDARD;
 use pem::{EncodeConfig, LineEnding, Pem};
 use x509_parser::parse_x509_certificate;
 
-const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
-const END: &str = "-----END CERTIFICATE-----";
+/// The first line of a certificate.
+pub const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
+/// Its last line.
+pub const END: &str = "-----END CERTIFICATE-----";
 
 /// A repaired certificate.
 #[derive(Debug, PartialEq, Eq)]

@@ -1,5 +1,6 @@
 //! How each kind appears in the API of LXD and Incus. Most differ only in the rows of [`ALL`].
 
+pub mod certificate;
 pub mod cluster;
 pub mod image;
 pub mod instance;
@@ -8,6 +9,7 @@ mod network;
 use serde_json::Value;
 
 use crate::info::Info;
+use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::cluster_group::ClusterGroup;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::load_balancer::LoadBalancer;
@@ -55,6 +57,8 @@ pub struct ApiKind {
     pub read: fn(&Value, &mut Spec),
     /// Brings a declared or stored spec into one spelling, where a server accepts several.
     pub respell: fn(&mut Spec),
+    /// Converts a spec to the body of its `POST`.
+    pub for_create: fn(&mut Spec),
     /// The beginnings of the configuration keys that name objects of later kinds. They are written after those.
     pub late_keys: &'static [&'static str],
     /// Reduces a spec to what can be written before the objects that it names; the second spec is the stored one.
@@ -71,12 +75,13 @@ const USUAL: ApiKind = ApiKind {
     named_by: "name",
     read: |_, _| {},
     respell: |_| {},
+    for_create: |_| {},
     late_keys: &[],
     early: |_, _| {},
 };
 
 /// The kinds that are read, each after the kind that contains it.
-pub static ALL: [ApiKind; 17] = [
+pub static ALL: [ApiKind; 18] = [
     ApiKind {
         kind: &Members,
         fields: &["description", "failure_domain", "roles", "groups", "config", "architecture"],
@@ -98,6 +103,14 @@ pub static ALL: [ApiKind; 17] = [
     },
     ApiKind { fields: &["config"], late_keys: &["storage.backups_volume", "storage.images_volume"], ..USUAL },
     ApiKind { kind: &Project, late_keys: &["limits.disk.pool.", "restricted.networks.subnets"], ..USUAL },
+    ApiKind {
+        kind: &Certificate,
+        fields: &["name", "description", "type", "restricted", "projects", "certificate"],
+        named_by: "fingerprint",
+        respell: certificate::respell,
+        for_create: certificate::for_create,
+        ..USUAL
+    },
     ApiKind { kind: &StoragePool, fields: &["description", "driver", "config"], ..USUAL },
     ApiKind {
         kind: &StorageVolume,

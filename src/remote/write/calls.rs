@@ -216,9 +216,13 @@ impl CallSubject<'_> {
         ApiCall { verb, member: None, path, request }
     }
 
-    fn create(self, member: Option<&MemberName>, Spec(mut body): Spec) -> ApiCall {
-        body.extend(mapping::of(self.key).map(|api| (api.named_by.to_owned(), paths::names(self.key).1.into())));
-        let call = self.call("create", paths::of_collection(self.key, member), WriteRequest::Post(Value::Object(body)));
+    fn create(self, member: Option<&MemberName>, mut body: Spec) -> ApiCall {
+        if let Some(api) = mapping::of(self.key) {
+            (api.for_create)(&mut body);
+            body.0.insert(api.named_by.to_owned(), paths::names(self.key).1.into());
+        }
+        let call =
+            self.call("create", paths::of_collection(self.key, member), WriteRequest::Post(Value::Object(body.0)));
         ApiCall { member: member.cloned(), ..call }
     }
 

@@ -40,7 +40,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         "SB112",
         "an unsupported section",
-        "This version validates the section, but does not apply it.",
+        "A Seedbed cluster does not apply the section certificates. With --remote, it is applied to LXD and Incus.",
     ).mandatory(),
     rule(
         "SB113",

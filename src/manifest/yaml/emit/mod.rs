@@ -20,7 +20,7 @@ pub struct EmitOptions {
 }
 
 /// The fields at the start of an object, in this order. `members` comes last, and all others are in between.
-const FIRST: [&str; 6] = ["driver", "type", "address", "failure_domain", "description", "config"];
+const FIRST: [&str; 7] = ["name", "driver", "type", "address", "failure_domain", "description", "config"];
 
 /// The text of a manifest that declares this state. Loading it returns the same state, except for places.
 ///
@@ -28,7 +28,7 @@ const FIRST: [&str; 6] = ["driver", "type", "address", "failure_domain", "descri
 pub fn emit(desired: &Desired, options: &EmitOptions) -> String {
     let mut sections: Vec<String> =
         cluster(desired, options).into_iter().map(|entry| EmitNode::Map(vec![entry]).render()).collect();
-    for section in section::applied() {
+    for section in section::applied().chain([section::CERTIFICATES]) {
         let entry = if section.is_map() { server(desired, options) } else { list(&section, desired, options) };
         sections.extend(entry.map(|entry| EmitNode::Map(vec![entry]).render()));
     }
@@ -78,6 +78,8 @@ fn object(section: &KindSection, key: &Key, declared: &Declared, options: &EmitO
         Some((field, (parent, name))) => {
             vec![EmitNode::Text(name.to_owned()).under("name"), EmitNode::Text(parent.to_owned()).under(field)]
         }
+        // The key of a certificate is its fingerprint.
+        None if declared.spec.0.contains_key("name") => Vec::new(),
         None => vec![EmitNode::Text(key.name.clone()).under("name")],
     };
     if section.has_projects() && !key.project.is_default() {
