@@ -12,7 +12,8 @@ use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
 use seedbed_api::ApiError;
 use seedbed_kinds::certificate::Certificate;
-use seedbed_kinds::instance::{Instance, PowerState, power};
+use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::instance::{Instance, OciImage, PowerState, power};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::network_acl::NetworkAcl;
 use seedbed_kinds::network_zone::NetworkZone;
@@ -25,8 +26,6 @@ use seedbed_plan::{Action, FieldChange, Plan, PlannedChange};
 const NOT_APPLIED: &str = "SB085";
 /// The code of a member whose state is unknown.
 pub const UNKNOWN_MEMBER: &str = "SB087";
-
-const DESCRIBED_CERTIFICATES: &str = "certificate_description";
 
 /// Findings for what this server cannot do, where the table of extensions does not tell.
 pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> {
@@ -42,15 +41,9 @@ pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> 
                     .helping(format!("it has {}; others need their tools on the host", listed(&drivers))),
             );
         }
-        let is_described = key.kind.as_str() == Certificate::KIND && !declared.spec.text("description").is_empty();
-        if is_described && !info.extensions.contains(DESCRIBED_CERTIFICATES) {
-            let finding = absent(
-                &format!("{key}: `description`"),
-                DESCRIBED_CERTIFICATES,
-                &[info.display_name()],
-                Severity::Error,
-            );
-            findings.push(finding.at(declared.place(&["description"])));
+        for (field, extension) in needed_extensions(key, declared).filter(|(_, it)| !info.extensions.contains(*it)) {
+            let finding = absent(&format!("{key}: this `{field}`"), extension, &[info.display_name()], Severity::Error);
+            findings.push(finding.at(declared.place(&[field])));
         }
         if key.kind.as_str() == Network::KIND && snapshot.interfaces.contains(&key.name) {
             let text = format!(
@@ -65,6 +58,18 @@ pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> 
         }
     }
     findings
+}
+
+/// The fields of a declaration that need an extension, each with it.
+fn needed_extensions(key: &Key, declared: &Declared) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let is_described = key.kind.as_str() == Certificate::KIND && !declared.spec.text("description").is_empty();
+    let is_of_registry = OciImage::is_meant_by(declared.spec.text(IMAGE));
+    [
+        is_described.then_some(("description", "certificate_description")),
+        is_of_registry.then_some((IMAGE, "instance_oci")),
+    ]
+    .into_iter()
+    .flatten()
 }
 
 /// The finding for a declaration that Seedbed does not apply to this server.

@@ -12,6 +12,7 @@ use crate::enrol::{TrustProof, enrol};
 use crate::info::Info;
 use crate::records::inventory::Inventory;
 use crate::snapshot::{ObjectAnswers, ServerSnapshot};
+use crate::write::calls::WriteRequest;
 use crate::write::executor::write;
 use crate::{drift, planning};
 use seedbed_api::{DriftRequest, PlanRequest};
@@ -151,4 +152,22 @@ instances:
         "create instance/vm",
     ];
     assert_eq!(actions, expected);
+}
+
+#[test]
+fn an_image_of_a_registry_is_requested_only_from_a_server_that_runs_those() {
+    let pool = json!({"driver": "dir", "config": {}});
+    let mut server = snapshot(&[("storage-pool/data", pool)], None);
+    let manifest = "instances:
+- {name: web, image: 'oci://docker.io/library/nginx:1.27', profiles: [], devices: {root: {type: disk, path: /, pool: data}}}";
+    assert!(plan(manifest, &server).barred[0].message.contains("`instance_oci`"));
+    server.info.extensions.insert("instance_oci".to_owned());
+    let (plan, state) = (plan(manifest, &server), crate::state::of(&server));
+    assert_eq!(plan.barred, []);
+    let steps = crate::write::steps::of(&plan, &state, &server.info);
+    let WriteRequest::Post(body) = &steps[0].calls[0].request else { panic!("no create") };
+    let source = json!({"type": "image", "mode": "pull", "protocol": "oci", "server": "https://docker.io", "alias": "library/nginx:1.27"});
+    assert_eq!(body["source"], source);
+    let name = crate::mapping::image::portable_name(&json!({ "update_source": source }));
+    assert_eq!(name.as_deref(), Some("oci://docker.io/library/nginx:1.27"));
 }

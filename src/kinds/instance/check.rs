@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use super::InstanceSpec;
 use super::complete::{effective, image_of, is_fingerprint, is_to_be_pulled};
 use super::expand::{Expanded, expand_with};
-use super::{TYPE, traffic, volumes};
+use super::{OciImage, TYPE, traffic, volumes};
 use crate::device;
 use crate::device::unsupported::{add_without_effect, unsupported};
 use crate::registry::Problem;
@@ -21,7 +21,11 @@ pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
     let name =
         |fault| Problem::at_value("SB018", &["name"], format!("`{}` cannot name an instance: {fault}", key.name));
     let mut problems: Vec<Problem> = fault.map(name).into_iter().collect();
-    if RemoteImage::is_meant_by(&spec.image)
+    if OciImage::is_meant_by(&spec.image) {
+        let malformed = Problem::at_value("SB018", &["image"], OciImage::SYNTAX.to_owned());
+        problems.extend(OciImage::parse(&spec.image).is_none().then_some(malformed));
+        problems.extend(refused_field("instance-field", "image", &spec.image));
+    } else if RemoteImage::is_meant_by(&spec.image)
         && let Err(cause) = spec.image.parse::<RemoteImage>()
     {
         problems.push(Problem::at_value("SB018", &["image"], cause.to_string()));

@@ -35,6 +35,7 @@ mod image_keys;
 mod live_settings;
 mod moving;
 mod names;
+mod oci;
 mod origin;
 pub mod power;
 mod readiness;
@@ -78,6 +79,8 @@ pub use expand::{Expanded, expand, expand_with};
 #[doc(hidden)]
 pub use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_image_keys};
 pub use names::machine_name;
+#[doc(hidden)]
+pub use oci::OciImage;
 pub use origin::{OtherInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
 #[doc(hidden)]

@@ -3,10 +3,11 @@
 use serde_json::{Map, Value, json};
 
 use seedbed_host::RemoteImage;
-use seedbed_kinds::instance::is_fingerprint;
+use seedbed_kinds::instance::{OciImage, is_fingerprint};
 use seedbed_model::Spec;
 
 const SIMPLESTREAMS: &str = "simplestreams";
+const OCI: &str = "oci";
 
 pub fn read_aliases(image: &Value, spec: &mut Spec) {
     let entry = |alias: &Value| Some((alias["name"].as_str()?.to_owned(), alias["description"].clone()));
@@ -28,7 +29,10 @@ pub fn declarations(image: &Value) -> Vec<Value> {
 /// A name for an image that may mean something on another server too.
 pub fn portable_name(image: &Value) -> Option<String> {
     let alias = aliases(image).filter_map(|alias| alias["name"].as_str()).min();
-    alias.map(str::to_owned).or_else(|| Some(source_of(image)?.to_string()))
+    alias
+        .map(str::to_owned)
+        .or_else(|| Some(source_of(image)?.to_string()))
+        .or_else(|| Some(oci_source_of(image)?.to_string()))
 }
 
 pub fn respell(spec: &mut Spec) {
@@ -42,6 +46,9 @@ pub fn respell(spec: &mut Spec) {
 
 /// The `source` of a request that makes a root or an image from the image of this name.
 pub fn request_source(name: &str) -> Value {
+    if let Some(OciImage { server, reference }) = OciImage::parse(name) {
+        return json!({ "type": "image", "mode": "pull", "protocol": OCI, "server": server, "alias": reference });
+    }
     match name.parse::<RemoteImage>() {
         _ if name.is_empty() => json!({ "type": "none" }),
         _ if is_fingerprint(name) => json!({ "type": "image", "fingerprint": name }),
@@ -59,4 +66,9 @@ fn aliases(image: &Value) -> impl Iterator<Item = &Value> {
 fn source_of(image: &Value) -> Option<RemoteImage> {
     let source = Some(&image["update_source"]).filter(|source| source["protocol"] == SIMPLESTREAMS)?;
     RemoteImage::new(source["server"].as_str()?, source["alias"].as_str()?).ok()
+}
+
+fn oci_source_of(image: &Value) -> Option<OciImage> {
+    let source = Some(&image["update_source"]).filter(|source| source["protocol"] == OCI)?;
+    Some(OciImage { server: source["server"].as_str()?.to_owned(), reference: source["alias"].as_str()?.to_owned() })
 }
