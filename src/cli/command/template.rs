@@ -12,6 +12,7 @@ use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_client::{self as client, BodyReader};
 use seedbed_host::ImageMetadata;
+use seedbed_kinds::instance::template_fault;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -69,8 +70,12 @@ pub async fn run(verb: &TemplateVerb, session: &Session) -> Result<Exit, Failure
         TemplateVerb::Set { named, file } => {
             let text =
                 std::fs::read(file).map_err(|cause| Failure::because(format!("read {}", file.display()), &cause))?;
+            let fault = template_fault(&String::from_utf8_lossy(&text));
             session.client.send(Method::POST, &named.path(), text.into()).await.map_err(failure)?;
             session.screen.say(&format!("Template {} stored", named.template));
+            if let Some(fault) = fault {
+                session.screen.say(&format!("warning: a start that renders it will fail: {fault}"));
+            }
         }
         TemplateVerb::Delete(named) => {
             session.change(Method::DELETE, &named.path(), &Value::Null, None).await?;

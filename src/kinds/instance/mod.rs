@@ -86,6 +86,8 @@ pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
 #[doc(hidden)]
 pub use readiness::has_address;
 pub use snapshots::Snapshot;
+#[doc(hidden)]
+pub use templates::template_fault;
 
 /// The kind.
 pub struct Instance;

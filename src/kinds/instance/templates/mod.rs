@@ -71,6 +71,11 @@ pub async fn apply(host: &Host, local: &Local<InstanceSpec>, container: &Desired
     }
 }
 
+/// What is malformed or not supported in the text of a template, if anything is.
+pub fn template_fault(text: &str) -> Option<String> {
+    render::render(text, &json!({}), &Budget::default()).err()
+}
+
 /// What all templates of an instance may use.
 fn values(local: &Local<InstanceSpec>, container: &DesiredContainer) -> Value {
     let all = expand(&local.spec, &local.inputs);

@@ -43,6 +43,11 @@ fn environment<'a>(budget: &Budget) -> Result<Environment<'a>, Error> {
     });
     environment.add_function("truth", |value: Value| value.is_true());
     environment.add_function("entries", entries);
+    let shared = budget.clone();
+    environment.add_filter("number", move |value: Value| {
+        let text = text_of(&value);
+        counted(&text, &shared).map(|_| text.parse::<f64>().unwrap_or_default())
+    });
     environment.add_filter("safe", |value: Value| value);
     environment.add_filter("default", |value: Value, default: Value| if value.is_true() { value } else { default });
     for (name, convert) in [("lower", str::to_lowercase as fn(&str) -> String), ("upper", str::to_uppercase)] {

@@ -38,6 +38,10 @@ fn all_that_the_templates_of_public_images_use_is_rendered() {
             "{% for name in devices %}{{ forloop.Counter }}{{ name }}{% if !forloop.Last %},{% endif %}{% endfor %}",
             "1eth0,2root",
         ),
+        (
+            r#"{{ "1" > 10 }} {{ "9" < "10" and 4 <= config_get("x", "0") }} {{ (instance.name < 1) }} {{ 2 >= ("2") }}"#,
+            "False False True True",
+        ),
         ("{% for a, b in nothing %}a{% empty %}none{% endfor %}", "none"),
         ("{% set a = instance.name %}{% with b = a|upper %}{{ a }} {{ b }}{% endwith %}{{ b }}", "web1 WEB1"),
     ] {
@@ -75,6 +79,7 @@ fn a_template_takes_neither_the_memory_nor_the_stack_nor_the_processor() {
         ("{{ range(99999) }}".to_owned(), "`range` is not supported"),
         ("\n{{\na }}{% endif %}".to_owned(), "line 3: "),
         ("{% if a %}".to_owned(), "`endif` is missing"),
+        ("{{ config_get('a') }}".to_owned(), "write `config_get(KEY, DEFAULT)`"),
     ] {
         let refused = rendered(&template).expect_err("refused");
         assert!(refused.contains(why), "{refused}");

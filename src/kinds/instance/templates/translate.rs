@@ -14,6 +14,7 @@ const GROUPS_MAX: usize = 16;
 /// The words, texts and signs of one expression.
 const TOKENS_MAX: usize = 128;
 const FILTERS: [&str; 4] = ["default", "lower", "safe", "upper"];
+const AS_NUMBER: &str = "|number";
 /// The tokens that minijinja spells in another way.
 const RENAMED: [(&str, &str); 8] = [
     ("&&", "and"),
@@ -119,17 +120,27 @@ fn group(tokens: &mut Vec<&str>, depth: usize) -> Result<String, String> {
     if depth > GROUPS_MAX {
         return Err("an expression is nested too deeply".to_owned());
     }
-    let mut parts = Vec::new();
+    // The second value ends the right side of `<` and its kin, which compare numbers in pongo2.
+    let (mut parts, mut end) = (Vec::new(), "");
     while let Some(token) = tokens.pop_if(|token| ![",", ")"].contains(token)) {
         let next = tokens.last().copied();
         let part = match token {
             // In pongo2 they bind alike and to the right, and their result is a truth value.
-            "and" | "or" => return Ok(format!("truth({} {token} ({}))", parts.join(" "), group(tokens, depth + 1)?)),
+            "and" | "or" => {
+                return Ok(format!("truth({}{end} {token} ({}))", parts.join(" "), group(tokens, depth + 1)?));
+            }
             "config_get" if tokens.pop_if(|token| *token == "(").is_some() => {
-                format!("config_get({}, {})", group_before(",", tokens, depth)?, group_before(")", tokens, depth)?)
+                let key = group(tokens, depth + 1)?;
+                tokens.pop_if(|token| *token == ",").ok_or("write `config_get(KEY, DEFAULT)`")?;
+                format!("config_get({key}, {})", group_before(")", tokens, depth)?)
             }
             "(" if parts.last().is_none_or(|last: &String| is_operator(last)) => {
                 format!("({})", group_before(")", tokens, depth)?)
+            }
+            "<" | ">" | "<=" | ">=" => {
+                parts.push(AS_NUMBER.to_owned());
+                end = AS_NUMBER;
+                token.to_owned()
             }
             "|" => filter(tokens)?,
             "(" | ":" => return Err(unsupported(token)),
@@ -140,7 +151,7 @@ fn group(tokens: &mut Vec<&str>, depth: usize) -> Result<String, String> {
         };
         parts.push(part);
     }
-    if parts.is_empty() { Err(unsupported("")) } else { Ok(parts.join(" ")) }
+    if parts.is_empty() { Err(unsupported("")) } else { Ok(parts.join(" ") + end) }
 }
 
 fn group_before(end: &str, tokens: &mut Vec<&str>, depth: usize) -> Result<String, String> {
