@@ -62,6 +62,8 @@ impl Frame {
     fn cluster(self, facts: &Facts, navigation: &mut Navigation) -> Body {
         let problems = page::problems(facts);
         let mut lines = self.head(facts, &problems, navigation.tab);
+        // A small terminal loses the summary first. It keeps the last line, and a heading with one row.
+        lines.drain(..lines.len().saturating_sub(self.height.saturating_sub(3)));
         let rest = Self { height: self.height.saturating_sub(lines.len() + 1), ..self };
         let (body, position) = match (navigation.tab, &facts.instances) {
             _ if navigation.mode == TabMode::Help => rest.text(HELP, navigation),
@@ -130,5 +132,9 @@ impl Frame {
 
 /// Says what is left out, if anything is.
 fn position(window: &Range<usize>, count: usize) -> String {
-    if window.len() == count { String::new() } else { format!("{}-{} of {count} · ", window.start + 1, window.end) }
+    if window.len() == count || window.is_empty() {
+        String::new()
+    } else {
+        format!("{}-{} of {count} · ", window.start + 1, window.end)
+    }
 }

@@ -40,6 +40,7 @@ pub async fn run(session: &Session) -> Result<Exit, Failure> {
     let mut polling = pin!(poller.run(updates, wants_instances.subscribe()));
     let mut terminated = terminal::on(SignalKind::terminate())?;
     let mut interrupted = terminal::on(SignalKind::interrupt())?;
+    let (mut hung_up, mut quit) = (terminal::on(SignalKind::hangup())?, terminal::on(SignalKind::quit())?);
     let mut full_screen = FullScreen::enter()?;
     let (mut events, mut navigation) = (EventStream::new(), Navigation::default());
     while !navigation.has_quit {
@@ -54,6 +55,8 @@ pub async fn run(session: &Session) -> Result<Exit, Failure> {
             _ = facts.changed() => {}
             _ = terminated.recv() => break,
             _ = interrupted.recv() => break,
+            _ = hung_up.recv() => break,
+            _ = quit.recv() => break,
             () = &mut polling => break,
         }
         let is_wanted = navigation.tab == Tab::Instances;
