@@ -126,7 +126,7 @@ pub fn summary(entity: &str, key: &str) -> String {
         "project" => &["project"],
         "server" => &["server"],
         "cluster" | "device-proxy" | "network-macvlan" | "network-physical" | "network-sriov" => return String::new(),
-        _ if entity.starts_with("storage-volume-") => &["volume"],
+        "storage-volume-dir" | "storage-volume-btrfs" | "storage-volume-zfs" | "storage-volume-lvm" => &["volume"],
         _ => return "not supported".to_owned(),
     };
     let mut parts = Vec::new();

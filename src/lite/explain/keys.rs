@@ -17,9 +17,10 @@ pub struct NamedKey {
     info: &'static KeyInfo,
 }
 
-/// The entity of this name.
+/// The entity of this name, or of the driver or type of this name.
 pub fn entity(word: &str) -> Option<&'static str> {
-    key_table::entities().find(|entity| *entity == word)
+    let with = |prefix: &str| key_table::entities().find(|entity| entity.strip_prefix(prefix) == Some(word));
+    ["", "storage-", "network-", "device-"].into_iter().find_map(with)
 }
 
 /// The keys of this name: `ENTITY.KEY` names one, a bare key may belong to several entities.
@@ -28,7 +29,7 @@ pub fn named(word: &str) -> Vec<NamedKey> {
         let info = key_table::lookup(entity, key)?;
         Some(NamedKey { entity, key: key.to_owned(), info })
     };
-    let by_entity = word.split_once('.').and_then(|(name, key)| of(entity(name)?, key));
+    let by_entity = word.split_once('.').and_then(|(name, key)| of(entity(name).filter(|it| *it == name)?, key));
     match by_entity {
         Some(key) => vec![key],
         None => key_table::entities().filter_map(|entity| of(entity, word)).collect(),
@@ -188,6 +189,13 @@ mod tests {
         assert_eq!(entities, ["storage-zfs"]);
         assert!(named("source").len() > 10);
         assert_eq!(named("storage-zfs.volume.zfs.block_mode")[0].info.entity, "storage-volume-zfs");
+    }
+
+    #[test]
+    fn a_driver_is_found_by_its_own_name_and_its_volumes_have_its_support() {
+        assert_eq!((entity("zfs"), entity("bridge")), (Some("storage-zfs"), Some("network-bridge")));
+        assert_eq!(capability::summary("storage-volume-ceph", "size"), "not supported");
+        assert_eq!(capability::summary("storage-volume-zfs", "size"), "works");
     }
 
     #[test]

@@ -31,10 +31,10 @@ pub fn run(args: &ExplainArgs, screen: Screen) -> Result<Exit, Failure> {
     if let Some(rule) = codes::find(&word.to_uppercase()) {
         return explain_rule(rule, screen).map(|()| Exit::Done);
     }
-    if let Some(entity) = keys::entity(word) {
+    let found = keys::named(word);
+    if let Some(entity) = keys::entity(word).filter(|entity| entity == word || found.is_empty()) {
         return keys::list(entity, screen).map(|()| Exit::Done);
     }
-    let found = keys::named(word);
     if found.is_empty() {
         return Err(unknown(word));
     }
