@@ -3,22 +3,25 @@
 use similar::{ChangeTag, TextDiff};
 
 use super::change::{FieldChange, PlannedChange};
+use super::diff::fields::is_list_of_entries;
+use super::headline::count_of;
 use super::masked_text::{COMPARED_LINES_MAX, MASK, is_user_data, masked};
 
 /// More lines of one diff are only counted.
 const LINES_MAX: usize = 40;
 
-/// The lines that show the diffs of an existing object's values of several lines.
+/// The lines that show the diffs of lists of entries, and of an existing object's values of several lines.
 pub fn of(change: &PlannedChange) -> Vec<(ChangeTag, String)> {
-    let is_shown =
-        |field: &&FieldChange| change.precondition.is_some() && (field.secret || !field.path.contains("environment."));
+    let is_shown = |field: &&FieldChange| {
+        is_list_of_entries(&field.path)
+            || change.precondition.is_some() && (field.secret || !field.path.contains("environment."))
+    };
     let mut shown = Vec::new();
     for field in change.fields.iter().filter(is_shown) {
-        let lines = lines(
-            field.before.as_deref().unwrap_or_default(),
-            field.after.as_deref().unwrap_or_default(),
-            field.secret,
-        );
+        let [before, after] = [&field.before, &field.after].map(|text| text.as_deref().unwrap_or_default());
+        let is_list = is_list_of_entries(&field.path);
+        let is_compared = is_list || before.lines().count().max(after.lines().count()) > 1;
+        let lines = if is_compared { lines(before, after, field.secret || is_list) } else { Vec::new() };
         shown.extend(lines.first().map(|_| (ChangeTag::Equal, format!("{}:", visible(&field.path)))));
         shown.extend(lines.iter().take(LINES_MAX).map(|(tag, line)| (*tag, format!("  {}", visible(line).trim_end()))));
         if lines.len() > LINES_MAX {
@@ -35,7 +38,7 @@ pub fn of(change: &PlannedChange) -> Vec<(ChangeTag, String)> {
 /// A daemon of an earlier release sends values unmasked.
 fn lines(before: &str, after: &str, shows_secrets: bool) -> Vec<(ChangeTag, String)> {
     let (old, new): (Vec<&str>, Vec<&str>) = (before.lines().collect(), after.lines().collect());
-    if !(2..=COMPARED_LINES_MAX).contains(&old.len().max(new.len())) {
+    if old.len().max(new.len()) > COMPARED_LINES_MAX {
         return Vec::new();
     }
     let shown =
@@ -57,6 +60,9 @@ pub fn value(path: &str, text: Option<&str>) -> String {
     let Some(text) = text else { return "(none)".to_owned() };
     let text = &visible(text);
     let lines = text.trim_end().lines().count();
+    if is_list_of_entries(path) {
+        return format!("({})", count_of(lines, "entry", "entries"));
+    }
     if lines > 1 {
         return format!("({lines} lines)");
     }
@@ -109,7 +115,6 @@ mod tests {
             shown(before, &after),
             ["  ssh_authorized_keys:", "- - ssh-ed25519 AAAA", "+ - ssh-ed25519 BBBB", "  packages:"]
         );
-        assert_eq!(shown("one line", "another"), [""; 0]);
     }
 
     #[test]

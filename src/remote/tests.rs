@@ -171,3 +171,17 @@ fn an_image_of_a_registry_is_requested_only_from_a_server_that_runs_those() {
     let name = crate::mapping::image::portable_name(&json!({ "update_source": source }));
     assert_eq!(name.as_deref(), Some("oci://docker.io/library/nginx:1.27"));
 }
+
+#[test]
+fn a_plan_shows_each_rule_that_changes_whole() {
+    let rule = |port: &str| json!({"action": "allow", "state": "enabled", "protocol": "tcp", "description": "the password server", "destination_port": port});
+    let server = snapshot(&[("network-acl/web", json!({"ingress": [rule("80")], "egress": [], "config": {}}))], None);
+    let manifest = json!({"network_acls": [{"name": "web", "ingress": [rule("80"), rule("22")]}, {"name": "new", "egress": [rule("53")]}]});
+    let text = plan(&manifest.to_string(), &server).render(&seedbed_plan::RenderOptions::plain("a"));
+    assert!(text.contains("ingress: (1 entry) -> (2 entries)"), "{text}");
+    for (port, is_added) in [(80, false), (22, true), (53, true)] {
+        let line = text.lines().find(|line| line.contains(&format!("destination_port={port}"))).expect("a line");
+        assert_eq!(line.trim_start().starts_with('+'), is_added, "{text}");
+        assert!(line.contains("action=allow") && line.contains("description=\"the password server\""), "{text}");
+    }
+}

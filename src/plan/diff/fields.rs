@@ -118,6 +118,9 @@ fn flatten(prefix: &str, map: &Map<String, Value>, into: &mut BTreeMap<String, S
                 into.insert(path, text.clone());
             }
             Value::Null => {}
+            Value::Array(items) if is_list_of_entries(&path) => {
+                into.insert(path, items.iter().map(entry_line).collect());
+            }
             Value::Array(items) => {
                 let words: Vec<String> = items.iter().map(word).collect();
                 into.insert(path, words.join(", "));
@@ -131,4 +134,18 @@ fn flatten(prefix: &str, map: &Map<String, Value>, into: &mut BTreeMap<String, S
 
 fn word(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Whether a field lists rules, ports or the like. Its value has a line for each.
+pub fn is_list_of_entries(path: &str) -> bool {
+    ["ingress", "egress", "entries", "ports", "backends"].contains(&path)
+}
+
+/// `action=allow protocol=tcp`, with a line end. A value with blanks is quoted.
+fn entry_line(entry: &Value) -> String {
+    let field = |(name, value): (&String, &Value)| match value.as_str() {
+        Some(text) if !text.contains(char::is_whitespace) => format!("{name}={text}"),
+        _ => format!("{name}={value}"),
+    };
+    entry.as_object().into_iter().flatten().map(field).collect::<Vec<_>>().join(" ") + "\n"
 }
