@@ -6,7 +6,7 @@
 //! | validate | `product`, `extensions` | manifests | findings by the rules of that product and version |
 //! | read | `snapshot` | the API | its answers |
 //! | convert | `mapping`, `state`, `records` | answers, and digests of the last declarations | the state that the planner reads |
-//! | plan | `planning`, `refusals` | desired and state | a plan |
+//! | plan | `planning`, `refusals`, `restarts` | desired and state | a plan |
 //! | commit | `write` | the plan | API calls under a lock; the server is then read and planned again |
 //!
 //! Only `snapshot`, `events`, the lock and the executor use the network.
@@ -26,6 +26,7 @@ mod planning;
 pub mod product;
 mod records;
 pub mod refusals;
+mod restarts;
 pub mod snapshot;
 pub mod state;
 mod target;

@@ -2,15 +2,12 @@
 
 use std::borrow::Cow;
 
-use serde_json::json;
-
 use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
 use crate::records::inventory::{Inventory, add_source};
 use crate::snapshot::{ServerSnapshot, users};
-use crate::{mapping, refusals, state};
+use crate::{mapping, refusals, restarts, state};
 use seedbed_api::{ApiError, PlanRequest};
-use seedbed_kinds::instance::power;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
@@ -50,8 +47,9 @@ pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, C
     let plan = without_used_deletions(desired, &state, &context, snapshot);
     let mut plan = plan.of_part(&selected).with_users(&state);
     plan.changes.iter_mut().for_each(|change| add_effects(change, snapshot));
+    restarts::name_needed(&mut plan, &state);
     if request.selection.is_everything() {
-        add_open_restarts(&mut plan, &inventory, &state);
+        restarts::add_open(&mut plan, &inventory, &state);
     }
     findings.extend(refusals::of_changes(&plan, desired, &state, snapshot));
     let is_new = |it: &Finding| findings.iter().all(|known| known.message != it.message);
@@ -126,21 +124,6 @@ fn add_effects(change: &mut PlannedChange, snapshot: &ServerSnapshot) {
     let is_setting = |field: &FieldChange| field.path.starts_with("config.") && !field.path.starts_with("config.user.");
     if is_bridge && change.action == Action::Update && fields.any(is_setting) {
         (change.restarts, change.impact) = ("its DHCP and DNS server".to_owned(), Impact::Restart);
-    }
-}
-
-/// Adds the restarts that an earlier apply has not got to.
-fn add_open_restarts(plan: &mut Plan, inventory: &Inventory, state: &ClusterState) {
-    for (key, _) in inventory.entries().filter(|(_, entry)| entry.awaits_restart) {
-        let Some(instance) = state.get(&key).filter(|it| power::is_up(it)) else { continue };
-        let retry = json!({
-            "key": key, "action": Action::Retry, "precondition": instance.generation, "impact": Impact::Restart,
-            "restarts": "the instance, which an earlier apply has changed",
-        });
-        if plan.changes.iter().all(|change| change.key != key) {
-            plan.changes.extend(serde_json::from_value(retry).ok());
-            plan.summary.resume += 1;
-        }
     }
 }
 

@@ -54,6 +54,17 @@ instances:
         assert_has(&server.apply(&manifest("two"), ""), &["instance/steady", "instance/willing", "restart"]);
         assert!(pids()[0] != before[0] && pids()[1] == before[1]);
         assert_has(&server.sh("lxc exec willing -- cat /proc/1/environ"), &["MODE=two"]);
+
+        let outdated = |name: &str| server.seedbed(0, &format!("status instance/{name}")).contains("need a restart");
+        assert_eq!((outdated("willing"), outdated("steady")), (false, true));
+        server.sh("lxc restart --force steady");
+        assert!(!outdated("steady"));
+        let (before, limited) = (pids(), manifest("two, limits.kernel.nofile: 999"));
+        assert_has(&server.apply(&limited, ""), &["restart needed: steady"]);
+        assert!(pids()[0] != before[0] && pids()[1] == before[1] && outdated("steady"));
+        server.apply(&limited.replace("running}", "running, restart: allow}"), "");
+        assert_has(&server.sh("lxc exec steady -- cat /proc/1/limits"), &["999"]);
+        assert!(!outdated("steady"));
     });
 }
 

@@ -40,6 +40,7 @@ mod origin;
 pub mod power;
 mod readiness;
 pub mod snapshots;
+mod start_keys;
 mod steps;
 mod templates;
 #[cfg(test)]
@@ -86,6 +87,8 @@ pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
 #[doc(hidden)]
 pub use readiness::has_address;
 pub use snapshots::Snapshot;
+#[doc(hidden)]
+pub use start_keys::{is_read_at_start, is_read_at_start_on_lxd, needs_restart};
 #[doc(hidden)]
 pub use templates::template_fault;
 
@@ -171,12 +174,6 @@ impl InstanceSpec {
     fn due_turn(&self) -> Option<InstanceTurn> {
         FollowUp::read(self.unknown.get(FOLLOW_UP))?.turn().filter(|turn| turn.is_due)
     }
-}
-
-/// Whether a running instance takes up another value of this key only when it is restarted.
-#[doc(hidden)]
-pub fn is_read_at_start(key: &str) -> bool {
-    key == "security.nesting" || key.starts_with(device::unsupported::ENVIRONMENT)
 }
 
 fn usual_profiles() -> Vec<String> {
@@ -295,11 +292,7 @@ impl Resource for Instance {
     }
 
     fn needs_restart(&self, instance: &Object, changed: &Key, paths: &[&str]) -> bool {
-        let own = instance.spec.config();
-        // Its own keys win over those of its profiles.
-        let counts = |key: &&str| *changed == instance.key || !own.contains_key(*key);
-        let mut keys = paths.iter().filter_map(|path| path.strip_prefix("config.")).filter(counts);
-        power::is_up(instance) && keys.any(is_read_at_start)
+        needs_restart(instance, (changed, paths), is_read_at_start)
     }
 
     fn snapshot(&self, spec: &InstanceSpec) -> Option<Spec> {

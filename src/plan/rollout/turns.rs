@@ -11,7 +11,9 @@ use crate::rules::effective;
 use seedbed_kinds::Problem;
 use seedbed_kinds::directives::{self, IMAGE, REBUILD, RESTART};
 use seedbed_kinds::follow_up::{FOLLOW_UP, InstanceTurn};
-use seedbed_kinds::instance::{Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, power};
+use seedbed_kinds::instance::{
+    Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, power,
+};
 use seedbed_model::{
     Change, ClusterState, Condition, Declared, Finding, Generation, Key, MemberName, Object, Phase, Spec,
 };
@@ -142,17 +144,19 @@ fn to_restart<'a>(input: &PlanInput<'a>, changes: &[(PlannedChange, Change)]) ->
         let stays_up = after
             .get(&instance.key)
             .is_some_and(|it| ["", PowerState::Running.word()].contains(&it.spec.text("state")));
-        let differs = read_at_start(&instance.key, input.state) != read_at_start(&instance.key, &after);
+        let differs =
+            read_at_start(&instance.key, input.state, input.hosts) != read_at_start(&instance.key, &after, input.hosts);
         stays_up && (differs || is_waiting && !allowed_before(instance))
     });
     running
 }
 
 /// The keys of an instance and its profiles that it takes up when it starts.
-fn read_at_start(key: &Key, state: &ClusterState) -> Vec<(String, String)> {
+fn read_at_start(key: &Key, state: &ClusterState, hosts: HostedBy) -> Vec<(String, String)> {
+    let is_start_key = if hosts == HostedBy::Lxd { is_read_at_start_on_lxd } else { is_read_at_start };
     let spec = state.get(key).and_then(|instance| instance.spec.read().ok());
     let Expanded { config, .. } = spec.map(|spec| expanded(key, &spec, state)).unwrap_or_default();
-    config.0.into_iter().filter(|(key, _)| is_read_at_start(key)).collect()
+    config.0.into_iter().filter(|(key, _)| is_start_key(key)).collect()
 }
 
 /// What the member of an instance does next for its turn.

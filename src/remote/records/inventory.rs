@@ -7,15 +7,19 @@ use serde_json::{Value, json};
 
 use super::digests;
 use super::history::{APPLIES_MAX, PastApply};
+use crate::mapping::instance;
 use crate::snapshot::ServerSnapshot;
 use crate::state::{self, HIDDEN};
 use seedbed_api::ApiError;
 use seedbed_kinds::hold::{self, Hold};
+use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{Change, ClusterState, Declared, Desired, Key, Management, Object, Put, Revision, Spec};
+use seedbed_model::{
+    Change, ClusterState, Condition, Declared, Desired, Key, Management, Object, Placement, Put, Revision, Spec,
+};
 
 /// The format that is written. A later one is refused, because writing it back would lose what it has added.
 const FORMAT: u32 = 1;
@@ -31,6 +35,9 @@ pub struct Inventory {
     /// The specs of the holds, by the texts of the held keys.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub holds: BTreeMap<String, Spec>,
+    /// The instances that need a restart and do not allow one, by the texts of their keys, each with the time of its start.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    outdated: BTreeMap<String, String>,
     /// Newest first.
     pub history: Vec<PastApply>,
     /// The salt of password hashes: the fingerprint of the server's certificate.
@@ -66,6 +73,7 @@ impl Inventory {
             let now = key.parse().ok().and_then(|key| uuid(snapshot, &key));
             entry.uuid.as_deref().zip(now).is_none_or(|(then, now)| then == now)
         });
+        inventory.outdated.retain(|key, then| key.parse().is_ok_and(|key| started_at(snapshot, &key) == Some(then)));
         Ok(inventory)
     }
 
@@ -111,6 +119,11 @@ impl Inventory {
         }
     }
 
+    /// Notes that a running instance needs a restart. The note ends with its next start.
+    pub fn note_outdated(&mut self, instance: &Key, snapshot: &ServerSnapshot) {
+        self.outdated.extend(started_at(snapshot, instance).map(|time| (instance.to_string(), time.to_owned())));
+    }
+
     pub fn add_to_history(&mut self, apply: PastApply) {
         self.revision = apply.revision;
         self.history.insert(0, apply);
@@ -141,6 +154,14 @@ impl Inventory {
             if let Some(digests) = &entry.digests {
                 self.reveal_password(object, digests, declared);
                 object.applied = Some(digests::restored(object, digests, declared));
+            }
+        }
+        for key in self.outdated.keys().filter_map(|key| key.parse().ok()) {
+            let placements = state.objects.get_mut(&key).into_iter().flat_map(|it| it.placements.values_mut());
+            for Placement { condition, .. } in placements {
+                Condition::RESTART_NEEDED.clone_into(&mut condition.reason);
+                "it runs as it was started: an apply has changed keys that need a restart"
+                    .clone_into(&mut condition.message);
             }
         }
         for (held, spec) in self.holds.iter().filter_map(|(held, spec)| Some((held.parse().ok()?, spec))) {
@@ -178,4 +199,10 @@ pub fn add_source(state: &mut ClusterState, name: &str) {
 /// Instances have one, and the volumes of newer servers.
 fn uuid<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
     snapshot.objects.get(key)?.shared["config"]["volatile.uuid"].as_str()
+}
+
+/// When an instance was started; `None` unless it runs.
+fn started_at<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
+    let answer = &snapshot.objects.get(key)?.shared;
+    answer["last_used_at"].as_str().filter(|_| instance::power(answer).is_some_and(|it| it != PowerState::Stopped))
 }

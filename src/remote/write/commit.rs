@@ -71,6 +71,7 @@ async fn locked(
     let after = link.snapshot().await;
     // What was done is recorded also after a failure.
     after.iter().for_each(|after| inventory.bind(after));
+    done.iter().flat_map(|change| &change.restart_needed).for_each(|key| inventory.note_outdated(key, &snapshot));
     let revision = Revision(inventory.revision.0 + 1);
     if !done.is_empty() {
         inventory.add_to_history(PastApply::new(
