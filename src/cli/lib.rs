@@ -35,7 +35,13 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
         Ok(parsed) => parsed,
         Err(refusal) => return process::refuse(&refusal),
     };
-    global.run(runtime(&invocation), async |session| dispatch(invocation, session).await)
+    global.run(runtime(&invocation), async |session| {
+        let is_for_lxd_too = matches!(invocation, CommandLine::Verb(Verb::Manifests(_)));
+        match dispatch(invocation, session).await {
+            Err(failure) if !is_for_lxd_too => Err(session.explain_other_product(failure).await),
+            ended => ended,
+        }
+    })
 }
 
 /// Checks that this program accepts a command line.

@@ -29,6 +29,9 @@ const RECOVERY_HINT_AFTER_MS: u64 = 60_000;
 /// How long a remote may take to say what it is.
 const DETECTION_LIMIT: Duration = Duration::from_secs(30);
 
+/// The same when only a hint depends on it.
+const HINT_LIMIT: Duration = Duration::from_secs(1);
+
 /// The connection of one command to one daemon.
 #[derive(Clone)]
 pub struct Session {
@@ -116,6 +119,14 @@ impl Session {
         let Some(lxd) = self.lxd() else { return Ok(()) };
         Err(Failure::usage(format!("{option} needs a Seedbed cluster, and this is {}", lxd.info.display_name()))
             .hint(hint))
+    }
+
+    /// Adds a hint to the failure of a command for Seedbed clusters, if `--remote` is an LXD or an Incus.
+    pub async fn explain_other_product(&self, failure: Failure) -> Failure {
+        let detected = tokio::time::timeout(HINT_LIMIT, self.detected()).await.ok().and_then(Result::ok);
+        let Some(lxd) = detected.as_ref().and_then(Self::lxd) else { return failure };
+        let (server, client) = (lxd.info.display_name(), if lxd.info.product == "incus" { "incus" } else { "lxc" });
+        failure.hint(format!("this command is made for a Seedbed cluster, and this is {server}: use `{client}` for it"))
     }
 
     /// The reminder for messages that name commands: without `--remote`, these address the daemon of this machine.

@@ -42,3 +42,33 @@ fn an_inventory_that_cannot_be_read_is_never_overwritten() {
         server.seedbed(0, "apply site.yaml");
     });
 }
+
+#[test]
+fn a_profile_that_the_server_has_saved_with_an_error_counts_as_done() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |devices: &str| {
+            format!(
+                "storage_pools: [{{name: data, driver: dir}}]
+profiles: [{{name: default, devices: {{root: {{type: disk, path: /, pool: data}}, {devices}}}}}]
+instances: [{{name: saved, image: tiny, state: running}}]"
+            )
+        };
+        server.apply(&manifest(""), "");
+        server.write("site.yaml", &manifest("gone: {type: disk, path: /mnt, source: /srv/missing}"));
+        assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot update profile/default", "still saved"]);
+        assert_has(&server.seedbed(0, "history"), &["failed: 1 "]);
+        assert_has(&server.seedbed(0, "plan site.yaml"), &["o changes"]);
+    });
+}
+
+#[test]
+fn a_command_for_seedbed_clusters_says_so_when_it_fails() {
+    with(|server| {
+        for command in ["top", "undelete", "doctor"] {
+            let (code, output) = server.try_on(1, &format!("seedbed --remote local {command}"));
+            assert_ne!(code, 0, "{output}");
+            assert_has(&output, &["this command is made for a Seedbed cluster"]);
+        }
+    });
+}

@@ -69,6 +69,11 @@ async fn locked(
     let mut done = Vec::new();
     let executed = execute_steps(client, &steps, &mut inventory, (&mut done, progress)).await;
     let after = link.snapshot().await;
+    if let (Err(_), Ok(after)) = (&executed, &after)
+        && let Some(step) = stored_despite_error(&steps, done.len(), &request, after)
+    {
+        finish(step, &mut inventory, (&mut done, progress));
+    }
     // What was done is recorded also after a failure.
     after.iter().for_each(|after| inventory.bind(after));
     done.iter().flat_map(|change| &change.restart_needed).for_each(|key| inventory.note_outdated(key, &snapshot));
@@ -131,12 +136,36 @@ async fn execute_steps<'a>(
             inventory.entry(key).awaits_restart = false;
         }
         if step.is_last {
-            step.change.iter().for_each(|change| inventory.record(change));
-            done.push(step.planned);
-            progress.done.push(key.clone());
+            finish(step, inventory, (done, progress));
         }
     }
     Ok(())
+}
+
+fn finish<'a>(
+    step: &WriteStep<'a>,
+    inventory: &mut Inventory,
+    (done, progress): (&mut Vec<&'a PlannedChange>, &mut ApplyProgress),
+) {
+    step.change.iter().for_each(|change| inventory.record(change));
+    done.push(step.planned);
+    progress.done.push(step.planned.key.clone());
+}
+
+/// The step after the finished ones, if the server has its change. It saves a profile even when an instance refuses it.
+fn stored_despite_error<'s, 'a>(
+    steps: &'s [WriteStep<'a>],
+    finished: usize,
+    request: &PlanRequest,
+    after: &ServerSnapshot,
+) -> Option<&'s WriteStep<'a>> {
+    let step = steps.iter().filter(|step| step.is_last).nth(finished).filter(|step| step.stage == WriteStage::Early)?;
+    let Some(Change::Put(put)) = &step.change else { return None };
+    let mut inventory = Inventory::of(after).ok()?;
+    inventory.record(&Change::Put(put.clone()));
+    let (rest, _) =
+        planning::plan(request, &ServerSnapshot { inventory: Some(inventory.text()), ..after.clone() }).ok()?;
+    rest.changes.iter().all(|it| it.key != put.key).then_some(step).filter(|_| rest.barred.is_empty())
 }
 
 /// A server quotes the values that it refuses.
