@@ -1,11 +1,11 @@
 //! The connection to a server: reads that tell "unknown" from "empty", and writes under the lock.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::errors::refused;
 use crate::info::Info;
 use crate::records::lease::{LockName, ServerLock};
-use crate::snapshot::{ObjectAnswers, ReadExtent, ServerSnapshot};
+use crate::snapshot::{KnownProfiles, ObjectAnswers, ReadExtent, ServerSnapshot};
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
@@ -15,6 +15,24 @@ use seedbed_model::{Key, ProjectName};
 pub const READ_LIMIT: Duration = Duration::from_secs(60);
 /// The time limit of a write. A server formats the disk of a pool before it answers.
 const WRITE_LIMIT: Duration = Duration::from_secs(600);
+
+/// How long the snapshot of a plan or a commit also serves the step that follows it.
+const REUSE_MAX: Duration = Duration::from_secs(1);
+
+/// The last snapshot of a server.
+pub struct LastRead {
+    pub snapshot: ServerSnapshot,
+    /// When its plan or commit has ended; `None` once it has been used again.
+    pub at: Option<Instant>,
+    /// The objects that its plan changes.
+    pub planned: Vec<Key>,
+}
+
+impl LastRead {
+    pub fn is_recent(&self) -> bool {
+        self.at.is_some_and(|at| at.elapsed() < REUSE_MAX)
+    }
+}
 
 pub struct ServerLink {
     pub client: Client,
@@ -36,9 +54,25 @@ impl ServerLink {
 
     /// Reads the server. A failure means that its state is unknown.
     pub async fn snapshot(&self) -> Result<ServerSnapshot, ClientError> {
+        self.read(KnownProfiles::default()).await
+    }
+
+    /// Reads it again, except for the profiles that a plan leaves alone. After another apply, it reads those too.
+    pub async fn snapshot_after(
+        &self,
+        earlier: ServerSnapshot,
+        planned: &[Key],
+    ) -> Result<ServerSnapshot, ClientError> {
+        let inventory = earlier.inventory.clone();
+        let snapshot = self.read(earlier.into_profiles_but(planned)).await?;
+        if snapshot.inventory == inventory { Ok(snapshot) } else { self.snapshot().await }
+    }
+
+    async fn read(&self, known: KnownProfiles) -> Result<ServerSnapshot, ClientError> {
         let server = &self.server;
         let unknown = |why: String| refused(503, format!("the state of {server} is unknown: {why}"));
-        let read = ServerSnapshot::read(&self.client.with_timeout(READ_LIMIT), ReadExtent::Everything).await;
+        let read =
+            ServerSnapshot::read_with(&self.client.with_timeout(READ_LIMIT), ReadExtent::Everything, known).await;
         let snapshot = read.map_err(|error| unknown(error.to_string()))?;
         // A server that answers over HTTPS has at least `core.https_address`, and every server has the default project.
         let is_configured = |it: &ObjectAnswers| it.shared["config"].as_object().is_some_and(|it| !it.is_empty());

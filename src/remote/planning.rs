@@ -59,6 +59,11 @@ pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, C
     Ok((plan, state))
 }
 
+/// The objects that a plan changes, under their old and their new names.
+pub fn keys(plan: &Plan) -> Vec<Key> {
+    plan.changes.iter().flat_map(|change| change.earlier_key().into_iter().chain([change.key.clone()])).collect()
+}
+
 /// Plans, and prunes no object for which the server knows a user that the planner does not, such as the network of an ACL.
 fn without_used_deletions(
     desired: &Desired,

@@ -23,8 +23,13 @@ use seedbed_model::{Key, MemberName, PlacementPolicy, ProjectName, Timestamp, re
 /// Each member has one connection to its database, so more requests at once only wait there.
 const PARALLEL_READS: usize = 4;
 
-/// LXD 5.0 lists profiles in quadratic time, and fails near 600. Above this number they are read one by one.
-const LISTED_PROFILES_MAX: usize = 50;
+/// LXD 5.0 lists profiles in quadratic time, and fails near 600, or sooner when it is busy. Near this number, reading them one by
+/// one is as fast.
+const LISTED_PROFILES_MAX: usize = 300;
+
+/// Profiles that were read a moment ago, and need not be read again from a server that is slow at that.
+#[derive(Default)]
+pub(crate) struct KnownProfiles(BTreeMap<Key, Value>);
 
 /// How much of a server is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,6 +78,14 @@ impl ServerSnapshot {
     /// # Errors
     /// When a list cannot be read.
     pub async fn read(client: &Client, extent: ReadExtent) -> Result<Self, ClientError> {
+        Self::read_with(client, extent, KnownProfiles::default()).await
+    }
+
+    pub(crate) async fn read_with(
+        client: &Client,
+        extent: ReadExtent,
+        mut known: KnownProfiles,
+    ) -> Result<Self, ClientError> {
         let server: Value = client.get(SERVER).await?;
         let at = Timestamp(jiff::Timestamp::now().as_millisecond());
         let own_certificate = client.fingerprint().map(Certificate::key);
@@ -81,7 +94,11 @@ impl ServerSnapshot {
         snapshot.add(Key::server(), server);
         for api in mapping::ALL.iter().filter(|api| is_listed(api, extent)) {
             for (project, parent) in snapshot.lists_of(api) {
-                for item in snapshot.list(client, api, &project, &parent).await? {
+                let items = match api.is(Profile::KIND) && snapshot.info.lists_profiles_slowly() {
+                    true => snapshot.slow_profiles(client, (api, &project), &mut known).await?,
+                    false => snapshot.list(client, api, &project, &parent).await?,
+                };
+                for item in items {
                     snapshot.add_item(api, &project, &parent, item);
                 }
             }
@@ -152,16 +169,34 @@ impl ServerSnapshot {
             let images = self.of_kind(Image::KIND).filter(|(key, _)| key.project == *project);
             return Ok(images.flat_map(|(_, it)| image::declarations(&it.shared)).collect());
         }
-        let in_project = self.objects.get(&Project::key(project.as_str())).into_iter().flat_map(|it| users(&it.shared));
-        if api.is(Profile::KIND) && self.info.lists_profiles_slowly() {
-            let keys: Vec<Key> = in_project.filter(|key| key.kind.as_str() == Profile::KIND).collect();
-            if keys.len() > LISTED_PROFILES_MAX {
-                let reads: Vec<_> = keys.iter().map(|key| unless_deleted(client, key)).collect();
-                let found: Vec<Option<Value>> = stream::iter(reads).buffered(PARALLEL_READS).try_collect().await?;
-                return Ok(found.into_iter().flatten().collect());
-            }
-        }
         Ok(client.get::<Option<Vec<Value>>>(&paths::of_list(api, project, parent)).await?.unwrap_or_default())
+    }
+
+    async fn slow_profiles(
+        &self,
+        client: &Client,
+        (api, project): (&ApiKind, &ProjectName),
+        known: &mut KnownProfiles,
+    ) -> Result<Vec<Value>, ClientError> {
+        let in_project = self.objects.get(&Project::key(project.as_str())).into_iter().flat_map(|it| users(&it.shared));
+        let keys = in_project.filter(|key| key.kind.as_str() == Profile::KIND);
+        let (kept, new): (Vec<Key>, Vec<Key>) = keys.partition(|key| known.0.contains_key(key));
+        if kept.len() <= new.len()
+            && kept.len() + new.len() <= LISTED_PROFILES_MAX
+            && let Ok(all) = self.list(client, api, project, "").await
+        {
+            return Ok(all);
+        }
+        let reads: Vec<_> = new.iter().map(|key| unless_deleted(client, key)).collect();
+        let found: Vec<Option<Value>> = stream::iter(reads).buffered(PARALLEL_READS).try_collect().await?;
+        Ok(found.into_iter().chain(kept.iter().map(|key| known.0.remove(key))).flatten().collect())
+    }
+
+    /// Its profiles, except those with these keys.
+    pub(crate) fn into_profiles_but(mut self, keys: &[Key]) -> KnownProfiles {
+        keys.iter().for_each(|key| drop(self.objects.remove(key)));
+        let profiles = self.objects.into_iter().filter(|(key, _)| key.kind.as_str() == Profile::KIND);
+        KnownProfiles(profiles.map(|(key, answers)| (key, answers.shared)).collect())
     }
 
     fn add_item(&mut self, api: &ApiKind, project: &ProjectName, parent: &str, item: Value) {

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use crate::errors::client_error;
 use crate::events::ServerEvents;
 use crate::info::Info;
-use crate::link::{READ_LIMIT, ServerLink};
+use crate::link::{LastRead, READ_LIMIT, ServerLink};
 use crate::records::inventory::Inventory;
 use crate::records::lease::{LockName, ServerLock, remove_records};
 use crate::snapshot::ServerSnapshot;
@@ -22,9 +22,6 @@ use seedbed_plan::Plan;
 use seedbed_sync::refusal::barred;
 use seedbed_sync::target::{SecretsInPlan, Target, TargetCapabilities, TargetFuture};
 
-/// How long the snapshot of a plan or a commit also answers the read that follows it.
-const REUSE_MAX: Duration = Duration::from_secs(1);
-
 /// An LXD or Incus that trusts its client.
 pub struct LxdTarget {
     /// The server, when it was detected.
@@ -32,8 +29,7 @@ pub struct LxdTarget {
     /// Its product.
     pub product: Product,
     pub(crate) link: ServerLink,
-    /// The last snapshot, with its time while it may answer a read.
-    last: Mutex<Option<(Option<Instant>, ServerSnapshot)>>,
+    last: Mutex<Option<LastRead>>,
 }
 
 impl LxdTarget {
@@ -77,22 +73,21 @@ impl LxdTarget {
     /// When it has an object that a member could not be asked about.
     pub fn finish_export(&self, desired: &mut Desired) -> Result<Vec<Key>, ClientError> {
         let last = self.last.lock();
-        last.as_ref()
-            .map_or(Ok(Vec::new()), |(_, snapshot)| view::finish_export(desired, snapshot).map_err(client_error))
+        last.as_ref().map_or(Ok(Vec::new()), |last| view::finish_export(desired, &last.snapshot).map_err(client_error))
     }
 
-    fn keep(&self, snapshot: ServerSnapshot) {
-        *self.last.lock() = Some((Some(Instant::now()), snapshot));
+    fn keep(&self, snapshot: ServerSnapshot, planned: Vec<Key>) {
+        *self.last.lock() = Some(LastRead { snapshot, at: Some(Instant::now()), planned });
     }
 
     async fn objects(&self, keys: &[Key]) -> Result<ObjectsReply, ClientError> {
-        let last = self.last.lock().take().filter(|(at, _)| at.is_some_and(|at| at.elapsed() < REUSE_MAX));
+        let last = self.last.lock().take().filter(LastRead::is_recent);
         let snapshot = match last {
-            Some((_, snapshot)) => snapshot,
+            Some(last) => last.snapshot,
             None => self.link.snapshot().await?,
         };
         let reply = view::reply(&snapshot, keys).map_err(client_error);
-        *self.last.lock() = Some((None, snapshot));
+        *self.last.lock() = Some(LastRead { snapshot, at: None, planned: Vec::new() });
         reply
     }
 }
@@ -118,7 +113,7 @@ impl Target for LxdTarget {
             if secrets == SecretsInPlan::Shown {
                 plan.reveal(&state);
             }
-            self.keep(snapshot);
+            self.keep(snapshot, planning::keys(&plan));
             Ok(plan)
         })
     }
@@ -132,8 +127,9 @@ impl Target for LxdTarget {
 
     fn commit<'a>(&'a self, request: &'a ApplyRequest) -> TargetFuture<'a, ApplyReply, ClientError> {
         Box::pin(async move {
-            let (reply, snapshot) = commit(&self.link, request).await?;
-            self.keep(snapshot);
+            let last = self.last.lock().take();
+            let (reply, snapshot) = commit(&self.link, request, last).await?;
+            self.keep(snapshot, Vec::new());
             Ok(reply)
         })
     }

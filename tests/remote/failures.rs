@@ -58,14 +58,14 @@ instances: [{{name: saved, image: tiny, state: running}}]"
         server.write("site.yaml", &manifest("gone: {type: disk, path: /mnt, source: /srv/missing}"));
         assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot update profile/default", "still saved"]);
         assert_has(&server.seedbed(0, "history"), &["failed: 1 "]);
-        assert_has(&server.seedbed(0, "plan site.yaml"), &["o changes"]);
+        assert_has(&server.seedbed(0, "plan site.yaml"), &["nothing to change"]);
     });
 }
 
 #[test]
 fn a_command_for_seedbed_clusters_says_so_when_it_fails() {
     with(|server| {
-        for command in ["top", "undelete", "doctor"] {
+        for command in ["top", "undelete profile/a", "rebuild tiny a"] {
             let (code, output) = server.try_on(1, &format!("seedbed --remote local {command}"));
             assert_ne!(code, 0, "{output}");
             assert_has(&output, &["this command is made for a Seedbed cluster"]);

@@ -172,3 +172,16 @@ fn the_content_type_of_a_volume_cannot_be_changed() {
         refused(&block.replace("block", "filesystem"));
     });
 }
+
+#[test]
+fn many_profiles_are_read_and_changed() {
+    with(|server| {
+        let manifest = |cpu: u32| {
+            let profiles = (0..320).map(|number| json!({"name": format!("p{number}"), "config": {"limits.cpu": if number == 7 { cpu } else { 1 }}}));
+            json!({ "profiles": profiles.collect::<Vec<_>>() }).to_string()
+        };
+        server.apply(&manifest(1), "");
+        assert_has(&server.apply(&manifest(2), ""), &["profile/p7", "319 objects unchanged"]);
+        assert_eq!(server.get("/1.0/profiles/p7")["config"]["limits.cpu"], "2");
+    });
+}

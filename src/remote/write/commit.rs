@@ -7,7 +7,7 @@ use super::steps::{self, WriteStage, WriteStep};
 use super::turn;
 use crate::errors::{client_error, refused};
 use crate::extensions::listed;
-use crate::link::ServerLink;
+use crate::link::{LastRead, ServerLink};
 use crate::records::history::PastApply;
 use crate::records::inventory::Inventory;
 use crate::snapshot::ServerSnapshot;
@@ -33,23 +33,31 @@ struct ApplyProgress {
 }
 
 /// Applies a request, and returns the server as it is afterwards.
-pub async fn commit(link: &ServerLink, request: &ApplyRequest) -> Result<(ApplyReply, ServerSnapshot), ClientError> {
+pub async fn commit(
+    link: &ServerLink,
+    request: &ApplyRequest,
+    last: Option<LastRead>,
+) -> Result<(ApplyReply, ServerSnapshot), ClientError> {
     if request.confirm_ms.is_some() {
         return Err(client_error(planning::needs_seedbed("--confirm", &link.server)));
     }
     let mut progress = ApplyProgress::default();
-    let outcome = link.locked(locked(link, request, &mut progress)).await;
+    let outcome = link.locked(locked(link, request, last, &mut progress)).await;
     outcome.map_err(|error| progress.explain(error))
 }
 
 async fn locked(
     link: &ServerLink,
     request: &ApplyRequest,
+    last: Option<LastRead>,
     progress: &mut ApplyProgress,
 ) -> Result<(ApplyReply, ServerSnapshot), ClientError> {
     let ApplyRequest { desired, merge, selection, sync_policy, back_to, expect, reason, .. } = request.clone();
     let request = PlanRequest { desired, merge, selection, sync_policy, back_to, whole: false };
-    let snapshot = link.snapshot().await?;
+    let snapshot = match last.filter(LastRead::is_recent) {
+        Some(last) => link.snapshot_after(last.snapshot, &last.planned).await?,
+        None => link.snapshot().await?,
+    };
     let (plan, state) = planning::plan(&request, &snapshot).map_err(client_error)?;
     if !plan.barred.is_empty() {
         return Err(client_error(barred(plan.barred)));
@@ -60,36 +68,44 @@ async fn locked(
     if plan.is_empty() {
         return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
     }
-    let (client, mut inventory) = (&link.client, Inventory::of(&snapshot).map_err(client_error)?);
     let steps = steps::of(&plan, &state, &snapshot.info);
+    drop(state);
+    let (revision, after) = write_steps(link, (&request, &reason), (&plan, steps), snapshot, progress).await?;
+    let reply = ApplyReply { revision: Some(revision), notes: plan.notes, confirm_until: None };
+    drop(plan.changes);
+    verify(&planning::plan(&request, &after).map_err(client_error)?.0, &after)?;
+    Ok((reply, after))
+}
+
+/// Makes the calls, and records what was done, also after a failure. Returns the server as it is afterwards.
+async fn write_steps(
+    link: &ServerLink,
+    (request, reason): (&PlanRequest, &str),
+    (plan, steps): (&Plan, Vec<WriteStep<'_>>),
+    before: ServerSnapshot,
+    progress: &mut ApplyProgress,
+) -> Result<(Revision, ServerSnapshot), ClientError> {
+    let (client, at, mut inventory) = (&link.client, before.at, Inventory::of(&before).map_err(client_error)?);
     if prepare(&steps, &mut inventory) {
         store(client, &inventory).await?;
     }
     progress.all = plan.changes.iter().map(|change| change.key.clone()).collect();
     let mut done = Vec::new();
     let executed = execute_steps(client, &steps, &mut inventory, (&mut done, progress)).await;
-    let after = link.snapshot().await;
+    done.iter().flat_map(|change| &change.restart_needed).for_each(|key| inventory.note_outdated(key, &before));
+    let after = link.snapshot_after(before, &planning::keys(plan)).await;
     if let (Err(_), Ok(after)) = (&executed, &after)
-        && let Some(step) = stored_despite_error(&steps, done.len(), &request, after)
+        && let Some(step) = stored_despite_error(&steps, done.len(), request, after)
     {
         finish(step, &mut inventory, (&mut done, progress));
     }
-    // What was done is recorded also after a failure.
     after.iter().for_each(|after| inventory.bind(after));
-    done.iter().flat_map(|change| &change.restart_needed).for_each(|key| inventory.note_outdated(key, &snapshot));
     let revision = Revision(inventory.revision.0 + 1);
     if !done.is_empty() {
-        inventory.add_to_history(PastApply::new(
-            revision,
-            (snapshot.at, &link.holder, &reason),
-            &done,
-            executed.is_err(),
-        ));
+        inventory.add_to_history(PastApply::new(revision, (at, &link.holder, reason), &done, executed.is_err()));
     }
     let stored = store(client, &inventory).await;
-    let after = ServerSnapshot { inventory: Some(inventory.text()), ..executed.and(stored).and(after)? };
-    verify(&planning::plan(&request, &after).map_err(client_error)?.0, &after)?;
-    Ok((ApplyReply { revision: Some(revision), notes: plan.notes, confirm_until: None }, after))
+    Ok((revision, ServerSnapshot { inventory: Some(inventory.text()), ..executed.and(stored).and(after)? }))
 }
 
 /// Forgets what was deleted by hand and is created again. Notes the restarts, which no later plan could tell from the server,
