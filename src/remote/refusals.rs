@@ -208,12 +208,21 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         )
     } else if change.is_rebuild() && !snapshot.info.extensions.contains("instances_rebuild") {
         format!("{server} cannot rebuild an instance: keep its `image`, or delete it and apply again")
+    } else if resizes_pool(change) && !snapshot.info.extensions.contains("storage_pool_loop_resize") {
+        format!("{server} would store the new `size`, and leave the pool as it is: declare the old one")
     } else if old != *key && key.kind.as_str() == Network::KIND && (is_used || snapshot.info.is_clustered) {
         format!("{server} renames no network that is in use or in a cluster")
     } else {
         return None;
     };
     Some(Finding::error(NOT_APPLIED, format!("{key}: {text}")))
+}
+
+fn resizes_pool(change: &PlannedChange) -> bool {
+    let mut own = change.members.iter().flat_map(|row| &row.fields);
+    change.action == Action::Update
+        && change.key.kind.as_str() == StoragePool::KIND
+        && own.any(|field| field.path == "size" && field.before.is_some())
 }
 
 fn limits_access(field: &FieldChange) -> bool {

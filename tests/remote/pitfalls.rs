@@ -174,6 +174,24 @@ fn the_content_type_of_a_volume_cannot_be_changed() {
 }
 
 #[test]
+fn a_pool_in_a_file_keeps_its_source_and_does_not_shrink() {
+    with(|server| {
+        let manifest =
+            |size: &str| format!("storage_pools: [{{name: fast, driver: btrfs, members: {{'*': {{size: {size}}}}}}}]");
+        server.apply(&manifest("300MiB"), "");
+        assert_has(&server.seedbed(0, "drift"), &["No drift"]);
+        assert!(!server.seedbed(0, "export | tee all.yaml").contains("fast.img"));
+        server.seedbed(0, "plan all.yaml");
+        server.write("site.yaml", &manifest("200MiB"));
+        assert_has(&server.seedbed(1, "apply site.yaml"), &["storage-pool/fast", "size"]);
+        server.write("site.yaml", &manifest("400MiB"));
+        let (code, output) = server.try_on(1, "seedbed apply site.yaml --remote local");
+        let mebibytes = std::fs::metadata(server.path("node1/disks/fast.img")).expect("a file").len() >> 20;
+        assert_eq!((code, mebibytes), if server.is_incus { (0, 400) } else { (1, 300) }, "{output}");
+    });
+}
+
+#[test]
 fn many_profiles_are_read_and_changed() {
     with(|server| {
         let manifest = |cpu: u32| {
