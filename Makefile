@@ -132,11 +132,11 @@ ui: packages toolchain
 
 # Seedbed against real servers. `make test` has LXD alone; these are a cluster of it, and Incus alone and as a cluster. Needs root.
 .PHONY: test-remote bench-remote lxd
-test-remote: PACKAGES += python3
+test-remote: PACKAGES += python3 ovn-central openvswitch-switch
 test-remote: export SEEDBED_REQUIRE_ROOT = 1
 test-remote: packages toolchain lxd
 	tests/remote/install-incus
-	for server in lxd-1 incus-1; do SEEDBED_REMOTE=$$server cargo test --test remote || exit 1; done
+	for server in lxd-1 incus-1; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored --skip members:: || exit 1; done
 	for server in lxd-3 incus-2; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored || exit 1; done
 
 # Profiles on a real LXD, beside the bare API calls, a loop of `lxc` and Ansible. Needs root and some minutes.

@@ -46,6 +46,7 @@ pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, C
     let context = Context { here: &here, liveness: &liveness, mode, sync_policy: Some(&sync_policy) };
     let plan = without_used_deletions(desired, &state, &context, snapshot);
     let mut plan = plan.of_part(&selected).with_users(&state);
+    order_networks(&mut plan);
     plan.changes.iter_mut().for_each(|change| add_effects(change, snapshot));
     restarts::name_needed(&mut plan, &state);
     if request.selection.is_everything() {
@@ -108,6 +109,17 @@ fn add_virtual_features(state: &mut ClusterState, info: &Info) {
     for (key, object) in &mut state.objects {
         let Some(feature) = virtual_feature(key, info) else { continue };
         object.spec.set_config(&object.spec.config().overlaid(&[(feature, "true")].into()));
+    }
+}
+
+/// A bridge may be the parent of another network, and either may be the uplink of an OVN network. They are deleted the other way round.
+fn order_networks(plan: &mut Plan) {
+    let group = |it: &PlannedChange| (it.key.kind.as_str() == Network::KIND).then_some(it.action == Action::Delete);
+    for changes in plan.changes.chunk_by_mut(|one, next| group(one).is_some() && group(one) == group(next)) {
+        changes.sort_by_key(|change| {
+            let layer = i8::from(change.variant != "bridge") + i8::from(change.variant == mapping::OVN);
+            if change.action == Action::Delete { -layer } else { layer }
+        });
     }
 }
 

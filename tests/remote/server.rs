@@ -195,6 +195,15 @@ impl Server {
         self.sh_on(1, script)
     }
 
+    /// Runs a script with the mounts of a member's daemon. What it leaves running ends with that daemon.
+    #[track_caller]
+    pub fn beside_daemon(&self, member: usize, script: &str) {
+        let pid = self.daemons[member - 1].as_ref().expect("a daemon").0.id();
+        self.write("beside.sh", script);
+        let enter = format!("nsenter --mount=/proc/{pid}/ns/mnt --pid=/proc/{pid}/ns/pid_for_children");
+        self.sh_on(member, &format!("{enter} sh -e {}", self.path("beside.sh").display()));
+    }
+
     /// Runs `seedbed --remote local`, which must exit with this code.
     #[track_caller]
     pub fn seedbed(&self, code: i32, arguments: &str) -> String {

@@ -6,6 +6,8 @@ pub mod image;
 pub mod instance;
 mod network;
 
+pub use network::OVN;
+
 use serde_json::Value;
 
 use crate::info::Info;
@@ -150,7 +152,7 @@ pub static ALL: [ApiKind; 18] = [
         fields: &["description", "ports", "config"],
         extension: Some("network_forward"),
         below: Some((&Network, "forwards")),
-        is_in: |network| network["type"] == "bridge" || network["type"] == network::OVN,
+        is_in: |network| network["type"] == "bridge" || network["type"] == OVN,
         named_by: LISTEN_ADDRESS,
         respell: network::respell,
         ..USUAL
@@ -160,7 +162,7 @@ pub static ALL: [ApiKind; 18] = [
         fields: &["description", "backends", "ports", "config"],
         extension: Some("network_load_balancer"),
         below: Some((&Network, "load-balancers")),
-        is_in: |network| network["type"] == network::OVN,
+        is_in: |network| network["type"] == OVN,
         named_by: LISTEN_ADDRESS,
         respell: network::respell,
         ..USUAL
@@ -194,7 +196,7 @@ pub fn of(key: &Key) -> Option<&'static ApiKind> {
 
 /// Whether a network exists once for all members, so that none of them defines it.
 pub fn is_ovn(network: &Spec) -> bool {
-    network.text("type") == network::OVN
+    network.text("type") == OVN
 }
 
 impl ApiKind {
