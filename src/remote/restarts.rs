@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
-use crate::records::inventory::Inventory;
+use crate::records::inventory::{Inventory, RESTART_FAILED};
 use seedbed_kinds::instance::{is_read_at_start_on_lxd, needs_restart, power};
 use seedbed_kinds::profile::is_heritable;
-use seedbed_model::{ClusterState, Key};
+use seedbed_model::{ClusterState, Key, Object};
 use seedbed_plan::{Action, Impact, Plan, PlannedChange};
 
 /// Names for each change the running instances that take it up only with a restart, and get none from the plan.
@@ -24,10 +24,15 @@ pub fn name_needed(plan: &mut Plan, state: &ClusterState) {
     }
 }
 
+/// Whether a failed restart has left an instance stopped.
+pub fn is_left_stopped(instance: &Object) -> bool {
+    instance.placements.values().any(|placement| placement.condition.reason == RESTART_FAILED)
+}
+
 /// Adds the restarts that an earlier apply has not got to.
 pub fn add_open(plan: &mut Plan, inventory: &Inventory, state: &ClusterState) {
-    for (key, _) in inventory.entries().filter(|(_, entry)| entry.awaits_restart) {
-        let Some(instance) = state.get(&key).filter(|it| power::is_up(it)) else { continue };
+    for (key, _) in inventory.entries().filter(|(_, entry)| entry.awaits_restart || entry.has_failed_turn) {
+        let Some(instance) = state.get(&key).filter(|it| power::is_up(it) || is_left_stopped(it)) else { continue };
         let retry = json!({
             "key": key, "action": Action::Retry, "precondition": instance.generation, "impact": Impact::Restart,
             "restarts": "the instance, which an earlier apply has changed",

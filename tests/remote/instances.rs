@@ -147,3 +147,30 @@ fn an_ephemeral_instance_is_never_stopped_and_so_deleted() {
         assert_eq!(state(server, "brief")["status"], "Stopped");
     });
 }
+
+#[test]
+fn an_instance_whose_restart_has_failed_runs_again_with_the_last_good_manifest() {
+    with(|server| {
+        server.import_image("tiny");
+        for (name, power) in [("declared", "state: running,"), ("free", "")] {
+            let manifest = |config: &str| {
+                format!(
+                    "{BASE}instances: [{{name: {name}, image: tiny, {power} restart: allow, config: {{{config}}}}}]"
+                )
+            };
+            server.apply(&manifest(""), "");
+            server.sh(&format!("lxc start {name} || true"));
+            server.write("site.yaml", &manifest("raw.lxc: lxc.hook.pre-start=/bin/false"));
+            assert_has(
+                &server.seedbed(1, "apply site.yaml"),
+                &["cannot restart", &format!("changed in part: instance/{name}")],
+            );
+            assert_has(&server.seedbed(4, "status"), &["could not start it again"]);
+            assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot start"]);
+            server.apply(&manifest(""), "");
+            assert_eq!(state(server, name)["status"], "Running");
+            assert_eq!(server.get(&format!("/1.0/instances/{name}"))["config"]["raw.lxc"], Value::Null);
+            server.seedbed(0, "status");
+        }
+    });
+}

@@ -12,17 +12,21 @@ use crate::snapshot::ServerSnapshot;
 use crate::state::{self, HIDDEN};
 use seedbed_api::ApiError;
 use seedbed_kinds::hold::{self, Hold};
-use seedbed_kinds::instance::PowerState;
+use seedbed_kinds::instance::{PowerState, power};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    Change, ClusterState, Condition, Declared, Desired, Key, Management, Object, Placement, Put, Revision, Spec,
+    Change, ClusterState, Condition, ConditionState, Declared, Desired, Key, Management, Object, Placement, Put,
+    Revision, Spec,
 };
 
 /// The format that is written. A later one is refused, because writing it back would lose what it has added.
 const FORMAT: u32 = 1;
+
+/// The reason of an instance that a failed restart has left stopped.
+pub const RESTART_FAILED: &str = "RestartFailed";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -59,6 +63,9 @@ pub struct InventoryEntry {
     /// Whether an apply has changed the instance, and has not restarted it yet.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub awaits_restart: bool,
+    /// Whether its restart or rebuild has failed, which may have left it stopped.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_failed_turn: bool,
 }
 
 impl Inventory {
@@ -150,6 +157,14 @@ impl Inventory {
             entry.management.source.iter().for_each(|source| add_source(&mut state, source));
             let Some(object) = state.objects.get_mut(&key) else { continue };
             object.management = entry.management.clone();
+            if entry.has_failed_turn && !power::is_up(object) {
+                set_condition(
+                    object,
+                    ConditionState::Stalled,
+                    RESTART_FAILED,
+                    "an apply has stopped it, and could not start it again",
+                );
+            }
             let declared = declarations.get(&key).or_else(|| declarations.get(&key.unlocated())).copied();
             if let Some(digests) = &entry.digests {
                 self.reveal_password(object, digests, declared);
@@ -157,12 +172,9 @@ impl Inventory {
             }
         }
         for key in self.outdated.keys().filter_map(|key| key.parse().ok()) {
-            let placements = state.objects.get_mut(&key).into_iter().flat_map(|it| it.placements.values_mut());
-            for Placement { condition, .. } in placements {
-                Condition::RESTART_NEEDED.clone_into(&mut condition.reason);
-                "it runs as it was started: an apply has changed keys that need a restart"
-                    .clone_into(&mut condition.message);
-            }
+            let Some(instance) = state.objects.get_mut(&key) else { continue };
+            let message = "it runs as it was started: an apply has changed keys that need a restart";
+            set_condition(instance, ConditionState::Ready, Condition::RESTART_NEEDED, message);
         }
         for (held, spec) in self.holds.iter().filter_map(|(held, spec)| Some((held.parse().ok()?, spec))) {
             let key = Hold::key(&hold::name_of(&held));
@@ -194,6 +206,12 @@ pub fn declarations<'a>(desired: &'a Desired, state: &ClusterState) -> BTreeMap<
 pub fn add_source(state: &mut ClusterState, name: &str) {
     let (key, spec) = (SourceKind::key(name), Spec([("raw".to_owned(), json!(true))].into_iter().collect()));
     state.objects.entry(key.clone()).or_insert_with(|| state::record(key, spec));
+}
+
+fn set_condition(object: &mut Object, state: ConditionState, reason: &str, message: &str) {
+    for Placement { condition, .. } in object.placements.values_mut() {
+        *condition = Condition { message: message.to_owned(), ..Condition::plain(state, reason, condition.since) };
+    }
 }
 
 /// Instances have one, and the volumes of newer servers.

@@ -1,5 +1,7 @@
 //! An apply: under the lock, the server is read and planned again, the calls are made, and the result is read back.
 
+use std::collections::BTreeSet;
+
 use hyper::Method;
 
 use super::executor::{execute, write};
@@ -30,6 +32,8 @@ const NAMED_MAX: usize = 20;
 struct ApplyProgress {
     all: Vec<Key>,
     done: Vec<Key>,
+    /// Those for which it has accepted at least one call.
+    begun: BTreeSet<Key>,
 }
 
 /// Applies a request, and returns the server as it is afterwards.
@@ -78,10 +82,10 @@ async fn locked(
 }
 
 /// Makes the calls, and records what was done, also after a failure. Returns the server as it is afterwards.
-async fn write_steps(
+async fn write_steps<'a>(
     link: &ServerLink,
     (request, reason): (&PlanRequest, &str),
-    (plan, steps): (&Plan, Vec<WriteStep<'_>>),
+    (plan, steps): (&'a Plan, Vec<WriteStep<'a>>),
     before: ServerSnapshot,
     progress: &mut ApplyProgress,
 ) -> Result<(Revision, ServerSnapshot), ClientError> {
@@ -101,6 +105,7 @@ async fn write_steps(
     }
     after.iter().for_each(|after| inventory.bind(after));
     let revision = Revision(inventory.revision.0 + 1);
+    done.extend(plan.changes.iter().filter(|change| executed.is_err() && progress.is_partly_done(&change.key)));
     if !done.is_empty() {
         inventory.add_to_history(PastApply::new(revision, (at, &link.holder, reason), &done, executed.is_err()));
     }
@@ -131,6 +136,9 @@ async fn execute_steps<'a>(
         let needs_address = is_turn && turn::has_address(client, key).await?;
         for call in &step.calls {
             execute(client, call).await.map_err(|error| {
+                if is_turn {
+                    inventory.entry(key).has_failed_turn = true;
+                }
                 let on = call.member.as_ref().map(|member| format!(" on {member}")).unwrap_or_default();
                 let cause = without_secrets(error.to_string(), step.change.as_ref());
                 refused(
@@ -141,9 +149,14 @@ async fn execute_steps<'a>(
             match call.verb {
                 // The object has its owner from now on, even if a later call fails.
                 "create" => step.change.iter().for_each(|change| inventory.record(change)),
+                // The keys of an instance are written, so the next manifest can remove them, even if it does not start.
+                "update" if step.stage == WriteStage::Instances => {
+                    step.change.iter().for_each(|change| inventory.record(change))
+                }
                 "rename" => *inventory.entry(key) = inventory.remove(&step.planned.stored_key()).unwrap_or_default(),
                 _ => {}
             }
+            progress.begun.insert(key.clone());
         }
         if needs_address {
             turn::wait_for_address(client, key).await?;
@@ -163,6 +176,9 @@ fn finish<'a>(
     inventory: &mut Inventory,
     (done, progress): (&mut Vec<&'a PlannedChange>, &mut ApplyProgress),
 ) {
+    if inventory.get(&step.planned.key).is_some() {
+        inventory.entry(&step.planned.key).has_failed_turn = false;
+    }
     step.change.iter().for_each(|change| inventory.record(change));
     done.push(step.planned);
     progress.done.push(step.planned.key.clone());
@@ -176,12 +192,9 @@ fn stored_despite_error<'s, 'a>(
     after: &ServerSnapshot,
 ) -> Option<&'s WriteStep<'a>> {
     let step = steps.iter().filter(|step| step.is_last).nth(finished).filter(|step| step.stage == WriteStage::Early)?;
-    let Some(Change::Put(put)) = &step.change else { return None };
-    let mut inventory = Inventory::of(after).ok()?;
-    inventory.record(&Change::Put(put.clone()));
-    let (rest, _) =
-        planning::plan(request, &ServerSnapshot { inventory: Some(inventory.text()), ..after.clone() }).ok()?;
-    rest.changes.iter().all(|it| it.key != put.key).then_some(step).filter(|_| rest.barred.is_empty())
+    let (rest, _) = planning::plan(request, after).ok()?;
+    let is_stored = rest.changes.iter().all(|it| it.key != step.planned.key || it.action == Action::Adopt);
+    (is_stored && rest.barred.is_empty()).then_some(step)
 }
 
 /// A server quotes the values that it refuses.
@@ -219,18 +232,24 @@ fn verify(rest: &Plan, snapshot: &ServerSnapshot) -> Result<(), ClientError> {
 }
 
 impl ApplyProgress {
+    fn is_partly_done(&self, key: &Key) -> bool {
+        self.begun.contains(key) && !self.done.contains(key)
+    }
+
     /// Adds what was done and what was not to an error of an unfinished apply.
     fn explain(&self, error: ClientError) -> ClientError {
-        let done: std::collections::BTreeSet<&Key> = self.done.iter().collect();
+        let done: BTreeSet<&Key> = self.done.iter().collect();
         let open: Vec<&Key> = self.all.iter().filter(|key| !done.contains(key)).collect();
         if open.is_empty() {
             return error;
         }
         let (status, message) = (error.status().filter(|status| *status >= 500).unwrap_or(503), error.to_string());
-        let finding = Finding::error(INCOMPLETE, message.clone())
+        let partly: Vec<&Key> = open.iter().copied().filter(|key| self.begun.contains(key)).collect();
+        let mut finding = Finding::error(INCOMPLETE, message.clone())
             .helping(format!("done: {}", named(&self.done.iter().collect::<Vec<_>>())))
-            .helping(format!("not done: {}", named(&open)))
-            .helping("the same apply continues with the rest");
+            .helping(format!("not done: {}", named(&open)));
+        finding.help.extend((!partly.is_empty()).then(|| format!("of these, changed in part: {}", named(&partly))));
+        let finding = finding.helping("when the cause is removed, the next apply continues with the rest");
         ClientError::Api { status, message, findings: vec![finding] }
     }
 }

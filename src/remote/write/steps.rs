@@ -10,6 +10,7 @@ use crate::info::Info;
 use crate::mapping::instance::STATE;
 use crate::mapping::{self, ApiKind};
 use crate::planning::{chosen_subnet, virtual_feature};
+use crate::restarts::is_left_stopped;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::{Instance, PowerState, power};
@@ -52,8 +53,9 @@ pub fn of<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) -> Vec<WriteSte
             (Some(Change::Delete { .. }), Some(stored)) => {
                 vec![(WriteStage::Deletions, subject.delete(&content(stored, info)))]
             }
-            (None, Some(_)) if planned.action == Action::Retry => {
-                vec![(WriteStage::Turn(0), vec![subject.action("restart")])]
+            (None, Some(stored)) if planned.action == Action::Retry => {
+                let action = if power::is_up(stored) { "restart" } else { "start" };
+                vec![(WriteStage::Turn(0), vec![subject.action(action)])]
             }
             _ => vec![(WriteStage::Deletions, Vec::new())],
         };
@@ -90,7 +92,10 @@ fn put_parts(
         calls.extend(subject.put(before.as_ref(), &after));
         let turn =
             InstanceTurn::of(&put.spec).zip(stored).map(|(turn, stored)| turn_part(subject, &turn, stored, &after));
-        return [(WriteStage::Instances, calls)].into_iter().chain(turn).collect();
+        let is_left_to_us = put.applied.as_ref().is_none_or(|applied| applied.text(STATE).is_empty());
+        let start = (is_left_to_us && stored.is_some_and(is_left_stopped))
+            .then(|| (WriteStage::Turn(0), vec![subject.action("start")]));
+        return [(WriteStage::Instances, calls)].into_iter().chain(turn).chain(start).collect();
     }
     let early = early(api, before.as_ref(), &after);
     calls.extend(subject.put(before.as_ref(), &early));
