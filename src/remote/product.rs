@@ -79,11 +79,9 @@ pub fn apply_rules(input: &mut Input, info: &Info, product: Product) {
 }
 
 fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, info: &Info, product: Product) {
-    // Only LXD and Incus read the entries of `certificates`.
-    let is_rule = |finding: &Finding| {
-        PRODUCT_RULES.contains(&finding.code.as_str())
-            || at(finding).is_some_and(|(_, it)| it.starts_with("/certificates/"))
-    };
+    // Only for LXD and Incus are the entries of `certificates` checked whole.
+    let is_of_certificate = |finding: &Finding| at(finding).is_some_and(|(_, it)| it.starts_with("/certificates/"));
+    let is_rule = |finding: &Finding| PRODUCT_RULES.contains(&finding.code.as_str()) || is_of_certificate(finding);
     refusals
         .retain(|finding| is_rule(finding) && !(finding.code == "SB173" && is_still_supported(finding, info, product)));
     let newer = input.written_for(Dialect::Of(Product::Lxd50)).findings;
@@ -93,7 +91,7 @@ fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, info: &Info, pro
     refusals.extend(parts);
     let findings = &mut input.loaded.findings;
     let is_own = |code: &str| SEEDBED_RULES.contains(&code) || Dialect::is_about_seedbed(code);
-    findings.retain(|finding| !is_own(&finding.code) && !refusals.contains(finding));
+    findings.retain(|finding| !is_own(&finding.code) && !is_of_certificate(finding) && !refusals.contains(finding));
     for finding in findings.iter_mut().filter(|finding| is_size_of_dir(finding)) {
         finding.severity = Severity::Error;
         finding.help.push(format!("{} refuses it: leave it out", info.display_name()));

@@ -193,6 +193,10 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         let [old, new] = [&field.before, &field.after].map(|value| value.as_deref().unwrap_or(mapping::FILESYSTEM));
         return Some(fixed(key, &field.path, old, new));
     }
+    if let Some(field) = change.fields.iter().find(|it| key.kind.as_str() == Certificate::KIND && it.path == "type") {
+        let [old, new] = [&field.before, &field.after].map(|value| value.as_deref().unwrap_or_default());
+        return Some(fixed(key, &field.path, old, new));
+    }
     let is_elsewhere = |row: &seedbed_plan::MemberRow| !stored.placements.contains_key(&row.member);
     let is_moved = old.location != key.location
         || paths::names(&old).0 != paths::names(key).0
@@ -226,7 +230,7 @@ fn resizes_pool(change: &PlannedChange) -> bool {
 }
 
 fn limits_access(field: &FieldChange) -> bool {
-    field.path == "type" || field.path == "restricted" && field.after.as_deref() == Some("true")
+    field.path == "restricted" && field.after.as_deref() == Some("true")
 }
 
 /// Whether a change stops an instance that is ephemeral, or that it makes so. A rename and a rebuild stop it too.

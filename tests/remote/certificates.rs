@@ -40,6 +40,19 @@ fn a_declared_certificate_is_trusted_until_it_is_pruned() {
             json!(["notebook", false, []])
         );
 
+        server.sh(&format!(
+            "lxc query -X PATCH /1.0/certificates/{} -d '{{\"restricted\": true}}'",
+            stored()["fingerprint"]
+        ));
+        assert_has(&server.seedbed(2, "drift"), &["restricted"]);
+        server.apply(&manifest("name: notebook"), owned);
+        assert_eq!(stored()["restricted"], false);
+        server.write("site.yaml", &manifest("name: notebook, type: metrics"));
+        assert_has(
+            &server.seedbed(1, "apply site.yaml --source site"),
+            &["`type` cannot be changed from client to metrics"],
+        );
+
         assert!(!server.seedbed(0, "export --with-sources").contains("CERTIFICATE"));
         let exported = server.seedbed(0, "export certificate --with-sources | tee trust.yaml");
         assert_eq!(exported.matches("BEGIN CERTIFICATE").count(), 1, "{exported}");

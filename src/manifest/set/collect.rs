@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 
 use super::certificates;
 use super::object_set::{DeclaringNode, ObjectSet, SetObject};
@@ -16,7 +16,8 @@ use seedbed_kinds::storage_pool::FIND;
 use seedbed_kinds::tables::value;
 use seedbed_kinds::{self as kinds, Parent};
 use seedbed_model::{
-    ApplyMode, Config, Declared, Finding, Key, MemberName, PlacementPolicy, Policy, ProjectName, Spec, pointer,
+    ApplyMode, Config, Declared, Finding, Key, MemberName, PlacementPolicy, Policy, ProjectName, Severity, Spec,
+    pointer,
 };
 
 /// Adds the server configuration of one document to the set.
@@ -37,17 +38,19 @@ pub fn gather<'d>(document: &'d Document<'d>, validation: &SchemaResult, dialect
         }
     }
     let Some(entry) = document.root.entry(CERTIFICATES.name).filter(|it| !it.value.items().is_empty()) else { return };
-    if matches!(dialect, Dialect::Of(_)) {
-        let reader =
-            Reader { document, validation, section: CERTIFICATES, fields: FIELDS.get(CERTIFICATES.name).copied() };
-        for (index, node) in entry.value.items().iter().enumerate() {
-            reader.certificate(vec![CERTIFICATES.name.to_owned(), index.to_string()], node, set);
-        }
-    } else {
+    let reader = Reader { document, validation, section: CERTIFICATES, fields: FIELDS.get(CERTIFICATES.name).copied() };
+    let (is_applied, mut unapplied) = (matches!(dialect, Dialect::Of(_)), ObjectSet::default());
+    for (index, node) in entry.value.items().iter().enumerate() {
+        let path = vec![CERTIFICATES.name.to_owned(), index.to_string()];
+        reader.certificate(path, node, if is_applied { set } else { &mut unapplied });
+    }
+    if !is_applied {
         let message =
             format!("a Seedbed cluster does not apply `{}`: they are for LXD and Incus, with --remote", entry.key);
-        let place = document.place(entry.key_span, pointer(&[&entry.key]));
-        set.findings.push(Finding::warning("SB112", message).at(place));
+        set.findings
+            .push(Finding::warning("SB112", message).at(document.place(entry.key_span, pointer(&[&entry.key]))));
+        let warning = |finding| Finding { severity: Severity::Warning, ..finding };
+        set.findings.extend(unapplied.findings.into_vec().into_iter().map(warning));
     }
 }
 
@@ -115,8 +118,8 @@ impl<'d> Reader<'_, 'd> {
 
     fn certificate(&self, path: Vec<String>, node: &YamlNode<'d>, set: &mut ObjectSet<'d>) {
         let Some(name) = node.get("name") else { return };
-        let place = |field: &str| match node.get(field) {
-            Some(value) => self.document.place(value.span, pointer(&path) + &pointer(&[field])),
+        let place = |field: &str| match node.entry(field) {
+            Some(entry) => self.document.place(entry.key_span, pointer(&path) + &pointer(&[field])),
             None => self.document.place(name.span, pointer(&path)),
         };
         let text = |field: &str| node.get(field).and_then(YamlNode::text).unwrap_or_default();
@@ -133,7 +136,14 @@ impl<'d> Reader<'_, 'd> {
                 return;
             }
         };
-        let mut spec = Spec([("certificate".to_owned(), pem.into())].into_iter().collect());
+        // Permissions are always declared: what is left out must not depend on what the server happens to have.
+        let usual = [
+            ("type", json!("client")),
+            ("restricted", json!(false)),
+            ("projects", json!([])),
+            ("certificate", json!(pem)),
+        ];
+        let mut spec = Spec(usual.into_iter().map(|(field, value)| (field.to_owned(), value)).collect());
         let is_stored = |field: &str| !["certificate", "token", "trust_token"].contains(&field);
         for entry in node.entries().iter().filter(|it| is_stored(&it.key) && !self.is_broken(|| path.clone(), &it.key))
         {

@@ -30,6 +30,9 @@ pub fn normalise(text: &str) -> Result<Pasted, &'static str> {
     if rest.is_empty() {
         return Err("it is empty");
     }
+    if rest.contains("PRIVATE KEY-----") {
+        return Err("it contains a private key, which belongs in no manifest");
+    }
     let is_folded = rest.contains(END) && !rest.contains('\n');
     let mut all = String::new();
     while !rest.is_empty() {
@@ -82,6 +85,7 @@ mod tests {
         for (text, reason) in [
             (String::new(), "it is empty"),
             ("MIIB".to_owned(), "it has no line `-----BEGIN CERTIFICATE-----`"),
+            (format!("{plain}-----BEGIN PRIVATE KEY-----"), "it contains a private key, which belongs in no manifest"),
             (plain[..100].to_owned(), "it has no line `-----END CERTIFICATE-----`"),
             (format!("{BEGIN}\nMIIB\n...\n{END}"), "its middle was replaced by `...`"),
             (format!("{BEGIN}\n<cert>\n{END}"), "the text between the marks is no base64"),
