@@ -66,7 +66,7 @@ pub fn prune(
     }
     notes.extend(keep_used(&mut pruned, &after(input, changes)));
     if pruned.len() > deletes_max {
-        return Err(vec![too_many(source, &pruned, deletes_max)]);
+        return Err(vec![too_many(source, &pruned, deletes_max, input.hosts)]);
     }
     let keys = reversed(&pruned);
     let with_companion = |key: &Key| {
@@ -181,13 +181,14 @@ fn keep_used(pruned: &mut BTreeMap<Key, &Object>, state: &ClusterState) -> Vec<F
     }
 }
 
-fn too_many(source: &str, pruned: &BTreeMap<Key, &Object>, deletes_max: usize) -> Finding {
+fn too_many(source: &str, pruned: &BTreeMap<Key, &Object>, deletes_max: usize, hosts: HostedBy) -> Finding {
     let text = format!(
         "{} objects of {source} are no longer declared, and at most {deletes_max} may be deleted at once: {}",
         pruned.len(),
         named(pruned.keys())
     );
-    let help = format!("if that is intended: seedbed source set {source} --max-deletes {}", pruned.len());
+    let command = if hosts == HostedBy::Lxd { "add".to_owned() } else { format!("seedbed source set {source}") };
+    let help = format!("if that is intended: {command} --max-deletes {}", pruned.len());
     Finding::error("SB070", text).helping("if that is a mistake: restore the lost declarations").helping(help)
 }
 
