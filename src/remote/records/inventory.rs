@@ -18,8 +18,8 @@ use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    Change, ClusterState, Condition, ConditionState, Declared, Desired, Key, Management, Object, Placement, Put,
-    Revision, Spec,
+    Change, ClusterState, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object, Placement,
+    Put, Revision, Spec,
 };
 
 /// The format that is written. A later one is refused, because writing it back would lose what it has added.
@@ -158,6 +158,8 @@ impl Inventory {
             let Some(object) = state.objects.get_mut(&key) else { continue };
             object.management = entry.management.clone();
             if entry.has_failed_turn && !power::is_up(object) {
+                // An earlier generation is made, and the current one is not.
+                object.placements.values_mut().for_each(|it| it.applied_generation = Generation(1));
                 set_condition(
                     object,
                     ConditionState::Stalled,
