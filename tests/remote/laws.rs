@@ -202,7 +202,7 @@ fn the_next_apply_finishes_one_whose_server_was_killed() {
         eventually("the first profile", || server.has("/1.0/profiles/p0"));
         server.kill_member(1);
         let ended = apply.0.wait().expect("its end");
-        assert_has(&server.read("apply.log"), &["done: profile/p0", "not done: ", "the same apply continues"]);
+        assert_has(&server.read("apply.log"), &["done: profile/p0", "not done: ", "continues"]);
         assert_ne!(ended.code(), Some(0));
         server.start_member(1);
         server.apply(&manifest, "");

@@ -203,3 +203,19 @@ fn many_profiles_are_read_and_changed() {
         assert_eq!(server.get("/1.0/profiles/p7")["config"]["limits.cpu"], "2");
     });
 }
+
+#[test]
+fn a_list_that_is_declared_empty_is_kept_empty() {
+    with(|server| {
+        let (manifest, add) = ("network_acls: [{name: closed, egress: []}]", "lxc network acl rule add closed");
+        server.sh(&format!("lxc network acl create closed; {add} egress action=allow; {add} ingress action=drop"));
+        for _ in 0..2 {
+            assert_has(&server.apply(manifest, ""), &["- action=allow"]);
+            let acl = server.get("/1.0/network-acls/closed");
+            assert_eq!(json!([acl["egress"], acl["ingress"][0]["action"]]), json!([[], "drop"]));
+            assert_has(&server.seedbed(0, "drift"), &["No drift"]);
+            server.sh(&format!("{add} egress action=allow"));
+            assert_has(&server.seedbed(2, "drift"), &["network-acl/closed", "egress"]);
+        }
+    });
+}

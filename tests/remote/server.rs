@@ -260,6 +260,9 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("{}", self.try_on(1, "tail -n 30 *.log").1);
+        }
         // A container that is killed with its daemon leaves its cgroups behind.
         for member in (1..=self.daemons.len()).filter(|member| self.daemons[member - 1].is_some()).take(1) {
             self.try_on(member, "timeout 60 lxc stop --all --force");

@@ -189,6 +189,18 @@ fn is_usual(field: &str, value: &Value) -> bool {
     value.as_str().is_some_and(|value| USUAL_TYPES.contains(&(field, value)) || (field, value) == ("type", "custom"))
 }
 
+/// The fields of a declaration that demand no rules, no ports or no restriction. To the planner, an empty field is undeclared,
+/// which would leave access as somebody has widened it.
+pub fn declared_empty(spec: &Spec) -> impl Iterator<Item = (&String, &Value)> {
+    const FIELDS: [&str; 7] = ["ingress", "egress", "entries", "ports", "backends", "restricted", "projects"];
+    spec.0.iter().filter(|(field, value)| FIELDS.contains(&field.as_str()) && is_empty(value))
+}
+
+/// Whether a value is `false` or an empty list.
+fn is_empty(value: &Value) -> bool {
+    *value == false || value.as_array().is_some_and(Vec::is_empty)
+}
+
 /// The kind of an object.
 pub fn of(key: &Key) -> Option<&'static ApiKind> {
     ALL.iter().find(|api| api.is(key.kind.as_str()))

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::digests;
 use super::history::{APPLIES_MAX, PastApply};
-use crate::mapping::instance;
+use crate::mapping::{self, instance};
 use crate::snapshot::ServerSnapshot;
 use crate::state::{self, HIDDEN};
 use seedbed_api::ApiError;
@@ -126,6 +126,20 @@ impl Inventory {
         }
     }
 
+    /// Adds the fields that are declared empty to the records of some objects, so that a value in one is drift.
+    pub fn record_empty_fields<'k>(&mut self, keys: impl Iterator<Item = &'k Key>, desired: &Desired) {
+        for key in keys {
+            let Some(declared) = desired.objects.get(key).or_else(|| desired.objects.get(&key.unlocated())) else {
+                continue;
+            };
+            let Some(recorded) = self.objects.get_mut(&key.to_string()).and_then(|it| it.digests.as_mut()) else {
+                continue;
+            };
+            let fields = mapping::declared_empty(&declared.spec);
+            recorded.0.extend(fields.map(|(field, value)| (field.clone(), digests::digest(field, value).into())));
+        }
+    }
+
     /// Notes that a running instance needs a restart. The note ends with its next start.
     pub fn note_outdated(&mut self, instance: &Key, snapshot: &ServerSnapshot) {
         self.outdated.extend(started_at(snapshot, instance).map(|time| (instance.to_string(), time.to_owned())));
@@ -158,8 +172,7 @@ impl Inventory {
             let Some(object) = state.objects.get_mut(&key) else { continue };
             object.management = entry.management.clone();
             if entry.has_failed_turn && !power::is_up(object) {
-                // An earlier generation is made, and the current one is not.
-                object.placements.values_mut().for_each(|it| it.applied_generation = Generation(1));
+                object.placements.values_mut().for_each(|it| it.observed = Generation(0));
                 set_condition(
                     object,
                     ConditionState::Stalled,
@@ -172,6 +185,9 @@ impl Inventory {
                 self.reveal_password(object, digests, declared);
                 object.applied = Some(digests::restored(object, digests, declared));
             }
+        }
+        for (key, object) in &mut state.objects {
+            own_empty_fields(object, declarations.get(key).or_else(|| declarations.get(&key.unlocated())).copied());
         }
         for key in self.outdated.keys().filter_map(|key| key.parse().ok()) {
             let Some(instance) = state.objects.get_mut(&key) else { continue };
@@ -208,6 +224,19 @@ pub fn declarations<'a>(desired: &'a Desired, state: &ClusterState) -> BTreeMap<
 pub fn add_source(state: &mut ClusterState, name: &str) {
     let (key, spec) = (SourceKind::key(name), Spec([("raw".to_owned(), json!(true))].into_iter().collect()));
     state.objects.entry(key.clone()).or_insert_with(|| state::record(key, spec));
+}
+
+/// Makes the planner remove what an object has in the fields that are [declared empty](mapping::declared_empty): it removes
+/// what the last declaration had.
+fn own_empty_fields(object: &mut Object, declared: Option<&Declared>) {
+    if let Some(applied) = &mut object.applied {
+        let recorded: Vec<String> = mapping::declared_empty(applied).map(|(field, _)| field.clone()).collect();
+        applied.0.retain(|field, _| !recorded.contains(field));
+    }
+    for (field, _) in declared.into_iter().flat_map(|declared| mapping::declared_empty(&declared.spec)) {
+        let Some(held) = object.spec.0.get(field) else { continue };
+        object.applied.get_or_insert_default().0.insert(field.clone(), held.clone());
+    }
 }
 
 fn set_condition(object: &mut Object, state: ConditionState, reason: &str, message: &str) {

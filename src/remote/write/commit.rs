@@ -103,6 +103,7 @@ async fn write_steps<'a>(
     {
         finish(step, &mut inventory, (&mut done, progress));
     }
+    inventory.record_empty_fields(done.iter().map(|change| &change.key), &request.desired);
     after.iter().for_each(|after| inventory.bind(after));
     let revision = Revision(inventory.revision.0 + 1);
     done.extend(plan.changes.iter().filter(|change| executed.is_err() && progress.is_partly_done(&change.key)));
