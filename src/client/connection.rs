@@ -110,10 +110,15 @@ impl BufferedResponse {
 
 impl ConnectionPool {
     pub(super) fn new(server: DaemonAddress) -> Self {
+        Self::keeping(server, KEPT)
+    }
+
+    /// A pool that keeps so many idle connections. Unless that is none, it may also open one ahead of its first request.
+    pub(super) fn keeping(server: DaemonAddress, kept: usize) -> Self {
         let server = Arc::new(server);
         let client = legacy::Client::builder(TokioExecutor::new())
             .pool_idle_timeout(IDLE_MAX)
-            .pool_max_idle_per_host(KEPT)
+            .pool_max_idle_per_host(kept)
             .build(Connector(Arc::clone(&server)));
         Self { server, client }
     }
@@ -197,6 +202,47 @@ mod tests {
             stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}").await.expect("an answer");
             assert!(stream.read(&mut asked).await.expect("a second request") > 0);
         }
+    }
+
+    #[tokio::test]
+    async fn the_client_of_a_foreign_socket_opens_no_connection_that_stays_silent() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("unix.socket");
+        let listener = UnixListener::bind(&path).expect("a socket");
+        // As LXD does, it accepts the next connection only after the first bytes of this one.
+        let server = tokio::spawn(async move {
+            loop {
+                let (mut stream, _) = listener.accept().await.expect("a connection");
+                let mut request = [0; 4096];
+                let mut length = stream.read(&mut request).await.expect("a request");
+                tokio::spawn(async move {
+                    while length > 0 {
+                        stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}").await.expect("an answer");
+                        length = stream.read(&mut request).await.unwrap_or(0);
+                    }
+                });
+            }
+        });
+        let get = async |client: &crate::Client| {
+            client
+                .with_timeout(Duration::from_secs(10))
+                .send(Method::GET, "/1.0", Bytes::new())
+                .await
+                .expect("an answer");
+        };
+        // A pool has a spare connection when one request ends while another connects.
+        for delay in 0..20 {
+            let client = crate::Client::foreign_unix(&path);
+            let later = async {
+                for _ in 0..delay {
+                    tokio::task::yield_now().await;
+                }
+                get(&client).await;
+            };
+            tokio::join!(get(&client), later);
+            get(&crate::Client::foreign_unix(&path)).await;
+        }
+        server.abort();
     }
 
     #[tokio::test]

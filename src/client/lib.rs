@@ -65,6 +65,16 @@ impl Client {
         }
     }
 
+    /// A client for a socket that may be LXD's or Incus's. It makes a connection for each request.
+    ///
+    /// These servers wait for the first bytes of a connection before they accept the next. A spare connection of a pool sends
+    /// none, and would block the socket for all its users.
+    #[doc(hidden)]
+    pub fn foreign_unix(path: impl Into<PathBuf>) -> Self {
+        let connections = Arc::new(ConnectionPool::keeping(DaemonAddress::Unix(path.into()), 0));
+        Self { connections, timeout: None, listener: None, fingerprint: None }
+    }
+
     /// A client for the daemon at `host:port`, which must present exactly this certificate (PEM).
     ///
     /// # Errors

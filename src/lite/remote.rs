@@ -66,7 +66,7 @@ impl RemoteArgs {
     pub fn named_client(&self) -> Result<Option<Client>, Failure> {
         let Some(place) = self.remote_url.as_deref() else { return Ok(None) };
         let client = if !is_url(place) {
-            socket_of(place).map_or_else(|| REMOTES.find(place)?.client(), |socket| Ok(Client::unix(socket)))
+            socket_of(place).map_or_else(|| REMOTES.find(place)?.client(), |socket| Ok(Client::foreign_unix(socket)))
         } else if self.has_identity() {
             self.client(place)
         } else {

@@ -259,7 +259,9 @@ impl KnownRemote {
     /// # Errors
     /// When a certificate or the key is missing or unusable.
     pub fn client(&self) -> Result<Client, Failure> {
-        let Some(address) = self.address.strip_prefix("https://") else { return Ok(Client::unix(&self.address)) };
+        let Some(address) = self.address.strip_prefix("https://") else {
+            return Ok(Client::foreign_unix(&self.address));
+        };
         let has_port = split_address(address).is_some_and(|(_, port)| port.is_some());
         let address = if has_port { address.to_owned() } else { format!("{address}:443") };
         let [server, certificate, key] = self.files.each_ref().map(|file| {

@@ -112,7 +112,7 @@ async fn add(args: &AddRemoteArgs, session: &Session) -> Result<(), Failure> {
     let info = match socket_of(&args.address) {
         Some(socket) => {
             let socket = std::path::absolute(&socket).unwrap_or(socket);
-            let info = query(&Client::unix(&socket)).await?;
+            let info = query(&Client::foreign_unix(&socket)).await?;
             remotes.add(name, &socket.display().to_string(), None).map(|()| info)?
         }
         None => add_https(args, session).await?,

@@ -102,7 +102,7 @@ fn connect(place: &str, remote: &RemoteArgs) -> Result<Client, Failure> {
     if place.contains("://") || place.contains(':') && !path.exists() {
         return Err(no_place(place));
     }
-    Ok(Client::unix(if path.is_dir() { socket(path) } else { path.to_owned() }))
+    Ok(Client::foreign_unix(if path.is_dir() { socket(path) } else { path.to_owned() }))
 }
 
 // A user with a certificate expects a full comparison: half of it would look like a good result.
