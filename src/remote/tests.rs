@@ -92,7 +92,8 @@ async fn a_token_is_sent_in_the_field_that_the_server_reads() {
 
 /// A server alone, with these objects.
 fn snapshot(objects: &[(&str, Value)], inventory: Option<&str>) -> ServerSnapshot {
-    let extensions = seedbed_kinds::tables::extension::names().chain(["network_load_balancer", "storage_buckets"]);
+    let extensions =
+        seedbed_kinds::tables::extension::names().chain(["network_acl", "network_load_balancer", "storage_buckets"]);
     let info = Info { name: "one".to_owned(), extensions: extensions.map(str::to_owned).collect(), ..Info::default() };
     let default = ("project/default", json!({"config": {"features.profiles": "true", "features.networks": "true"}}));
     let object = |(key, shared): &(&str, Value)| {

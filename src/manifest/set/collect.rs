@@ -54,6 +54,9 @@ pub fn gather<'d>(document: &'d Document<'d>, validation: &SchemaResult, dialect
     }
 }
 
+/// The field of an entry of `certificates` that identifies it.
+const PEM_FIELD: &str = "certificate";
+
 /// A JSON object of the schema.
 type Fields = Map<String, Json>;
 
@@ -128,23 +131,19 @@ impl<'d> Reader<'_, 'd> {
             set.findings.push(finding.at(place("token")).helping("make it with `lxc config trust add`"));
             return;
         }
-        let (fingerprint, pem) = match certificates::read(text("certificate")) {
+        let (fingerprint, pem) = match certificates::read(text(PEM_FIELD)) {
             Ok(read) => read,
             Err(reason) => {
                 let finding = Finding::error("SB121", format!("this is no certificate: {reason}"));
-                set.findings.push(finding.at(place("certificate")).helping("paste the whole client.crt of the client"));
+                set.findings.push(finding.at(place(PEM_FIELD)).helping("paste the whole client.crt of the client"));
                 return;
             }
         };
         // Permissions are always declared: what is left out must not depend on what the server happens to have.
-        let usual = [
-            ("type", json!("client")),
-            ("restricted", json!(false)),
-            ("projects", json!([])),
-            ("certificate", json!(pem)),
-        ];
+        let usual =
+            [("type", json!("client")), ("restricted", json!(false)), ("projects", json!([])), (PEM_FIELD, json!(pem))];
         let mut spec = Spec(usual.into_iter().map(|(field, value)| (field.to_owned(), value)).collect());
-        let is_stored = |field: &str| !["certificate", "token", "trust_token"].contains(&field);
+        let is_stored = |field: &str| ![PEM_FIELD, "token", "trust_token"].contains(&field);
         for entry in node.entries().iter().filter(|it| is_stored(&it.key) && !self.is_broken(|| path.clone(), &it.key))
         {
             self.field(&entry.key, &entry.value, || [path.as_slice(), &[entry.key.to_string()]].concat(), &mut spec);
