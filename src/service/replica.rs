@@ -131,6 +131,12 @@ impl Replica {
             .ok_or_else(|| ApiError::not_found("Cluster member not found"))
     }
 
+    /// The member that a client names. A server without a cluster shows the location `none`, and clients send that back.
+    #[doc(hidden)]
+    pub fn named_member(&self, name: Option<MemberName>) -> Option<MemberName> {
+        name.filter(|name| name.as_str() != "none" || self.member(name).is_ok())
+    }
+
     /// Whether this member is in a cluster.
     pub fn is_clustered(&self) -> Result<bool, ApiError> {
         let membership = self.store().get(&Key::membership()).map_err(store_failed)?;

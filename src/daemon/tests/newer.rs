@@ -136,17 +136,21 @@ async fn what_a_newer_member_has_stored_is_shown_and_outlives_every_change() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn requests_with_fields_that_this_member_does_not_know_are_refused() {
+async fn lxds_routes_ignore_unknown_fields_and_refuse_unknown_keys() {
     let machine = newer().await;
     let refused = |result: Result<Value, ClientError>| match result {
         Err(ClientError::Api { status, message, .. }) => (status, message),
         other => panic!("{other:?}"),
     };
-    let (status, message) =
-        refused(machine.client.post("/1.0/profiles", &json!({"name": "p", "novelty": {"deep": [1, "two"]}})).await);
-    assert!(status == 400 && message.contains("unknown field `novelty`"), "{status} {message}");
-    let (status, message) = refused(machine.client.patch("/1.0/profiles/default", &json!({"novelty": "mine"})).await);
-    assert!(status == 400 && message.contains("unknown field `novelty`"), "{status} {message}");
+    machine.client.post::<Value>("/1.0/profiles", &json!({"name": "p", "novelty": [1]})).await.expect("created");
+    let echoed = json!({"description": "changed", "error": "", "status_code": 200, "metadata": {}});
+    machine.client.put::<Value>("/1.0/profiles/p", &echoed).await.expect("changed");
+    let stored = object(&machine, &Key::new("profile", "p")).spec;
+    assert_eq!((stored.text("description"), stored.0.get("novelty"), stored.0.get("error")), ("changed", None, None));
+    let held = || object(&machine, &Key::new("profile", "default")).spec.0.get("novelty").cloned();
+    let before = held();
+    machine.client.patch::<Value>("/1.0/profiles/default", &json!({"novelty": "mine"})).await.expect("ignored");
+    assert!(before.is_some() && held() == before);
     let wrong = json!({"config": {"limits.other": "1"}});
     let (status, message) = refused(machine.client.patch("/1.0/profiles/default", &wrong).await);
     assert!(status == 400 && message.contains("limits.other"), "{status} {message}");

@@ -11,7 +11,7 @@ use super::listen::Port;
 use crate::server::frontend::Frontend;
 use crate::server::router::metrics_router;
 use seedbed_api::ApiError;
-use seedbed_model::{Config, address_covers, with_default_port};
+use seedbed_model::{Config, address_covers, with_default_port, with_port};
 use seedbed_service::server::Listeners;
 use seedbed_service::{CLUSTER_ADDRESS, HTTPS_ADDRESS, METRICS_ADDRESS};
 
@@ -47,7 +47,9 @@ impl Addresses {
         let value = |key| own.value(key).map(str::to_owned);
         let (https, cluster) = (value(HTTPS_ADDRESS), value(CLUSTER_ADDRESS));
         // The same port cannot be opened twice.
-        let is_apart = |cluster: &String| https.as_deref().is_none_or(|https| !address_covers(https, cluster));
+        let is_apart = |cluster: &String| {
+            https.as_deref().is_none_or(|https| !address_covers(&with_port(https), &with_port(cluster)))
+        };
         let cluster = cluster.filter(is_apart);
         Self { https, cluster, metrics: own.value(METRICS_ADDRESS).map(|it| with_default_port(it, METRICS_PORT)) }
     }

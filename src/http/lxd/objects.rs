@@ -150,6 +150,7 @@ async fn create(
     let name = fields.remove("name").and_then(|name| name.as_str().map(str::to_owned)).unwrap_or_default();
     let path = ObjectPath::new(kind, query.project(), &name);
     require_allowed_name(&server.replica.store(), &path)?;
+    drop_unknown(kind, &mut fields);
     let spec = change::spec_of(fields);
     let mode = match query.target() {
         Some(target) => CreateMode::DefineOn(target),
@@ -181,9 +182,17 @@ async fn replace(
         }
     };
     fields.remove("name");
+    drop_unknown(kind, &mut fields);
     let update = ObjectUpdate { headers: &headers, method: &method, fields: &fields, target: target.as_ref() };
     change::update(&server, &caller, &path, &update).await?;
     ApiResponse::done()
+}
+
+/// LXD ignores unknown fields, and its clients rely on that: Ansible sends the whole answer of a `GET` back.
+fn drop_unknown(kind: &dyn Kind, fields: &mut Map<String, Value>) {
+    if kind.handling().in_lxd {
+        fields.retain(|field, _| kind.fields().contains(field));
+    }
 }
 
 #[derive(Deserialize)]

@@ -42,7 +42,10 @@ impl KeyInfo {
 
     /// Whether a value is valid. An empty value unsets the key.
     pub fn takes(&self, value: &str) -> bool {
-        value.is_empty() || self.words().any(|word| word == value) || self.has_other_words() && self.form.fits(value)
+        let is_one =
+            |text: &str| self.words().any(|word| word == text) || self.has_other_words() && self.form.fits(text);
+        // A word such as `@startup` may be one of several schedules.
+        value.is_empty() || is_one(value) || self.form.base == Base::Cron && value.split(", ").all(is_one)
     }
 
     /// The valid values in words, with an example.

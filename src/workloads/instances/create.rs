@@ -106,7 +106,7 @@ pub(super) fn spec_of(post: &InstancesPost, image: Option<&Object>) -> Result<Sp
         fields["config"] = json!(post.config.overlaid(&keys_of_image(image)));
     }
     if !post.architecture.is_empty() {
-        fields["architecture"] = json!(post.architecture);
+        fields["architecture"] = json!(architecture_name(&post.architecture));
     }
     // An empty list is no profile at all, and a missing one the usual profile.
     if let Some(profiles) = profiles {
@@ -115,9 +115,24 @@ pub(super) fn spec_of(post: &InstancesPost, image: Option<&Object>) -> Result<Sp
     records::spec_of(&fields)
 }
 
+/// Clients also send Debian's name of a processor, and the number that LXD has for it.
+fn architecture_name(sent: &str) -> &str {
+    const NUMBERED: [&str; 8] = ["i686", "x86_64", "armv7l", "aarch64", "ppc", "ppc64", "ppc64le", "s390x"];
+    let numbered = sent.parse::<usize>().ok().and_then(|number| NUMBERED.get(number.checked_sub(1)?));
+    numbered.copied().unwrap_or_else(|| seedbed_host::kernel_architecture(sent))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_architecture_has_the_name_of_the_kernel() {
+        assert_eq!(
+            ["2", "amd64", "4", "riscv64", "0"].map(architecture_name),
+            ["x86_64", "x86_64", "aarch64", "riscv64", "0"]
+        );
+    }
 
     #[test]
     fn an_image_has_a_name_and_an_empty_root_has_none() {

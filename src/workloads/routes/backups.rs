@@ -87,7 +87,8 @@ pub async fn import(
         Some(String::from_utf8_lossy(value.as_bytes()).into_owned())
     };
     let kind = if pool.is_some() { BackupType::Custom } else { BackupType::Container };
-    let (name, pool) = (header("x-lxd-name"), pool.or_else(|| header("x-lxd-pool")));
+    let named = |what: &str| header(&format!("x-lxd-{what}")).or_else(|| header(&format!("x-incus-{what}")));
+    let (name, pool) = (named("name"), pool.or_else(|| named("pool")));
     let import_request = ImportRequest { kind, project: query.project(), name, pool };
     let begun = Import::begin(&workloads, &caller, &import_request, stream_of(StreamedBody(body))).await?;
     let (subject, here) = (subject(server, "Restoring backup", &begun.key, &query), Arc::clone(&workloads));

@@ -141,7 +141,8 @@ async fn created(
     if post.source.kind == "migration" {
         post.source = migration::as_copy(&server.replica, &post.source)?;
     }
-    let request = VolumeRequest { project: query.project(), pool, name: post.name.clone(), target: query.target() };
+    let target = server.replica.named_member(query.target());
+    let request = VolumeRequest { project: query.project(), pool, name: post.name.clone(), target };
     if post.kind == CUSTOM && post.source.kind == "copy" {
         let key = copy::copy(server, caller, &request, &post).await?;
         return following(server, request.subject(server, "Copying storage volume"), key);
@@ -233,7 +234,7 @@ async fn rename((State(server), Extension(caller), Path(names), query): OneReque
         return Err(ApiError::new(501, "volumes cannot move to other projects"));
     }
     let (subject, here) = (request.subject(&server, "Moving storage volume"), Arc::clone(&server));
-    let stays = query.target().is_none_or(|target| Some(target) == from.location);
+    let stays = server.replica.named_member(query.target()).is_none_or(|target| Some(target) == from.location);
     if migration && stays {
         let offer = migration::offer(&server.replica, &request, &from)?;
         return ApiResponse::operation(&server.operations.start(subject, |handle| {
@@ -246,7 +247,7 @@ async fn rename((State(server), Extension(caller), Path(names), query): OneReque
         copy::rename(&server, &caller, &from, &VolumeRequest { name, ..request }).await?;
         return ApiResponse::done();
     }
-    let to = VolumeRequest { name, pool, target: query.target(), ..request };
+    let to = VolumeRequest { name, pool, target: server.replica.named_member(query.target()), ..request };
     let work = async move |handle: OperationHandle| {
         copy::relocate(&here, &caller, (&from, &to), &handle).await.map(|()| Map::new())
     };

@@ -16,7 +16,7 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::machine_name;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_model::{MemberName, Phase, ProjectName};
+use seedbed_model::{Key, MemberName, Phase, ProjectName};
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::stored;
 use seedbed_service::objects::path::ObjectPath;
@@ -113,8 +113,11 @@ impl VolumeRequest {
         let named = path.key(store)?;
         let keys = store.keys(StorageVolume::KIND, Some(&named.project)).map_err(store_failed)?;
         let members = keys.into_iter().filter(|key| key.name == named.name).filter_map(|key| key.location);
-        let members: Vec<MemberName> =
-            members.filter(|member| self.target.as_ref().is_none_or(|target| target == member)).collect();
+        // See `Replica::named_member`.
+        let is_nobody =
+            |name: &MemberName| name.as_str() == "none" && matches!(store.get(&Key::member(name)), Ok(None));
+        let target = self.target.as_ref().filter(|name| !is_nobody(name));
+        let members: Vec<MemberName> = members.filter(|member| target.is_none_or(|target| target == member)).collect();
         match members.as_slice() {
             [] => Err(path.not_found()),
             [only] => Ok(path.located(only)),

@@ -9,6 +9,7 @@ mod networks;
 mod proxies;
 mod schedule;
 mod survival;
+mod tolerance;
 
 use std::fs::File;
 use std::io::{self, Write};

@@ -93,10 +93,10 @@ async fn remove((State(server), Extension(caller), Path(digits), query): ObjectR
     }
     let Key { name, project, .. } = find(&server, query.project(), &digits)?.key;
     let resources = resources(&name);
-    let path = ObjectPath::new(&Image, project.clone(), &name);
+    let path = ObjectPath::new(&Image, project, &name);
     change::delete(&server, &caller, &path).await?;
     // It is gone: the operation only exists because clients expect one.
-    let subject = Subject { resources, project: Some(project), ..server.subject("Deleting image") };
+    let subject = Subject { resources, project: Some(query.project()), ..server.subject("Deleting image") };
     let operation = server.operations.start(subject, async |_| Ok(Map::new()));
     ApiResponse::operation(&operation)
 }

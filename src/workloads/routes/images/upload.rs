@@ -50,7 +50,7 @@ pub async fn upload((State(server), Extension(caller), query): CollectionRequest
     let (upload, filename) = receive(&server.host, &content_type, stream_of(StreamedBody(body))).await?;
     image_request.filename = filename.unwrap_or(image_request.filename);
     let resources = resources(upload.fingerprint().as_str());
-    let subject = Subject { resources, project: Some(project.clone()), ..server.subject("Downloading image") };
+    let subject = Subject { resources, project: Some(query.project()), ..server.subject("Downloading image") };
     let (by, origin) = (caller.audit(), request_origin::now().unwrap_or_default());
     let member = Arc::clone(&server);
     let operation = server.operations.start(subject, |handle| {

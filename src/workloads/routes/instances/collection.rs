@@ -91,7 +91,8 @@ pub async fn create((State(server), Extension(caller), query): CollectionRequest
     if post.source.kind == SourceType::Image && !post.source.server.is_empty() {
         return create_from_remote(&server, caller, RemoteLaunch::new(&server, query.project(), query.target(), post)?);
     }
-    let key = create::create(&server, &caller, query.project(), query.target(), &post).await?;
+    let key =
+        create::create(&server, &caller, query.project(), server.replica.named_member(query.target()), &post).await?;
     let (subject, here) = (subject(&server, "Creating instance", &key), Arc::clone(&server));
     let operation = server.operations.start(subject, async move |handle| {
         progress::follow_new(&here, &caller, &key, &handle).await.map(|()| Map::new())
