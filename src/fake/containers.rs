@@ -147,7 +147,7 @@ fn configure(
         all.values().map(|it| &it.created_from).filter(|it| it.name != desired.name).collect();
     let taken: Vec<IdRange> = others.iter().map(|other| other.ids).collect();
     let Some(ids) = desired.ids.chosen(IDS, &taken) else { return Err(IdRange::exhausted(doing)) };
-    if let Some(other) = others.iter().find(|other| other.ids.overlaps(ids)) {
+    if let Some(other) = others.iter().find(|other| other.ids.collides(ids)) {
         let cause = format!("the container `{}` has the numbers {} for its users", other.name, other.ids);
         return Err(HostError::lasting(doing, "IdsInUse", cause).hinting("give it other numbers"));
     }

@@ -42,7 +42,7 @@ pub use containers::{
     ProxySocket, TerminalSize,
 };
 #[doc(hidden)]
-pub use containers::{GuestData, GuestSocket, HaltPolicy, LiveSettings};
+pub use containers::{DeviceNode, GuestData, GuestSocket, HaltPolicy, LiveSettings, StartOptions};
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;
 pub use hardware::Hardware;

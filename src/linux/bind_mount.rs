@@ -24,6 +24,7 @@ struct Attributes {
 }
 
 const READ_ONLY: u64 = 0x1;
+const NO_DEVICES: u64 = 0x4;
 const IDMAP: u64 = 0x0010_0000;
 const PRIVATE: u64 = 1 << 18;
 
@@ -32,6 +33,13 @@ impl BindMount {
     pub fn of(source: &Path) -> io::Result<Self> {
         let mount = Self(open_tree(CWD, source, OpenTreeFlags::OPEN_TREE_CLONE | OpenTreeFlags::OPEN_TREE_CLOEXEC)?);
         mount.set(&Attributes { propagation: PRIVATE, ..Attributes::default() })?;
+        Ok(mount)
+    }
+
+    /// The same for a device node, which can be used even if its file system is mounted with `nodev`.
+    pub fn of_node(source: &Path) -> io::Result<Self> {
+        let mount = Self::of(source)?;
+        mount.set(&Attributes { clear: NO_DEVICES, ..Attributes::default() })?;
         Ok(mount)
     }
 

@@ -228,6 +228,7 @@ pub fn debian_package(program: &str) -> Option<&'static str> {
         "mount" | "umount" | "losetup" => "mount",
         "blkid" | "wipefs" | "lsblk" => "util-linux",
         "dnsmasq" => "dnsmasq-base",
+        "modprobe" => "kmod",
         "nft" => "nftables",
         "ip" | "bridge" | "tc" => "iproute2",
         "rsync" => "rsync",

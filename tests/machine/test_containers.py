@@ -79,3 +79,21 @@ class Containers(GuestTest):
         self.assertRegex(inside("cat /proc/meminfo"), r"MemTotal: +262144 kB")
         uptime = float(inside("cat /proc/uptime").split()[0])
         self.assertLess(uptime + 10, float(self.guest.run("cat /proc/uptime").split()[0]))
+
+
+class Privileged(GuestTest):
+    def test_debian_boots_with_the_keys_of_a_kubernetes_profile(self):
+        keys = "-c security.privileged=true -c security.nesting=true -c linux.kernel_modules=overlay,ip_vs"
+        self.launch("plain", "k8s", f"{keys} -c 'raw.apparmor=mount,'")
+        self.guest.run("test -d /sys/module/ip_vs")
+        until("systemd", lambda: self.guest.succeeds("lxc exec k8s -- test -S /run/systemd/private"))
+        state = self.guest.attempt("lxc exec k8s -- systemctl is-system-running --wait").stdout.strip()
+        self.assertEqual(state, "running", self.guest.attempt("lxc exec k8s -- systemctl --failed").stdout)
+        self.assertIn("(enforce)", self.guest.run("lxc exec k8s -- cat /proc/1/attr/current"))
+
+        opens = "lxc exec k8s -- sh -c 'rm -f /dev/n; mknod /dev/n c 1 11; : </dev/n'"
+        self.assertFalse(self.guest.succeeds(opens))
+        self.guest.run("lxc config device add k8s kmsg unix-char path=/dev/kmsg")
+        self.assertTrue(self.guest.succeeds(opens))
+        self.guest.run("lxc config device remove k8s kmsg")
+        self.assertFalse(self.guest.succeeds(opens))

@@ -35,7 +35,7 @@ fn is_taken_from_people(world: &mut World, text: &str) -> bool {
     world.plan_as(&sync_policy, &manifest(text), Mode::Declarative).is_ok()
 }
 
-const MIGHTY: [(&str, &str); 9] = [
+const MIGHTY: [(&str, &str); 12] = [
     ("profiles: [{name: p, devices: {d: {type: disk, source: /etc, path: /h}}}]", "SB195 /profiles/0/devices/d"),
     (
         "profiles: [{name: p, devices: {d: {type: proxy, bind: instance, listen: 'tcp:127.0.0.1:1', connect: 'unix:/s'}}}]",
@@ -54,6 +54,12 @@ const MIGHTY: [(&str, &str); 9] = [
         "storage_pools: [{name: p, driver: zfs, members: {node1: {source: /dev/x, source.wipe: true}, node2: {source: /dev/x}}}]",
         "SB195 /storage_pools/0/members/node1/source.wipe",
     ),
+    ("profiles: [{name: web, config: {security.privileged: true}}]", "SB195 /profiles/0/config/security.privileged"),
+    (
+        "profiles: [{name: web, config: {linux.kernel_modules: overlay}}]",
+        "SB195 /profiles/0/config/linux.kernel_modules",
+    ),
+    ("profiles: [{name: p, devices: {d: {type: unix-char, path: /dev/kvm}}}]", "SB195 /profiles/0/devices/d"),
     ("config: {core.trust_password: sekret}", "SB195 /config/core.trust_password"),
     ("config: {core.trust_ca_certificates: true}", "SB195 /config/core.trust_ca_certificates"),
     ("sources: [{name: more, git: 'file:///c'}]", "SB195 /sources/0"),

@@ -195,8 +195,8 @@ profiles:
     applied(&mut world, &SyncPolicy::default(), "instances: [{name: a}, {name: b}]");
     for (text, obstacles) in [
         (
-            site("security.privileged: true, raw.idmap: both 1000 1000", "data", "10.1.0"),
-            vec!["`raw.idmap`", "privileged"],
+            site("security.protection.start: true, raw.idmap: both 1000 1000", "data", "10.1.0"),
+            vec!["`raw.idmap`", "`security.protection.start`"],
         ),
         (site(r#"environment.TLS_KEY: "hunter2\nmore""#, "data", "10.1.0"), vec!["line break"]),
         (site("", "fast", "10.1.0"), vec!["cannot move to `fast`"]),
@@ -221,7 +221,7 @@ fn an_instance_that_is_broken_already_can_be_stopped_and_repaired_and_a_new_one_
         &SyncPolicy::default(),
         &format!("{POOL}{profile}\ninstances: [{{name: web1, state: running}}]"),
     );
-    let config = json!({"raw.lxc": "lxc.cap.drop =", "raw.idmap": "both 1000 1000"});
+    let config = json!({"security.syscalls.deny": "ptrace", "raw.idmap": "both 1000 1000"});
     let root = json!({"type": "disk", "path": "/", "pool": "data"});
     world.put(
         &Key::new("profile", "default"),
@@ -230,7 +230,10 @@ fn an_instance_that_is_broken_already_can_be_stopped_and_repaired_and_a_new_one_
     );
     let new = world.plan(&manifest("instances: [{name: c}]"), Mode::Declarative).expect_err("it inherits them");
     assert_eq!(new.iter().filter(|finding| finding.code == "SB080").count(), 2, "{new:#?}");
-    for text in ["instances: [{name: web1, state: stopped}]", "profiles: [{name: default, config: {raw.lxc: ''}}]"] {
+    for text in [
+        "instances: [{name: web1, state: stopped}]",
+        "profiles: [{name: default, config: {security.syscalls.deny: ''}}]",
+    ] {
         assert_eq!(world.apply(&manifest(text), Mode::Merge).changes.len(), 1, "{text}");
     }
 }
@@ -251,4 +254,28 @@ fn an_address_of_two_instances_is_found_without_a_cluster() {
         let loaded = manifest::load(&[manifest::Source::new("site.yaml", &text)], &manifest::Options::default());
         assert_eq!(loaded.findings.iter().filter(|finding| finding.code == "SB081").count(), count, "{text}");
     }
+}
+
+#[test]
+fn power_over_the_host_is_marked_and_a_source_does_not_inherit_it() {
+    let mut world = World::with_members(1);
+    let site = format!(
+        "{POOL}profiles: [{{name: k8s, config: {{security.privileged: true, raw.lxc: ''}}, devices: {{
+          root: {{type: disk, path: /, pool: data}}, kmsg: {{type: unix-char, path: /dev/kmsg}}}}}}]"
+    );
+    let plan = world
+        .plan(&manifest(&site), Mode::Declarative)
+        .expect("a plan")
+        .with_users(&seedbed::model::ClusterState::default());
+    let marks: Vec<&str> = plan.consequences.iter().map(|it| it.message.as_str()).collect();
+    let expected = [
+        "`security.privileged` makes the root of an instance that of the host",
+        "the device `kmsg` gives a device of the host to an instance",
+    ];
+    assert_eq!(marks, expected);
+    applied(&mut world, &SyncPolicy::default(), &site);
+    let (key, profile) = (Key::new("profile", "k8s"), json!({"config": {"security.privileged": "true"}}));
+    let inherited =
+        seedbed::kinds::tables::grant::inherited_devices(&key, &seedbed::model::Spec::of(&profile).expect("a spec"));
+    assert!(inherited[0].message.starts_with("`security.privileged` of profile/k8s"), "{inherited:?}");
 }

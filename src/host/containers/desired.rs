@@ -119,7 +119,7 @@ pub enum DiskSource {
 pub struct Nic {
     /// Its name in the container: `eth0`.
     pub name: String,
-    /// The bridge of the machine that it is on.
+    /// The bridge of the machine that it is on; empty for a point-to-point interface.
     pub bridge: String,
     /// The name of its other end on the machine, of up to 15 characters. No other container has it.
     pub host_name: String,
@@ -182,7 +182,8 @@ impl DesiredContainer {
             ("hostname", self.hostname != started.hostname),
             ("architecture", self.architecture != started.architecture),
             ("root", self.root != started.root),
-            ("idmap", self.ids != started.ids),
+            ("security.privileged", self.is_privileged() != started.is_privileged()),
+            ("idmap", self.ids != started.ids && self.is_privileged() == started.is_privileged()),
             ("environment", self.environment != started.environment),
             ("security.nesting", self.nesting != started.nesting),
         ];
@@ -192,8 +193,15 @@ impl DesiredContainer {
     /// The same with the numbers that the container has on this machine already, unless others are asked for.
     #[must_use]
     pub fn with_ids_of(&self, known: Option<&Self>) -> Self {
-        let ids = known.filter(|_| self.ids == IdRange::ANY).map_or(self.ids, |known| known.ids);
+        let ids =
+            known.filter(|known| self.ids.to_choose() == Some(known.ids.count)).map_or(self.ids, |known| known.ids);
         Self { ids, ..self.clone() }
+    }
+
+    /// Whether its root is the machine's.
+    #[doc(hidden)]
+    pub fn is_privileged(&self) -> bool {
+        self.ids == IdRange::MACHINE
     }
 
     /// Whether a volume is its root or one of its disks.

@@ -23,9 +23,31 @@ impl IdRange {
     /// Stands for a range that the machine chooses, and remembers until the container is removed.
     pub const ANY: Self = Self { first: 0, count: 0 };
 
+    /// The machine's own numbers: those of a privileged container.
+    #[doc(hidden)]
+    pub const MACHINE: Self = Self { first: 0, count: u32::MAX };
+
+    /// Stands for a range of this size that the machine chooses.
+    #[doc(hidden)]
+    pub const fn any_of(count: u32) -> Self {
+        Self { first: 0, count }
+    }
+
+    /// How many numbers the machine is to choose; `None` for a range that is given.
+    pub(super) fn to_choose(self) -> Option<u32> {
+        (self.first == 0 && self != Self::MACHINE).then_some(if self == Self::ANY { Self::COUNT } else { self.count })
+    }
+
     /// This range, or one of the `machine` that none of the `taken` ones overlaps where it is [any](Self::ANY).
     pub fn chosen(self, machine: Self, taken: &[Self]) -> Option<Self> {
-        if self == Self::ANY { machine.free(Self::COUNT, taken) } else { Some(self) }
+        let taken: Vec<Self> = taken.iter().copied().filter(|range| *range != Self::MACHINE).collect();
+        self.to_choose().map_or(Some(self), |count| machine.free(count, &taken))
+    }
+
+    /// Whether two containers cannot have these ranges. Privileged ones have no range of their own.
+    #[doc(hidden)]
+    pub fn collides(self, other: Self) -> bool {
+        self != Self::MACHINE && other != Self::MACHINE && self.overlaps(other)
     }
 
     /// Whether two ranges have a number in common.
@@ -104,6 +126,8 @@ mod tests {
         let second = IdRange::ANY.chosen(ALL, &[first]).expect("there is room");
         assert!((first.count, second.count) == (IdRange::COUNT, IdRange::COUNT) && !first.overlaps(second));
         assert_eq!(IdRange::ANY.chosen(ALL, &[ALL]), None);
+        assert_eq!(IdRange::any_of(9).chosen(ALL, &[IdRange::MACHINE]), Some(IdRange { count: 9, ..ALL }));
+        assert_eq!(IdRange::MACHINE.chosen(ALL, &[ALL]), Some(IdRange::MACHINE));
     }
 
     #[test]

@@ -10,6 +10,7 @@ mod observed;
 mod proxy;
 mod proxy_address;
 mod settings;
+mod start_options;
 
 use std::time::Duration;
 
@@ -30,6 +31,7 @@ pub use proxy::{Account, Proxy, ProxyMode};
 pub use proxy_address::{NoProxyAddress, Protocol, ProxyAddress, ProxySocket};
 #[doc(hidden)]
 pub use settings::{GuestData, GuestSocket, HaltPolicy, LiveSettings};
+pub use start_options::{DeviceNode, StartOptions};
 
 /// The containers of one machine. Their roots are [volumes](super::Volumes), which are made before and removed after them.
 ///

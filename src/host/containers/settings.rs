@@ -1,4 +1,4 @@
-//! Settings that take effect in a running container at once: what its guest API shows, and how it stops at a halt.
+//! The settings of a container beside its desired state: what its guest API shows, how it stops at a halt, and how it starts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use tokio::net::UnixListener;
 use tokio::sync::watch;
 
+use super::start_options::{DeviceNode, StartOptions};
 use seedbed_model::Config;
 
 /// The settings of one container. The machine records them, so that they are available without the cluster.
@@ -17,6 +18,10 @@ pub struct LiveSettings {
     pub halt: HaltPolicy,
     /// What its guest API shows; `None` when it has none.
     pub guest: Option<GuestData>,
+    /// The options of its next start.
+    pub start: StartOptions,
+    /// Its device nodes, by the names of their devices.
+    pub nodes: BTreeMap<String, DeviceNode>,
 }
 
 /// How a container is stopped when the machine halts.

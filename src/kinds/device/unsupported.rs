@@ -10,6 +10,9 @@ use seedbed_model::Config;
 /// What every variable of a container is called: `environment.LANG`.
 pub const ENVIRONMENT: &str = "environment.";
 
+/// The types of the devices that are nodes of the machine.
+pub const NODE_TYPES: [&str; 2] = ["unix-char", "unix-block"];
+
 /// So many keys without effect are reported.
 const REPORTED_MAX: usize = 100;
 
@@ -69,6 +72,8 @@ fn map_of(device: &Config) -> Option<ConfigMap<'static>> {
         "disk" if device.value("path") == Some("/") => Some(("root-disk", &["device-disk"])),
         "disk" => Some(("disk", &["device-disk"])),
         "nic" if device.value("nictype").is_none_or(|kind| kind == "bridged") => Some(("nic", &["device-nic-bridged"])),
+        "nic" if device.value("nictype") == Some("p2p") => Some(("nic", &["device-nic-p2p"])),
+        kind if NODE_TYPES.contains(&kind) => Some(("node", &["device-unix-char-block"])),
         _ => None,
     }
 }

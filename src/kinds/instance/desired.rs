@@ -18,8 +18,8 @@ use crate::device::unsupported::{ENVIRONMENT, unsupported};
 use crate::registry::Local;
 use crate::tables::value::{read_bool, read_size};
 use seedbed_host::{
-    Bandwidth, DesiredContainer, DesiredVolume, Device, Disk, DiskSource, HostError, Limits, Mac, Nic, Reservation,
-    VolumeId, VolumeKind,
+    Bandwidth, DesiredContainer, DesiredVolume, Device, Disk, DiskSource, HostError, IdRange, Limits, Mac, Nic,
+    Reservation, VolumeId, VolumeKind,
 };
 use seedbed_model::{Condition, Config, Object};
 
@@ -57,6 +57,7 @@ pub fn desired(local: &Local<InstanceSpec>) -> Result<DesiredContainer, HostErro
     let environment = all.config.iter().filter_map(|(name, value)| Some((name.strip_prefix(ENVIRONMENT)?, value)));
     Ok(DesiredContainer {
         root: root_in(local, &all)?.id,
+        ids: ids(local, &all.config)?,
         limits: limits(local, &all.config)?,
         environment: environment.map(|(name, value)| (name.to_owned(), value.clone())).collect(),
         devices: devices(local, &all)?,
@@ -90,7 +91,7 @@ pub fn root(local: &Local<InstanceSpec>) -> Result<DesiredVolume, HostError> {
 /// When an interface has an impossible address.
 pub fn reservations(local: &Local<InstanceSpec>) -> Result<Vec<Reservation>, HostError> {
     let all = expand(&local.spec, &local.inputs);
-    let nics = all.devices.iter().filter(|(_, device)| device.value("type") == Some("nic"));
+    let nics = all.devices.iter().filter(|(_, device)| device.value("type") == Some("nic") && !is_p2p(device));
     let reservation = |(name, device): (&String, &Config)| {
         let Nic { bridge, hwaddr, .. } = nic(local, &all.config, String::new(), (name, device))?;
         let mut own = device.clone();
@@ -117,6 +118,15 @@ fn root_in(local: &Local<InstanceSpec>, all: &Expanded) -> Result<DesiredVolume,
     let size = size.map(|size| read_size(size).ok_or_else(|| unreadable(size))).transpose()?;
     let id = VolumeId { pool: pool.to_owned(), kind: VolumeKind::Container, name: machine_name(&local.key) };
     Ok(DesiredVolume { id, uid: local.uid, size })
+}
+
+fn ids(local: &Local<InstanceSpec>, config: &Config) -> Result<IdRange, HostError> {
+    if is_on(config, "security.privileged") {
+        return Ok(IdRange::MACHINE);
+    }
+    // The largest number would stand for the machine's own.
+    let size = parsed::<u32>(local, config, "security.idmap.size")?.filter(|size| *size > IdRange::COUNT);
+    Ok(size.map_or(IdRange::ANY, |size| IdRange::any_of(size.min(u32::MAX - 1))))
 }
 
 fn limits(local: &Local<InstanceSpec>, config: &Config) -> Result<Limits, HostError> {
@@ -176,7 +186,8 @@ fn nic(
     own: String,
     (name, device): (&String, &Config),
 ) -> Result<Nic, HostError> {
-    let Some(bridge) = device.value("network").or_else(|| device.value("parent")) else {
+    let Some(bridge) = device.value("network").or_else(|| device.value("parent")).or(is_p2p(device).then_some(""))
+    else {
         return Err(invalid(local, name, "it names neither a network nor a parent"));
     };
     let kept = |key: &str| config.value(&format!("volatile.{name}.{key}")).map(str::to_owned);
@@ -193,6 +204,10 @@ fn nic(
         hwaddr,
         mtu: parsed(local, device, "mtu")?,
     })
+}
+
+fn is_p2p(nic: &Config) -> bool {
+    nic.value("nictype") == Some("p2p")
 }
 
 fn disk(local: &Local<InstanceSpec>, device: &Config) -> Result<Disk, HostError> {

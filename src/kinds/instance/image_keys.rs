@@ -47,6 +47,12 @@ pub(super) fn check_requirements(instance: &Key, config: &Config, has_cgroup_v1:
         return Err(unmet("its image requires nesting")
             .hinting(format!("allow that: lxc config set {name} security.nesting=true{project}")));
     }
+    let flags =
+        ["image.requirements.privileged", "security.privileged"].map(|key| config.value(key).and_then(read_bool));
+    if flags == [Some(false), Some(true)] {
+        return Err(unmet("its image does not run in a privileged container")
+            .hinting(format!("lxc config set {name} security.privileged=false{project}")));
+    }
     if config.value("image.requirements.cgroup") == Some("v1") && !has_cgroup_v1 {
         return Err(unmet("its image requires cgroup v1, and this member has only cgroup v2").hinting(format!(
             "take a newer image; to try it anyway: lxc config unset {name} image.requirements.cgroup{project}"

@@ -1,6 +1,7 @@
-//! The live settings of an instance: what its guest API shows, and how it stops at a halt. Pure.
+//! The live settings of an instance: what its guest API shows, how it stops at a halt, and how it starts. Pure.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -10,8 +11,10 @@ use super::check::is_off;
 use super::evacuation::shutdown_timeout_s;
 use super::expand::{Expanded, expand};
 use super::names::machine_name;
+use crate::device::unsupported::NODE_TYPES;
 use crate::registry::Local;
-use seedbed_host::{DesiredContainer, Device, GuestData, HaltPolicy, LiveSettings};
+use seedbed_host::{Account, DesiredContainer, Device, DeviceNode, GuestData, HaltPolicy, LiveSettings, StartOptions};
+use seedbed_model::Config;
 
 /// The keys that cloud-init acts on, after either prefix.
 const CLOUD_INIT_KEYS: [&str; 3] = ["network-config", "user-data", "vendor-data"];
@@ -22,7 +25,42 @@ pub fn live_settings(local: &Local<InstanceSpec>, container: &DesiredContainer) 
     let priority = all.config.value("boot.stop.priority").and_then(|text| text.parse().ok()).unwrap_or(0);
     let halt = HaltPolicy { priority, timeout_s: shutdown_timeout_s(&all.config) };
     let has_guest_api = !is_off(&all.config, "security.devlxd") && !is_off(&all.config, "security.guestapi");
-    LiveSettings { halt, guest: has_guest_api.then(|| guest_data(local, all, container)) }
+    let start = start_options(&all.config);
+    let nodes = all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_node(device)?))).collect();
+    LiveSettings { halt, guest: has_guest_api.then(|| guest_data(local, all, container)), start, nodes }
+}
+
+fn start_options(config: &Config) -> StartOptions {
+    let text = |key: &str| config.value(key).unwrap_or_default();
+    let below = |prefix: &str| {
+        let set = config.iter().filter(|(_, value)| !value.is_empty());
+        set.filter_map(|(key, value)| Some((key.strip_prefix(prefix)?.to_owned(), value.clone()))).collect()
+    };
+    let modules = text("linux.kernel_modules").split(',').map(str::trim).filter(|name| !name.is_empty());
+    StartOptions {
+        kernel_modules: modules.map(str::to_owned).collect(),
+        process_limits: below("limits.kernel."),
+        sysctls: below("linux.sysctl."),
+        raw_lxc: text("raw.lxc").to_owned(),
+        raw_apparmor: text("raw.apparmor").to_owned(),
+        raw_seccomp: text("raw.seccomp").to_owned(),
+    }
+}
+
+/// `None` for a device of another type.
+fn device_node(device: &Config) -> Option<DeviceNode> {
+    let is_block = device.value("type").filter(|kind| NODE_TYPES.contains(kind))? == "unix-block";
+    let number = |key: &str| device.value(key).and_then(|text| text.parse().ok());
+    let source = device.value("source").or(device.value("path"))?;
+    Some(DeviceNode {
+        is_block,
+        source: Path::new("/").join(source),
+        numbers: number("major").zip(number("minor")),
+        path: Path::new("/").join(device.value("path").unwrap_or(source)),
+        owner: Account { uid: number("uid").unwrap_or(0), gid: number("gid").unwrap_or(0) },
+        mode: device.value("mode").and_then(|mode| u32::from_str_radix(mode, 8).ok()).unwrap_or(0o660),
+        required: !is_off(device, "required"),
+    })
 }
 
 fn guest_data(local: &Local<InstanceSpec>, all: Expanded, container: &DesiredContainer) -> GuestData {

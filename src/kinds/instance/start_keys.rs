@@ -4,29 +4,34 @@ use super::power;
 use crate::device::unsupported::ENVIRONMENT;
 use seedbed_model::{Key, Object};
 
-/// The beginnings of the further keys that LXD and Incus read only at a start.
-const ON_LXD: [&str; 11] = [
+/// The beginnings of these keys on a member of Seedbed.
+const ON_SEEDBED: [&str; 10] = [
+    ENVIRONMENT,
     "limits.kernel.",
+    "linux.kernel_modules",
     "linux.sysctl.",
-    "nvidia.",
-    "oci.",
-    "raw.idmap",
+    "raw.apparmor",
     "raw.lxc",
-    "raw.qemu",
     "raw.seccomp",
-    "security.idmap.",
+    "security.idmap.size",
+    "security.nesting",
     "security.privileged",
-    "security.syscalls.",
 ];
+
+/// The same for the further keys of LXD and Incus.
+const ON_LXD: [&str; 6] = ["nvidia.", "oci.", "raw.idmap", "raw.qemu", "security.idmap.", "security.syscalls."];
+
+/// Those that LXD and Incus apply at once.
+const LIVE_ON_LXD: [&str; 2] = ["linux.kernel_modules", "raw.apparmor"];
 
 /// Whether this is such a key on a member of Seedbed.
 pub fn is_read_at_start(key: &str) -> bool {
-    key == "security.nesting" || key.starts_with(ENVIRONMENT)
+    ON_SEEDBED.iter().any(|start| key.starts_with(start))
 }
 
 /// The same on LXD and Incus.
 pub fn is_read_at_start_on_lxd(key: &str) -> bool {
-    is_read_at_start(key) || ON_LXD.iter().any(|start| key.starts_with(start))
+    is_read_at_start(key) && !LIVE_ON_LXD.contains(&key) || ON_LXD.iter().any(|start| key.starts_with(start))
 }
 
 /// Whether an instance needs a restart after these paths of itself, or of one of its profiles, have changed.

@@ -83,7 +83,7 @@ impl fmt::Display for Step {
             Self::StillRoot(_, step) => write!(f, "root: {step} while it stands still"),
             Self::Reserve(all) if all.is_empty() => f.write_str("release its addresses"),
             Self::Reserve(_) => f.write_str("reserve its addresses"),
-            Self::UpdateSettings => f.write_str("update its guest API and its stop order"),
+            Self::UpdateSettings => f.write_str("update its settings"),
             Self::Container(step) => step.fmt(f),
             Self::Delay(delay) => write!(f, "let the next one wait {} s", delay.as_secs()),
             Self::RemoveEarlier => f.write_str("remove what is left under its earlier name"),
@@ -210,7 +210,9 @@ fn to_declared(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
         steps.extend(Autostart::of(local).delay.map(Step::Delay));
     }
     // Last, so that a device that cannot be had does not keep it from being stopped. A start and an end see to devices themselves.
-    if container.is_some_and(|container| !container.has_devices) && !steps.iter().any(Step::starts_or_ends) {
+    // Device nodes are among the settings.
+    let is_plugged = container.is_none_or(|it| it.has_devices) && !steps.contains(&Step::UpdateSettings);
+    if !is_plugged && !steps.iter().any(Step::starts_or_ends) {
         steps.push(Step::Container(ContainerStep::Plug));
     }
     Ok(steps)

@@ -120,7 +120,8 @@ pub fn summary(entity: &str, key: &str) -> String {
         "instance" | "kernel" => &["instance"],
         "device-disk" if key == "size" => &["root-disk"],
         "device-disk" => &["device", "disk"],
-        "device-nic-bridged" => &["device", "nic"],
+        "device-nic-bridged" | "device-nic-p2p" => &["device", "nic"],
+        "device-unix-char" | "device-unix-block" | "device-unix-char-block" => &["node"],
         "network-bridge" => &["bridge"],
         "storage-dir" | "storage-btrfs" | "storage-zfs" | "storage-lvm" => &["pool"],
         "project" => &["project"],
@@ -227,8 +228,8 @@ mod tests {
     #[test]
     fn the_value_decides_where_a_key_works_in_part() {
         let support = |map, key, value| of(map, key, value).map(|row| row.support);
-        assert_eq!(support("instance", "security.privileged", "true"), Some(Support::Refused));
-        assert_eq!(support("instance", "security.privileged", "false"), None);
+        assert_eq!(support("instance", "security.protection.start", "true"), Some(Support::Refused));
+        assert_eq!(support("instance", "security.protection.start", "false"), None);
         assert_eq!(support("instance", "limits.memory.swap", "false"), Some(Support::NoEffect));
         assert_eq!(support("instance", "snapshots.schedule", "@daily"), Some(Support::Works));
         assert_eq!(support("instance", "snapshots.schedule", "@daily,@startup"), Some(Support::NoEffect));

@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 
 use super::restricted::is_restricted;
 use super::{key_table, value};
+use crate::device::unsupported::NODE_TYPES;
+use crate::profile::is_heritable;
 use crate::registry::Problem;
 use seedbed_model::{Config, Declared, Key, Spec};
 
@@ -33,6 +35,10 @@ const PRIVILEGES: &[Privilege] = &[
     privilege("network", "raw.*", "is passed to a program that runs as root"),
     privilege("profile", "raw.*", "is passed to the program that starts instances as root"),
     privilege("instance", "raw.*", "is passed to the program that starts instances as root"),
+    privilege("profile", "security.privileged", "makes the root of an instance that of the host"),
+    privilege("instance", "security.privileged", "makes the root of an instance that of the host"),
+    privilege("profile", "linux.kernel_modules", "loads code into the kernel of the host"),
+    privilege("instance", "linux.kernel_modules", "loads code into the kernel of the host"),
     privilege("storage-pool", "source.wipe", "empties a disk, whatever is on it"),
     privilege("storage-pool", "linstor.raw.*", "is passed to LINSTOR unchanged"),
     privilege("source", "", "applies manifests from elsewhere"),
@@ -78,12 +84,27 @@ pub fn host_devices(declared: &Spec, planned: &Spec) -> Vec<Problem> {
     devices(planned).into_iter().filter_map(weigh).collect()
 }
 
-/// The refusal of a reference to a stored object that has such devices: whoever names a profile gets them.
+/// The refusal of a reference to a stored object that has such devices or keys: whoever names a profile gets them.
 pub fn inherited_devices(from: &Key, stored: &Spec) -> Vec<Problem> {
     let weigh = |(name, device): (String, Config)| {
         Some(problem(&[], &format!("the device `{name}` of {from}"), reach(&device)?))
     };
-    devices(stored).into_iter().filter_map(weigh).collect()
+    let config = if is_heritable(from) { stored.config() } else { Config::default() };
+    let of_key =
+        |(key, value): (&String, &String)| Some(problem(&[], &format!("`{key}` of {from}"), host_power(key, value)?));
+    devices(stored).into_iter().filter_map(weigh).chain(config.iter().filter_map(of_key)).collect()
+}
+
+/// The power over its host that a key gives to an instance, as a clause.
+#[doc(hidden)]
+pub fn host_power(key: &str, value: &str) -> Option<&'static str> {
+    PRIVILEGES.iter().find(|privilege| privilege.is("instance", key) && !is_off(value)).map(|privilege| privilege.why)
+}
+
+/// The same for the type of a device.
+#[doc(hidden)]
+pub fn host_power_of_type(kind: &str) -> Option<&'static str> {
+    NODE_TYPES.contains(&kind).then_some("gives a device of the host to an instance")
 }
 
 /// The changes of a restricted project's restrictions, as `SB195`. Only `block` is sure to give its tenants nothing.
@@ -117,7 +138,7 @@ fn reach(device: &Config) -> Option<&'static str> {
         "proxy" if !matches!(text("bind"), "" | "host") => Some("lets an instance connect as the host"),
         "proxy" if text("listen").starts_with("unix:") => Some("writes a socket on the host"),
         "proxy" if !is_off(text("nat")) => Some("redirects traffic of the host"),
-        _ => None,
+        other => host_power_of_type(other),
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::cgroups::Setting;
 use super::lxcfs;
-use seedbed_host::{DesiredContainer, Disk, HostError, Nic};
+use seedbed_host::{DesiredContainer, Disk, HostError, Nic, StartOptions};
 
 /// What the machine decides about a container.
 #[derive(Clone, Debug, Default)]
@@ -24,11 +24,35 @@ pub struct Surroundings {
     pub has_apparmor: bool,
     /// Whether the kernel can refuse system calls.
     pub has_seccomp: bool,
+    /// Whether control groups of version 2 decide on the use of devices.
+    pub has_devices_v2: bool,
+    /// The rules that allow the use of its device nodes: `c 10:232 rwm`.
+    pub device_rules: Vec<String>,
+    /// Its options.
+    pub options: StartOptions,
 }
 
 /// System calls that reach beyond a container, as LXD refuses them.
 pub const SECCOMP: &str = "2\ndenylist\nreject_force_umount\n[all]\nkexec_load errno 38\nopen_by_handle_at errno 38\n\
                            init_module errno 38\nfinit_module errno 38\ndelete_module errno 38\n";
+
+/// What a privileged container may do with devices: make any node, and use `null`, `zero`, `full`, `random`, `urandom`, the
+/// terminals, `fuse` and `tun`.
+pub const USUAL_DEVICES: [&str; 13] = [
+    "b *:* m",
+    "c *:* m",
+    "c 1:3 rwm",
+    "c 1:5 rwm",
+    "c 1:7 rwm",
+    "c 1:8 rwm",
+    "c 1:9 rwm",
+    "c 5:0 rwm",
+    "c 5:1 rwm",
+    "c 5:2 rwm",
+    "c 136:* rwm",
+    "c 10:229 rwm",
+    "c 10:200 rwm",
+];
 
 /// The file of the hook, in the container's folder.
 pub const HOOK: &str = "hook";
@@ -48,15 +72,18 @@ pub fn text(desired: &DesiredContainer, around: &Surroundings) -> Result<String,
     lines.set("lxc.rootfs.path", &format!("dir:{}", around.root.display()))?;
     // A device in its root would be one of the machine's.
     lines.set("lxc.rootfs.options", if around.is_translated { "idmap=container,nodev" } else { "nodev" })?;
-    for kind in ["u", "g"] {
-        lines.set("lxc.idmap", &format!("{kind} 0 {} {}", desired.ids.first, desired.ids.count))?;
-    }
+    let (kernel_files, dropped) = if desired.is_privileged() {
+        ("proc:mixed sys:mixed cgroup:mixed", "sys_module sys_rawio sys_time mac_admin mac_override")
+    } else {
+        ("proc:rw sys:rw cgroup:mixed", "sys_module sys_rawio sys_time")
+    };
+    users(&mut lines, desired, around)?;
     for (key, value) in [
-        ("lxc.mount.auto", "proc:rw sys:rw cgroup:mixed"),
+        ("lxc.mount.auto", kernel_files),
         ("lxc.autodev", "1"),
         ("lxc.pty.max", "1024"),
         ("lxc.tty.max", "0"),
-        ("lxc.cap.drop", "sys_module sys_rawio sys_time"),
+        ("lxc.cap.drop", dropped),
         ("lxc.console.size", "1MB"),
         ("lxc.console.rotate", "1"),
         ("lxc.log.level", "error"),
@@ -81,7 +108,39 @@ pub fn text(desired: &DesiredContainer, around: &Surroundings) -> Result<String,
     }
     mounts(&mut lines, desired, around)?;
     nics(&mut lines, desired)?;
+    options(&mut lines, &around.options)?;
     Ok(lines.0)
+}
+
+/// A user namespace keeps a container from the machine's devices. Without one, its control group has to.
+fn users(lines: &mut Lines, desired: &DesiredContainer, around: &Surroundings) -> Result<(), HostError> {
+    if !desired.is_privileged() {
+        let (first, count) = (desired.ids.first, desired.ids.count);
+        return ["u", "g"].iter().try_for_each(|kind| lines.set("lxc.idmap", &format!("{kind} 0 {first} {count}")));
+    }
+    let devices = if around.has_devices_v2 { "lxc.cgroup2.devices" } else { "lxc.cgroup.devices" };
+    lines.set(&format!("{devices}.deny"), "a")?;
+    let mut rules = USUAL_DEVICES.into_iter().chain(around.device_rules.iter().map(String::as_str));
+    rules.try_for_each(|rule| lines.set(&format!("{devices}.allow"), rule))
+}
+
+/// They come last, so that `raw.lxc` can change all other settings.
+fn options(lines: &mut Lines, options: &StartOptions) -> Result<(), HostError> {
+    for (prefix, values) in [("lxc.prlimit", &options.process_limits), ("lxc.sysctl", &options.sysctls)] {
+        for (name, value) in values {
+            if !name.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter)) {
+                return Err(refused(
+                    prefix,
+                    &format!("`{}` is no name of a limit or a parameter", name.escape_debug()),
+                ));
+            }
+            lines.set(&format!("{prefix}.{name}"), value)?;
+        }
+    }
+    for line in options.raw_lxc.lines().map(str::trim).filter(|line| !line.is_empty()) {
+        lines.0.extend([line, "\n"]);
+    }
+    Ok(())
 }
 
 fn guards(lines: &mut Lines, desired: &DesiredContainer, around: &Surroundings) -> Result<(), HostError> {
@@ -89,9 +148,16 @@ fn guards(lines: &mut Lines, desired: &DesiredContainer, around: &Surroundings) 
     if around.has_apparmor && desired.nesting {
         lines.set("lxc.apparmor.allow_nesting", "1")?;
     }
-    if around.has_apparmor {
+    if around.has_apparmor && !desired.is_privileged() {
         // systemd mounts `proc` and other file systems to confine its services. The user namespace limits what can be mounted.
         lines.set("lxc.apparmor.raw", "mount,")?;
+    }
+    for rule in around.options.raw_apparmor.lines().filter(|_| around.has_apparmor).map(|rule| rule.replace('\t', " "))
+    {
+        // An empty value would clear the rules before it.
+        if !rule.trim().is_empty() {
+            lines.set("lxc.apparmor.raw", rule.trim())?;
+        }
     }
     match around.has_seccomp {
         true => lines.set("lxc.seccomp.profile", &around.folder.join(SECCOMP_FILE).to_string_lossy()),
@@ -142,7 +208,9 @@ fn nics(lines: &mut Lines, desired: &DesiredContainer) -> Result<(), HostError> 
         let mut set = |key: &str, value: &str| lines.set(&format!("lxc.net.{number}.{key}"), value);
         set("type", "veth")?;
         set("flags", "up")?;
-        set("link", bridge)?;
+        if !bridge.is_empty() {
+            set("link", bridge)?;
+        }
         set("name", name)?;
         set("veth.pair", host_name)?;
         set("hwaddr", &hwaddr.to_string())?;

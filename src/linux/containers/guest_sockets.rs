@@ -61,7 +61,7 @@ impl GuestSockets {
         let found = fs::metadata(&path).doing("read", &path)?;
         let source = MountSource { path, identity: (found.dev(), found.ino()), ..MountSource::default() };
         for at in MOUNT_POINTS {
-            source.clone().mount((at.into(), false), ids, init, doing).await?;
+            source.clone().mount((at.into(), ids == IdRange::MACHINE), ids, init, doing).await?;
         }
         Ok(())
     }
@@ -92,7 +92,7 @@ impl GuestSockets {
     }
 }
 
-/// It belongs to the machine's root, so the container cannot write to it.
+/// It belongs to the machine's root, so the container cannot write to it. A privileged one gets it read-only.
 fn make_directory(folder: &Folder) -> Result<PathBuf, HostError> {
     let path = folder.path(DIRECTORY);
     let made = fs::create_dir_all(&path).and_then(|()| fs::set_permissions(&path, Permissions::from_mode(0o755)));

@@ -65,8 +65,8 @@ pub struct LinuxContainers {
     /// What the engine has said of itself, once it has nothing missing.
     engine: OnceCell<Engine>,
     /// The numbers of every container by its name, once they were read. Two are never given the same ones, however many are
-    /// configured at once.
-    ids: Mutex<Option<BTreeMap<String, IdRange>>>,
+    /// configured at once. One that runs with other numbers than those of its next start has both.
+    ids: Mutex<Option<BTreeMap<String, Vec<IdRange>>>>,
     /// Whether the kernel translates the owners of files, by pool: trying it out takes time.
     translates: Mutex<BTreeMap<String, bool>>,
 }
@@ -152,21 +152,24 @@ impl LinuxContainers {
         let ids = match &mut *ids {
             Some(ids) => ids,
             unread => {
-                let recorded = record::all(&self.state)?.into_iter().filter_map(|folder| folder.desired());
-                unread.insert(recorded.map(|recorded| (recorded.name, recorded.ids)).collect())
+                let recorded = record::all(&self.state)?.into_iter();
+                unread.insert(recorded.map(|folder| (folder.name.clone(), folder.ids())).collect())
             }
         };
-        let others = || ids.iter().filter(|(name, _)| **name != desired.name);
-        let taken: Vec<IdRange> = others().map(|(_, taken)| *taken).collect();
+        let others = || {
+            let others = ids.iter().filter(|(name, _)| **name != desired.name);
+            others.flat_map(|(name, all)| all.iter().map(move |taken| (name, *taken)))
+        };
+        let taken: Vec<IdRange> = others().map(|(_, taken)| taken).collect();
         let Some(own) = desired.ids.chosen(engine::machine_ids(), &taken) else {
             return Err(IdRange::exhausted(doing));
         };
-        if let Some((name, taken)) = others().find(|(_, taken)| taken.overlaps(own)) {
+        if let Some((name, taken)) = others().find(|(_, taken)| taken.collides(own)) {
             let cause = format!("the container `{name}` has the numbers {taken} for its users");
             return Err(HostError::lasting(doing, "IdsInUse", cause).hinting("give it other numbers"));
         }
         folder.set_desired(&DesiredContainer { ids: own, ..desired.clone() })?;
-        ids.insert(desired.name.clone(), own);
+        ids.insert(desired.name.clone(), folder.ids());
         Ok(())
     }
 

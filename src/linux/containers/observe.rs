@@ -31,7 +31,10 @@ impl LinuxContainers {
         }
         let (recorded, started) = (folder.desired(), folder.started().filter(|_| running.is_some()));
         let desired = &desired.with_ids_of(recorded.as_ref());
-        let needs_restart = started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
+        let mut needs_restart = started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
+        if started.is_some() {
+            needs_restart.extend(folder.settings().unwrap_or_default().start.differences(&folder.started_options()));
+        }
         Ok(Some(ObservedContainer {
             medium: medium(desired, recorded.as_ref(), &folder),
             root: recorded.as_ref().map(|recorded| recorded.root.clone()),

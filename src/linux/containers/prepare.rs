@@ -9,12 +9,12 @@ use rustix::fs::{CWD, Mode, OFlags, ResolveFlags, openat2};
 use tokio::time::sleep;
 
 use super::config::{self, HOOK, SECCOMP, SECCOMP_FILE, Surroundings};
-use super::devices::{MountSource, PreparedDisk};
+use super::devices::{MountSource, PreparedDisk, device_rules};
 use super::engine::{self, has_apparmor, has_seccomp};
 use super::record::{self, Folder, Running};
 use super::{LinuxContainers, lxcfs, user_of};
-use crate::volumes;
-use seedbed_host::{Cpus, DesiredContainer, Device, Disk, DiskSource, HostError, Nic, VolumeId};
+use crate::{Runner, ToolCommand, volumes};
+use seedbed_host::{Cpus, DesiredContainer, Device, Disk, DiskSource, HostError, IdRange, LiveSettings, Nic, VolumeId};
 
 /// Written into the container's folder, so that it is the same for as long as the container runs.
 const HOOK_TEXT: &str = include_str!("hook.sh");
@@ -36,6 +36,8 @@ impl LinuxContainers {
         for nic in desired.nics() {
             self.must_be_free(nic, doing).await?;
         }
+        let LiveSettings { start: options, nodes, .. } = folder.settings().unwrap_or_default();
+        load_modules(self.runner.as_ref(), &options.kernel_modules, doing).await?;
         let is_translated = self.give(&desired.root, desired, doing).await?;
         let mut started = desired.clone();
         started.devices.retain(|_, device| device.is_of_engine());
@@ -54,10 +56,15 @@ impl LinuxContainers {
             limits: self.cgroups.settings(&desired.limits, cpus.as_ref(), false),
             has_apparmor: has_apparmor(),
             has_seccomp: has_seccomp(),
+            has_devices_v2: self.cgroups.is_v2("devices"),
+            device_rules: device_rules(&nodes, doing)?,
+            options,
         };
         folder.begin()?;
         folder.write(HOOK, HOOK_TEXT)?;
-        folder.write(SECCOMP_FILE, SECCOMP)?;
+        let policy = &around.options.raw_seccomp;
+        folder.write(SECCOMP_FILE, if policy.is_empty() { SECCOMP } else { policy })?;
+        folder.set_started_options(&around.options)?;
         folder.write("config", &config::text(desired, &around)?)?;
         folder.start(&started)?;
         Ok(disks)
@@ -93,8 +100,10 @@ impl LinuxContainers {
         self.drivers.open(id).await?;
         let lock = || self.translates.lock();
         let known = lock().get(&id.pool).copied();
+        // Where the kernel does not translate, files with the container's own numbers are those of a privileged one.
+        let owners = volumes::shifted(&self.state, id).or((known == Some(false)).then_some(IdRange::MACHINE));
         if known != Some(true)
-            && volumes::shifted(&self.state, id).is_some_and(|ids| ids != desired.ids)
+            && owners.is_some_and(|ids| ids != desired.ids)
             && let Some(other) = user_of(&self.state, id)
         {
             let cause =
@@ -104,7 +113,7 @@ impl LinuxContainers {
         }
         let translates = volumes::give(&self.state, id, desired.ids, known).await?;
         lock().insert(id.pool.clone(), translates);
-        Ok(translates)
+        Ok(translates && !desired.is_privileged())
     }
 
     /// What a disk device shows; `None` for what is missing and not required.
@@ -123,7 +132,7 @@ impl LinuxContainers {
                 }
                 given => (volumes::files_of(&self.state, id)?, given?),
             },
-            DiskSource::Path { path, shift, .. } => (path.clone(), *shift),
+            DiskSource::Path { path, shift, .. } => (path.clone(), *shift && !desired.is_privileged()),
         };
         let refuses_links = matches!(disk.source, DiskSource::Path { refuses_links: true, .. });
         let found = if refuses_links { metadata_without_links(&path) } else { std::fs::metadata(&path) };
@@ -148,7 +157,7 @@ impl LinuxContainers {
 
     /// incus#3521, lxd#12546: the other end of an interface was left behind, or had the name of somebody else's.
     pub(super) async fn must_be_free(&self, nic: &Nic, doing: &str) -> Result<(), HostError> {
-        if self.kernel.find(&nic.bridge).await?.is_none_or(|bridge| bridge.kind != "bridge") {
+        if !nic.bridge.is_empty() && self.kernel.find(&nic.bridge).await?.is_none_or(|bridge| bridge.kind != "bridge") {
             let cause = format!("there is no bridge `{}` (yet)", nic.bridge);
             return Err(HostError::passing(doing, "BridgeMissing", cause));
         }
@@ -161,6 +170,18 @@ impl LinuxContainers {
         let cause = format!("there is already an interface `{}`", nic.host_name);
         Err(HostError::lasting(doing, "InterfaceTaken", cause).hinting("give it another `host_name`"))
     }
+}
+
+async fn load_modules(runner: &dyn Runner, modules: &[String], doing: &str) -> Result<(), HostError> {
+    for module in modules.iter().filter(|name| !Path::new("/sys/module").join(name.replace('-', "_")).exists()) {
+        let loaded = runner.run(ToolCommand::new("modprobe", ["--use-blacklist", "--", module])).await?;
+        if !loaded.is_good() {
+            let cause = format!("the kernel module `{module}` cannot be loaded: {}", loaded.complaint());
+            return Err(HostError::lasting(doing, "ModuleMissing", cause)
+                .hinting("install it, or change `linux.kernel_modules`"));
+        }
+    }
+    Ok(())
 }
 
 fn metadata_without_links(path: &Path) -> std::io::Result<std::fs::Metadata> {

@@ -9,11 +9,15 @@ use std::path::{Path, PathBuf};
 use crate::Doing;
 use crate::files::Files;
 use crate::process::Process;
-use seedbed_host::{DesiredContainer, Device, Ending, HaltPolicy, HostError, LiveSettings, VolumeId};
+use seedbed_host::{
+    DesiredContainer, Device, DeviceNode, Ending, HostError, IdRange, LiveSettings, StartOptions, VolumeId,
+};
 
 const DESIRED: &str = "asked.json";
 const STARTED: &str = "started.json";
 const SETTINGS: &str = "settings.json";
+const OPTIONS: &str = "options.json";
+const NODES: &str = "nodes.json";
 const ENDED: &str = "ended";
 const UNFINISHED: &str = "unfinished.json";
 const SOURCES: &str = "sources.json";
@@ -123,7 +127,34 @@ impl Folder {
 
     /// Whether it has these live settings. Without a record it has no guest API until its next start, which is no difference.
     pub fn has_settings(&self, settings: &LiveSettings) -> bool {
-        self.settings().map_or(settings.halt == HaltPolicy::default(), |recorded| recorded == *settings)
+        let unrecorded = || LiveSettings { guest: settings.guest.clone(), ..LiveSettings::default() };
+        self.settings().unwrap_or_else(unrecorded) == *settings
+    }
+
+    /// The numbers of its next start, and those that it runs with.
+    pub fn ids(&self) -> Vec<IdRange> {
+        let started = self.running().and_then(|_| self.started());
+        self.desired().into_iter().chain(started).map(|container| container.ids).collect()
+    }
+
+    /// The options that it was started with.
+    pub fn started_options(&self) -> StartOptions {
+        self.files.read(OPTIONS).unwrap_or_default()
+    }
+
+    /// Writes them down.
+    pub fn set_started_options(&self, options: &StartOptions) -> Result<(), HostError> {
+        if self.started_options() == *options { Ok(()) } else { self.files.write(OPTIONS, options) }
+    }
+
+    /// The device nodes that it has got since its start.
+    pub fn nodes(&self) -> BTreeMap<String, DeviceNode> {
+        self.files.read(NODES).unwrap_or_default()
+    }
+
+    /// Writes them down.
+    pub fn set_nodes(&self, nodes: &BTreeMap<String, DeviceNode>) -> Result<(), HostError> {
+        self.files.write(NODES, nodes)
     }
 
     /// How it was started; its limits and devices are those that it has now.
@@ -195,7 +226,7 @@ impl Folder {
 
     /// Forgets what was said of an earlier start. Who runs stays: a start that was cut short goes on by itself.
     pub fn begin(&self) -> Result<(), HostError> {
-        ["lxc.log", "hook.log", UNFINISHED, LINKS, PROXIES].iter().try_for_each(|file| self.files.remove(file))
+        ["lxc.log", "hook.log", UNFINISHED, LINKS, PROXIES, NODES].iter().try_for_each(|file| self.files.remove(file))
     }
 
     /// Forgets everything.

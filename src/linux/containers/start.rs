@@ -65,6 +65,7 @@ impl LinuxContainers {
                     mounted => mounted?,
                 }
             }
+            self.plug_nodes(folder, desired.ids, init).await?;
             gate.open().await.map_err(failed)
         };
         if let Err(error) = mounted.await {

@@ -74,14 +74,16 @@ impl Kernel {
     /// Makes both ends of a container's interface in one step: one on its bridge, the other in the namespace `network`.
     pub async fn make_veth(&self, nic: &Nic, network: &File, doing: &str) -> Result<(), HostError> {
         let missing = || HostError::passing(doing, "BridgeMissing", format!("there is no bridge `{}`", nic.bridge));
-        let bridge = self.find(&nic.bridge).await?.ok_or_else(missing)?;
-        let mtu = nic.mtu.unwrap_or(bridge.mtu);
+        let bridge =
+            if nic.bridge.is_empty() { None } else { Some(self.find(&nic.bridge).await?.ok_or_else(missing)?) };
+        let mtu = nic.mtu.or(bridge.as_ref().map(|bridge| bridge.mtu)).unwrap_or(1500);
         let far = LinkUnspec::new_with_name(&nic.name).address(nic.hwaddr.0.to_vec()).mtu(mtu);
         let far = InfoData::Veth(InfoVeth::Peer(far.setns_by_fd(network.as_raw_fd()).build()));
         // A bridge without an address of its own takes the lowest of its ports, and would change it.
         let high = [&[0xfe, !nic.hwaddr.0[1]], &nic.hwaddr.0[2..]].concat();
         let near = LinkVeth::new(&nic.host_name, &nic.name).set_info_data(far).address(high).mtu(mtu);
-        let request = self.handle().await?.link().add(near.controller(bridge.index).up().build());
+        let request =
+            self.handle().await?.link().add(near.controller(bridge.map_or(0, |bridge| bridge.index)).up().build());
         request.execute().await.map_err(|error| failed(doing, &error))
     }
 

@@ -55,7 +55,8 @@ pub fn serve() -> io::Result<()> {
         namespaces::on_own_thread(|| listen_inside(&order, &container))?
     } else {
         let listeners = Listener::all(&order.proxy, order.proxy.socket_owner)?;
-        let all = ThreadNameSpaceType::USER | ThreadNameSpaceType::MOUNT | ThreadNameSpaceType::NETWORK;
+        let mut all = ThreadNameSpaceType::MOUNT | ThreadNameSpaceType::NETWORK;
+        all.set(ThreadNameSpaceType::USER, order.ids != IdRange::MACHINE);
         move_into_thread_name_spaces(container.as_fd(), all)?;
         listeners
     };

@@ -26,7 +26,7 @@ pub async fn give(state: &Path, id: &VolumeId, ids: IdRange, known: Option<bool>
     }
     let give = move |task: &TaskContext| {
         let can_translate = known.unwrap_or_else(|| can_translate(&files));
-        let wanted = if can_translate { Owners::Inside } else { Owners::Machine(ids) };
+        let wanted = if can_translate || ids == IdRange::MACHINE { Owners::Inside } else { Owners::Machine(ids) };
         shift(&volume, &files, wanted, task)?;
         open_for(&volume, wanted)?;
         Ok(can_translate)

@@ -1,4 +1,4 @@
-//! What a change does beyond its fields: deleted data, moves, replaced interfaces and lower quotas.
+//! What a change does beyond its fields: deleted data, moves, replaced interfaces, lower quotas and power over the host.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +9,9 @@ use crate::change::{Action, FieldChange, PlannedChange};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
 use seedbed_kinds::instance::power::is_up;
+use seedbed_kinds::tables::grant;
 use seedbed_kinds::tables::value::read_size;
-use seedbed_kinds::{self as kinds, Prune};
+use seedbed_kinds::{self as kinds, Prune, directives};
 use seedbed_model::{ByteSize, ClusterState, Key, MemberName, Object, PlacementPolicy};
 
 /// A consequence of a planned change.
@@ -48,13 +49,15 @@ pub enum ConsequenceKind {
     InterfaceReplaced,
     /// A volume or a root disk gets a lower quota.
     QuotaLowered,
+    /// An instance gets power over its host.
+    HostPower,
 }
 
 impl Consequence {
     /// Whether it matters how much the object holds.
     #[doc(hidden)]
     pub fn depends_on_size(&self) -> bool {
-        !matches!(self.kind, ConsequenceKind::Renamed | ConsequenceKind::InterfaceReplaced)
+        !matches!(self.kind, ConsequenceKind::Renamed | ConsequenceKind::InterfaceReplaced | ConsequenceKind::HostPower)
     }
 
     /// Adds how much the object holds.
@@ -84,6 +87,30 @@ fn rounded(bytes: u64) -> String {
 
 /// The consequences of a change whose users are known.
 pub fn of(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
+    let new = |message| Consequence {
+        key: change.key.clone(),
+        kind: ConsequenceKind::HostPower,
+        message,
+        used_bytes: None,
+        quota_bytes: None,
+    };
+    let fields = change.fields.iter().filter(|_| directives::has(&change.key, directives::SECRETS));
+    fields.filter_map(host_power).map(new).chain(of_stored(change, state)).collect()
+}
+
+/// For a field of an instance or a profile.
+fn host_power(field: &FieldChange) -> Option<String> {
+    let after = field.after.as_deref()?;
+    match field.path.strip_prefix("devices.").and_then(|path| path.strip_suffix(".type")) {
+        Some(device) => grant::host_power_of_type(after).map(|why| format!("the device `{device}` {why}")),
+        None => field
+            .path
+            .strip_prefix("config.")
+            .and_then(|key| Some(format!("`{key}` {}", grant::host_power(key, after)?))),
+    }
+}
+
+fn of_stored(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
     let Some(stored) = state.get(&change.stored_key()) else { return Vec::new() };
     let new =
         |kind, message| Consequence { key: change.key.clone(), kind, message, used_bytes: None, quota_bytes: None };

@@ -212,7 +212,8 @@ fn whatever_is_admitted_starts_and_stops_on_a_real_host() {
         super::run(lab, "launch busybox c1");
         let edits = [
             ("set default limits.memory 64MiB", true),
-            ("set default security.privileged true", false),
+            ("set default security.privileged true", true),
+            ("set default security.syscalls.deny ptrace", false),
             ("set default environment.A b", true),
             ("device add default gpu gpu", false),
             ("device add default home disk pool=data source=missing path=/home", false),

@@ -5,6 +5,7 @@ mod guest_api;
 mod halt;
 mod hostile;
 mod hotplug;
+mod low_level;
 mod networks;
 mod proxies;
 mod schedule;

@@ -84,7 +84,7 @@ fn values(local: &Local<InstanceSpec>, container: &DesiredContainer) -> Value {
         "type": "container",
         "architecture": container.architecture,
         "ephemeral": local.spec.ephemeral.to_string(),
-        "privileged": "false",
+        "privileged": container.is_privileged().to_string(),
     });
     json!({"instance": instance, "container": instance, "config": all.config, "devices": all.devices})
 }

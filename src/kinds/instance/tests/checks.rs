@@ -42,8 +42,8 @@ fn what_this_version_does_not_have_is_refused_or_told() {
     let device = |device: Value| json!({"devices": {"d": device}});
     for (value, expected) in [
         (json!({"config": {"security.privileged": "false", "volatile.eth0.hwaddr": "x"}}), ""),
-        (json!({"config": {"security.privileged": "true"}}), "error SB032 config/security.privileged"),
-        (json!({"config": {"raw.lxc": "x"}}), "error SB032 config/raw.lxc"),
+        (json!({"config": {"security.privileged": "true", "raw.lxc": "lxc.cap.drop ="}}), ""),
+        (json!({"config": {"raw.idmap": "both 1000 1000"}}), "error SB032 config/raw.idmap"),
         (json!({"config": {"limits.cpu.allowance": "10%"}}), "warning SB032 config/limits.cpu.allowance"),
         (json!({"config": {"limits.cpu.priority": "3"}}), "warning SB032 config/limits.cpu.priority"),
         (json!({"config": {"security.syscalls.deny": "ptrace"}}), "error SB032 config/security.syscalls.deny"),

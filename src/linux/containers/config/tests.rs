@@ -45,6 +45,7 @@ fn around() -> Surroundings {
         limits: vec![Setting { is_v2: true, controller: "memory", file: "memory.max", value: "5".to_owned() }],
         has_apparmor: false,
         has_seccomp: true,
+        ..Surroundings::default()
     }
 }
 

@@ -7,6 +7,7 @@ mod bandwidth;
 mod disk;
 mod nat;
 mod nic;
+mod node;
 mod proxy;
 
 use super::LinuxContainers;
@@ -14,13 +15,16 @@ use super::record::{Folder, Running};
 use seedbed_host::{DesiredContainer, Device, DeviceChanges, HostError, ProxyMode};
 
 pub use disk::{MountSource, PreparedDisk};
+pub use node::device_rules;
 
 impl LinuxContainers {
     /// Whether a running container has the devices that are asked for, and nothing is left of those of one that has ended.
     pub(super) async fn has_devices(&self, folder: &Folder, desired: &DesiredContainer, runs: bool) -> bool {
         match folder.started() {
             Some(started) if runs => {
-                started.devices == desired.devices && self.broken(folder, &started).await.is_empty()
+                started.devices == desired.devices
+                    && folder.nodes() == folder.settings().unwrap_or_default().nodes
+                    && self.broken(folder, &started).await.is_empty()
             }
             Some(started) => started.devices.values().all(Device::is_of_engine),
             None => true,
@@ -44,7 +48,7 @@ impl LinuxContainers {
         for (name, device) in attach {
             outcome = outcome.and(self.attach(folder, &started, name, device, running).await);
         }
-        outcome
+        outcome.and(self.plug_nodes(folder, started.ids, running.init).await)
     }
 
     /// Removes what the devices of a container that has ended have left on the machine.
@@ -54,6 +58,7 @@ impl LinuxContainers {
         for (name, device) in devices.iter().filter(|(_, device)| !device.is_of_engine()) {
             self.detach(folder, name, device, None).await?;
         }
+        node::remove_all(folder)?;
         nic::remove_added(&self.kernel, folder).await
     }
 

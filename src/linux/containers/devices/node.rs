@@ -1,0 +1,182 @@
+//! Character and block devices of the machine in a container.
+//!
+//! Each gets a node of its own in the container's folder, with its owner and mode, and that node is mounted in the container.
+
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder, Permissions};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt, PermissionsExt, chown};
+use std::path::PathBuf;
+
+use data_encoding::HEXLOWER;
+use rustix::fs::{CWD, FileType, Mode, major, makedev, minor, mknodat};
+use sha2::{Digest as _, Sha256};
+
+use crate::bind_mount::BindMount;
+use crate::containers::LinuxContainers;
+use crate::containers::config::USUAL_DEVICES;
+use crate::containers::inside::Inside;
+use crate::containers::record::Folder;
+use crate::files::gone;
+use crate::process::Process;
+use crate::{Doing, ToolCommand, io_failure, namespaces};
+use seedbed_host::{DeviceNode, HostError, IdRange};
+
+/// In the container's folder. Only the machine's root may enter it.
+const DIRECTORY: &str = "nodes";
+
+/// The rules of a control group that allow the use of these nodes.
+///
+/// # Errors
+/// When the machine lacks one that is required.
+pub fn device_rules(nodes: &BTreeMap<String, DeviceNode>, doing: &str) -> Result<Vec<String>, HostError> {
+    nodes.values().filter_map(|node| number(node, doing).map(|found| Some(rule(node, found?))).transpose()).collect()
+}
+
+fn rule(node: &DeviceNode, number: u64) -> String {
+    format!("{} {}:{} rwm", if node.is_block { 'b' } else { 'c' }, major(number), minor(number))
+}
+
+/// The number of the device; `None` for one that is missing and not required.
+fn number(node: &DeviceNode, doing: &str) -> Result<Option<u64>, HostError> {
+    if let Some((major, minor)) = node.numbers {
+        return Ok(Some(makedev(major, minor)));
+    }
+    let is_of_its_type =
+        |found: fs::FileType| if node.is_block { found.is_block_device() } else { found.is_char_device() };
+    let cause = match fs::metadata(&node.source) {
+        Ok(found) if is_of_its_type(found.file_type()) => return Ok(Some(found.rdev())),
+        Err(_) if !node.required => return Ok(None),
+        Err(cause) => cause.to_string(),
+        Ok(_) => format!("it is no {} device", if node.is_block { "block" } else { "character" }),
+    };
+    let cause = format!("`{}`: {cause}", node.source.display());
+    Err(HostError::lasting(doing, "SourceMissing", cause)
+        .hinting("name a device of this member, or set `required` to false"))
+}
+
+/// The name of a device may be any text.
+fn path_of(folder: &Folder, name: &str) -> PathBuf {
+    folder.path(DIRECTORY).join(HEXLOWER.encode(&Sha256::digest(name)[..16]))
+}
+
+impl LinuxContainers {
+    /// Gives a starting or running container the nodes of its settings. One that fails does not keep the others away.
+    pub(in crate::containers) async fn plug_nodes(
+        &self,
+        folder: &Folder,
+        ids: IdRange,
+        init: Process,
+    ) -> Result<(), HostError> {
+        let (wanted, mut attached) = (folder.settings().unwrap_or_default().nodes, folder.nodes());
+        for (name, node) in attached.clone().iter().filter(|(name, node)| wanted.get(*name) != Some(node)) {
+            attached.remove(name);
+            self.detach_node(folder, (name, node), ids, init).await?;
+            folder.set_nodes(&attached)?;
+        }
+        let mut outcome = Ok(());
+        for (name, node) in &wanted {
+            if attached.contains_key(name) {
+                continue;
+            }
+            // A daemon that died may have mounted it.
+            let result = self.detach_node(folder, (name, node), ids, init).await;
+            let result = result.and(self.attach_node(folder, (name, node), ids, init).await);
+            attached.extend(result.is_ok().then(|| (name.clone(), node.clone())));
+            outcome = outcome.and(result).and(folder.set_nodes(&attached));
+        }
+        outcome
+    }
+
+    async fn attach_node(
+        &self,
+        folder: &Folder,
+        (name, node): (&str, &DeviceNode),
+        ids: IdRange,
+        init: Process,
+    ) -> Result<(), HostError> {
+        let doing = format!("add the device `{name}` to the container `{}`", folder.name);
+        let Some(number) = number(node, &doing)? else { return Ok(()) };
+        let path = path_of(folder, name);
+        make(&path, node, number, ids).map_err(|cause| io_failure(&doing, &cause))?;
+        self.set_rule(folder, ids, ("devices.allow", rule(node, number)), &doing).await?;
+        let (mount, at) = (BindMount::of_node(&path).doing("mount", &path)?, node.path.clone());
+        let (inside, mounts) = enter(ids, init, &doing)?;
+        let mounted = inside.with(doing, move |inside| {
+            let place = inside.mount_point(&at, true)?;
+            namespaces::enter_mounts(&mounts)?;
+            mount.mount_on(place)
+        });
+        mounted.await
+    }
+
+    async fn detach_node(
+        &self,
+        folder: &Folder,
+        (name, node): (&str, &DeviceNode),
+        ids: IdRange,
+        init: Process,
+    ) -> Result<(), HostError> {
+        let doing = format!("remove the device `{name}` from the container `{}`", folder.name);
+        let path = path_of(folder, name);
+        let Ok(made) = fs::metadata(&path) else { return Ok(()) };
+        let ((inside, mounts), at, identity) = (enter(ids, init, &doing)?, node.path.clone(), (made.dev(), made.ino()));
+        let unmounted = inside.with(doing.clone(), move |inside| {
+            namespaces::enter_mounts(&mounts)?;
+            inside.unmount(&at, identity)
+        });
+        unmounted.await?;
+        gone(fs::remove_file(&path)).doing("remove", &path)?;
+        let (rule, still) = (rule(node, made.rdev()), folder.settings().unwrap_or_default().nodes);
+        let is_still_wanted =
+            |other: &DeviceNode| number(other, &doing).ok().flatten().is_some_and(|it| self::rule(other, it) == rule);
+        if USUAL_DEVICES.contains(&rule.as_str()) || still.values().any(is_still_wanted) {
+            return Ok(());
+        }
+        self.set_rule(folder, ids, ("devices.deny", rule), &doing).await
+    }
+
+    /// Changes the rules of a privileged container that runs. One that starts has them from its configuration.
+    async fn set_rule(
+        &self,
+        folder: &Folder,
+        ids: IdRange,
+        (list, rule): (&str, String),
+        doing: &str,
+    ) -> Result<(), HostError> {
+        if ids != IdRange::MACHINE || folder.running().is_none() {
+            return Ok(());
+        }
+        let command =
+            ToolCommand::new("lxc-cgroup", ["-P", &*folder.home.to_string_lossy(), "-n", &folder.name, list, &rule]);
+        self.runner.run(command).await?.checked(doing).map(drop)
+    }
+}
+
+/// Removes the nodes of a container that has ended.
+pub fn remove_all(folder: &Folder) -> Result<(), HostError> {
+    let directory = folder.path(DIRECTORY);
+    gone(fs::remove_dir_all(&directory)).doing("remove", &directory)
+}
+
+fn make(path: &std::path::Path, node: &DeviceNode, number: u64, ids: IdRange) -> io::Result<()> {
+    let owner = ids.outside(node.owner.uid).zip(ids.outside(node.owner.gid));
+    let (uid, gid) = owner.ok_or_else(|| io::Error::other("the container has no such `uid` or `gid`"))?;
+    path.parent().map_or(Ok(()), |directory| DirBuilder::new().recursive(true).mode(0o700).create(directory))?;
+    mknodat(
+        CWD,
+        path,
+        if node.is_block { FileType::BlockDevice } else { FileType::CharacterDevice },
+        Mode::empty(),
+        number,
+    )?;
+    chown(path, Some(uid), Some(gid))?;
+    fs::set_permissions(path, Permissions::from_mode(node.mode & 0o777))
+}
+
+/// The files and the mount namespace of a container. Opening the second proves that the first was still that of `init`.
+fn enter(ids: IdRange, init: Process, doing: &str) -> Result<(Inside, fs::File), HostError> {
+    let root = PathBuf::from(format!("/proc/{}/root", init.pid));
+    let inside = Inside::running(&root, ids).doing("open", &root)?;
+    Ok((inside, namespaces::of(init, "mnt").map_err(|cause| io_failure(doing, &cause))?))
+}
