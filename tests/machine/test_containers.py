@@ -89,7 +89,8 @@ class Privileged(GuestTest):
         until("systemd", lambda: self.guest.succeeds("lxc exec k8s -- test -S /run/systemd/private"))
         state = self.guest.attempt("lxc exec k8s -- systemctl is-system-running --wait").stdout.strip()
         self.assertEqual(state, "running", self.guest.attempt("lxc exec k8s -- systemctl --failed").stdout)
-        self.assertIn("(enforce)", self.guest.run("lxc exec k8s -- cat /proc/1/attr/current"))
+        init = json.loads(self.guest.run("lxc query /1.0/instances/k8s/state"))["pid"]
+        self.assertRegex(self.guest.run(f"cat /proc/{init}/attr/current"), r"^lxc-k8s_.*\((enforce|mixed)\)")
 
         opens = "lxc exec k8s -- sh -c 'rm -f /dev/n; mknod /dev/n c 1 11; : </dev/n'"
         self.assertFalse(self.guest.succeeds(opens))
