@@ -1,6 +1,6 @@
 //! What LXD's own client sends to a server without a cluster.
 
-use super::{run, with_members};
+use super::{run, sh, with_members};
 
 #[test]
 fn a_volume_is_copied_and_moved_although_its_location_is_none() {
@@ -32,5 +32,17 @@ fn a_server_that_listens_without_a_port_becomes_a_cluster() {
         run(lab, "config set core.https_address 10.93.0.1");
         run(lab, "cluster enable first");
         assert!(run(lab, "cluster list -f csv").starts_with("first,https://10.93.0.1:8443,"));
+    });
+}
+
+#[test]
+fn a_pulled_file_with_the_setuid_bit_keeps_its_permissions() {
+    with_members(1, |lab| {
+        let pulled = lab.dir.path().join("pulled").display().to_string();
+        run(lab, "launch busybox c1");
+        sh(lab, "c1", "busybox touch /f; busybox chmod 4750 /f");
+        run(lab, &format!("file pull c1/f {pulled}"));
+        assert!(lab.nodes[0].shell(&format!("stat -c %a {pulled}")).trim().ends_with("750"));
+        run(lab, "delete --force c1");
     });
 }

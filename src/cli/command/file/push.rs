@@ -116,7 +116,7 @@ async fn send(
 ) -> Result<(), Failure> {
     let mode = args.mode.filter(|_| kind == "file").unwrap_or(mode);
     let mut request = Request::builder().method(Method::POST).uri(to.url(&args.place));
-    request = request.header("x-lxd-type", kind).header("x-lxd-mode", format!("{mode:04o}"));
+    request = request.header("x-lxd-type", kind).header("x-lxd-mode", format!("0{mode:03o}"));
     for (name, id) in [("x-lxd-uid", args.uid), ("x-lxd-gid", args.gid)] {
         if let Some(id) = id {
             request = request.header(name, id.to_string());

@@ -39,7 +39,8 @@ async fn read_here(here: Here, _: Request) -> Result<Response, ApiError> {
     let fields = [
         ("x-lxd-uid", uid.to_string()),
         ("x-lxd-gid", gid.to_string()),
-        ("x-lxd-mode", format!("{mode:04o}")),
+        // Without a leading 0, LXD's client reads 4755 as a decimal number.
+        ("x-lxd-mode", format!("0{mode:03o}")),
         ("x-lxd-modified", modified),
         ("x-lxd-type", kind.to_owned()),
     ];
