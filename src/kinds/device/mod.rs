@@ -1,6 +1,7 @@
 //! Devices of instances and profiles: the keys of each type, and the combinations that LXD refuses.
 
 mod lint;
+mod low_level;
 mod proxy;
 mod rules;
 #[doc(hidden)]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::low_level;
 use crate::registry::Problem;
 use crate::tables::capability;
 use crate::unsupported::{self as table, ConfigMap};
@@ -25,6 +26,8 @@ pub fn unsupported(config: &Config, devices: &BTreeMap<String, Config>) -> Vec<P
     let at = |name: &str, text: String| Problem::at_value("SB032", &["config", name], text);
     let mut problems = table::refused(INSTANCE, config, &["config"]);
     for (name, value) in config.iter() {
+        problems
+            .extend(low_level::fault(name, value).map(|fault| at(name, format!("`{}`: {fault}", name.escape_debug()))));
         let Some(variable) = name.strip_prefix(ENVIRONMENT) else { continue };
         let fault = if variable.is_empty() || variable.contains('=') || variable.contains(char::is_control) {
             "the name of a variable is not empty, and has no `=` and no control character"

@@ -72,6 +72,7 @@ fn the_options_of_a_start_take_effect_with_the_next_one() {
         assert!(seen.contains(" 3000 ") && seen.contains("RAW=yes") && seen.ends_with("77"), "{seen}");
         assert!(!status(lab).contains("restart is needed"));
 
+        refused(lab, "config set c1 raw.lxc=lxc.cap.dorp=", "liblxc has no key `lxc.cap.dorp`");
         let policy = lab.write("policy", "2\ndenylist\n[all]\nmkdir errno 1\nmkdirat errno 1\n");
         run(lab, &format!("config set c1 raw.seccomp=\"$(cat {policy})\""));
         run(lab, "restart --force c1");
