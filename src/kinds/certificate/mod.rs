@@ -7,7 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{
-    Export, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem, Resource, Routes, UnknownFields, lenient,
+    Export, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem, Prune, Resource, Routes, UnknownFields,
+    lenient,
 };
 use seedbed_model::{Config, Key, MemberName, PlacementPolicy, is_sha256_hex};
 
@@ -55,6 +56,12 @@ pub enum CertificateUsage {
     Metrics,
 }
 
+/// Whether manifests declare this kind only for LXD and Incus. There it is pruned, and exported on request.
+#[doc(hidden)]
+pub fn is_declared_only_for_lxd(kind: &str) -> bool {
+    kind == Certificate::KIND
+}
+
 impl Resource for Certificate {
     type Spec = CertificateSpec;
 
@@ -67,7 +74,8 @@ impl Resource for Certificate {
     };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const NAMES: &'static [&'static str] = &["project"];
-    const HANDLING: Handling = Handling { export: Export::Never, routes: Routes::Own, ..Handling::USUAL };
+    const HANDLING: Handling =
+        Handling { prune: Prune::Never, export: Export::Never, routes: Routes::Own, ..Handling::USUAL };
 
     fn check(&self, key: &Key, spec: &CertificateSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
         let mut problems = Vec::new();

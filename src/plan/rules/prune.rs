@@ -11,6 +11,7 @@ use crate::change::{Action, PlannedChange};
 use crate::context::{HostedBy, PlanInput};
 use crate::diff::fields;
 use crate::impact::liveness::offline;
+use seedbed_kinds::certificate::is_declared_only_for_lxd;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Prune, Resource as _};
 use seedbed_model::{
@@ -104,8 +105,10 @@ fn undeclared<'a>(source: &str, input: &PlanInput<'a>) -> BTreeMap<Key, &'a Obje
     let is_owned = |object: &&Object| object.management.source.as_deref() == Some(source);
     let may_go = |object: &&Object| {
         let key = &object.key;
+        let is_of_lxd = input.hosts == HostedBy::Lxd && is_declared_only_for_lxd(key.kind.as_str());
         !input.wanted.contains_key(key)
-            && kinds::of(key).is_some_and(|kind| kind.handling().prune != Prune::Never && !kind.is_permanent(key))
+            && kinds::of(key)
+                .is_some_and(|kind| (is_of_lxd || kind.handling().prune != Prune::Never) && !kind.is_permanent(key))
             && *key != SourceKind::key(source)
             && object.management.apply != ApplyMode::Ignore
     };
