@@ -114,8 +114,8 @@ fn add_virtual_features(state: &mut ClusterState, info: &Info) {
 
 /// A bridge may be the parent of another network, and either may be the uplink of an OVN network. They are deleted the other way round.
 fn order_networks(plan: &mut Plan) {
-    let group = |it: &PlannedChange| (it.key.kind.as_str() == Network::KIND).then_some(it.action == Action::Delete);
-    for changes in plan.changes.chunk_by_mut(|one, next| group(one).is_some() && group(one) == group(next)) {
+    let group = |it: &PlannedChange| (it.key.kind.clone(), it.action == Action::Delete);
+    for changes in plan.changes.chunk_by_mut(|one, next| group(one) == group(next)) {
         changes.sort_by_key(|change| {
             let layer = i8::from(change.variant != "bridge") + i8::from(change.variant == mapping::OVN);
             if change.action == Action::Delete { -layer } else { layer }

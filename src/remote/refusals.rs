@@ -62,14 +62,9 @@ pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> 
 
 /// The fields of a declaration that need an extension, each with it.
 fn needed_extensions(key: &Key, declared: &Declared) -> impl Iterator<Item = (&'static str, &'static str)> {
-    let is_described = key.kind.as_str() == Certificate::KIND && !declared.spec.text("description").is_empty();
-    let is_of_registry = OciImage::is_meant_by(declared.spec.text(IMAGE));
-    [
-        is_described.then_some(("description", "certificate_description")),
-        is_of_registry.then_some((IMAGE, "instance_oci")),
-    ]
-    .into_iter()
-    .flatten()
+    let newer = mapping::of(key).map(|api| api.newer_fields).unwrap_or_default().iter().copied();
+    let of_registry = OciImage::is_meant_by(declared.spec.text(IMAGE)).then_some((IMAGE, "instance_oci"));
+    newer.filter(|(field, _)| !declared.spec.text(field).is_empty()).chain(of_registry)
 }
 
 /// The finding for a declaration that Seedbed does not apply to this server.
@@ -193,7 +188,7 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         let [old, new] = [&field.before, &field.after].map(|value| value.as_deref().unwrap_or(mapping::FILESYSTEM));
         return Some(fixed(key, &field.path, old, new));
     }
-    if let Some(field) = change.fields.iter().find(|it| key.kind.as_str() == Certificate::KIND && it.path == "type") {
+    if let Some(field) = change.fields.iter().find(|it| it.path == "type" && it.before.is_some()) {
         let [old, new] = [&field.before, &field.after].map(|value| value.as_deref().unwrap_or_default());
         return Some(fixed(key, &field.path, old, new));
     }
@@ -225,7 +220,7 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
 fn resizes_pool(change: &PlannedChange) -> bool {
     let mut own = change.members.iter().flat_map(|row| &row.fields);
     change.action == Action::Update
-        && change.key.kind.as_str() == StoragePool::KIND
+        && is_on_all_members(&change.key)
         && own.any(|field| field.path == "size" && field.before.is_some())
 }
 

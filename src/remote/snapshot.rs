@@ -179,7 +179,7 @@ impl ServerSnapshot {
         known: &mut KnownProfiles,
     ) -> Result<Vec<Value>, ClientError> {
         let in_project = self.objects.get(&Project::key(project.as_str())).into_iter().flat_map(|it| users(&it.shared));
-        let keys = in_project.filter(|key| key.kind.as_str() == Profile::KIND);
+        let keys = in_project.filter(is_profile);
         let (kept, new): (Vec<Key>, Vec<Key>) = keys.partition(|key| known.0.contains_key(key));
         if kept.len() <= new.len()
             && kept.len() + new.len() <= LISTED_PROFILES_MAX
@@ -195,7 +195,7 @@ impl ServerSnapshot {
     /// Its profiles, except those with these keys.
     pub(crate) fn into_profiles_but(mut self, keys: &[Key]) -> KnownProfiles {
         keys.iter().for_each(|key| drop(self.objects.remove(key)));
-        let profiles = self.objects.into_iter().filter(|(key, _)| key.kind.as_str() == Profile::KIND);
+        let profiles = self.objects.into_iter().filter(|(key, _)| is_profile(key));
         KnownProfiles(profiles.map(|(key, answers)| (key, answers.shared)).collect())
     }
 
@@ -249,6 +249,10 @@ impl ServerSnapshot {
             }
         }
     }
+}
+
+fn is_profile(key: &Key) -> bool {
+    key.kind.as_str() == Profile::KIND
 }
 
 fn is_listed(api: &ApiKind, extent: ReadExtent) -> bool {

@@ -7,9 +7,9 @@ use serde_json::json;
 
 use crate::session::{Session, failure};
 use seedbed_api::ObjectsReply;
-use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::certificate::is_declared_only_for_lxd;
 use seedbed_kinds::tables::key_table;
-use seedbed_kinds::{self as kinds, Kind, Resource as _};
+use seedbed_kinds::{self as kinds, Kind};
 use seedbed_kinds::{directives, secrets};
 use seedbed_manifest::{self as manifest, EmitOptions, Options, Source, emit};
 use seedbed_model::{ClusterState, Declared, Key, Object, Phase, PlacementPolicy, printable};
@@ -83,7 +83,7 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
 /// The trust store is exported only on request: wherever the manifest is applied, its clients get access.
 fn certificates(reply: &ObjectsReply, choices: &[Choice]) -> Vec<(Key, Declared)> {
     let is_chosen =
-        |it: &&Object| it.key.kind.as_str() == Certificate::KIND && choices.iter().any(|by| by.names(&it.key));
+        |it: &&Object| is_declared_only_for_lxd(it.key.kind.as_str()) && choices.iter().any(|by| by.names(&it.key));
     let declared = |it: &Object| (it.key.clone(), Declared { spec: it.spec.clone(), ..Declared::default() });
     reply.objects.iter().filter(is_chosen).map(declared).collect()
 }
@@ -204,7 +204,7 @@ fn choice(word: &str, session: &Session) -> Result<Choice, Failure> {
         None => (word, None),
     };
     let is_exported = |kind: &&dyn Kind| match kind.handling().export {
-        kinds::Export::Never => session.lxd().is_some() && kind.words().kind == Certificate::KIND,
+        kinds::Export::Never => session.lxd().is_some() && is_declared_only_for_lxd(kind.words().kind),
         kinds::Export::Always | kinds::Export::Clustered => !kind.words().section.is_empty(),
     };
     let all: Vec<&'static dyn Kind> = kinds::all().iter().copied().filter(is_exported).collect();

@@ -47,6 +47,8 @@ pub struct ApiKind {
     pub fields: &'static [&'static str],
     /// The API extension that has introduced it.
     pub extension: Option<&'static str>,
+    /// The fields that later extensions have added, each with its extension.
+    pub newer_fields: &'static [(&'static str, &'static str)],
     /// Whether only a cluster has it.
     pub needs_cluster: bool,
     /// The kind whose objects contain these, and the path of the collection below such an object.
@@ -71,6 +73,7 @@ const USUAL: ApiKind = ApiKind {
     kind: &ServerKind,
     fields: &["description", "config"],
     extension: None,
+    newer_fields: &[],
     needs_cluster: false,
     below: None,
     is_in: |_| true,
@@ -109,6 +112,7 @@ pub static ALL: [ApiKind; 18] = [
         kind: &Certificate,
         fields: &["name", "description", "type", "restricted", "projects", "certificate"],
         named_by: "fingerprint",
+        newer_fields: &[("description", "certificate_description")],
         respell: certificate::respell,
         for_create: certificate::for_create,
         ..USUAL
