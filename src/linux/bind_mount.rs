@@ -36,13 +36,6 @@ impl BindMount {
         Ok(mount)
     }
 
-    /// The same for a device node, which can be used even if its file system is mounted with `nodev`.
-    pub fn of_node(source: &Path) -> io::Result<Self> {
-        let mount = Self::of(source)?;
-        mount.set(&Attributes { clear: NO_DEVICES, ..Attributes::default() })?;
-        Ok(mount)
-    }
-
     /// The same for reading only, which not even the root of a container can change.
     ///
     /// The kernel locks the flags of mounts that are copied from a namespace of another owner: see mount_namespaces(7).
@@ -67,6 +60,11 @@ impl BindMount {
     /// Lets the kernel translate the owners of its files into those of a user namespace.
     pub fn translate(&self, users: &File) -> io::Result<()> {
         self.set(&Attributes { set: IDMAP, users: users.as_raw_fd().unsigned_abs().into(), ..Attributes::default() })
+    }
+
+    /// Lets a device node be used even if its file system is mounted with `nodev`.
+    pub fn allow_devices(&self) -> io::Result<()> {
+        self.set(&Attributes { clear: NO_DEVICES, ..Attributes::default() })
     }
 
     /// Mounts it on a file or directory of this thread's mount namespace.

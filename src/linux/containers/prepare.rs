@@ -142,6 +142,7 @@ impl LinuxContainers {
                 is_file: !found.is_dir(),
                 path,
                 is_translated,
+                is_node: false,
             })),
             Err(cause) if refuses_links && cause.raw_os_error() == Some(libc::ELOOP) => {
                 let cause = format!("`{}` has a symbolic link, which its project may not follow", path.display());

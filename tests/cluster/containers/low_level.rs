@@ -110,6 +110,9 @@ fn device_nodes_come_and_go_while_a_container_runs() {
             assert!(!privileged || may_open(lab, "c1", "1 5") && !may_open(lab, "c1", "1 11"));
             refused(lab, "config device add c1 none unix-char source=/dev/no-such", "/dev/no-such");
             run(lab, "config device set c1 none required=false");
+            refused(lab, "config device add c1 misplaced unix-char source=/dev/kmsg path=/etc", "misplaced");
+            run(lab, "config device remove c1 misplaced");
+            assert!(!privileged || !may_open(lab, "c1", "1 11"), "a failed device has left its permission");
             run(lab, "delete --force c1");
         }
     });

@@ -22,6 +22,8 @@ pub struct MountSource {
     pub is_file: bool,
     /// Whether the kernel is to translate the owners of its files.
     pub is_translated: bool,
+    /// Whether it is a device node, which the container is to use.
+    pub is_node: bool,
 }
 
 impl MountSource {
@@ -38,6 +40,9 @@ impl MountSource {
         let (inside, is_file) = (Inside::running(&root, ids).doing("open", &root)?, self.is_file);
         let prepared = tokio::task::spawn_blocking(move || {
             let mount = if read_only { BindMount::read_only(&self.path) } else { BindMount::of(&self.path) }?;
+            if self.is_node {
+                mount.allow_devices()?;
+            }
             if mount.identity()? != self.identity {
                 return Err(std::io::Error::other("its source was replaced while it was mounted"));
             }
@@ -110,12 +115,22 @@ impl LinuxContainers {
         doing: &str,
     ) -> Result<(), HostError> {
         let Some(source) = folder.source(name) else { return Ok(()) };
-        let mounts = namespaces::of(init, "mnt").map_err(|cause| io_failure(doing, &cause))?;
-        let at = PathBuf::from(&disk.path);
-        let unmounted = self.inside(&folder.name, doing)?.with(doing.to_owned(), move |inside| {
-            namespaces::enter_mounts(&mounts)?;
-            inside.unmount(&at, source)
-        });
-        unmounted.await
+        unmount(self.inside(&folder.name, doing)?, (PathBuf::from(&disk.path), source), init, doing).await
     }
+}
+
+/// Unmounts the file with this device and inode from a path of the container whose first process is `init`.
+pub(super) async fn unmount(
+    inside: Inside,
+    (at, source): (PathBuf, (u64, u64)),
+    init: Process,
+    doing: &str,
+) -> Result<(), HostError> {
+    // Opening the namespace proves that `inside` is still the root of `init`.
+    let mounts = namespaces::of(init, "mnt").map_err(|cause| io_failure(doing, &cause))?;
+    let unmounted = inside.with(doing.to_owned(), move |inside| {
+        namespaces::enter_mounts(&mounts)?;
+        inside.unmount(&at, source)
+    });
+    unmounted.await
 }

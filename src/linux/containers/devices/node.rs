@@ -12,14 +12,14 @@ use data_encoding::HEXLOWER;
 use rustix::fs::{CWD, FileType, Mode, major, makedev, minor, mknodat};
 use sha2::{Digest as _, Sha256};
 
-use crate::bind_mount::BindMount;
+use super::disk::{MountSource, unmount};
 use crate::containers::LinuxContainers;
 use crate::containers::config::USUAL_DEVICES;
 use crate::containers::inside::Inside;
 use crate::containers::record::Folder;
 use crate::files::gone;
 use crate::process::Process;
-use crate::{Doing, ToolCommand, io_failure, namespaces};
+use crate::{Doing, ToolCommand, io_failure};
 use seedbed_host::{DeviceNode, HostError, IdRange};
 
 /// In the container's folder. Only the machine's root may enter it.
@@ -98,16 +98,17 @@ impl LinuxContainers {
         let doing = format!("add the device `{name}` to the container `{}`", folder.name);
         let Some(number) = number(node, &doing)? else { return Ok(()) };
         let path = path_of(folder, name);
-        make(&path, node, number, ids).map_err(|cause| io_failure(&doing, &cause))?;
-        self.set_rule(folder, ids, ("devices.allow", rule(node, number)), &doing).await?;
-        let (mount, at) = (BindMount::of_node(&path).doing("mount", &path)?, node.path.clone());
-        let (inside, mounts) = enter(ids, init, &doing)?;
-        let mounted = inside.with(doing, move |inside| {
-            let place = inside.mount_point(&at, true)?;
-            namespaces::enter_mounts(&mounts)?;
-            mount.mount_on(place)
-        });
-        mounted.await
+        let made = make(&path, node, number, ids).map_err(|cause| io_failure(&doing, &cause))?;
+        let source = MountSource {
+            path,
+            identity: (made.dev(), made.ino()),
+            is_file: true,
+            is_node: true,
+            is_translated: false,
+        };
+        source.mount((node.path.clone(), false), ids, init, &doing).await?;
+        // Last, so that a node that could not be mounted leaves no permission behind.
+        self.set_rule(folder, ids, ("devices.allow", rule(node, number)), &doing).await
     }
 
     async fn detach_node(
@@ -120,12 +121,9 @@ impl LinuxContainers {
         let doing = format!("remove the device `{name}` from the container `{}`", folder.name);
         let path = path_of(folder, name);
         let Ok(made) = fs::metadata(&path) else { return Ok(()) };
-        let ((inside, mounts), at, identity) = (enter(ids, init, &doing)?, node.path.clone(), (made.dev(), made.ino()));
-        let unmounted = inside.with(doing.clone(), move |inside| {
-            namespaces::enter_mounts(&mounts)?;
-            inside.unmount(&at, identity)
-        });
-        unmounted.await?;
+        let root = PathBuf::from(format!("/proc/{}/root", init.pid));
+        let inside = Inside::running(&root, ids).doing("open", &root)?;
+        unmount(inside, (node.path.clone(), (made.dev(), made.ino())), init, &doing).await?;
         gone(fs::remove_file(&path)).doing("remove", &path)?;
         let (rule, still) = (rule(node, made.rdev()), folder.settings().unwrap_or_default().nodes);
         let is_still_wanted =
@@ -159,7 +157,7 @@ pub fn remove_all(folder: &Folder) -> Result<(), HostError> {
     gone(fs::remove_dir_all(&directory)).doing("remove", &directory)
 }
 
-fn make(path: &std::path::Path, node: &DeviceNode, number: u64, ids: IdRange) -> io::Result<()> {
+fn make(path: &std::path::Path, node: &DeviceNode, number: u64, ids: IdRange) -> io::Result<fs::Metadata> {
     let owner = ids.outside(node.owner.uid).zip(ids.outside(node.owner.gid));
     let (uid, gid) = owner.ok_or_else(|| io::Error::other("the container has no such `uid` or `gid`"))?;
     path.parent().map_or(Ok(()), |directory| DirBuilder::new().recursive(true).mode(0o700).create(directory))?;
@@ -171,12 +169,6 @@ fn make(path: &std::path::Path, node: &DeviceNode, number: u64, ids: IdRange) ->
         number,
     )?;
     chown(path, Some(uid), Some(gid))?;
-    fs::set_permissions(path, Permissions::from_mode(node.mode & 0o777))
-}
-
-/// The files and the mount namespace of a container. Opening the second proves that the first was still that of `init`.
-fn enter(ids: IdRange, init: Process, doing: &str) -> Result<(Inside, fs::File), HostError> {
-    let root = PathBuf::from(format!("/proc/{}/root", init.pid));
-    let inside = Inside::running(&root, ids).doing("open", &root)?;
-    Ok((inside, namespaces::of(init, "mnt").map_err(|cause| io_failure(doing, &cause))?))
+    fs::set_permissions(path, Permissions::from_mode(node.mode & 0o777))?;
+    fs::metadata(path)
 }
