@@ -174,3 +174,16 @@ fn an_instance_whose_restart_has_failed_runs_again_with_the_last_good_manifest()
         }
     });
 }
+
+#[test]
+fn a_stopped_instance_stays_stopped_after_a_failed_rebuild() {
+    with(|server| {
+        server.import_image("tiny");
+        let manifest = |image: &str| format!("{BASE}instances: [{{name: idle, image: '{image}', rebuild: allow}}]");
+        server.apply(&manifest("tiny"), "");
+        server.write("site.yaml", &manifest("https://10.86.0.1:9#none"));
+        assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot rebuild"]);
+        server.apply(&manifest("tiny"), "");
+        assert_eq!(state(server, "idle")["status"], "Stopped");
+    });
+}

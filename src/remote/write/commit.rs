@@ -137,7 +137,8 @@ async fn execute_steps<'a>(
         let needs_address = is_turn && turn::has_address(client, key).await?;
         for call in &step.calls {
             execute(client, call).await.map_err(|error| {
-                if is_turn {
+                // The rebuild of a stopped instance has no such call, and must not lead to a start.
+                if is_turn && step.calls.iter().any(|call| ["start", "restart"].contains(&call.verb)) {
                     inventory.entry(key).has_failed_turn = true;
                 }
                 let on = call.member.as_ref().map(|member| format!(" on {member}")).unwrap_or_default();

@@ -94,7 +94,7 @@ fn put_parts(
             InstanceTurn::of(&put.spec).zip(stored).map(|(turn, stored)| turn_part(subject, &turn, stored, &after));
         let is_left_to_us = put.applied.as_ref().is_none_or(|applied| applied.text(STATE).is_empty());
         let start = (is_left_to_us && stored.is_some_and(is_left_stopped))
-            .then(|| (WriteStage::Turn(0), vec![subject.action("start")]));
+            .then(|| (turn.as_ref().map_or(WriteStage::Turn(0), |(stage, _)| *stage), vec![subject.action("start")]));
         return [(WriteStage::Instances, calls)].into_iter().chain(turn).chain(start).collect();
     }
     let early = early(api, before.as_ref(), &after);
