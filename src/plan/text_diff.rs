@@ -19,9 +19,11 @@ pub fn of(change: &PlannedChange) -> Vec<(ChangeTag, String)> {
     let mut shown = Vec::new();
     for field in change.fields.iter().filter(is_shown) {
         let [before, after] = [&field.before, &field.after].map(|text| text.as_deref().unwrap_or_default());
-        let is_list = is_list_of_entries(&field.path);
-        let is_compared = is_list || before.lines().count().max(after.lines().count()) > 1;
-        let lines = if is_compared { lines(before, after, field.secret || is_list) } else { Vec::new() };
+        let lines = if is_list_of_entries(&field.path) {
+            diff(before, after, true)
+        } else {
+            lines(before, after, field.secret)
+        };
         shown.extend(lines.first().map(|_| (ChangeTag::Equal, format!("{}:", visible(&field.path)))));
         shown.extend(lines.iter().take(LINES_MAX).map(|(tag, line)| (*tag, format!("  {}", visible(line).trim_end()))));
         if lines.len() > LINES_MAX {
@@ -34,9 +36,15 @@ pub fn of(change: &PlannedChange) -> Vec<(ChangeTag, String)> {
     shown
 }
 
+/// The diff of a text. A single line is shown beside its key instead.
+fn lines(before: &str, after: &str, shows_secrets: bool) -> Vec<(ChangeTag, String)> {
+    let has_several = [before, after].iter().any(|text| text.lines().nth(1).is_some());
+    if has_several { diff(before, after, shows_secrets) } else { Vec::new() }
+}
+
 /// The changed lines with one line of context. The real lines are compared, so that a changed secret shows as a change.
 /// A daemon of an earlier release sends values unmasked.
-fn lines(before: &str, after: &str, shows_secrets: bool) -> Vec<(ChangeTag, String)> {
+fn diff(before: &str, after: &str, shows_secrets: bool) -> Vec<(ChangeTag, String)> {
     let (old, new): (Vec<&str>, Vec<&str>) = (before.lines().collect(), after.lines().collect());
     if old.len().max(new.len()) > COMPARED_LINES_MAX {
         return Vec::new();
@@ -115,6 +123,7 @@ mod tests {
             shown(before, &after),
             ["  ssh_authorized_keys:", "- - ssh-ed25519 AAAA", "+ - ssh-ed25519 BBBB", "  packages:"]
         );
+        assert_eq!(shown("one line", "another"), [""; 0]);
     }
 
     #[test]

@@ -94,6 +94,7 @@ pub fn of(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
         used_bytes: None,
         quota_bytes: None,
     };
+    // Only instances and profiles have this directive.
     let fields = change.fields.iter().filter(|_| directives::has(&change.key, directives::SECRETS));
     fields.filter_map(host_power).map(new).chain(of_stored(change, state)).collect()
 }
