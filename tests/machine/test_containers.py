@@ -98,3 +98,15 @@ class Privileged(GuestTest):
         self.assertTrue(self.guest.succeeds(opens))
         self.guest.run("lxc config device remove k8s kmsg")
         self.assertFalse(self.guest.succeeds(opens))
+
+    def test_debian_on_zfs_keeps_its_owners_when_it_becomes_privileged_and_unprivileged_again(self):
+        self.guest.run("seedbed storage create tank zfs source=/dev/vdb")
+        self.addCleanup(self.guest.attempt, "seedbed storage delete tank")
+        self.launch("plain", "both", "--storage tank -c security.nesting=true")
+        self.guest.run("lxc exec both -- sh -c 'touch /mine; chown 7:8 /mine'")
+        for privileged in ["true", "false"]:
+            self.guest.run(f"lxc config set both security.privileged={privileged}; lxc restart --force both")
+            until("systemd", lambda: self.guest.succeeds("lxc exec both -- test -S /run/systemd/private"))
+            self.assertEqual(self.guest.run("lxc exec both -- stat -c %u:%g /mine /etc").split(), ["7:8", "0:0"])
+            state = self.guest.attempt("lxc exec both -- systemctl is-system-running --wait").stdout.strip()
+            self.assertEqual(state, "running", self.guest.attempt("lxc exec both -- systemctl --failed").stdout)

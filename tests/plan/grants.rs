@@ -156,3 +156,16 @@ fn no_source_changes_or_unsets_a_safeguard() {
         }
     }
 }
+
+#[test]
+fn a_source_gives_no_instance_a_privileged_profile_without_the_grant() {
+    let root = json!({"type": "disk", "path": "/", "pool": "data"});
+    let text = "storage_pools: [{name: data, driver: dir}]\ninstances: [{name: node, profiles: [k8s]}]";
+    for (privileged, raw, expected) in [("true", false, 1), ("true", true, 0), ("false", false, 0)] {
+        let mut world = world(json!({ "raw": raw }));
+        let profile = json!({"config": {"security.privileged": privileged}, "devices": {"root": root}});
+        world.put(&Key::new("profile", "k8s"), PlacementPolicy::Record, profile);
+        let findings = refused(&mut world, text);
+        assert!(findings.len() == expected && findings.iter().all(|it| it.starts_with("SB195")), "{findings:?}");
+    }
+}

@@ -257,7 +257,7 @@ fn an_address_of_two_instances_is_found_without_a_cluster() {
 }
 
 #[test]
-fn power_over_the_host_is_marked_and_a_source_does_not_inherit_it() {
+fn power_over_the_host_is_marked() {
     let mut world = World::with_members(1);
     let site = format!(
         "{POOL}profiles: [{{name: k8s, config: {{security.privileged: true, raw.lxc: ''}}, devices: {{
@@ -273,9 +273,4 @@ fn power_over_the_host_is_marked_and_a_source_does_not_inherit_it() {
         "the device `kmsg` gives a device of the host to an instance",
     ];
     assert_eq!(marks, expected);
-    applied(&mut world, &SyncPolicy::default(), &site);
-    let (key, profile) = (Key::new("profile", "k8s"), json!({"config": {"security.privileged": "true"}}));
-    let inherited =
-        seedbed::kinds::tables::grant::inherited_devices(&key, &seedbed::model::Spec::of(&profile).expect("a spec"));
-    assert!(inherited[0].message.starts_with("`security.privileged` of profile/k8s"), "{inherited:?}");
 }

@@ -79,6 +79,11 @@ fn the_options_of_a_start_take_effect_with_the_next_one() {
         refused(lab, "exec c1 -- busybox mkdir /new", "Operation not permitted");
 
         run(lab, "stop --force c1");
+        // The value is the present one, so nothing would change if this were allowed.
+        let now = std::fs::read_to_string("/proc/sys/vm/swappiness").expect("a parameter");
+        run(lab, &format!("init busybox c2 -c linux.sysctl.vm.swappiness={}", now.trim()));
+        refused(lab, "start c2", "swappiness");
+        run(lab, "delete --force c2");
         run(lab, "config set c1 linux.kernel_modules=no_such_module");
         refused(lab, "start c1", "no_such_module");
         run(lab, "delete --force c1");
