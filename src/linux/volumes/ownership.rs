@@ -4,7 +4,7 @@
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::Path;
 
-use rustix::fs::{Gid, Mode, Uid, XattrFlags, lgetxattr, lsetxattr};
+use rustix::fs::{Gid, Mode, Uid, XattrFlags, lgetxattr, lgetxattr_query, lsetxattr};
 
 use super::mark::{Mark, Owners};
 use super::place::{VolumePaths, files};
@@ -103,7 +103,7 @@ fn change(
 /// Gives the users and groups in the access control lists of a file their new numbers.
 fn translate_acls(path: &Path, is_directory: bool, translate: &dyn Fn(u32) -> Option<u32>) -> Result<(), HostError> {
     for name in ["system.posix_acl_access"].into_iter().chain(is_directory.then_some("system.posix_acl_default")) {
-        let Ok(length) = lgetxattr(path, name, &mut [0_u8; 0][..]) else { continue };
+        let Ok(length) = lgetxattr_query(path, name) else { continue };
         let mut acl = vec![0; length];
         lgetxattr(path, name, &mut *acl).doing("read the access control list of", path)?;
         map_acl_ids(&mut acl, |id| translate(id).unwrap_or(id));
@@ -166,6 +166,33 @@ mod tests {
         );
         assert_eq!(rights_for(&inside, Owners::Inside), Some(plain));
         assert_eq!(rights_for(&[], Owners::Inside), None);
+    }
+
+    #[test]
+    fn an_access_control_list_keeps_its_entries_with_their_new_numbers() {
+        if !rustix::process::geteuid().is_root() {
+            return skip("it needs root");
+        }
+        let acl = |group: u32| {
+            let entries = [(1_u8, u32::MAX), (4, u32::MAX), (8, group), (16, u32::MAX), (32, u32::MAX)];
+            let entries = entries.map(|(tag, id)| [[tag, 0, 5, 0], id.to_le_bytes()].concat());
+            [vec![2, 0, 0, 0], entries.concat()].concat()
+        };
+        let (dir, names) =
+            (tempfile::tempdir().expect("a directory"), ["system.posix_acl_access", "system.posix_acl_default"]);
+        let files = dir.path().join("rootfs");
+        std::fs::create_dir(&files).expect("made");
+        for name in names {
+            lsetxattr(&files, name, &acl(4), XattrFlags::empty()).expect("set");
+        }
+        for (owners, group) in [(Owners::Machine(IDS), 1_000_004), (Owners::Inside, 4)] {
+            shift(dir.path(), &files, owners, &TaskContext::default()).expect("shifted");
+            for name in names {
+                let mut found = vec![0; 256];
+                let length = lgetxattr(&files, name, &mut *found).expect("it is still there");
+                assert_eq!(found[..length], acl(group), "{name}");
+            }
+        }
     }
 
     #[test]

@@ -82,6 +82,20 @@ fn files_directories_and_links_are_made_read_and_removed() {
     assert!(matches!(inside.remove(Path::new("/")), Err(Errno::INVAL)));
 }
 
+#[tokio::test]
+async fn a_pushed_file_keeps_the_extended_attributes_of_the_old_one() {
+    let lab = Lab::new();
+    let file = lab.dir.path().join("root/etc/a");
+    std::fs::write(&file, "the old content").expect("written");
+    rustix::fs::setxattr(&file, "user.note", b"kept", rustix::fs::XattrFlags::empty()).expect("set");
+    let to = upload::UploadTarget { path: "/etc/a".into(), append: false, belongings: Belongings::default() };
+    upload::receive(|| Ok(lab.inside(None)), to, Box::pin(&b"new"[..]), "push").await.expect("pushed");
+    assert_eq!(std::fs::read_to_string(&file).expect("there"), "new");
+    let mut note = [0; 4];
+    rustix::fs::getxattr(&file, "user.note", &mut note).expect("it is still there");
+    assert_eq!(&note, b"kept");
+}
+
 /// lxd#11016: links that lead to each other; and a pipe that nobody writes to.
 #[test]
 fn what_would_never_end_is_refused() {

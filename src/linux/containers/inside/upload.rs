@@ -7,8 +7,8 @@ use std::os::fd::{AsRawFd as _, OwnedFd};
 use std::path::Path;
 
 use rustix::fs::{
-    AtFlags, CWD, FallocateFlags, FileType, Mode, OFlags, ResolveFlags, fallocate, flistxattr, fstat, linkat, openat,
-    openat2, renameat, unlinkat,
+    AtFlags, CWD, FallocateFlags, FileType, Mode, OFlags, ResolveFlags, fallocate, flistxattr_query, fstat, linkat,
+    openat, openat2, renameat, unlinkat,
 };
 use rustix::io::Errno;
 use tokio::io::AsyncWriteExt as _;
@@ -138,7 +138,7 @@ impl Inside {
         if !is_plain || (self.has_mounts && !self.take_rights_over(old)?) {
             return Err(Errno::NOTSUP);
         }
-        if flistxattr(again(old, OFlags::RDONLY)?, &mut [0_u8; 0][..]).is_ok_and(|bytes| bytes > 0) {
+        if flistxattr_query(again(old, OFlags::RDONLY)?).is_ok_and(|bytes| bytes > 0) {
             return Err(Errno::NOTSUP);
         }
         let old = self.attributes(&stat);
