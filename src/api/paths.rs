@@ -98,6 +98,12 @@ pub fn volumes(pool: &str) -> String {
     format!("/1.0/storage-pools/{}/volumes", escape(pool))
 }
 
+/// The path of a network forward.
+#[doc(hidden)]
+pub fn forward(network: &str, listen: std::net::IpAddr) -> String {
+    format!("{SERVER}/networks/{}/forwards/{}", escape(network), escape(&listen.to_string()))
+}
+
 /// One custom volume.
 pub fn volume(pool: &str, name: &str) -> String {
     format!("{}/custom/{}", volumes(pool), escape(name))

@@ -9,9 +9,9 @@ use tokio::sync::Notify;
 
 use super::Faults;
 use seedbed_host::{
-    BridgeFacts, BridgeMedium, BridgeStep, Counters, DesiredBridge, Disturbance, Family, HostError, HostFuture,
-    HostNetwork, Lease, Link, LinkAddress, Mac, ObservedBridge, Reach, RejectedSetting, Reservation, Rules, Service,
-    ServiceState,
+    BridgeFacts, BridgeMedium, BridgePart, BridgeStep, Counters, DesiredBridge, Disturbance, Family, HostError,
+    HostFuture, HostNetwork, Lease, Link, LinkAddress, Mac, ObservedBridge, Reach, RejectedSetting, Reservation, Rules,
+    Service, ServiceState,
 };
 use seedbed_model::Revision;
 
@@ -32,6 +32,9 @@ struct Machine {
     /// What is kept for each container.
     #[serde(default)]
     reserved: BTreeMap<String, Vec<Reservation>>,
+    /// The parts that are not empty, with their bridges.
+    #[serde(default)]
+    parts: Vec<(String, BridgePart)>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -56,6 +59,7 @@ impl Default for Machine {
             links: links.map(link).into(),
             forwarded: BTreeSet::new(),
             reserved: BTreeMap::new(),
+            parts: Vec::new(),
         }
     }
 }
@@ -109,6 +113,7 @@ impl FakeNetwork {
     pub fn reboot(&self) {
         let mut machine = self.machine();
         machine.forwarded.clear();
+        machine.parts.clear();
         for bridge in machine.bridges.values_mut() {
             *bridge = FakeBridge { files: bridge.files, ..FakeBridge::default() };
         }
@@ -181,6 +186,10 @@ impl Machine {
     fn served(&self, wanted: &[Reservation]) -> Vec<Reservation> {
         wanted.iter().filter(|it| self.bridges.contains_key(&it.bridge)).cloned().collect()
     }
+}
+
+fn is_same_part((of, held): &(String, BridgePart), bridge: &str, part: &BridgePart) -> bool {
+    of == bridge && held.emptied() == part.emptied()
 }
 
 fn medium(desired: &DesiredBridge, bridge: &FakeBridge, foreign: Option<&Link>) -> BridgeMedium {
@@ -326,6 +335,21 @@ impl HostNetwork for FakeNetwork {
 
     fn attachable<'a>(&'a self, bridge: &'a DesiredBridge, port: &'a str) -> HostFuture<'a, ()> {
         Box::pin(async move { attachable(&self.machine(), bridge, port) })
+    }
+
+    fn has_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, bool> {
+        let held = self.machine().parts.iter().find(|held| is_same_part(held, bridge, part)).cloned();
+        Box::pin(std::future::ready(Ok(held.map_or(part.is_empty(), |(_, held)| held == *part))))
+    }
+
+    fn set_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, ()> {
+        Box::pin(async move {
+            self.faults.check("network.set-part", bridge)?;
+            let mut machine = self.machine();
+            machine.parts.retain(|held| !is_same_part(held, bridge, part));
+            machine.parts.extend((!part.is_empty()).then(|| (bridge.to_owned(), part.clone())));
+            self.keep(&machine)
+        })
     }
 
     fn links(&self) -> HostFuture<'_, Vec<Link>> {

@@ -2,6 +2,7 @@
 //! The kinds decide which of them run.
 
 pub mod archive;
+mod bridge_part;
 mod cidr;
 mod clock;
 mod cluster_clock;
@@ -31,6 +32,11 @@ use std::sync::Arc;
 
 use tokio::io::AsyncRead;
 
+#[doc(hidden)]
+pub use bridge_part::{
+    AclEntry, AclFilter, AclVerdict, BridgePart, ForwardRules, IpProtocol, IpRange, PortRange, PortRule, Tunnel,
+    TunnelEnds,
+};
 pub use cidr::{Cidr, CidrError, Family, number};
 pub use clock::Clock;
 pub use cluster_clock::ClusterClock;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cidr::{Cidr, Family};
 use super::link::{Lease, Link, Mac, Reservation};
-use super::{Disturbance, HostFuture, RejectedSetting};
+use super::{BridgePart, Disturbance, HostError, HostFuture, RejectedSetting};
 use seedbed_model::Revision;
 
 /// The networks of one machine.
@@ -29,6 +29,20 @@ pub trait HostNetwork: Send + Sync {
     /// drops …; to open it: command && command`. The default is a machine without such firewalls.
     fn blocked_by_firewall<'a>(&'a self, _bridge: &'a DesiredBridge) -> HostFuture<'a, Option<String>> {
         Box::pin(std::future::ready(Ok(None)))
+    }
+
+    /// Whether a part of a bridge is as desired. The default is a machine without such parts.
+    #[doc(hidden)]
+    fn has_part<'a>(&'a self, _bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, bool> {
+        Box::pin(std::future::ready(Ok(part.is_empty())))
+    }
+
+    /// Replaces a part of a bridge. Doing it twice is harmless.
+    #[doc(hidden)]
+    fn set_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, ()> {
+        let error =
+            HostError::lasting(format!("{part} (bridge `{bridge}`)"), "Unsupported", "this host cannot do that");
+        Box::pin(std::future::ready(Err(error)))
     }
 
     /// Every interface of the machine, in the order of their names.

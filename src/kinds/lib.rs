@@ -1,5 +1,6 @@
 //! The registry of resource kinds. Each built-in kind has a folder and a line in this file.
 
+mod acl_rule;
 pub mod certificate;
 pub mod cluster_group;
 pub mod custom_volume;
@@ -30,6 +31,7 @@ pub mod network_zone;
 mod never_created;
 pub mod profile;
 pub mod project;
+mod ranges;
 pub mod records;
 pub mod registry;
 pub mod remote_image;
@@ -66,7 +68,7 @@ pub use registry::{
 };
 pub use seedbed_host::transfer::{RemoteVolume, Transfer, VolumePart};
 
-use seedbed_model::{Key, ProjectName, Spec};
+use seedbed_model::{Key, PlacementPolicy, ProjectName, Spec};
 
 /// The built-in kinds in the order of creation; deletion uses the reverse order.
 static BUILT_IN: &[&dyn Kind] = &[
@@ -133,6 +135,13 @@ pub fn rank(kind: &str) -> usize {
 /// Whether the object can be neither deleted nor renamed: see [`Resource::is_permanent`].
 pub fn is_permanent(key: &Key) -> bool {
     of(key).is_some_and(|kind| kind.is_permanent(key))
+}
+
+/// Whether objects that all members have may refer to this one, as bridges do to ACLs.
+#[doc(hidden)]
+pub fn is_input_everywhere(key: &Key) -> bool {
+    let mut everywhere = all().iter().filter(|kind| kind.placement_policy() == PlacementPolicy::Everywhere);
+    everywhere.any(|kind| kind.names().contains(&key.kind.as_str()))
 }
 
 /// The object that this one may imply: see [`Resource::companion`].

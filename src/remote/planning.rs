@@ -147,5 +147,5 @@ fn add_effects(change: &mut PlannedChange, snapshot: &ServerSnapshot) {
 /// The key and value that make the server choose, for a subnet that the planner has chosen.
 pub fn chosen_subnet<'a>(key: &Key, field: &'a FieldChange) -> Option<(&'a str, &'static str)> {
     let name = field.path.strip_prefix("config.").filter(|_| field.computed)?;
-    kinds::of(key)?.handling().subnets.contains(&name).then_some((name, AUTO))
+    (kinds::of(key)?.handling().subnets.contains(&name) || name == kinds::network::FAN_UNDERLAY).then_some((name, AUTO))
 }

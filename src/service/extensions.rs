@@ -194,10 +194,17 @@ const SHOWN: &[(&str, &str, &str)] = &[
     ("instances", "src/daemon/tests/instances.rs", "an_instance_is_made_changed_and_deleted_through_any_member"),
     ("metrics", "src/daemon/tests/lxd_api.rs", "a_member_listens_for_its_cluster_and_for_metrics_where_it_says"),
     ("network", "src/daemon/tests/extensions.rs", "pools_and_networks_of_every_member_are_looked_at_through_any"),
+    ("network_acl", "tests/cluster/containers/acls.rs", "lxds_client_edits_and_renames_an_acl"),
+    (
+        "network_bridge_acl",
+        "tests/cluster/containers/acls.rs",
+        "rules_filter_both_directions_and_are_in_force_when_the_command_returns",
+    ),
     ("network_dhcp_expiry", "src/linux/network/arguments.rs", "every_setting_has_its_argument"),
     ("network_dhcp_gateway", "src/linux/network/arguments.rs", "every_setting_has_its_argument"),
     ("network_dns_search", "src/linux/network/arguments.rs", "every_setting_has_its_argument"),
     ("network_firewall_filtering", "src/kinds/network/tests/desired_bridges.rs", "switches_take_parts_away"),
+    ("network_forward", "tests/cluster/containers/forwards.rs", "ports_of_an_address_lead_to_containers_of_one_member"),
     ("network_hwaddr", "src/kinds/network/real_tests/mod.rs", "a_bridge_is_made_adopted_changed_and_removed"),
     ("network_leases", "src/kinds/network/real_tests/servers.rs", "clients_get_addresses_and_leases_are_listed"),
     (

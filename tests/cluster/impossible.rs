@@ -29,7 +29,7 @@ fn a_setting_that_no_server_takes_is_refused_and_the_servers_go_on() {
         let file = lab.write("wrong.yaml", &network(", raw.dnsmasq: nonsense"));
         let said = lab.nodes[1].run_exit(&["apply", &file], 1);
         assert!(said.contains(wanted), "{said}");
-        for (key, value) in [("bridge.driver", "openvswitch"), ("bridge.mode", "fan"), ("tunnel.a.protocol", "gre")] {
+        for (key, value) in [("bridge.driver", "openvswitch"), ("tunnel.a.protocol", "gre")] {
             let said = lab.nodes[2].run_exit(&["network", "set", "br1", &format!("{key}={value}")], 1);
             assert!(said.contains("not supported"), "{said}");
         }

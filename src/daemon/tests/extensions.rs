@@ -67,7 +67,7 @@ async fn the_openapi_document_has_exactly_the_public_routes() {
     use std::collections::BTreeSet;
     use tower::ServiceExt as _;
     // Another name of instances, and the collections that are only there to be empty.
-    const LEFT_OUT: [&str; 4] = ["containers", "virtual-machines", "network-acls", "network-zones"];
+    const LEFT_OUT: [&str; 3] = ["containers", "virtual-machines", "network-zones"];
     let machine = super::Machine::start().await;
     let router = crate::released::router(machine.daemon.server());
     let send = async |method: &str, path: &str| {

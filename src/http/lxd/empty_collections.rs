@@ -17,8 +17,7 @@ use seedbed_service::projects::visibility::require_visible;
 use seedbed_service::server::ServerCore;
 
 /// The collections, each with the name of its objects.
-const COLLECTIONS: [(&str, &str); 3] =
-    [("virtual-machines", "Instance"), ("network-acls", "Network ACL"), ("network-zones", "Network zone")];
+const COLLECTIONS: [(&str, &str); 2] = [("virtual-machines", "Instance"), ("network-zones", "Network zone")];
 
 /// The routes of these collections. Objects cannot be added.
 pub fn routes() -> Router<Arc<ServerCore>> {

@@ -189,7 +189,7 @@ async fn replace(
 }
 
 /// LXD ignores unknown fields, and its clients rely on that: Ansible sends the whole answer of a `GET` back.
-fn drop_unknown(kind: &dyn Kind, fields: &mut Map<String, Value>) {
+pub(super) fn drop_unknown(kind: &dyn Kind, fields: &mut Map<String, Value>) {
     if kind.handling().in_lxd {
         fields.retain(|field, _| kind.fields().contains(field));
     }

@@ -33,7 +33,19 @@ pub fn endpoints() -> Vec<Endpoint> {
         StoragePool::KIND => objects::<api::StoragePool, <StoragePool as Resource>::Spec>(*kind),
         _ => objects::<InlineObject, InlineObject>(*kind),
     });
-    [server(), members(), activity(), objects.collect()].concat()
+    [server(), members(), activity(), objects.collect(), forwards()].concat()
+}
+
+fn forwards() -> Vec<Endpoint> {
+    let all = at("/networks/{network}/forwards");
+    let one = all.join("{address}");
+    let mut endpoints = vec![
+        all.post("Create a network forward").takes::<InlineObject>().created(),
+        one.delete("Delete a network forward").done(),
+    ];
+    endpoints.extend(one.editable::<InlineObject, InlineObject>("a network forward"));
+    let list = all.get("List the forwards of all members").lists::<InlineObject>();
+    endpoints.into_iter().map(|it| it.query(&[TARGET])).chain([list]).collect()
 }
 
 fn objects<T: JsonSchema, P: JsonSchema>(kind: &dyn Kind) -> Vec<Endpoint> {

@@ -12,7 +12,8 @@ use super::frontend::Frontend;
 use super::{access, authorization, blocked, current_reads, outdated_header, response, uncancelled};
 use crate::internal::{events as events_of_member, host_check};
 use crate::lxd::{
-    certificate_names, certificates, empty_collections, events, machine, objects, operations, resources, root, warnings,
+    certificate_names, certificates, empty_collections, events, forwards, machine, objects, operations, resources,
+    root, warnings,
 };
 use crate::seedbed::{apply, audit, confirm, drift, history, logs, metrics, ownership, plans, steps, undelete};
 use crate::{openapi, ui};
@@ -83,6 +84,7 @@ fn lxd_routes() -> Router<Arc<ServerCore>> {
         .route("/1.0/networks/{name}/state", get(machine::state))
         .route("/1.0/networks/{name}/leases", get(machine::leases))
         .route("/1.0/projects/{name}/state", get(objects::project_state))
+        .merge(forwards::routes())
         .merge(warnings::routes())
         .merge(resources::routes())
         .merge(empty_collections::routes())

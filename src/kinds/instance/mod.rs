@@ -79,6 +79,8 @@ pub use evacuation::EvacuationPolicy;
 pub use expand::{Expanded, expand, expand_with};
 #[doc(hidden)]
 pub use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_image_keys};
+#[doc(hidden)]
+pub use names::dns_name;
 pub use names::machine_name;
 #[doc(hidden)]
 pub use oci::OciImage;

@@ -5,40 +5,53 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::desired::{bare, desired};
-use super::steps::steps;
-use super::{NetworkSpec, NetworkType};
-use crate::registry::{Actuator, Intent, Local, Notice};
+use super::parts::{NO_PARTS, WholeBridge, whole};
+use super::settings::Settings;
+use super::steps::{NetworkStep, steps, with_parts};
+use super::{NetworkSpec, NetworkType, acls, fan};
+use crate::registry::{Actuator, Inputs, Intent, Local, Notice};
 use seedbed_host::{
-    BridgeMedium, BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, ObservedBridge, RejectedSetting,
-    StepContext,
+    BridgeMedium, BridgePart, BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, ObservedBridge,
+    RejectedSetting, StepContext,
 };
-use seedbed_model::Condition;
+use seedbed_model::{Condition, Config, Key};
 
 /// Creates, changes and removes networks on one member.
 pub struct NetworkActuator;
 
 /// The observed state of a network on a member.
 pub enum ObservedNetwork {
-    /// A bridge or parts of one, and what the firewalls of other programs drop of its traffic.
-    Bridge(ObservedBridge, Option<String>),
+    /// A bridge, or what there is of one.
+    Bridge(Box<BridgeOnHost>),
     /// The parent interface of a network of another type.
     Parent,
+}
+
+/// What a member has of a bridge.
+pub struct BridgeOnHost {
+    /// What it is to have. For a fan bridge this depends on its interfaces.
+    wanted: Result<WholeBridge, HostError>,
+    bridge: Option<ObservedBridge>,
+    /// What the firewalls of other programs drop of its traffic.
+    blocked: Option<String>,
+    /// The parts that are not as desired.
+    differing: Vec<BridgePart>,
 }
 
 impl Actuator for NetworkActuator {
     type Spec = NetworkSpec;
     type Observed = ObservedNetwork;
-    type Step = BridgeStep;
+    type Step = NetworkStep;
+
+    // A fan bridge reads the addresses of the other members from its own object.
+    fn inputs(&self, key: &Key, spec: &NetworkSpec, _: &Inputs) -> Vec<Key> {
+        let own = fan::is_fan(&spec.config).then(|| key.clone());
+        acls::named(key, Settings(&spec.config)).into_iter().chain(own).collect()
+    }
 
     async fn observe(&self, host: &Host, local: &Local<NetworkSpec>) -> Result<Option<ObservedNetwork>, HostError> {
         if local.spec.kind == NetworkType::Bridge {
-            let bridge = findable(local);
-            let Some(observed) = host.network.observe(&bridge).await? else { return Ok(None) };
-            let blocked = match observed.medium {
-                BridgeMedium::Ours(_) => host.network.blocked_by_firewall(&bridge).await?,
-                BridgeMedium::Absent | BridgeMedium::Foreign { .. } => None,
-            };
-            return Ok(Some(ObservedNetwork::Bridge(observed, blocked)));
+            return Ok(Some(ObservedNetwork::Bridge(Box::new(observe_bridge(host, local).await?))));
         }
         match parent(local) {
             Some(name) => Ok(host.network.link(&name).await?.map(|_| ObservedNetwork::Parent)),
@@ -51,12 +64,9 @@ impl Actuator for NetworkActuator {
         local: &Local<NetworkSpec>,
         intent: Intent,
         have: Option<&ObservedNetwork>,
-    ) -> Result<Vec<BridgeStep>, HostError> {
+    ) -> Result<Vec<NetworkStep>, HostError> {
         match (local.spec.kind, intent, have) {
-            (NetworkType::Bridge, _, Some(ObservedNetwork::Bridge(observed, _))) => {
-                steps(&wanted(local, intent)?, intent, Some(observed))
-            }
-            (NetworkType::Bridge, _, _) => steps(&wanted(local, intent)?, intent, None),
+            (_, _, Some(ObservedNetwork::Bridge(have))) => bridge_steps(local, intent, have),
             (NetworkType::Ovn, Intent::Present, _) => Err(HostError::lasting(
                 format!("make the network `{}`", local.key.name),
                 "Unsupported",
@@ -71,10 +81,10 @@ impl Actuator for NetworkActuator {
         &self,
         host: &Host,
         local: &Local<NetworkSpec>,
-        steps: &[BridgeStep],
+        steps: &[NetworkStep],
     ) -> Result<Option<RejectedSetting>, HostError> {
-        match steps.contains(&BridgeStep::StartService) {
-            true => host.network.judge(&findable(local)).await,
+        match steps.contains(&NetworkStep::Bridge(BridgeStep::StartService)) {
+            true => host.network.judge(&or_bare(local, &wanted(host, local).await?)).await,
             false => Ok(None),
         }
     }
@@ -107,15 +117,24 @@ impl Actuator for NetworkActuator {
         &self,
         host: &Host,
         local: &Local<NetworkSpec>,
-        step: &BridgeStep,
+        step: &NetworkStep,
         _: &StepContext,
     ) -> Result<(), HostError> {
-        host.network.act(&findable(local), step).await
+        match step {
+            NetworkStep::Bridge(step) => host.network.act(&or_bare(local, &wanted(host, local).await?), step).await,
+            NetworkStep::Part(part) => host.network.set_part(&local.key.name, part).await,
+        }
+    }
+
+    fn computed(&self, _: &Local<NetworkSpec>, have: &ObservedNetwork) -> Config {
+        let ObservedNetwork::Bridge(have) = have else { return Config::default() };
+        let place = have.wanted.iter().filter_map(|wanted| wanted.fan.as_ref());
+        place.map(|place| (fan::ADDRESS.to_owned(), place.address.to_string())).collect()
     }
 
     fn notice(&self, _: &Local<NetworkSpec>, have: &ObservedNetwork) -> Option<Notice> {
-        let ObservedNetwork::Bridge(_, Some(blocked)) = have else { return None };
-        Some(Notice { reason: Condition::FIREWALL_DROPS, message: blocked.clone() })
+        let ObservedNetwork::Bridge(have) = have else { return None };
+        Some(Notice { reason: Condition::FIREWALL_DROPS, message: have.blocked.clone()? })
     }
 
     fn occupies(&self, local: &Local<NetworkSpec>) -> Vec<String> {
@@ -139,11 +158,47 @@ fn unmanaged(link: &Link) -> Value {
     })
 }
 
-fn wanted(local: &Local<NetworkSpec>, intent: Intent) -> Result<DesiredBridge, HostError> {
-    match intent {
-        Intent::Present => desired(local),
-        Intent::Absent => Ok(findable(local)),
+async fn observe_bridge(host: &Host, local: &Local<NetworkSpec>) -> Result<BridgeOnHost, HostError> {
+    let wanted = wanted(host, local).await?;
+    let desired = or_bare(local, &wanted);
+    let bridge = host.network.observe(&desired).await?;
+    let blocked = match bridge.as_ref().map(|bridge| &bridge.medium) {
+        Some(BridgeMedium::Ours(_)) => host.network.blocked_by_firewall(&desired).await?,
+        None | Some(BridgeMedium::Absent | BridgeMedium::Foreign { .. }) => None,
+    };
+    let mut differing = Vec::new();
+    for part in wanted.as_ref().map_or(NO_PARTS, |wanted| wanted.parts.clone()) {
+        differing.extend((!host.network.has_part(&desired.name, &part).await?).then_some(part));
     }
+    Ok(BridgeOnHost { wanted, bridge, blocked, differing })
+}
+
+fn bridge_steps(
+    local: &Local<NetworkSpec>,
+    intent: Intent,
+    have: &BridgeOnHost,
+) -> Result<Vec<NetworkStep>, HostError> {
+    let (desired, parts) = match (intent, &have.wanted) {
+        (Intent::Present, wanted) => (wanted.clone()?.bridge, have.differing.clone()),
+        // A part that is wanted or that differs may exist, but only among the files of the bridge.
+        (Intent::Absent, wanted) => {
+            let parts = wanted.iter().flat_map(|wanted| &wanted.parts).filter(|part| !part.is_empty());
+            let may_exist: Vec<BridgePart> = parts.chain(&have.differing).map(BridgePart::emptied).collect();
+            let has_files = have.bridge.as_ref().is_some_and(|bridge| bridge.files);
+            (findable(local), NO_PARTS.into_iter().filter(|part| has_files && may_exist.contains(part)).collect())
+        }
+    };
+    Ok(with_parts(steps(&desired, intent, have.bridge.as_ref())?, parts))
+}
+
+/// The outer error is one of the host; the inner one says why the bridge cannot be made.
+async fn wanted(host: &Host, local: &Local<NetworkSpec>) -> Result<Result<WholeBridge, HostError>, HostError> {
+    let links = if fan::is_fan(&local.spec.config) { host.network.links().await? } else { Vec::new() };
+    Ok(whole(local, &links))
+}
+
+fn or_bare(local: &Local<NetworkSpec>, wanted: &Result<WholeBridge, HostError>) -> DesiredBridge {
+    wanted.as_ref().map_or_else(|_| findable(local), |wanted| wanted.bridge.clone())
 }
 
 // A bridge with unreadable settings can still be observed and removed.

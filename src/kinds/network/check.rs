@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::raw;
 use super::settings::{Settings, Wrong, interface_fault, of};
-use super::{NetworkSpec, NetworkType};
+use super::{NetworkSpec, NetworkType, acls, fan, raw, tunnels};
 use crate::registry::Problem;
 use crate::unsupported::{ConfigMap, all_without_effect, refused, refused_field};
 use seedbed_host::{Cidr, Family};
@@ -30,7 +29,7 @@ pub fn check(key: &Key, spec: &NetworkSpec, members: &BTreeMap<MemberName, Confi
     problems.extend(refused_field("network", "type", spec.kind.as_str()).map(|problem| {
         problem
             .noting("needs Open vSwitch and an OVN control plane on every member")
-            .helping("use type: bridge, and bridge.external_interfaces to connect the members")
+            .helping("use type: bridge with bridge.mode: fan to connect the members")
     }));
     problems
 }
@@ -60,6 +59,9 @@ fn named(key: &Key, spec: &NetworkSpec) -> Vec<Problem> {
 fn bridge(key: &Key, config: &Config, members: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
     let settings = Settings(config);
     let mut problems: Vec<Problem> = wrong_values(settings).into_iter().map(in_config).collect();
+    let of_acls = ["ingress", "egress"].map(|direction| acls::default(&key.name, settings, direction).err());
+    let of_parts = of_acls.into_iter().chain([tunnels::tunnels(&key.name, settings).err()]).flatten();
+    problems.extend(of_parts.chain(fan::check(&key.name, config)).map(in_config));
     problems.extend(port_problems(key, settings, &["config"]));
     for (member, own) in members {
         problems.extend(port_problems(key, Settings(own), &["members", member.as_str()]));

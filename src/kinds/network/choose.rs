@@ -1,7 +1,7 @@
 //! Chooses subnets and NAT for a new bridge that leaves them open.
 
 use super::settings::{Settings, of};
-use super::{NetworkSpec, NetworkType};
+use super::{NetworkSpec, NetworkType, fan};
 use crate::registry::{Completion, Rng};
 use seedbed_host::{Cidr, Family};
 use seedbed_model::{ClusterState, Config, Key};
@@ -12,14 +12,18 @@ const THROWS_MAX: u32 = 10_000;
 pub const ABSENT: [(&str, &str); 2] = [("ipv4.address", NONE), ("ipv6.address", NONE)];
 
 const NONE: &str = "none";
+const FAN_NAT: &str = "ipv4.nat";
 
 /// Whether the system chooses values for such a network.
 pub fn chooses(spec: &NetworkSpec) -> bool {
-    spec.kind == NetworkType::Bridge && spec.config.value("bridge.mode") != Some("fan")
+    spec.kind == NetworkType::Bridge && !fan::is_fan(&spec.config)
 }
 
 /// Fills in addresses that are missing or `auto`, and enables NAT for chosen subnets.
 pub fn complete(spec: &mut NetworkSpec, with: &mut Completion<'_>) {
+    if fan::is_fan(&spec.config) {
+        return complete_fan(spec, with);
+    }
     if !chooses(spec) {
         return;
     }
@@ -39,9 +43,25 @@ pub fn complete(spec: &mut NetworkSpec, with: &mut Completion<'_>) {
     }
 }
 
+/// The underlay stays `auto` while no subnet has all members: each then uses the subnet of its first interface.
+fn complete_fan(spec: &mut NetworkSpec, with: &mut Completion<'_>) {
+    if is_left_open(&spec.config, fan::UNDERLAY) {
+        let chosen = held(with, fan::UNDERLAY).or_else(|| {
+            let members = with.around.state().of_kind(Key::MEMBER).filter_map(|it| on_wire(it.spec.text("address")));
+            fan::underlay_of(&members.map(|it| it.address).collect::<Vec<_>>()).map(|subnet| subnet.to_string())
+        });
+        spec.config.extend(chosen.map(|subnet| (fan::UNDERLAY.to_owned(), subnet)));
+    }
+    spec.config.entry(FAN_NAT.to_owned()).or_insert_with(|| "true".to_owned());
+}
+
 /// The keys that were chosen for a declaration.
 pub fn filled_in(declared: &NetworkSpec, held: &NetworkSpec) -> Vec<String> {
     let mut keys = Vec::new();
+    if fan::is_fan(&declared.config) {
+        let is_chosen = |key: &&str| is_left_open(&declared.config, key) && held.config.value(key).is_some();
+        keys.extend([fan::UNDERLAY, FAN_NAT].into_iter().filter(is_chosen).map(str::to_owned));
+    }
     for family in [Family::V4, Family::V6].into_iter().filter(|_| chooses(declared)) {
         let (address, nat) = (of(family, "address"), of(family, "nat"));
         let is_chosen = held.config.value(&address).is_some_and(|text| text != NONE);

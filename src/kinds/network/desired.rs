@@ -26,9 +26,13 @@ pub fn desired(local: &Local<NetworkSpec>) -> Result<DesiredBridge, HostError> {
         return Err(HostError::lasting(doing(), "Unsupported", problem.message)
             .hinting(format!("change `{}`", problem.path.last().map_or("config", String::as_str))));
     }
-    read(local, &config).map_err(|wrong| {
-        HostError::lasting(doing(), "InvalidConfig", wrong.message).hinting(format!("change `{}`", wrong.key))
-    })
+    read(local, &config).map_err(|wrong| invalid(local, wrong))
+}
+
+/// The error of a member for an unusable setting.
+pub fn invalid(local: &Local<NetworkSpec>, wrong: Wrong) -> HostError {
+    HostError::lasting(format!("make the bridge `{}`", local.key.name), "InvalidConfig", wrong.message)
+        .hinting(format!("change `{}`", wrong.key))
 }
 
 /// The minimum that is needed to find and remove a bridge, whatever its settings are.

@@ -1,12 +1,15 @@
 //! Networks. A `bridge` is created on every member, with addresses, firewall rules and a DHCP and DNS server. The types
 //! `macvlan`, `sriov` and `physical` only refer to an interface of each member.
 
+mod acls;
 mod actuator;
 mod check;
 mod choose;
 mod desired;
+mod fan;
 mod lint;
 mod lockout;
+mod parts;
 mod raw;
 #[cfg(test)]
 mod real_tests;
@@ -14,6 +17,7 @@ mod settings;
 mod steps;
 #[cfg(test)]
 mod tests;
+mod tunnels;
 
 use std::collections::BTreeMap;
 
@@ -23,10 +27,12 @@ use serde_json::{Value, json};
 
 use super::declared_object::DeclaredObject;
 use super::registry::{
-    AnyActuator, CellFormat, Column, Completion, Handling, KindNames, MemberAddress, ObjectChange, Problem, Rename,
-    Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
+    AnyActuator, CellFormat, Column, Completion, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem,
+    Rename, Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
 };
 use super::tables::restricted;
+#[doc(hidden)]
+pub use fan::{UNDERLAY as FAN_UNDERLAY, foreign_names, is_fan};
 pub use seedbed_host::{Cidr, Family};
 use seedbed_model::{Config, Finding, Key, MemberName, PlacementPolicy};
 
@@ -109,14 +115,10 @@ impl Resource for Network {
         KindNames { kind: "network", section: "networks", collection: "networks", noun: "network", spoken: "network" };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Everywhere;
     const SCOPE: Scope = Scope::Project { feature: "features.networks" };
+    const NAMES: &'static [&'static str] = &["network-acl"];
     const READS: &'static [&'static str] = &["network", "member"];
-    const HANDLING: Handling = Handling {
-        rename: Rename::Alone,
-        empty_below: &["forwards"],
-        shows_unmanaged: true,
-        subnets: &SUBNETS,
-        ..Handling::USUAL
-    };
+    const HANDLING: Handling =
+        Handling { rename: Rename::Alone, shows_unmanaged: true, subnets: &SUBNETS, ..Handling::USUAL };
     const TEXTS: Texts = Texts {
         exists_alone: "already exists",
         own_key: "member-specific key",
@@ -153,6 +155,11 @@ impl Resource for Network {
         check::check(key, spec, members)
     }
 
+    fn needs(&self, key: &Key, spec: &NetworkSpec) -> Vec<Need> {
+        let acls = acls::named(key, settings::Settings(&spec.config));
+        acls.into_iter().map(|acl| Need::required(acl, &["config", acls::ACLS])).collect()
+    }
+
     fn lint(&self, object: &dyn DeclaredObject) -> Vec<Finding> {
         lint::lint(object)
     }
@@ -182,7 +189,8 @@ impl Resource for Network {
     fn restarts(&self, keys: &[&str]) -> Option<&'static str> {
         let served = ["ipv4.address", "ipv6.address", "bridge.mtu", "raw.dnsmasq"];
         let is_served = |key: &&str| {
-            served.contains(key) || ["ipv4.dhcp", "ipv6.dhcp", "dns."].iter().any(|start| key.starts_with(start))
+            served.contains(key)
+                || ["ipv4.dhcp", "ipv6.dhcp", "dns.", "fan.", "bridge.mode"].iter().any(|start| key.starts_with(start))
         };
         keys.iter().any(is_served).then_some("its DHCP and DNS server")
     }
@@ -203,6 +211,10 @@ impl Resource for Network {
     fn needs_preflight(&self, spec: &NetworkSpec, own: &BTreeMap<MemberName, Config>, is_new: bool) -> bool {
         let has = |key: &str| own.values().chain([&spec.config]).any(|config| config.value(key).is_some());
         spec.kind == NetworkType::Bridge && (is_new || has("raw.dnsmasq") || has("bridge.external_interfaces"))
+    }
+
+    fn published_key(&self) -> Option<&'static str> {
+        Some(fan::ADDRESS)
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {

@@ -203,13 +203,15 @@ impl<'a> Settings<'a> {
         }
     }
 
-    fn one<T>(self, key: &str, wanted: &str, read: impl Fn(&str) -> Option<T>) -> Result<Option<T>, Wrong> {
+    /// A value that `read` understands; `wanted` describes it.
+    pub fn one<T>(self, key: &str, wanted: &str, read: impl Fn(&str) -> Option<T>) -> Result<Option<T>, Wrong> {
         let Some(text) = self.text(key) else { return Ok(None) };
         let wrong = || Wrong { code: "SB044", key: key.to_owned(), message: format!("`{text}` is not {wanted}") };
         read(text).map(Some).ok_or_else(wrong)
     }
 
-    fn list(self, key: &str) -> impl Iterator<Item = &'a str> {
+    /// The items of a list with commas.
+    pub fn list(self, key: &str) -> impl Iterator<Item = &'a str> {
         self.text(key).unwrap_or_default().split(',').map(str::trim).filter(|item| !item.is_empty())
     }
 }
@@ -263,7 +265,8 @@ fn read_range(text: &str, family: Family) -> Result<AddressRange, String> {
     }
 }
 
-fn is_domain(name: &str) -> bool {
+/// Whether a text is a domain name.
+pub fn is_domain(name: &str) -> bool {
     let is_label = |label: &str| {
         (1..=63).contains(&label.len())
             && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))

@@ -1,7 +1,39 @@
 //! Computes the steps for a bridge: the difference between the desired and the observed state. Pure.
 
+use std::fmt;
+
 use crate::registry::Intent;
-use seedbed_host::{BridgeFacts, BridgeMedium, BridgeStep, DesiredBridge, HostError, ObservedBridge, ServiceState};
+use seedbed_host::{
+    BridgeFacts, BridgeMedium, BridgePart, BridgeStep, DesiredBridge, HostError, ObservedBridge, ServiceState,
+};
+
+/// A step that changes a network.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NetworkStep {
+    /// Changes the bridge itself.
+    Bridge(BridgeStep),
+    /// Replaces one of its parts.
+    Part(BridgePart),
+}
+
+impl fmt::Display for NetworkStep {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Bridge(step) => step.fmt(f),
+            Self::Part(part) => part.fmt(f),
+        }
+    }
+}
+
+/// The steps of a bridge among those of its parts. ACLs are in force before the first packet passes, and until the interface
+/// is gone. Tunnels come last, because they need the address of the bridge, and the bridge works without them.
+pub fn with_parts(mut steps: Vec<BridgeStep>, parts: Vec<BridgePart>) -> Vec<NetworkStep> {
+    let forget = steps.pop_if(|step| *step == BridgeStep::Forget);
+    let is_early = |part: &BridgePart| forget.is_none() && !matches!(part, BridgePart::Tunnels(_));
+    let (early, late): (Vec<BridgePart>, Vec<BridgePart>) = parts.into_iter().partition(is_early);
+    let steps = early.into_iter().map(NetworkStep::Part).chain(steps.into_iter().map(NetworkStep::Bridge));
+    steps.chain(late.into_iter().map(NetworkStep::Part)).chain(forget.map(NetworkStep::Bridge)).collect()
+}
 
 /// The steps, in order.
 ///

@@ -1,13 +1,16 @@
 //! Network ACLs: firewall rules that networks and interfaces name in `security.acls`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
-use super::registry::{Handling, KindNames, Problem, Resource, Scope, UnknownFields, lenient};
-use super::unsupported::{ONLY_ON_LXD, only_on_lxd};
+use super::registry::{Handling, KindNames, Problem, Rename, Resource, Scope, UnknownFields, lenient};
+use super::tables::value::hostname_fault;
 use seedbed_model::{Config, Key, MemberName, PlacementPolicy};
+
+pub use crate::acl_rule::AclRule;
 
 /// One ACL.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -31,48 +34,6 @@ pub struct NetworkAclSpec {
     pub unknown: UnknownFields,
 }
 
-/// One rule. A field that is left out matches every packet.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(deny_unknown_fields, rename = "acl-rule")]
-pub struct AclRule {
-    /// What happens to a packet that matches.
-    #[schemars(extend("enum" = ["allow", "allow-stateless", "reject", "drop"]))]
-    pub action: String,
-    /// Whether the rule is in force, and whether its packets are logged.
-    #[serde(default = "enabled")]
-    #[schemars(extend("enum" = ["enabled", "disabled", "logged"]))]
-    pub state: String,
-    /// Free text.
-    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
-    pub description: String,
-    /// Addresses, ranges, subnets or names of ACLs, separated by commas.
-    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
-    pub source: String,
-    /// The same for the destination.
-    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
-    pub destination: String,
-    /// The protocol.
-    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
-    #[schemars(extend("enum" = ["", "icmp4", "icmp6", "tcp", "udp"]))]
-    pub protocol: String,
-    /// Ports and ranges of ports, separated by commas.
-    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
-    pub source_port: String,
-    /// The same for the destination.
-    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
-    pub destination_port: String,
-    /// The number of an ICMP type.
-    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
-    pub icmp_type: String,
-    /// The number of an ICMP code.
-    #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
-    pub icmp_code: String,
-}
-
-fn enabled() -> String {
-    "enabled".to_owned()
-}
-
 /// The kind.
 pub struct NetworkAcl;
 
@@ -88,13 +49,40 @@ impl Resource for NetworkAcl {
     };
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Record;
     const SCOPE: Scope = Scope::Project { feature: "features.networks" };
-    const HANDLING: Handling = ONLY_ON_LXD;
+    const HANDLING: Handling = Handling { rename: Rename::Always, ..Handling::USUAL };
 
     fn entities(&self, _: &NetworkAclSpec) -> Vec<&'static str> {
         vec!["network-acl"]
     }
 
-    fn check(&self, key: &Key, _: &NetworkAclSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
-        only_on_lxd(key)
+    fn check(&self, key: &Key, spec: &NetworkAclSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
+        let text = |fault| format!("`{}` cannot name a network ACL: {fault}", key.name);
+        let name = hostname_fault(&key.name).map(|fault| Problem::at_value("SB018", &["name"], text(fault)));
+        name.into_iter()
+            .chain(check_rules("ingress", &spec.ingress))
+            .chain(check_rules("egress", &spec.egress))
+            .collect()
     }
+
+    fn shown(&self) -> Vec<(&'static str, Value)> {
+        vec![("ingress", json!([])), ("egress", json!([]))]
+    }
+
+    fn patch_is_put(&self) -> bool {
+        true
+    }
+}
+
+fn check_rules(direction: &str, rules: &[AclRule]) -> Vec<Problem> {
+    let mut seen = HashSet::new();
+    let problem = |(position, rule): (usize, &AclRule)| {
+        let (at, which) = (position.to_string(), format!("{direction} rule {}", position + 1));
+        if !seen.insert(json!(rule).to_string()) {
+            return Some(Problem::at_value("SB052", &[direction, &at], format!("{which} repeats an earlier one")));
+        }
+        let fault = rule.entry().err()?;
+        let text = format!("{which}: `{}`: {}", fault.field, fault.message);
+        Some(Problem::at_value(fault.code, &[direction, &at, fault.field], text))
+    };
+    rules.iter().enumerate().filter_map(problem).collect()
 }

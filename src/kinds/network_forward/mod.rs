@@ -1,14 +1,21 @@
 //! Network forwards: ports of an address that lead to instances. On a bridge, a forward belongs to one member.
 
+mod actuator;
+mod check;
+
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::listen_address;
-use super::registry::{Handling, KindNames, Need, Parent, Problem, Resource, Scope, UnknownFields, lenient};
-use super::unsupported::{ONLY_ON_LXD, only_on_lxd};
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy};
+use super::registry::{
+    AnyActuator, Handling, KindNames, Need, OtherObjects, Parent, Problem, Resource, Routes, Scope, UnknownFields,
+    lenient,
+};
+use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec};
 
 const PARENT: Parent = Parent { field: "network", separator: "/forwards/" };
 
@@ -56,6 +63,19 @@ pub struct ForwardedPort {
 /// The kind.
 pub struct NetworkForward;
 
+impl NetworkForward {
+    /// The name of the forward of an address on a network.
+    pub fn name(network: &str, listen: IpAddr) -> String {
+        format!("{network}{}{}", PARENT.separator, listen_address::name_of(&listen.to_string()))
+    }
+
+    /// The network and the listen address of a forward.
+    pub fn split(key: &Key) -> Option<(&str, IpAddr)> {
+        let (network, name) = PARENT.split(key)?;
+        Some((network, listen_address::address_of(name).parse().ok()?))
+    }
+}
+
 impl Resource for NetworkForward {
     type Spec = NetworkForwardSpec;
 
@@ -69,14 +89,27 @@ impl Resource for NetworkForward {
     const PLACEMENT_POLICY: PlacementPolicy = PlacementPolicy::Fixed;
     const SCOPE: Scope = Scope::Project { feature: "features.networks" };
     const NAMES: &'static [&'static str] = &["network"];
-    const HANDLING: Handling = Handling { parent: Some(PARENT), ..ONLY_ON_LXD };
+    const READS: &'static [&'static str] = &["network-forward", "member"];
+    const HANDLING: Handling = Handling { parent: Some(PARENT), routes: Routes::Own, ..Handling::USUAL };
 
     fn entities(&self, _: &NetworkForwardSpec) -> Vec<&'static str> {
         vec!["network-forward"]
     }
 
-    fn check(&self, key: &Key, _: &NetworkForwardSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
-        only_on_lxd(key).into_iter().chain(listen_address::problem(&PARENT, key)).collect()
+    fn check(&self, key: &Key, spec: &NetworkForwardSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
+        listen_address::problem(&PARENT, key).or_else(|| check::rules(key, spec).err()).into_iter().collect()
+    }
+
+    fn check_with_others(&self, key: &Key, spec: &Spec, others: &mut dyn OtherObjects) -> Vec<Problem> {
+        spec.read().map(|spec| check::with_others(key, &spec, others.state())).unwrap_or_default()
+    }
+
+    fn shown(&self) -> Vec<(&'static str, Value)> {
+        vec![("ports", json!([]))]
+    }
+
+    fn actuator(&self) -> Option<&'static dyn AnyActuator> {
+        Some(&actuator::ForwardActuator)
     }
 
     fn needs(&self, key: &Key, _: &NetworkForwardSpec) -> Vec<Need> {

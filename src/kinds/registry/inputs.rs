@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use data_encoding::HEXLOWER;
 use serde::Serialize;
+use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 
 use seedbed_model::{Config, Key, MemberName, Object, Placement, Spec};
@@ -38,7 +39,7 @@ impl ContentInput {
     /// The input `key` on `member`; `object` is the stored object.
     pub fn of(key: Key, object: Option<&Object>, member: &MemberName) -> Self {
         let own = |object: &Object| object.placements.get(member).map(|it| it.config.clone()).unwrap_or_default();
-        let content = object.map(|object| InputContent { spec: object.spec.clone(), config: own(object) });
+        let content = object.map(|object| InputContent { spec: with_published(object), config: own(object) });
         Self { key, content }
     }
 
@@ -91,6 +92,16 @@ impl Inputs {
         }
         digest(&self.named.iter().collect::<Vec<_>>())
     }
+}
+
+/// The spec of an object, with the values that its members publish to each other.
+fn with_published(object: &Object) -> Spec {
+    let mut spec = object.spec.clone();
+    let Some(key) = crate::of(&object.key).and_then(crate::Kind::published_key) else { return spec };
+    let published = object.assigned().filter_map(|(member, placement)| Some((member, placement.config.value(key)?)));
+    let members: Map<String, Value> = published.map(|(member, value)| (member.to_string(), value.into())).collect();
+    spec.0.extend((!members.is_empty()).then(|| ("members".to_owned(), members.into())));
+    spec
 }
 
 fn digest(value: &impl Serialize) -> String {

@@ -124,6 +124,16 @@ pub trait Kind: Send + Sync {
     fn visibility(&self) -> Option<VisibilityRule>;
     /// See [`Resource::shown`].
     fn shown(&self) -> Vec<(&'static str, serde_json::Value)>;
+    /// See [`Resource::patch_is_put`].
+    #[doc(hidden)]
+    fn patch_is_put(&self) -> bool {
+        false
+    }
+    /// See [`Resource::published_key`].
+    #[doc(hidden)]
+    fn published_key(&self) -> Option<&'static str> {
+        None
+    }
     /// See [`Resource::actuator`].
     fn actuator(&self) -> Option<&'static dyn AnyActuator>;
 }
@@ -369,6 +379,14 @@ impl<R: Resource> Kind for R {
 
     fn shown(&self) -> Vec<(&'static str, serde_json::Value)> {
         Resource::shown(self)
+    }
+
+    fn patch_is_put(&self) -> bool {
+        Resource::patch_is_put(self)
+    }
+
+    fn published_key(&self) -> Option<&'static str> {
+        Resource::published_key(self)
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {

@@ -259,6 +259,18 @@ pub trait Resource: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// Whether LXD's `PATCH` merges only the configuration, and empties other fields that it leaves out.
+    #[doc(hidden)]
+    fn patch_is_put(&self) -> bool {
+        false
+    }
+
+    /// The member-specific key that other members read: an input has its values in the field `members` of its spec.
+    #[doc(hidden)]
+    fn published_key(&self) -> Option<&'static str> {
+        None
+    }
+
     /// The actuator; `None` for kinds without an effect on hosts.
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
         None

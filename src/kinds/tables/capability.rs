@@ -178,6 +178,7 @@ mod tests {
             ("device", "a device"),
             ("network", "a network"),
             ("nic-network", "the network of an interface"),
+            ("forward-network", "the network of a forward"),
             ("pool-driver", "a storage pool"),
             ("volume-field", "a volume"),
         ];
@@ -234,6 +235,6 @@ mod tests {
         assert_eq!(support("instance", "snapshots.schedule", "@daily"), Some(Support::Works));
         assert_eq!(support("instance", "snapshots.schedule", "@daily,@startup"), Some(Support::NoEffect));
         assert_eq!(support("server", "storage.images_volume", "data/images"), Some(Support::NoEffect));
-        assert_eq!(summary("network-bridge", "bridge.mode"), "works; refused when `fan`");
+        assert_eq!(summary("network-bridge", "bridge.driver"), "works; refused when `openvswitch`");
     }
 }

@@ -33,6 +33,7 @@ const PRIVILEGES: &[Privilege] = &[
     privilege("config", "backups.database.*", "decides which backups of the database are kept"),
     privilege("config", "cluster.upgrade", "can close the way back from an upgrade"),
     privilege("network", "raw.*", "is passed to a program that runs as root"),
+    privilege("network-forward", "", "redirects traffic of the host"),
     privilege("profile", "raw.*", "is passed to the program that starts instances as root"),
     privilege("instance", "raw.*", "is passed to the program that starts instances as root"),
     privilege("profile", "security.privileged", "makes the root of an instance that of the host"),

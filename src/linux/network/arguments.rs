@@ -12,6 +12,8 @@ pub mod file {
     pub const LEASES: &str = "dnsmasq.leases";
     /// The addresses that are reserved for certain clients.
     pub const HOSTS: &str = "dnsmasq.hosts";
+    /// The servers of other members, by the names that they know. Only a fan bridge has it.
+    pub const SERVERS: &str = "dnsmasq.servers";
     /// Settings of the operator.
     pub const RAW: &str = "dnsmasq.raw";
     /// Its standard error, with the reason when it does not start.

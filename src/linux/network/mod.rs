@@ -5,6 +5,8 @@ mod firewall;
 mod kernel;
 mod leases;
 mod links;
+mod part_rules;
+mod parts;
 mod release;
 mod reservations;
 mod rules;
@@ -12,6 +14,7 @@ mod ruleset;
 mod service;
 mod sysctl;
 mod trial;
+mod tunnels;
 mod watch;
 
 use std::path::{Path, PathBuf};
@@ -22,11 +25,12 @@ use rtnetlink::LinkUnspec;
 use sha2::{Digest, Sha256};
 
 use self::firewall::Firewalls;
+use self::rules::RuleTable;
 use self::watch::Watch;
 use super::Runner;
 use super::files::Files;
 use seedbed_host::{
-    BridgeFacts, BridgeMedium, BridgeStep, Cidr, DesiredBridge, Disturbance, Family, HostError, HostFuture,
+    BridgeFacts, BridgeMedium, BridgePart, BridgeStep, Cidr, DesiredBridge, Disturbance, Family, HostError, HostFuture,
     HostNetwork, Lease, Link, ObservedBridge, Reach, RejectedSetting, Reservation, ServiceState,
 };
 
@@ -77,6 +81,7 @@ impl LinuxNetwork {
         let files = self.files(&desired.name);
         let link = self.kernel.link(&desired.name).await?;
         let index = link.as_ref().map(|link| link.index);
+        let rules = desired.rules.as_ref().map(|rules| ruleset::load(&desired.name, rules));
         let observed = ObservedBridge {
             medium: match link {
                 None => BridgeMedium::Absent,
@@ -88,7 +93,7 @@ impl LinuxNetwork {
                 }
                 Some(link) => BridgeMedium::Foreign { what: foreign(&link) },
             },
-            rules: rules::state(self.runner.as_ref(), &files, desired).await?,
+            rules: RuleTable::of_bridge(self.runner.as_ref(), &files, &desired.name).state(rules.as_deref()).await?,
             service: service::state(&files, desired, index),
             not_forwarded: desired.forward.iter().copied().filter(|family| !sysctl::forwards(*family)).collect(),
             files: files.exist(),
@@ -160,10 +165,10 @@ impl LinuxNetwork {
             BridgeStep::Attach(port) => self.attach(desired, port).await,
             BridgeStep::Detach(port) => self.detach(desired, port).await,
             BridgeStep::LoadRules => match &desired.rules {
-                Some(wanted) => rules::load(runner, &files, name, wanted).await,
+                Some(wanted) => RuleTable::of_bridge(runner, &files, name).load(&ruleset::load(name, wanted)).await,
                 None => Ok(()),
             },
-            BridgeStep::DropRules => rules::remove(runner, &files, name).await,
+            BridgeStep::DropRules => RuleTable::of_bridge(runner, &files, name).remove().await,
             BridgeStep::StartService => match &desired.service {
                 Some(wanted) => service::start(&files, name, wanted, Some(self.ours(desired).await?.index)).await,
                 None => Ok(()),
@@ -289,6 +294,14 @@ impl HostNetwork for LinuxNetwork {
 
     fn blocked_by_firewall<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<String>> {
         Box::pin(async move { Ok(self.firewalls.check(bridge).await) })
+    }
+
+    fn has_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, bool> {
+        Box::pin(self.has_part_now(bridge, part))
+    }
+
+    fn set_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, ()> {
+        Box::pin(self.set_part_now(bridge, part))
     }
 
     fn links(&self) -> HostFuture<'_, Vec<Link>> {

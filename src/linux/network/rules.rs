@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{digest, ruleset};
 use crate::files::Files;
 use crate::{Output, Runner, ToolCommand};
-use seedbed_host::{DesiredBridge, HostError, Rules, ServiceState};
+use seedbed_host::{HostError, ServiceState};
 
 const RECORD: &str = "rules.json";
 
@@ -20,59 +20,79 @@ struct Record {
     installed: Option<String>,
 }
 
-/// Compares the rules of a bridge with the desired ones.
-pub async fn state(runner: &dyn Runner, files: &Files, desired: &DesiredBridge) -> Result<ServiceState, HostError> {
-    // The record is written before the rules are loaded. Without a record there are no rules.
-    let Some(record) = files.read::<Record>(RECORD) else { return Ok(ServiceState::Absent) };
-    let listed = match list(runner, &desired.name).await {
-        Ok(Some(listed)) => listed,
-        Ok(None) => return Ok(ServiceState::Absent),
-        // The rest of the bridge works without the tool. Loading the rules reports that it is missing.
-        Err(error) if error.reason == "MissingTool" => return Ok(ServiceState::Absent),
-        Err(error) => return Err(error),
-    };
-    let text = desired.rules.as_ref().map(|rules| ruleset::load(&desired.name, rules));
-    if text.is_none_or(|text| digest(&[&text]) != record.desired_digest) {
-        return Ok(ServiceState::Otherwise);
+/// A table of nftables, and the file with its record.
+pub struct RuleTable<'a> {
+    /// Runs `nft`.
+    pub runner: &'a dyn Runner,
+    /// The directory of the record.
+    pub files: Files,
+    /// The name of the record.
+    pub record: String,
+    /// The name of the table.
+    pub name: String,
+    /// What it holds, for errors.
+    pub what: String,
+}
+
+impl<'a> RuleTable<'a> {
+    /// The table with the NAT and the firewall of a bridge.
+    pub fn of_bridge(runner: &'a dyn Runner, files: &Files, bridge: &str) -> Self {
+        let (name, what) = (ruleset::table(bridge), format!("the packet rules of the bridge `{bridge}`"));
+        Self { runner, files: files.clone(), record: RECORD.to_owned(), name, what }
     }
-    match record.installed {
-        Some(installed) if installed == listed => Ok(ServiceState::AsDesired),
-        Some(_) => Ok(ServiceState::Otherwise),
-        None => {
-            files.write(RECORD, &Record { installed: Some(listed), ..record })?;
-            Ok(ServiceState::AsDesired)
+
+    /// Compares the table with the text that would load it; `None` when it is not wanted.
+    pub async fn state(&self, text: Option<&str>) -> Result<ServiceState, HostError> {
+        // The record is written before the rules are loaded. Without a record there are no rules.
+        let Some(record) = self.files.read::<Record>(&self.record) else { return Ok(ServiceState::Absent) };
+        let listed = match self.list().await {
+            Ok(Some(listed)) => listed,
+            Ok(None) => return Ok(ServiceState::Absent),
+            // The rest of the bridge works without the tool. Loading the rules reports that it is missing.
+            Err(error) if error.reason == "MissingTool" => return Ok(ServiceState::Absent),
+            Err(error) => return Err(error),
+        };
+        if text.is_none_or(|text| digest(&[text]) != record.desired_digest) {
+            return Ok(ServiceState::Otherwise);
+        }
+        match record.installed {
+            Some(installed) if installed == listed => Ok(ServiceState::AsDesired),
+            Some(_) => Ok(ServiceState::Otherwise),
+            None => {
+                self.files.write(&self.record, &Record { installed: Some(listed), ..record })?;
+                Ok(ServiceState::AsDesired)
+            }
         }
     }
-}
 
-/// Loads the rules of a bridge in one transaction.
-pub async fn load(runner: &dyn Runner, files: &Files, bridge: &str, rules: &Rules) -> Result<(), HostError> {
-    let text = ruleset::load(bridge, rules);
-    files.write(RECORD, &Record { desired_digest: String::new(), installed: None })?;
-    let doing = format!("load the packet rules of the bridge `{bridge}`");
-    nft(runner, ["-f", "-"], &text).await?.checked(&doing)?;
-    files.write(RECORD, &Record { desired_digest: digest(&[&text]), installed: None })
-}
-
-/// Removes the rules of a bridge. There need not be any.
-pub async fn remove(runner: &dyn Runner, files: &Files, bridge: &str) -> Result<(), HostError> {
-    let doing = format!("remove the packet rules of the bridge `{bridge}`");
-    nft(runner, ["-f", "-"], &ruleset::removal(bridge)).await?.checked(&doing)?;
-    files.remove(RECORD)
-}
-
-/// The digest of the present rules of a bridge; `None` when there are none.
-async fn list(runner: &dyn Runner, bridge: &str) -> Result<Option<String>, HostError> {
-    let output = nft(runner, ["-j", "list", "table", "inet", &ruleset::table(bridge)], "").await?;
-    if !output.is_good() && output.stderr.contains("No such file or directory") {
-        return Ok(None);
+    /// Loads the rules in one transaction.
+    pub async fn load(&self, text: &str) -> Result<(), HostError> {
+        self.files.write(&self.record, &Record { desired_digest: String::new(), installed: None })?;
+        nft(self.runner, ["-f", "-"], text).await?.checked(&format!("load {}", self.what))?;
+        self.files.write(&self.record, &Record { desired_digest: digest(&[text]), installed: None })
     }
-    let doing = format!("list the packet rules of the bridge `{bridge}`");
-    let text = output.checked(&doing)?;
-    let mut listed: Value = serde_json::from_str(&text)
-        .map_err(|cause| HostError::passing(doing, "UnreadableAnswer", format!("nft wrote no JSON: {cause}")))?;
-    drop_handles(&mut listed);
-    Ok(Some(digest(&[&listed.to_string()])))
+
+    /// Removes the rules. There need not be any.
+    pub async fn remove(&self) -> Result<(), HostError> {
+        nft(self.runner, ["-f", "-"], &ruleset::removal(&self.name))
+            .await?
+            .checked(&format!("remove {}", self.what))?;
+        self.files.remove(&self.record)
+    }
+
+    /// The digest of the present rules; `None` when there are none.
+    async fn list(&self) -> Result<Option<String>, HostError> {
+        let output = nft(self.runner, ["-j", "list", "table", "inet", &self.name], "").await?;
+        if !output.is_good() && output.stderr.contains("No such file or directory") {
+            return Ok(None);
+        }
+        let doing = format!("list {}", self.what);
+        let text = output.checked(&doing)?;
+        let mut listed: Value = serde_json::from_str(&text)
+            .map_err(|cause| HostError::passing(doing, "UnreadableAnswer", format!("nft wrote no JSON: {cause}")))?;
+        drop_handles(&mut listed);
+        Ok(Some(digest(&[&listed.to_string()])))
+    }
 }
 
 // The kernel assigns new handles at each load, and the first entry has the version of the tool. Neither is part of the

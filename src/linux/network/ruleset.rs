@@ -9,10 +9,9 @@ pub fn table(bridge: &str) -> String {
     format!("seedbed.{bridge}")
 }
 
-/// The text that removes the rules of a bridge. It is valid when there are none, too.
-pub fn removal(bridge: &str) -> String {
+/// The text that removes a table. It is valid when there is none, too.
+pub fn removal(table: &str) -> String {
     // A table must exist to be deleted.
-    let table = table(bridge);
     format!("table inet {table}\ndelete table inet {table}\n")
 }
 
@@ -28,10 +27,18 @@ pub fn load(bridge: &str, rules: &Rules) -> String {
         ),
         ("input", "type filter hook input priority 0", lines(&families, |family, rules| input(bridge, family, rules))),
     ];
-    let mut text = removal(bridge);
-    let _ = writeln!(text, "table inet {} {{", table(bridge));
+    replacement(&table(bridge), &chains)
+}
+
+/// The text that replaces a table in one transaction. Each chain has a name, a hook unless it is only jumped to, and rules.
+pub fn replacement(table: &str, chains: &[(&str, &str, Vec<String>)]) -> String {
+    let mut text = removal(table);
+    let _ = writeln!(text, "table inet {table} {{");
     for (name, hook, rules) in chains.iter().filter(|(_, _, rules)| !rules.is_empty()) {
-        let _ = writeln!(text, "  chain {name} {{\n    {hook}; policy accept;");
+        let _ = writeln!(text, "  chain {name} {{");
+        if !hook.is_empty() {
+            let _ = writeln!(text, "    {hook}; policy accept;");
+        }
         rules.iter().for_each(|rule| {
             let _ = writeln!(text, "    {rule}");
         });
@@ -82,7 +89,7 @@ fn input(bridge: &str, family: Family, rules: &FamilyRules) -> Vec<String> {
     lines
 }
 
-fn protocol(family: Family) -> &'static str {
+pub fn protocol(family: Family) -> &'static str {
     match family {
         Family::V4 => "ip",
         Family::V6 => "ip6",

@@ -162,7 +162,9 @@ pub fn line(files: &Files, bridge: &str, service: &Service) -> Vec<String> {
     let groups = fs::read_to_string("/etc/group").unwrap_or_default();
     let has_nogroup = groups.lines().any(|line| line.starts_with("nogroup:"));
     let run_as = ServerUser { user: "nobody", group: if has_nogroup { "nogroup" } else { "nobody" } };
-    arguments(bridge, service, files.dir(), &run_as)
+    let servers = Some(files.path(file::SERVERS)).filter(|path| path.exists());
+    let servers = servers.map(|path| format!("--servers-file={}", path.display()));
+    arguments(bridge, service, files.dir(), &run_as).into_iter().chain(servers).collect()
 }
 
 fn spawn(files: &Files, arguments: &[String], doing: &str) -> Result<Child, HostError> {

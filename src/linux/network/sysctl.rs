@@ -22,6 +22,22 @@ pub fn forward(family: Family) -> Result<(), HostError> {
     write(&forwarding(family), "1").map_err(|cause| failed(&doing, &cause))
 }
 
+/// Whether an interface answers ARP for addresses that the machine reaches through other interfaces.
+pub fn proxies_arp(interface: &str) -> bool {
+    read(&Path::new(ROOT).join(format!("ipv4/conf/{interface}/proxy_arp"))).is_some_and(|value| value == "1")
+}
+
+/// Enables or disables that. The answers are not delayed, because nobody else would give one.
+pub fn proxy_arp(interface: &str, on: bool) -> Result<(), HostError> {
+    if proxies_arp(interface) == on {
+        return Ok(());
+    }
+    let set = |name: String, value: &str| write(&Path::new(ROOT).join(name), value);
+    set(format!("ipv4/neigh/{interface}/proxy_delay"), "0")
+        .and_then(|()| set(format!("ipv4/conf/{interface}/proxy_arp"), if on { "1" } else { "0" }))
+        .map_err(|cause| failed(&format!("set proxy ARP for `{interface}`"), &cause))
+}
+
 /// Whether IPv6 is enabled on an interface.
 pub fn speaks_ipv6(interface: &str) -> bool {
     read(&of_interface(interface).join("disable_ipv6")).is_some_and(|value| value == "0")

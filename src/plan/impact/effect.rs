@@ -36,10 +36,11 @@ impl Plan {
         self.changes.iter().filter(exists).map(PlannedChange::stored_key).collect()
     }
 
-    /// The changed objects, and the instances that inherit from them. The plan must have its [users](Self::with_users).
+    /// The changed objects, and those that take content from them. The plan must have its [users](Self::with_users).
     #[doc(hidden)]
     pub fn reached(&self) -> Vec<Key> {
-        let inherited = self.changes.iter().filter(|it| it.action == Action::Update && is_heritable(&it.key));
+        let is_input = |key: &Key| is_heritable(key) || seedbed_kinds::is_input_everywhere(key);
+        let inherited = self.changes.iter().filter(|it| it.action == Action::Update && is_input(&it.key));
         let mut heirs: BTreeSet<&Key> = inherited.flat_map(|change| &change.used_by).collect();
         for change in &self.changes {
             heirs.remove(&change.key);

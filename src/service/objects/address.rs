@@ -3,14 +3,16 @@
 use seedbed_api::paths;
 use seedbed_kinds as kinds;
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_model::Key;
 
 /// The path of an object; `None` for an unknown kind.
 pub fn address(key: &Key) -> Option<String> {
     let collection = kinds::of(key)?.words().collection;
-    let path = match VolumeName::of(key) {
-        Some(volume) => paths::volume(volume.pool, volume.name),
-        None => format!("{}/{collection}/{}", paths::SERVER, paths::escape(&key.name)),
+    let path = match (VolumeName::of(key), NetworkForward::split(key)) {
+        (Some(volume), _) => paths::volume(volume.pool, volume.name),
+        (None, Some((network, listen))) => paths::forward(network, listen),
+        (None, None) => format!("{}/{collection}/{}", paths::SERVER, paths::escape(&key.name)),
     };
     let project = (!key.project.is_default()).then(|| format!("project={}", paths::escape(key.project.as_str())));
     let target = key.location.as_ref().map(|member| format!("target={}", paths::escape(member.as_str())));

@@ -9,6 +9,7 @@ use hyper::{HeaderMap, Method};
 use serde_json::{Map, Value};
 
 use super::path::ObjectPath;
+use super::users::wait_for_users;
 use super::view;
 use crate::access::caller::Caller;
 use crate::commit::removal_check::{self, undelete_hint};
@@ -44,7 +45,11 @@ fn replaced(now: Map<String, Value>, mut fields: Map<String, Value>) -> Map<Stri
     for (field, shown) in now {
         let given = fields.entry(field).or_insert(Value::Null);
         if given.is_null() {
-            *given = if shown.is_string() { Value::String(String::new()) } else { Value::Object(Map::new()) };
+            *given = match shown {
+                Value::String(_) => Value::String(String::new()),
+                Value::Array(_) => Value::Array(Vec::new()),
+                _ => Value::Object(Map::new()),
+            };
         }
     }
     fields
@@ -123,7 +128,10 @@ impl ObjectUpdate<'_> {
         let now = view::editable(&shown);
         check_match(self.headers, &now)?;
         let mut fields = self.fields.clone();
-        if *self.method == Method::PATCH {
+        if *self.method == Method::PATCH && kind.patch_is_put() {
+            let config = now.clone().into_iter().filter(|(field, _)| field == "config").collect();
+            fields = replaced(now, merged(config, fields));
+        } else if *self.method == Method::PATCH {
             fields = merged(now, fields);
         } else if kind.handling().in_lxd {
             fields = replaced(now, fields);
@@ -154,6 +162,7 @@ pub async fn update(
         decided
     };
     let key = commit(server, caller, path, &extent, decide).await?;
+    wait_for_users(server, &key, WAIT).await?;
     wait_until_done(server, &key, update.target).await.map_err(|error| match &change {
         Some((before, spec)) => with_revert_hint(error, before, spec, update.target),
         None => error,

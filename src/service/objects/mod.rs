@@ -7,5 +7,6 @@ pub mod listing;
 pub mod lost_revisions;
 pub mod path;
 pub mod records;
+mod users;
 pub mod view;
 pub mod volume;

@@ -112,7 +112,7 @@ fn shown_placement<'a>(object: &'a Object, target: Option<&MemberName>) -> Optio
 
 /// The fields of an object that a `PUT` replaces.
 pub fn editable(shown: &Value) -> Map<String, Value> {
-    let editable = ["config", "description", "devices"];
+    let editable = ["config", "description", "devices", "egress", "ingress", "ports"];
     let fields = shown.as_object().cloned().unwrap_or_default();
     fields.into_iter().filter(|(field, _)| editable.contains(&field.as_str())).collect()
 }

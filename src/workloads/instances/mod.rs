@@ -8,6 +8,7 @@ mod copy;
 pub mod create;
 pub mod ephemeral;
 pub mod exec;
+pub mod fan_names;
 mod names;
 pub mod place;
 pub mod power;

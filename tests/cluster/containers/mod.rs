@@ -1,12 +1,15 @@
 //! Real containers on real members: their devices, their networks, and what they survive.
 
+mod acls;
 mod failures;
+mod forwards;
 mod guest_api;
 mod halt;
 mod hostile;
 mod hotplug;
 mod low_level;
 mod networks;
+mod overlays;
 mod proxies;
 mod schedule;
 mod survival;

@@ -1,6 +1,5 @@
 networks:
 - name: br0
   config:
-    bridge.mode: fan
-    tunnel.t1.protocol: vxlan
-    security.acls: web
+    bridge.driver: openvswitch
+    tunnel.t1.protocol: gre

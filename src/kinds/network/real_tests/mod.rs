@@ -117,12 +117,10 @@ impl Machine {
 
     async fn facts(&self) -> BridgeFacts {
         let local = typed(NONE);
-        match NetworkActuator.observe(&self.host, &local).await.expect("it can be looked at") {
-            Some(super::actuator::ObservedNetwork::Bridge(observed, _)) => match observed.medium {
-                BridgeMedium::Ours(facts) => facts,
-                other => panic!("it should be ours: {other:?}"),
-            },
-            _ => panic!("there should be a bridge"),
+        let bridge = super::desired::desired(&local).expect("a bridge");
+        match self.host.network.observe(&bridge).await.expect("it can be looked at").map(|it| it.medium) {
+            Some(BridgeMedium::Ours(facts)) => facts,
+            other => panic!("it should be ours: {other:?}"),
         }
     }
 

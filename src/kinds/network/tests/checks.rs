@@ -154,18 +154,26 @@ const WRONG: &[(&[(&str, &str)], &str)] = &[
         "SB045 config/bridge.external_interfaces: the bridge `br0` cannot be attached to itself",
     ),
     (
-        &[("security.acls", "web")],
-        "SB047 config/security.acls: network ACLs are not supported, and a bridge without them would be open",
+        &[("fan.underlay_subnet", "auto")],
+        "SB042 config/fan.underlay_subnet: `fan.underlay_subnet` needs `bridge.mode: fan`",
     ),
     (
-        &[("bridge.mode", "fan")],
-        "SB047 config/bridge.mode: fan bridges are not supported: they need a kernel that only Ubuntu builds",
+        &[("bridge.mode", "fan"), ("ipv4.address", "10.0.0.1/24")],
+        "SB042 config/ipv4.address: a fan bridge takes no `ipv4.address`: each member derives its own addresses",
+    ),
+    (
+        &[("bridge.mode", "fan"), ("fan.overlay_subnet", "250.1.0.0/16"), ("fan.underlay_subnet", "10.1.0.0/16")],
+        "SB042 config/fan.underlay_subnet: `10.1.0.0/16` is no IPv4 subnet of a size from /24 to /30, which fits into the overlay 250.1.0.0/16",
+    ),
+    (
+        &[("tunnel.a b.protocol", "vxlan")],
+        "SB045 config/tunnel.a b.protocol: the interface of this tunnel cannot be called `br0-a b`: it may contain letters, digits, `-`, `_` and `.`",
     ),
     (
         &[("bridge.driver", "openvswitch")],
         "SB047 config/bridge.driver: bridges of Open vSwitch are not supported: use native",
     ),
-    (&[("tunnel.a.protocol", "vxlan")], "SB047 config/tunnel.a.protocol: tunnels are not supported"),
+    (&[("tunnel.a.protocol", "gre")], "SB047 config/tunnel.a.protocol: GRE tunnels are not supported: use vxlan"),
 ];
 
 #[test]

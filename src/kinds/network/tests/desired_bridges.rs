@@ -68,6 +68,6 @@ fn hardware_addresses_are_fixed_and_differ_between_members() {
 
 #[test]
 fn what_cannot_be_built_stalls_and_says_so() {
-    let error = desired(&local(&[("bridge.mode", "fan")])).expect_err("no fan bridges");
+    let error = desired(&local(&[("bridge.driver", "openvswitch")])).expect_err("no Open vSwitch");
     assert_eq!((error.reason, error.lasting), ("Unsupported", Lasting::UntilMended));
 }

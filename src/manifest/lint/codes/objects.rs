@@ -214,6 +214,8 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "a refused dnsmasq setting",
         "raw.dnsmasq is read by a program that starts as root on every member. Settings that run programs, name files or directories, or change its user are refused, regardless of who writes them.",
     ),
+    rule("SB052", "an invalid rule of a network ACL", "Ports need tcp or udp, ICMP numbers need ICMP, and the addresses of both sides need a family in common."),
+    rule("SB053", "an invalid network forward", "Targets must be in the network's subnet, no port may be forwarded twice, and no member may lose its own port."),
     rule("SB060", "an unknown kind", "A newer version may have written the object. Upgrade this one."),
     rule(
         "SB061",

@@ -1,0 +1,130 @@
+//! Reads a forward into the rules of a host, and validates it against its network and the members. Pure.
+
+use std::net::IpAddr;
+
+use super::{ForwardedPort, NetworkForward, NetworkForwardSpec};
+use crate::ranges::{merged, ports};
+use crate::registry::{Problem, Resource as _};
+use crate::unsupported::refused_field;
+use seedbed_host::{Cidr, Family, ForwardRules, IpProtocol, PortRange, PortRule};
+use seedbed_model::{ClusterState, Key, Object, split_address};
+
+const CODE: &str = "SB053";
+const DEFAULT_TARGET: [&str; 2] = ["config", "target_address"];
+
+/// The listen address of a forward and its rules.
+pub fn rules(key: &Key, spec: &NetworkForwardSpec) -> Result<(IpAddr, ForwardRules), Problem> {
+    let listen = NetworkForward::split(key).map(|(_, listen)| listen);
+    let Some(listen) = listen.filter(|it| !it.is_unspecified() && !it.is_loopback() && !it.is_multicast()) else {
+        return Err(Problem::at_value(
+            CODE,
+            &["name"],
+            "a forward listens on one address that other machines can reach",
+        ));
+    };
+    let default_target = spec.config.value("target_address").map(|text| target(text, listen));
+    let default_target = default_target.transpose().map_err(|text| Problem::at_value(CODE, &DEFAULT_TARGET, text))?;
+    let mut all: Vec<PortRule> = Vec::new();
+    for (position, port) in spec.ports.iter().enumerate() {
+        let problem = |code, field: &str, text: String| {
+            let text = format!("port {}: `{field}`: {text}", position + 1);
+            Problem::at_value(code, &["ports", &position.to_string(), field], text)
+        };
+        let rule = port_rule(port, listen).map_err(|(field, text)| problem(CODE, field, text))?;
+        all.push(rule);
+        let same = all.iter().filter(|other| other.protocol == all[position].protocol);
+        let taken: Vec<PortRange> = same.flat_map(|other| other.listen.iter().copied()).collect();
+        if count(&taken) != count(&merged(taken.clone())) {
+            return Err(problem(CODE, "listen_port", "a port is forwarded twice".to_owned()));
+        }
+        if port.snat {
+            return Err(problem("SB047", "snat", "forwards of Seedbed do not translate the source".to_owned()));
+        }
+    }
+    Ok((listen, ForwardRules { ports: all, default_target }))
+}
+
+fn port_rule(port: &ForwardedPort, listen: IpAddr) -> Result<PortRule, (&'static str, String)> {
+    let protocol = match port.protocol.as_str() {
+        "tcp" => IpProtocol::Tcp,
+        "udp" => IpProtocol::Udp,
+        other => return Err(("protocol", format!("`{other}` is neither tcp nor udp"))),
+    };
+    let rule = PortRule {
+        protocol,
+        listen: ports(&port.listen_port).map_err(|text| ("listen_port", text))?,
+        target: target(&port.target_address, listen).map_err(|text| ("target_address", text))?,
+        target_ports: match port.target_port.as_str() {
+            "" => Vec::new(),
+            text => ports(text).map_err(|text| ("target_port", text))?,
+        },
+    };
+    match (count(&rule.listen), count(&rule.target_ports)) {
+        (from, to) if to <= 1 || to == from => Ok(rule),
+        (from, to) => {
+            Err(("target_port", format!("{to} ports for {from}: name one port, or one for each listen port")))
+        }
+    }
+}
+
+fn target(text: &str, listen: IpAddr) -> Result<IpAddr, String> {
+    let address = text.parse().ok().filter(|address: &IpAddr| address.is_ipv4() == listen.is_ipv4());
+    address.ok_or_else(|| format!("`{text}` is no {} address, as the listen address is", Family::of(listen)))
+}
+
+fn count(ranges: &[PortRange]) -> usize {
+    ranges.iter().map(|(first, last)| usize::from(last - first) + 1).sum()
+}
+
+/// The problems that only its network, the other forwards and the members show.
+pub fn with_others(key: &Key, spec: &NetworkForwardSpec, state: &ClusterState) -> Vec<Problem> {
+    let (Some((name, _)), Ok((listen, rules))) = (NetworkForward::split(key), rules(key, spec)) else {
+        return Vec::new();
+    };
+    let network = state.get(&Key::in_project("network", &key.project, name));
+    let mut problems = network.map(|network| of_network(network, listen, &rules)).unwrap_or_default();
+    let is_rival = |other: &&Object| {
+        let is_here = key.location.is_some() && other.key.location == key.location;
+        is_here && NetworkForward::split(&other.key).is_some_and(|(of, address)| address == listen && of != name)
+    };
+    problems.extend(
+        state
+            .of_kind(NetworkForward::KIND)
+            .find(is_rival)
+            .map(|other| Problem::at_value(CODE, &["name"], format!("{} listens on {listen} already", other.key))),
+    );
+    problems.extend(state.of_kind(Key::MEMBER).find(|member| captures(listen, &rules, member)).map(|member| {
+        let (name, address) = (&member.key.name, member.spec.text("address"));
+        Problem::at_value(CODE, &["name"], format!("the forward would cut {name} off: it is reached at {address}"))
+            .helping("forward single other ports of this address, or listen on another address")
+    }));
+    problems
+}
+
+fn of_network(network: &Object, listen: IpAddr, rules: &ForwardRules) -> Vec<Problem> {
+    if let Some(problem) = refused_field("forward-network", "type", network.spec.text("type")) {
+        return vec![Problem { path: vec!["network".to_owned()], ..problem }];
+    }
+    let config = network.spec.config();
+    let subnet = config.value(if listen.is_ipv4() { "ipv4.address" } else { "ipv6.address" });
+    let is_outside = |target: IpAddr| match subnet {
+        Some("none") => true,
+        other => other.and_then(|text| text.parse::<Cidr>().ok()).is_some_and(|subnet| !subnet.contains(target)),
+    };
+    let problem = |path: &[&str], target: IpAddr| {
+        let text = format!("the target address {target} is not in the subnet of {}", network.key);
+        is_outside(target).then(|| Problem::at_value(CODE, path, text))
+    };
+    let of_ports = rules.ports.iter().enumerate();
+    let of_ports =
+        of_ports.filter_map(|(at, rule)| problem(&["ports", &at.to_string(), "target_address"], rule.target));
+    rules.default_target.and_then(|target| problem(&DEFAULT_TARGET, target)).into_iter().chain(of_ports).collect()
+}
+
+/// Whether the forward takes the port at which a member is reached.
+fn captures(listen: IpAddr, rules: &ForwardRules, member: &Object) -> bool {
+    let Some((host, Some(port))) = split_address(member.spec.text("address")) else { return false };
+    let of_tcp = rules.ports.iter().filter(|rule| rule.protocol == IpProtocol::Tcp);
+    let has_port = of_tcp.flat_map(|rule| &rule.listen).any(|(first, last)| (*first..=*last).contains(&port));
+    host.parse() == Ok(listen) && (has_port || rules.default_target.is_some())
+}
