@@ -48,7 +48,10 @@ pub use containers::{
     ProxySocket, TerminalSize,
 };
 #[doc(hidden)]
-pub use containers::{DeviceNode, GuestData, GuestSocket, HaltPolicy, LiveSettings, StartOptions};
+pub use containers::{
+    DeviceNode, DeviceQuery, DirectNic, GuestData, GuestSocket, HaltPolicy, IdMap, IdMapping, LiveSettings,
+    NicConnection, RoutedFamily, StartOptions,
+};
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;
 pub use hardware::Hardware;

@@ -16,6 +16,7 @@ mod mounts;
 mod namespaces;
 mod network;
 mod process;
+mod process_ids;
 pub mod proxy;
 mod run;
 mod signals;

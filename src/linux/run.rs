@@ -226,7 +226,7 @@ pub fn debian_package(program: &str) -> Option<&'static str> {
         | "lvremove" | "vgextend" | "pvresize" | "lvextend" => "lvm2",
         "thin_check" => "thin-provisioning-tools",
         "mount" | "umount" | "losetup" => "mount",
-        "blkid" | "wipefs" | "lsblk" => "util-linux",
+        "blkid" | "wipefs" | "lsblk" | "nsenter" => "util-linux",
         "dnsmasq" => "dnsmasq-base",
         "modprobe" => "kmod",
         "nft" => "nftables",

@@ -110,3 +110,30 @@ class Privileged(GuestTest):
             self.assertEqual(self.guest.run("lxc exec both -- stat -c %u:%g /mine /etc").split(), ["7:8", "0:0"])
             state = self.guest.attempt("lxc exec both -- systemctl is-system-running --wait").stdout.strip()
             self.assertEqual(state, "running", self.guest.attempt("lxc exec both -- systemctl --failed").stdout)
+
+
+class Nested(GuestTest):
+    def test_docker_from_debian_runs_a_container_with_a_published_port(self):
+        self.launch("docker", "dock", "-c security.nesting=true")
+        until("Docker", lambda: self.guest.succeeds("lxc exec dock -- docker info"), 900)
+        self.guest.run("lxc exec dock -- docker import /root/busybox.tar busybox")
+        serve = "/busybox sh -c 'echo from docker >/index.html; exec /busybox httpd -f -h /'"
+        self.guest.run(f"lxc exec dock -- docker run --detach --publish 8080:80 busybox {serve}")
+        address = self.guest.run("lxc exec dock -- ip -4 -brief address show eth0").split()[2].split("/")[0]
+        page = self.guest.run(f"curl -sS --retry 20 --retry-all-errors --retry-delay 2 http://{address}:8080/")
+        self.assertEqual(page, "from docker")
+
+
+class HostResources(GuestTest):
+    def test_a_mapped_user_a_vlan_and_a_size_of_swap(self):
+        run = self.guest.run
+        self.addCleanup(self.guest.attempt, "ip link delete trunk; rm -r /srv/mine")
+        run("ip link add trunk up type veth peer name switch; ip link set switch up; install -d -o 1000 /srv/mine")
+        run("ip link add link switch name tagged up type vlan id 7; ip address add 192.0.2.1/24 dev tagged")
+        self.launch("busybox", "c1", "-c 'raw.idmap=both 1000 1000' -c limits.memory.swap=64MiB")
+        run("lxc config device add c1 mine disk source=/srv/mine path=/mine")
+        run("lxc config device add c1 vlan nic nictype=macvlan parent=trunk vlan=7 name=eth7")
+        run("lxc exec c1 --user 1000 --group 1000 -- busybox touch /mine/file")
+        self.assertEqual(run("stat -c %u /srv/mine/file"), "1000")
+        run("lxc exec c1 -- sh -ec 'busybox ip address add 192.0.2.2/24 dev eth7; busybox ping -c 1 -W 30 192.0.2.1'")
+        self.assertEqual(run("cat /sys/fs/cgroup/lxc.payload.c1/memory.swap.max"), str(64 << 20))

@@ -195,7 +195,7 @@ profiles:
     applied(&mut world, &SyncPolicy::default(), "instances: [{name: a}, {name: b}]");
     for (text, obstacles) in [
         (
-            site("security.protection.start: true, raw.idmap: both 1000 1000", "data", "10.1.0"),
+            site("security.protection.start: true, raw.idmap: both 1000", "data", "10.1.0"),
             vec!["`raw.idmap`", "`security.protection.start`"],
         ),
         (site(r#"environment.TLS_KEY: "hunter2\nmore""#, "data", "10.1.0"), vec!["line break"]),
@@ -221,7 +221,7 @@ fn an_instance_that_is_broken_already_can_be_stopped_and_repaired_and_a_new_one_
         &SyncPolicy::default(),
         &format!("{POOL}{profile}\ninstances: [{{name: web1, state: running}}]"),
     );
-    let config = json!({"security.syscalls.deny": "ptrace", "raw.idmap": "both 1000 1000"});
+    let config = json!({"security.syscalls.deny": "ptrace", "raw.idmap": "both 1000"});
     let root = json!({"type": "disk", "path": "/", "pool": "data"});
     world.put(
         &Key::new("profile", "default"),

@@ -2,8 +2,10 @@
 
 mod desired;
 mod device_changes;
+mod direct_nic;
 mod execution;
 mod files;
+mod id_mapping;
 mod id_range;
 mod limits;
 mod observed;
@@ -20,8 +22,10 @@ use super::{Disturbance, HostFuture, VolumeId};
 
 pub use desired::{Bandwidth, ContainerStep, DesiredContainer, Device, Disk, DiskSource, Nic};
 pub use device_changes::DeviceChanges;
+pub use direct_nic::{DirectNic, NicConnection, RoutedFamily};
 pub use execution::{ExecRequest, Execution, ExecutionControl, TerminalSize};
 pub use files::{FileAttributes, FoundContent, FoundFile, NewContent, NewFile};
+pub use id_mapping::{IdMap, IdMapping};
 pub use id_range::IdRange;
 pub use limits::{Cpus, LimitError, Limits, Memory};
 pub use observed::{
@@ -31,7 +35,7 @@ pub use proxy::{Account, Proxy, ProxyMode};
 pub use proxy_address::{NoProxyAddress, Protocol, ProxyAddress, ProxySocket};
 #[doc(hidden)]
 pub use settings::{GuestData, GuestSocket, HaltPolicy, LiveSettings};
-pub use start_options::{DeviceNode, StartOptions};
+pub use start_options::{DeviceNode, DeviceQuery, StartOptions};
 
 /// The containers of one machine. Their roots are [volumes](super::Volumes), which are made before and removed after them.
 ///

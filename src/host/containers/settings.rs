@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use tokio::net::UnixListener;
 use tokio::sync::watch;
 
-use super::start_options::{DeviceNode, StartOptions};
+use super::direct_nic::DirectNic;
+use super::start_options::{DeviceNode, DeviceQuery, StartOptions};
 use seedbed_model::Config;
 
 /// The settings of one container. The machine records them, so that they are available without the cluster.
@@ -22,6 +23,12 @@ pub struct LiveSettings {
     pub start: StartOptions,
     /// Its device nodes, by the names of their devices.
     pub nodes: BTreeMap<String, DeviceNode>,
+    /// The same for its GPU and USB devices.
+    pub queries: BTreeMap<String, DeviceQuery>,
+    /// The same for its macvlan, physical and routed interfaces.
+    pub interfaces: BTreeMap<String, DirectNic>,
+    /// How much swap it may use; `None` for no limit.
+    pub swap_bytes: Option<u64>,
 }
 
 /// How a container is stopped when the machine halts.

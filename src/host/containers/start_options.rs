@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use super::id_mapping::IdMap;
 use super::proxy::Account;
 
 /// The options of one container. A change takes effect at its next start.
@@ -23,6 +24,8 @@ pub struct StartOptions {
     pub raw_apparmor: String,
     /// A policy that replaces the usual one for system calls; empty for none.
     pub raw_seccomp: String,
+    /// Users and groups of the machine that it has beside its own range.
+    pub raw_idmap: IdMap,
 }
 
 impl StartOptions {
@@ -32,6 +35,7 @@ impl StartOptions {
             ("linux.kernel_modules", self.kernel_modules != started.kernel_modules),
             ("limits.kernel", self.process_limits != started.process_limits),
             ("linux.sysctl", self.sysctls != started.sysctls),
+            ("raw.idmap", self.raw_idmap != started.raw_idmap),
             ("raw.lxc", self.raw_lxc != started.raw_lxc),
             ("raw.apparmor", self.raw_apparmor != started.raw_apparmor),
             ("raw.seccomp", self.raw_seccomp != started.raw_seccomp),
@@ -56,5 +60,20 @@ pub struct DeviceNode {
     /// Its permissions.
     pub mode: u32,
     /// Whether the container does not start without its source.
+    pub required: bool,
+}
+
+/// Graphics cards or USB devices of the machine, whose nodes a container gets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeviceQuery {
+    /// Whether it is for USB devices.
+    pub is_usb: bool,
+    /// What they must have, by LXD's keys: `vendorid`, `productid`, `pci`, `id`, `serial`, `busnum` and `devnum`.
+    pub filters: BTreeMap<String, String>,
+    /// The owner of the nodes in the container.
+    pub owner: Account,
+    /// Their permissions.
+    pub mode: u32,
+    /// Whether the container does not start unless one matches.
     pub required: bool,
 }

@@ -1,4 +1,7 @@
-//! The values of `raw.lxc` and `limits.kernel.*` that would fail a start. They are refused before a container is stopped for them.
+//! The values of `raw.lxc`, `raw.idmap` and `limits.kernel.*` that would fail a start. They are refused before a container is stopped
+//! for them.
+
+use seedbed_host::IdMap;
 
 /// The keys of lxc.container.conf(5) after `lxc.`, separated by blanks. One that ends with a dot is the beginning of many.
 const LXC_KEYS: &str = "apparmor apparmor.allow_incomplete apparmor.allow_nesting apparmor.profile apparmor.raw arch autodev \
@@ -42,6 +45,7 @@ pub fn fault(key: &str, value: &str) -> Option<String> {
         None if key == "raw.lxc" => {
             unknown_lxc_key(value).map(|name| format!("liblxc has no key `{}`", name.escape_debug()))
         }
+        None if key == "raw.idmap" => IdMap::read(value).err(),
         None => None,
     }
 }

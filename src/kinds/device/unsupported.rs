@@ -14,6 +14,9 @@ pub const ENVIRONMENT: &str = "environment.";
 /// The types of the devices that are nodes of the machine.
 pub const NODE_TYPES: [&str; 2] = ["unix-char", "unix-block"];
 
+/// The types of the devices whose nodes the machine finds.
+pub const QUERY_TYPES: [&str; 2] = ["gpu", "usb"];
+
 /// So many keys without effect are reported.
 const REPORTED_MAX: usize = 100;
 
@@ -76,6 +79,7 @@ fn map_of(device: &Config) -> Option<ConfigMap<'static>> {
         "disk" => Some(("disk", &["device-disk"])),
         "nic" if device.value("nictype").is_none_or(|kind| kind == "bridged") => Some(("nic", &["device-nic-bridged"])),
         "nic" if device.value("nictype") == Some("p2p") => Some(("nic", &["device-nic-p2p"])),
+        "nic" => Some(("direct-nic", &["device-nic-macvlan", "device-nic-physical", "device-nic-routed"])),
         kind if NODE_TYPES.contains(&kind) => Some(("node", &["device-unix-char-block"])),
         _ => None,
     }

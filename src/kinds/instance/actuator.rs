@@ -7,6 +7,7 @@ use super::expand::expand;
 use super::image_keys::check_requirements;
 use super::live_settings::live_settings;
 use super::names::machine_name;
+use super::networking::interfaces;
 use super::origin::RootOrigin;
 use super::power::LAST_POWER;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
@@ -14,7 +15,7 @@ use super::{host_paths, readiness, templates, volumes};
 use crate::device::unsupported::without_effect;
 use crate::never_created::observe_volume;
 use crate::registry::actuator::typed;
-use crate::registry::{Actuator, Inputs, Intent, Local, Notice, StartOrder};
+use crate::registry::{Actuator, ContentInput, Inputs, Intent, Local, Notice, StartOrder};
 use crate::snapshots::{RestoreRequest, lost_notice};
 use seedbed_host::transfer::{Transfer, receive_volume};
 use seedbed_host::{
@@ -31,10 +32,15 @@ impl Actuator for InstanceActuator {
     type Observed = ObservedInstance;
     type Step = Step;
 
-    // The pools and networks of its profiles are no inputs: what changes in them changes no container.
+    // Its pools are no inputs: what changes in them changes no container.
     fn inputs(&self, key: &Key, spec: &InstanceSpec, found: &Inputs) -> Vec<Key> {
         let profiles = spec.profiles.iter().map(|name| Key::in_project("profile", &key.project, name));
-        profiles.chain(volumes::named(key, spec, found)).chain(host_paths::input(key, spec, found)).collect()
+        let named = profiles.chain(interfaces::networks(key, spec, found));
+        named.chain(volumes::named(key, spec, found)).chain(host_paths::input(key, spec, found)).collect()
+    }
+
+    fn depends_on(&self, input: &ContentInput) -> bool {
+        interfaces::can_change_container(input)
     }
 
     async fn observe(&self, host: &Host, local: &Local<InstanceSpec>) -> Result<Option<ObservedInstance>, HostError> {

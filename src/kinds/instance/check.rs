@@ -6,11 +6,13 @@ use std::net::IpAddr;
 use super::InstanceSpec;
 use super::complete::{effective, image_of, is_fingerprint, is_to_be_pulled};
 use super::expand::{Expanded, expand_with};
-use super::{OciImage, TYPE, traffic, volumes};
+use super::networking::interfaces::{OF_PARENTS, is_bridged};
+use super::networking::traffic;
+use super::{OciImage, TYPE, volumes};
 use crate::device;
 use crate::device::unsupported::{add_without_effect, unsupported};
 use crate::registry::Problem;
-use crate::tables::value;
+use crate::tables::{key_table, value};
 use crate::unsupported::refused_field;
 use seedbed_host::{Cidr, RemoteImage};
 use seedbed_model::{ClusterState, Config, Key};
@@ -83,7 +85,7 @@ fn of_devices(key: &Key, all: &Expanded, state: &ClusterState) -> Vec<Problem> {
 /// Addresses that the DHCP server of their network cannot give out.
 fn of_interfaces(key: &Key, devices: &BTreeMap<String, Config>, state: &ClusterState) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for (device, config) in devices.iter().filter(|(_, config)| config.value("type") == Some("nic")) {
+    for (device, config) in devices.iter().filter(|(_, it)| it.value("type") == Some("nic") && is_bridged(it)) {
         let network = config.value("network").or_else(|| config.value("parent")).unwrap_or_default();
         let stored = state.get(&effective(&Key::in_project("network", &key.project, network), state));
         // An interface with a `parent` uses the link of that name, whatever made it.
@@ -91,6 +93,10 @@ fn of_interfaces(key: &Key, devices: &BTreeMap<String, Config>, state: &ClusterS
         if let Some(Problem { code, message, .. }) = refused_field("nic-network", "type", kind) {
             let text = format!("device `{device}`: {message}");
             problems.push(Problem::at_value(code, &["devices", device, "network"], text));
+            continue;
+        }
+        if OF_PARENTS.contains(&kind) {
+            problems.extend(foreign_keys(device, config, kind));
             continue;
         }
         let Some(given) = stored.map(|stored| stored.spec.config()) else { continue };
@@ -111,6 +117,17 @@ fn of_interfaces(key: &Key, devices: &BTreeMap<String, Config>, state: &ClusterS
         }
     }
     problems
+}
+
+/// An interface that only names its network may have had the keys of any type.
+fn foreign_keys(name: &str, nic: &Config, kind: &str) -> Vec<Problem> {
+    let entity = format!("device-nic-{kind}");
+    let own = nic.keys().filter(|key| !device::COMMON.contains(&key.as_str()) && !key.starts_with("user."));
+    let problem = |key: &String| {
+        let text = format!("device `{name}`: an interface on a {kind} network takes no `{key}`");
+        Problem::at_key("SB022", &["devices", name, key], text)
+    };
+    own.filter(|key| key_table::lookup_any(&[&entity], key).is_none()).map(problem).collect()
 }
 
 fn without_root(text: &str) -> Problem {

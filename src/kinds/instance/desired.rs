@@ -10,16 +10,17 @@ use super::check::is_on;
 use super::expand::{Expanded, expand};
 use super::host_paths;
 use super::names::{dns_name, host_name, hwaddr, machine_name};
+use super::networking::interfaces::{self, has_peer, is_bridged};
+use super::networking::traffic::{self, Fault};
 use super::origin::OtherInstance;
-use super::traffic::{self, Fault};
 use super::volumes::is_required;
 use crate::custom_volume::VolumeName;
 use crate::device::unsupported::{ENVIRONMENT, unsupported};
 use crate::registry::Local;
 use crate::tables::value::{read_bool, read_size};
 use seedbed_host::{
-    Bandwidth, DesiredContainer, DesiredVolume, Device, Disk, DiskSource, HostError, IdRange, Limits, Mac, Nic,
-    Reservation, VolumeId, VolumeKind,
+    Bandwidth, DesiredContainer, DesiredVolume, Device, DirectNic, Disk, DiskSource, HostError, IdRange, Limits, Mac,
+    Nic, Reservation, VolumeId, VolumeKind,
 };
 use seedbed_model::{Condition, Config, Object};
 
@@ -50,6 +51,7 @@ pub fn desired(local: &Local<InstanceSpec>) -> Result<DesiredContainer, HostErro
         let hint = format!("leave `{}` out, in the instance or in its profile", parts.join("`, `"));
         return Err(HostError::lasting(doing(local), "Unsupported", causes.join("; ")).hinting(hint));
     }
+    direct_nics(local, &all)?;
     let architecture = match local.spec.architecture.as_str() {
         "" => std::env::consts::ARCH,
         architecture => architecture,
@@ -91,16 +93,30 @@ pub fn root(local: &Local<InstanceSpec>) -> Result<DesiredVolume, HostError> {
 /// When an interface has an impossible address.
 pub fn reservations(local: &Local<InstanceSpec>) -> Result<Vec<Reservation>, HostError> {
     let all = expand(&local.spec, &local.inputs);
-    let nics = all.devices.iter().filter(|(_, device)| device.value("type") == Some("nic") && !is_p2p(device));
+    let nics = interfaces::resolved(&all, &local.inputs);
     let reservation = |(name, device): (&String, &Config)| {
-        let Nic { bridge, hwaddr, .. } = nic(local, &all.config, String::new(), (name, device))?;
+        let Nic { bridge, hwaddr, .. } = nic(local, &all.config, (name, device))?;
         let mut own = device.clone();
         // LXD's word for an interface without an address of the family.
         own.retain(|_, value| value.as_str() != "none");
         let (ipv4, ipv6) = (parsed(local, &own, "ipv4.address")?, parsed(local, &own, "ipv6.address")?);
         Ok(Reservation { bridge, hwaddr, hostname: dns_name(&local.key), ipv4, ipv6 })
     };
-    nics.map(reservation).collect()
+    nics.iter().filter(|(_, device)| is_bridged(device)).map(reservation).collect()
+}
+
+/// The macvlan, physical and routed interfaces of an instance.
+///
+/// # Errors
+/// When one has an impossible address.
+pub fn direct_nics(local: &Local<InstanceSpec>, all: &Expanded) -> Result<BTreeMap<String, DirectNic>, HostError> {
+    let mut found = BTreeMap::new();
+    for (name, device) in interfaces::resolved(all, &local.inputs) {
+        let direct = interfaces::direct(&device, nic(local, &all.config, (&name, &device))?);
+        let direct = direct.map_err(|(key, why)| invalid(local, &format!("{name}.{key}"), why))?;
+        found.extend(direct.map(|direct| (name, direct)));
+    }
+    Ok(found)
 }
 
 /// What is being done to an instance, for errors.
@@ -151,17 +167,14 @@ fn invalid(local: &Local<InstanceSpec>, name: &str, cause: impl Display) -> Host
 }
 
 fn devices(local: &Local<InstanceSpec>, all: &Expanded) -> Result<BTreeMap<String, Device>, HostError> {
-    let nics: Vec<&Config> = all.devices.values().filter(|device| device.value("type") == Some("nic")).collect();
-    // Interfaces without a name get the first free one, in the order of their devices.
-    let is_free = |name: &String| nics.iter().all(|nic| nic.value("name") != Some(name.as_str()));
-    let mut free = (0_u32..).map(|number| format!("eth{number}")).filter(is_free);
+    let nics = interfaces::resolved(all, &local.inputs);
     let (mut devices, mut limits) = (BTreeMap::new(), Vec::new());
     for (name, device) in &all.devices {
+        let device = nics.get(name).unwrap_or(device);
         let refused = |(key, why): Fault| invalid(local, &format!("{name}.{key}"), why);
         let made = match device.value("type") {
-            Some("nic") => {
-                let own = device.value("name").map(str::to_owned).or_else(|| free.next()).unwrap_or_default();
-                let nic = nic(local, &all.config, own, (name, device))?;
+            Some("nic") if has_peer(device) => {
+                let nic = nic(local, &all.config, (name, device))?;
                 let (ingress_bps, egress_bps) = traffic::rates_bps(device).map_err(refused)?;
                 if ingress_bps.or(egress_bps).is_some() {
                     limits.push((format!("{name} (limits)"), Bandwidth { nic: nic.clone(), ingress_bps, egress_bps }));
@@ -179,17 +192,10 @@ fn devices(local: &Local<InstanceSpec>, all: &Expanded) -> Result<BTreeMap<Strin
     Ok(devices)
 }
 
-/// An interface, which is `own` in the container.
-fn nic(
-    local: &Local<InstanceSpec>,
-    config: &Config,
-    own: String,
-    (name, device): (&String, &Config),
-) -> Result<Nic, HostError> {
-    let Some(bridge) = device.value("network").or_else(|| device.value("parent")).or(is_p2p(device).then_some(""))
-    else {
-        return Err(invalid(local, name, "it names neither a network nor a parent"));
-    };
+/// A [resolved](interfaces::resolved) interface.
+fn nic(local: &Local<InstanceSpec>, config: &Config, (name, device): (&String, &Config)) -> Result<Nic, HostError> {
+    let bridge = if is_bridged(device) { device.value("network").or_else(|| device.value("parent")) } else { Some("") };
+    let Some(bridge) = bridge else { return Err(invalid(local, name, "it names neither a network nor a parent")) };
     let kept = |key: &str| config.value(&format!("volatile.{name}.{key}")).map(str::to_owned);
     let given = |key: &str| device.value(key).map(str::to_owned).or_else(|| kept(key));
     let container = machine_name(&local.key);
@@ -198,16 +204,12 @@ fn nic(
         None => hwaddr(local.spec.first_uid(local.uid), local.spec.first_name(&container), name),
     };
     Ok(Nic {
-        name: own,
+        name: device.value("name").unwrap_or_default().to_owned(),
         bridge: bridge.to_owned(),
         host_name: given("host_name").unwrap_or_else(|| host_name(local.uid, &container, name)),
         hwaddr,
         mtu: parsed(local, device, "mtu")?,
     })
-}
-
-fn is_p2p(nic: &Config) -> bool {
-    nic.value("nictype") == Some("p2p")
 }
 
 fn disk(local: &Local<InstanceSpec>, device: &Config) -> Result<Disk, HostError> {

@@ -7,13 +7,18 @@ use serde_json::json;
 use sha2::{Digest, Sha256};
 
 use super::InstanceSpec;
-use super::check::is_off;
+use super::check::{is_off, is_on};
+use super::desired::direct_nics;
 use super::evacuation::shutdown_timeout_s;
 use super::expand::{Expanded, expand};
 use super::names::machine_name;
-use crate::device::unsupported::NODE_TYPES;
+use crate::device::unsupported::{NODE_TYPES, QUERY_TYPES};
 use crate::registry::Local;
-use seedbed_host::{Account, DesiredContainer, Device, DeviceNode, GuestData, HaltPolicy, LiveSettings, StartOptions};
+use crate::tables::value::read_size;
+use seedbed_host::{
+    Account, DesiredContainer, Device, DeviceNode, DeviceQuery, GuestData, HaltPolicy, IdMap, LiveSettings,
+    StartOptions,
+};
 use seedbed_model::Config;
 
 /// The keys that cloud-init acts on, after either prefix.
@@ -27,7 +32,16 @@ pub fn live_settings(local: &Local<InstanceSpec>, container: &DesiredContainer) 
     let has_guest_api = !is_off(&all.config, "security.devlxd") && !is_off(&all.config, "security.guestapi");
     let start = start_options(&all.config);
     let nodes = all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_node(device)?))).collect();
-    LiveSettings { halt, guest: has_guest_api.then(|| guest_data(local, all, container)), start, nodes }
+    let queries = all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_query(device)?))).collect();
+    let (interfaces, swap_bytes) = (direct_nics(local, &all).unwrap_or_default(), swap_bytes(&all.config));
+    let guest = has_guest_api.then(|| guest_data(local, all, container));
+    LiveSettings { halt, guest, start, nodes, queries, interfaces, swap_bytes }
+}
+
+/// `1` is true, not one byte.
+fn swap_bytes(config: &Config) -> Option<u64> {
+    const KEY: &str = "limits.memory.swap";
+    if is_off(config, KEY) { Some(0) } else { config.value(KEY).filter(|_| !is_on(config, KEY)).and_then(read_size) }
 }
 
 fn start_options(config: &Config) -> StartOptions {
@@ -44,6 +58,7 @@ fn start_options(config: &Config) -> StartOptions {
         raw_lxc: text("raw.lxc").to_owned(),
         raw_apparmor: text("raw.apparmor").to_owned(),
         raw_seccomp: text("raw.seccomp").to_owned(),
+        raw_idmap: IdMap::read(text("raw.idmap")).unwrap_or_default(),
     }
 }
 
@@ -57,10 +72,28 @@ fn device_node(device: &Config) -> Option<DeviceNode> {
         source: Path::new("/").join(source),
         numbers: number("major").zip(number("minor")),
         path: Path::new("/").join(device.value("path").unwrap_or(source)),
-        owner: Account { uid: number("uid").unwrap_or(0), gid: number("gid").unwrap_or(0) },
-        mode: device.value("mode").and_then(|mode| u32::from_str_radix(mode, 8).ok()).unwrap_or(0o660),
+        owner: node_owner(device),
+        mode: node_mode(device),
         required: !is_off(device, "required"),
     })
+}
+
+/// `None` for a device that is neither a GPU nor on USB.
+fn device_query(device: &Config) -> Option<DeviceQuery> {
+    let is_usb = device.value("type").filter(|kind| QUERY_TYPES.contains(kind))? == "usb";
+    let keys = ["vendorid", "productid", "pci", "id", "serial", "busnum", "devnum"].into_iter();
+    let filters = keys.filter_map(|key| Some((key.to_owned(), device.value(key)?.to_owned()))).collect();
+    let required = !is_usb || is_on(device, "required");
+    Some(DeviceQuery { is_usb, filters, owner: node_owner(device), mode: node_mode(device), required })
+}
+
+fn node_owner(device: &Config) -> Account {
+    let number = |key: &str| device.value(key).and_then(|text| text.parse().ok()).unwrap_or(0);
+    Account { uid: number("uid"), gid: number("gid") }
+}
+
+fn node_mode(device: &Config) -> u32 {
+    device.value("mode").and_then(|mode| u32::from_str_radix(mode, 8).ok()).unwrap_or(0o660)
 }
 
 fn guest_data(local: &Local<InstanceSpec>, all: Expanded, container: &DesiredContainer) -> GuestData {

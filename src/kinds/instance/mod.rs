@@ -35,6 +35,7 @@ mod image_keys;
 mod live_settings;
 mod moving;
 mod names;
+mod networking;
 mod oci;
 mod origin;
 pub mod power;
@@ -45,7 +46,6 @@ mod steps;
 mod templates;
 #[cfg(test)]
 mod tests;
-mod traffic;
 mod volumes;
 
 use std::collections::BTreeMap;

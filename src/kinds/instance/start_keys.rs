@@ -5,12 +5,13 @@ use crate::device::unsupported::ENVIRONMENT;
 use seedbed_model::{Key, Object};
 
 /// The beginnings of these keys on a member of Seedbed.
-const ON_SEEDBED: [&str; 10] = [
+const ON_SEEDBED: [&str; 11] = [
     ENVIRONMENT,
     "limits.kernel.",
     "linux.kernel_modules",
     "linux.sysctl.",
     "raw.apparmor",
+    "raw.idmap",
     "raw.lxc",
     "raw.seccomp",
     "security.idmap.size",
@@ -19,7 +20,7 @@ const ON_SEEDBED: [&str; 10] = [
 ];
 
 /// The same for the further keys of LXD and Incus.
-const ON_LXD: [&str; 6] = ["nvidia.", "oci.", "raw.idmap", "raw.qemu", "security.idmap.", "security.syscalls."];
+const ON_LXD: [&str; 5] = ["nvidia.", "oci.", "raw.qemu", "security.idmap.", "security.syscalls."];
 
 /// Those that LXD and Incus apply at once.
 const LIVE_ON_LXD: [&str; 2] = ["linux.kernel_modules", "raw.apparmor"];

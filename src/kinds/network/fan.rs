@@ -15,7 +15,7 @@ use seedbed_model::{Config, MemberName, Object};
 pub const UNDERLAY: &str = "fan.underlay_subnet";
 const OVERLAY: &str = "fan.overlay_subnet";
 /// The member-specific key with a member's address in the underlay, and the prefix length of the underlay.
-pub const ADDRESS: &str = "volatile.network.ipv4.address";
+pub const ADDRESS: &str = crate::registry::inputs::PUBLISHED_KEY;
 
 const USUAL_OVERLAY: Cidr = Cidr { address: IpAddr::V4(Ipv4Addr::new(240, 0, 0, 0)), prefix: 8 };
 /// The keys of addresses that a fan bridge takes.

@@ -213,10 +213,6 @@ impl Resource for Network {
         spec.kind == NetworkType::Bridge && (is_new || has("raw.dnsmasq") || has("bridge.external_interfaces"))
     }
 
-    fn published_key(&self) -> Option<&'static str> {
-        Some(fan::ADDRESS)
-    }
-
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
         Some(&actuator::NetworkActuator)
     }

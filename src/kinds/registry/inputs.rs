@@ -10,6 +10,9 @@ use sha2::{Digest, Sha256};
 
 use seedbed_model::{Config, Key, MemberName, Object, Placement, Spec};
 
+/// The one member-specific key that other members read: an input has its values in the field `members` of its spec.
+pub(crate) const PUBLISHED_KEY: &str = "volatile.network.ipv4.address";
+
 /// The inputs of an object, by the key under which it refers to them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Inputs {
@@ -55,6 +58,11 @@ impl Inputs {
         self.named.insert(named, input);
     }
 
+    /// Leaves out the other inputs.
+    pub(super) fn retain(&mut self, keeps: impl Fn(&ContentInput) -> bool) {
+        self.named.retain(|_, input| keeps(input));
+    }
+
     /// The same inputs for an object that has data, and [is moving](Object::is_moving) or not.
     #[must_use]
     pub fn moving(self, is_moving: bool) -> Self {
@@ -97,8 +105,8 @@ impl Inputs {
 /// The spec of an object, with the values that its members publish to each other.
 fn with_published(object: &Object) -> Spec {
     let mut spec = object.spec.clone();
-    let Some(key) = crate::of(&object.key).and_then(crate::Kind::published_key) else { return spec };
-    let published = object.assigned().filter_map(|(member, placement)| Some((member, placement.config.value(key)?)));
+    let published =
+        object.assigned().filter_map(|(member, placement)| Some((member, placement.config.value(PUBLISHED_KEY)?)));
     let members: Map<String, Value> = published.map(|(member, value)| (member.to_string(), value.into())).collect();
     spec.0.extend((!members.is_empty()).then(|| ("members".to_owned(), members.into())));
     spec

@@ -129,11 +129,6 @@ pub trait Kind: Send + Sync {
     fn patch_is_put(&self) -> bool {
         false
     }
-    /// See [`Resource::published_key`].
-    #[doc(hidden)]
-    fn published_key(&self) -> Option<&'static str> {
-        None
-    }
     /// See [`Resource::actuator`].
     fn actuator(&self) -> Option<&'static dyn AnyActuator>;
 }
@@ -383,10 +378,6 @@ impl<R: Resource> Kind for R {
 
     fn patch_is_put(&self) -> bool {
         Resource::patch_is_put(self)
-    }
-
-    fn published_key(&self) -> Option<&'static str> {
-        Resource::published_key(self)
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {

@@ -39,6 +39,7 @@ pub fn inputs_of<E>(
         let named = actuator.inputs(key, spec, &found);
         let new: Vec<Key> = named.into_iter().filter(|key| !found.has(key)).collect();
         if new.is_empty() {
+            found.retain(|input| actuator.depends_on(input));
             return Ok(found);
         }
         for named in new {

@@ -265,12 +265,6 @@ pub trait Resource: Send + Sync + 'static {
         false
     }
 
-    /// The member-specific key that other members read: an input has its values in the field `members` of its spec.
-    #[doc(hidden)]
-    fn published_key(&self) -> Option<&'static str> {
-        None
-    }
-
     /// The actuator; `None` for kinds without an effect on hosts.
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
         None

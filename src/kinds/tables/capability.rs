@@ -121,6 +121,8 @@ pub fn summary(entity: &str, key: &str) -> String {
         "device-disk" if key == "size" => &["root-disk"],
         "device-disk" => &["device", "disk"],
         "device-nic-bridged" | "device-nic-p2p" => &["device", "nic"],
+        "device-nic-macvlan" | "device-nic-physical" | "device-nic-routed" => &["device", "direct-nic"],
+        "device-gpu-physical" | "device-usb" | "device-unix-usb" => &["device", "node"],
         "device-unix-char" | "device-unix-block" | "device-unix-char-block" => &["node"],
         "network-bridge" => &["bridge"],
         "storage-dir" | "storage-btrfs" | "storage-zfs" | "storage-lvm" => &["pool"],
@@ -158,10 +160,14 @@ mod tests {
 
     use super::*;
 
-    const SECTIONS: [(&str, &[&str]); 8] = [
+    const SECTIONS: [(&str, &[&str]); 9] = [
         ("Instances and profiles", &["instance"]),
         ("Disks", &["device-disk"]),
         ("Bridged interfaces", &["device-nic-bridged"]),
+        (
+            "Macvlan, physical and routed interfaces",
+            &["device-nic-macvlan", "device-nic-physical", "device-nic-routed"],
+        ),
         ("Bridges", &["network-bridge"]),
         ("Storage pools", &["storage-dir", "storage-btrfs", "storage-zfs", "storage-lvm"]),
         ("Volumes", &["storage-volume-dir", "storage-volume-btrfs", "storage-volume-zfs", "storage-volume-lvm"]),
@@ -231,7 +237,7 @@ mod tests {
         let support = |map, key, value| of(map, key, value).map(|row| row.support);
         assert_eq!(support("instance", "security.protection.start", "true"), Some(Support::Refused));
         assert_eq!(support("instance", "security.protection.start", "false"), None);
-        assert_eq!(support("instance", "limits.memory.swap", "false"), Some(Support::NoEffect));
+        assert_eq!(support("instance", "limits.memory.hugepages", "false"), Some(Support::NoEffect));
         assert_eq!(support("instance", "snapshots.schedule", "@daily"), Some(Support::Works));
         assert_eq!(support("instance", "snapshots.schedule", "@daily,@startup"), Some(Support::NoEffect));
         assert_eq!(support("server", "storage.images_volume", "data/images"), Some(Support::NoEffect));

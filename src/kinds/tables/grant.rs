@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::restricted::is_restricted;
 use super::{key_table, value};
-use crate::device::unsupported::NODE_TYPES;
+use crate::device::unsupported::{NODE_TYPES, QUERY_TYPES};
 use crate::profile::is_heritable;
 use crate::registry::Problem;
 use seedbed_model::{Config, Declared, Key, Spec};
@@ -102,10 +102,15 @@ pub fn host_power(key: &str, value: &str) -> Option<&'static str> {
     PRIVILEGES.iter().find(|privilege| privilege.is("instance", key) && !is_off(value)).map(|privilege| privilege.why)
 }
 
-/// The same for the type of a device.
+/// The same for the `type` or the `nictype` of a device.
 #[doc(hidden)]
 pub fn host_power_of_type(kind: &str) -> Option<&'static str> {
-    NODE_TYPES.contains(&kind).then_some("gives a device of the host to an instance")
+    match kind {
+        "physical" => Some("gives an interface of the host to an instance"),
+        "routed" => Some("redirects traffic of the host"),
+        _ => (NODE_TYPES.contains(&kind) || QUERY_TYPES.contains(&kind))
+            .then_some("gives a device of the host to an instance"),
+    }
 }
 
 /// The changes of a restricted project's restrictions, as `SB195`. Only `block` is sure to give its tenants nothing.
@@ -139,6 +144,7 @@ fn reach(device: &Config) -> Option<&'static str> {
         "proxy" if !matches!(text("bind"), "" | "host") => Some("lets an instance connect as the host"),
         "proxy" if text("listen").starts_with("unix:") => Some("writes a socket on the host"),
         "proxy" if !is_off(text("nat")) => Some("redirects traffic of the host"),
+        "nic" => host_power_of_type(text("nictype")),
         other => host_power_of_type(other),
     }
 }

@@ -126,6 +126,25 @@ impl Cgroups {
         }
     }
 
+    /// Limits the swap of a running container, or lifts the limit. Version 1 can only forbid swapping.
+    pub fn limit_swap(&self, pid: i32, bytes: Option<u64>, doing: &str) -> Result<(), HostError> {
+        let (file, value) = match (self.is_v2("memory"), bytes) {
+            (true, bytes) => ("memory.swap.max", bytes.map_or_else(|| "max".to_owned(), |bytes| bytes.to_string())),
+            (false, None) => ("memory.swappiness", self.read("proc/sys/vm/swappiness")),
+            (false, Some(0)) => ("memory.swappiness", "0".to_owned()),
+            (false, Some(_)) => {
+                return Err(HostError::lasting(doing, "Unsupported", "a size needs control groups of version 2")
+                    .hinting("set `limits.memory.swap` to true or false"));
+            }
+        };
+        let path = self.group(pid, "memory").map(|group| group.join(file)).filter(|path| path.exists());
+        let Some(path) = path else {
+            return Err(HostError::lasting(doing, "NoControlGroups", "the kernel does not account swap")
+                .hinting("boot with swapaccount=1, or unset `limits.memory.swap`"));
+        };
+        std::fs::write(&path, value).doing("write", &path)
+    }
+
     /// Whether the programs of a container are frozen.
     pub fn is_frozen(&self, pid: i32) -> bool {
         let Some(group) = self.group(pid, "freezer") else { return false };

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::cgroups::Setting;
 use super::lxcfs;
-use seedbed_host::{DesiredContainer, Disk, HostError, Nic, StartOptions};
+use seedbed_host::{DesiredContainer, Disk, HostError, IdMap, Nic, StartOptions};
 
 /// What the machine decides about a container.
 #[derive(Clone, Debug, Default)]
@@ -115,8 +115,11 @@ pub fn text(desired: &DesiredContainer, around: &Surroundings) -> Result<String,
 /// A user namespace keeps a container from the machine's devices. Without one, its control group has to.
 fn users(lines: &mut Lines, desired: &DesiredContainer, around: &Surroundings) -> Result<(), HostError> {
     if !desired.is_privileged() {
-        let (first, count) = (desired.ids.first, desired.ids.count);
-        return ["u", "g"].iter().try_for_each(|kind| lines.set("lxc.idmap", &format!("{kind} 0 {first} {count}")));
+        let IdMap { users, groups } = around.options.raw_idmap.within(desired.ids);
+        let mut all = users.iter().map(|it| ('u', it)).chain(groups.iter().map(|it| ('g', it)));
+        return all.try_for_each(|(kind, it)| {
+            lines.set("lxc.idmap", &format!("{kind} {} {} {}", it.inside, it.outside, it.count))
+        });
     }
     let devices = if around.has_devices_v2 { "lxc.cgroup2.devices" } else { "lxc.cgroup.devices" };
     lines.set(&format!("{devices}.deny"), "a")?;

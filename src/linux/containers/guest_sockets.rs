@@ -19,6 +19,7 @@ use super::record::Folder;
 use crate::Doing;
 use crate::files::gone;
 use crate::process::Process;
+use crate::process_ids::ContainerIds;
 use seedbed_host::{GuestData, GuestSocket, HostError, IdRange};
 
 /// The directory of the socket, in the container's folder.
@@ -107,7 +108,8 @@ fn listen(folder: &Folder, ids: IdRange) -> io::Result<UnixListener> {
     gone(fs::remove_file(&new))?;
     let listener = UnixListener::bind(&new)?;
     fs::set_permissions(&new, Permissions::from_mode(0o600))?;
-    chown(&new, Some(ids.first), Some(ids.first))?;
+    let ids = ContainerIds::of(&folder.started_options().raw_idmap, ids);
+    chown(&new, ids.uid_outside(0), ids.gid_outside(0))?;
     fs::rename(&new, folder.path(DIRECTORY).join(SOCKET))?;
     Ok(listener)
 }

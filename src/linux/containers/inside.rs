@@ -18,13 +18,14 @@ use rustix::thread::{CapabilitySet, set_thread_groups};
 
 use crate::io_failure;
 use crate::namespaces::{make_files_as, use_rights};
+use crate::process_ids::ContainerIds;
 use seedbed_host::{Account, FileAttributes, HostError, IdRange};
 
 /// The root of a container, and whose its files are.
 pub struct Inside {
     root: OwnedFd,
     /// The numbers of the machine that stand for those of the container; `None` where they are the same.
-    ids: Option<IdRange>,
+    ids: Option<ContainerIds>,
     /// Whether files of the machine and of the kernel are mounted below the root.
     has_mounts: bool,
 }
@@ -61,12 +62,19 @@ impl Inside {
     /// The files below a root. `ids` are those that its owners have where this program sees them.
     pub fn new(root: &Path, ids: Option<IdRange>) -> rustix::io::Result<Self> {
         let flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC;
-        Ok(Self { root: openat(CWD, root, flags, Mode::empty())?, ids, has_mounts: false })
+        Ok(Self {
+            root: openat(CWD, root, flags, Mode::empty())?,
+            ids: ids.map(ContainerIds::of_range),
+            has_mounts: false,
+        })
     }
 
     /// The files of a container that runs. Not all of them are its own.
     pub fn running(root: &Path, ids: IdRange) -> rustix::io::Result<Self> {
-        Ok(Self { has_mounts: true, ..Self::new(root, Some(ids))? })
+        let opened = Self::new(root, Some(ids))?;
+        // The root is that of a process, whose map also has `raw.idmap`.
+        let whole = root.parent().and_then(|process| ContainerIds::of_process(process).ok());
+        Ok(Self { has_mounts: true, ids: whole.or(opened.ids), root: opened.root })
     }
 
     /// Does something with the files, as the container's root would, on a thread of its own: nobody else is to have that right.
@@ -78,7 +86,7 @@ impl Inside {
         let (answer, answered) = tokio::sync::oneshot::channel();
         let thread = std::thread::Builder::new().name("container-files".to_owned());
         let started = thread.spawn(move || {
-            let result = act_as(self.ids).and_then(|()| work(&self));
+            let result = act_as(self.ids.as_ref()).and_then(|()| work(&self));
             let _nobody_waits = answer.send(result);
         });
         started.map_err(|cause| io_failure(&doing, &cause))?;
@@ -134,7 +142,7 @@ impl Inside {
             other => return other,
         }
         symlinkat(to, &parent, name)?;
-        let (uid, gid) = (self.outside(belongings.uid)?, self.outside(belongings.gid)?);
+        let (uid, gid) = self.outside(belongings.uid, belongings.gid)?;
         chownat(&parent, name, uid.map(Uid::from_raw), gid.map(Gid::from_raw), AtFlags::SYMLINK_NOFOLLOW)
     }
 
@@ -219,7 +227,8 @@ impl Inside {
             return Err(Errno::NXIO);
         }
         let stat = fstat(file)?;
-        let is_own = self.ids.is_some_and(|ids| ids.inside(stat.st_uid).and(ids.inside(stat.st_gid)).is_some());
+        let is_own =
+            self.ids.as_ref().is_some_and(|ids| ids.uid_inside(stat.st_uid).and(ids.gid_inside(stat.st_gid)).is_some());
         use_rights(if is_own { OVER_FILES } else { CapabilitySet::empty() })?;
         Ok(is_own)
     }
@@ -238,23 +247,25 @@ impl Inside {
 
     fn attributes(&self, stat: &Stat) -> FileAttributes {
         // What belongs to nobody in the container is shown as the container itself shows it.
-        let inside = |id: u32| self.ids.map_or(id, |ids| ids.inside(id).unwrap_or(65_534));
+        let ids = self.ids.as_ref();
         FileAttributes {
-            uid: inside(stat.st_uid),
-            gid: inside(stat.st_gid),
+            uid: ids.map_or(stat.st_uid, |ids| ids.uid_inside(stat.st_uid).unwrap_or(65_534)),
+            gid: ids.map_or(stat.st_gid, |ids| ids.gid_inside(stat.st_gid).unwrap_or(65_534)),
             mode: stat.st_mode & 0o7777,
             modified: stat.st_mtime,
         }
     }
 
-    fn outside(&self, id: Option<u32>) -> rustix::io::Result<Option<u32>> {
-        let translate = |id: u32| self.ids.map_or(Some(id), |ids| ids.outside(id)).ok_or(Errno::INVAL);
-        id.map(translate).transpose()
+    fn outside(&self, uid: Option<u32>, gid: Option<u32>) -> rustix::io::Result<(Option<u32>, Option<u32>)> {
+        let Some(ids) = &self.ids else { return Ok((uid, gid)) };
+        let uid = uid.map(|uid| ids.uid_outside(uid).ok_or(Errno::INVAL)).transpose()?;
+        Ok((uid, gid.map(|gid| ids.gid_outside(gid).ok_or(Errno::INVAL)).transpose()?))
     }
 
     fn give(&self, file: &OwnedFd, Belongings { uid, gid, mode }: Belongings) -> rustix::io::Result<()> {
         if uid.is_some() || gid.is_some() {
-            fchown(file, self.outside(uid)?.map(Uid::from_raw), self.outside(gid)?.map(Gid::from_raw))?;
+            let (uid, gid) = self.outside(uid, gid)?;
+            fchown(file, uid.map(Uid::from_raw), gid.map(Gid::from_raw))?;
         }
         mode.map_or(Ok(()), |mode| fchmod(file, Mode::from_raw_mode(mode & 0o7777)))
     }
@@ -288,10 +299,10 @@ fn names(directory: &File) -> rustix::io::Result<Vec<String>> {
 
 /// Lets this thread make files as root of the container: where the kernel translates owners, those of the machine's root have
 /// none. It keeps the rights that the machine's root has over other's files.
-fn act_as(ids: Option<IdRange>) -> rustix::io::Result<()> {
+fn act_as(ids: Option<&ContainerIds>) -> rustix::io::Result<()> {
     let Some(ids) = ids else { return Ok(()) };
     set_thread_groups(&[])?;
-    make_files_as(Account { uid: ids.first, gid: ids.first })
+    make_files_as(ids.outside(Account { uid: 0, gid: 0 }).map_err(|_| Errno::INVAL)?)
 }
 
 fn failure(doing: String, cause: Errno) -> HostError {

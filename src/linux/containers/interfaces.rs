@@ -27,27 +27,22 @@ pub async fn bring_up(init: Process, name: &str, doing: &str) -> Result<(), Host
 }
 
 async fn sockets_of(pid: i32) -> Result<[Handle; 2], HostError> {
+    let doing = format!("look at the interfaces of process {pid}");
+    let network = File::open(format!("/proc/{pid}/ns/net"));
+    sockets_in(&network.map_err(|cause| HostError::passing(&doing, "NetlinkFailed", cause))?, &doing).await
+}
+
+/// Two netlink sockets in a network namespace.
+pub async fn sockets_in(network: &File, doing: &str) -> Result<[Handle; 2], HostError> {
+    let failed = |cause: &dyn std::fmt::Display| HostError::passing(doing, "NetlinkFailed", cause);
     let (answer, answered) = tokio::sync::oneshot::channel();
-    let runtime = tokio::runtime::Handle::current();
+    let (runtime, network) = (tokio::runtime::Handle::current(), network.try_clone().map_err(|cause| failed(&cause))?);
     // A socket belongs to the network that its thread is in when it is opened. No other work may meet this thread there.
     let opened = std::thread::Builder::new().name("container-network".to_owned()).spawn(move || {
         let _entered = runtime.enter();
-        let _nobody_waits = answer.send(open(pid));
+        let entered = move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network));
+        let _nobody_waits = answer.send(entered.map(|()| Ok([open_netlink()?, open_netlink()?])));
     });
-    let failed = |cause: &dyn std::fmt::Display| HostError::passing(doing(pid), "NetlinkFailed", cause);
     opened.map_err(|cause| failed(&cause))?;
-    answered.await.map_err(|cause| failed(&cause))?
-}
-
-fn open(pid: i32) -> Result<[Handle; 2], HostError> {
-    let enter = || -> std::io::Result<()> {
-        let network = File::open(format!("/proc/{pid}/ns/net"))?;
-        Ok(move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network))?)
-    };
-    enter().map_err(|cause| HostError::passing(doing(pid), "NetlinkFailed", cause))?;
-    Ok([open_netlink()?, open_netlink()?])
-}
-
-fn doing(pid: i32) -> String {
-    format!("look at the interfaces of process {pid}")
+    answered.await.map_err(|cause| failed(&cause))?.map_err(|cause| failed(&cause))?
 }

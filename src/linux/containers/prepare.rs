@@ -9,12 +9,12 @@ use rustix::fs::{CWD, Mode, OFlags, ResolveFlags, openat2};
 use tokio::time::sleep;
 
 use super::config::{self, HOOK, SECCOMP, SECCOMP_FILE, Surroundings};
-use super::devices::{MountSource, PreparedDisk, device_rules};
+use super::devices::{MountSource, PreparedDisk, device_rules, wanted_nodes};
 use super::engine::{self, has_apparmor, has_seccomp};
 use super::record::{self, Folder, Running};
 use super::{LinuxContainers, lxcfs, user_of};
 use crate::{Runner, ToolCommand, volumes};
-use seedbed_host::{Cpus, DesiredContainer, Device, Disk, DiskSource, HostError, IdRange, LiveSettings, Nic, VolumeId};
+use seedbed_host::{Cpus, DesiredContainer, Device, Disk, DiskSource, HostError, IdMap, IdRange, Nic, VolumeId};
 
 /// Written into the container's folder, so that it is the same for as long as the container runs.
 const HOOK_TEXT: &str = include_str!("hook.sh");
@@ -36,7 +36,10 @@ impl LinuxContainers {
         for nic in desired.nics() {
             self.must_be_free(nic, doing).await?;
         }
-        let LiveSettings { start: options, nodes, .. } = folder.settings().unwrap_or_default();
+        let settings = folder.settings().unwrap_or_default();
+        let ((nodes, found), options) = (wanted_nodes(&settings, doing), settings.start);
+        found?;
+        must_spare_other_containers(&options.raw_idmap, doing)?;
         load_modules(self.runner.as_ref(), &options.kernel_modules, doing).await?;
         let is_translated = self.give(&desired.root, desired, doing).await?;
         let mut started = desired.clone();
@@ -113,6 +116,13 @@ impl LinuxContainers {
         }
         let translates = volumes::give(&self.state, id, desired.ids, known).await?;
         lock().insert(id.pool.clone(), translates);
+        let settings = Folder::of(&self.state, &desired.name)?.settings().unwrap_or_default();
+        if !translates && !desired.is_privileged() && !settings.start.raw_idmap.is_empty() {
+            let cause =
+                format!("`raw.idmap` needs idmapped mounts, which the storage pool `{}` does not have", id.pool);
+            return Err(HostError::lasting(doing, "Unsupported", cause)
+                .hinting("use dir, btrfs, lvm, or ZFS 2.2 or later; or unset `raw.idmap`"));
+        }
         Ok(translates && !desired.is_privileged())
     }
 
@@ -171,6 +181,16 @@ impl LinuxContainers {
         let cause = format!("there is already an interface `{}`", nic.host_name);
         Err(HostError::lasting(doing, "InterfaceTaken", cause).hinting("give it another `host_name`"))
     }
+}
+
+/// The machine's range for containers is given out by the daemon alone.
+fn must_spare_other_containers(map: &IdMap, doing: &str) -> Result<(), HostError> {
+    let shared = engine::machine_ids();
+    let Some(mapping) = map.users.iter().chain(&map.groups).find(|it| it.on_machine().overlaps(shared)) else {
+        return Ok(());
+    };
+    let cause = format!("`raw.idmap` maps {}, and {shared} are the numbers for containers", mapping.on_machine());
+    Err(HostError::lasting(doing, "InvalidConfig", cause).hinting("map numbers outside of that range"))
 }
 
 async fn load_modules(runner: &dyn Runner, modules: &[String], doing: &str) -> Result<(), HostError> {

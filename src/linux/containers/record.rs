@@ -6,11 +6,14 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
+
 use crate::Doing;
 use crate::files::Files;
 use crate::process::Process;
 use seedbed_host::{
-    DesiredContainer, Device, DeviceNode, Ending, HostError, IdRange, LiveSettings, StartOptions, VolumeId,
+    DesiredContainer, Device, DeviceNode, DirectNic, Ending, HostError, IdRange, LiveSettings, Mac, StartOptions,
+    VolumeId,
 };
 
 const DESIRED: &str = "asked.json";
@@ -18,6 +21,8 @@ const STARTED: &str = "started.json";
 const SETTINGS: &str = "settings.json";
 const OPTIONS: &str = "options.json";
 const NODES: &str = "nodes.json";
+const INTERFACES: &str = "interfaces.json";
+const SWAP: &str = "swap.json";
 const ENDED: &str = "ended";
 const UNFINISHED: &str = "unfinished.json";
 const SOURCES: &str = "sources.json";
@@ -44,6 +49,26 @@ pub struct Running {
     pub monitor: Process,
     /// The first process of the container.
     pub init: Process,
+}
+
+/// A macvlan, physical or routed interface of which a container may have any part.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AttachedNic {
+    pub nic: DirectNic,
+    /// Its index in the container, once that is known.
+    pub index: Option<u32>,
+    /// What a physical interface was on the machine.
+    pub lent: Option<LentLink>,
+    pub is_complete: bool,
+}
+
+/// The settings that a physical interface gets back.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct LentLink {
+    pub name: String,
+    pub hwaddr: Option<Mac>,
+    pub mtu: u32,
+    pub up: bool,
 }
 
 /// Where all containers are kept.
@@ -157,6 +182,29 @@ impl Folder {
         self.files.write(NODES, nodes)
     }
 
+    /// Its macvlan, physical and routed interfaces.
+    pub fn interfaces(&self) -> BTreeMap<String, AttachedNic> {
+        self.files.read(INTERFACES).unwrap_or_default()
+    }
+
+    /// Writes one down, or strikes it out.
+    pub fn set_interface(&self, name: &str, attached: Option<&AttachedNic>) -> Result<(), HostError> {
+        let mut all = self.interfaces();
+        all.remove(name);
+        all.extend(attached.map(|attached| (name.to_owned(), attached.clone())));
+        self.files.write(INTERFACES, &all)
+    }
+
+    /// The limit of swap that it has got since its start.
+    pub fn swap_bytes(&self) -> Option<u64> {
+        self.files.read(SWAP).flatten()
+    }
+
+    /// Writes it down.
+    pub fn set_swap_bytes(&self, bytes: Option<u64>) -> Result<(), HostError> {
+        self.files.write(SWAP, &bytes)
+    }
+
     /// How it was started; its limits and devices are those that it has now.
     pub fn started(&self) -> Option<DesiredContainer> {
         self.files.read(STARTED)
@@ -226,7 +274,9 @@ impl Folder {
 
     /// Forgets what was said of an earlier start. Who runs stays: a start that was cut short goes on by itself.
     pub fn begin(&self) -> Result<(), HostError> {
-        ["lxc.log", "hook.log", UNFINISHED, LINKS, PROXIES, NODES].iter().try_for_each(|file| self.files.remove(file))
+        ["lxc.log", "hook.log", UNFINISHED, LINKS, PROXIES, NODES, SWAP]
+            .iter()
+            .try_for_each(|file| self.files.remove(file))
     }
 
     /// Forgets everything.

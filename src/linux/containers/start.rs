@@ -32,7 +32,10 @@ impl LinuxContainers {
                 let ending = folder.ending_record();
                 match self.launch(folder, desired, disks, doing).await {
                     Ok(running) => running,
-                    Err(error) => return folder.set_ending_record(&ending).and(Err(error)),
+                    Err(error) => {
+                        folder.set_ending_record(&ending)?;
+                        return self.detach_interfaces(folder, None).await.and(Err(error));
+                    }
                 }
             }
         };
@@ -65,7 +68,7 @@ impl LinuxContainers {
                     mounted => mounted?,
                 }
             }
-            self.plug_nodes(folder, desired.ids, init).await?;
+            self.plug_settings(folder, desired.ids, init).await?;
             gate.open().await.map_err(failed)
         };
         if let Err(error) = mounted.await {

@@ -4,6 +4,7 @@ mod cards;
 mod disks;
 mod entry;
 mod memory;
+pub(crate) mod nodes;
 mod processors;
 mod system;
 #[cfg(test)]

@@ -100,6 +100,11 @@ impl Kernel {
         self.delete(&link).await
     }
 
+    /// Makes an interface.
+    pub(crate) async fn add(&self, doing: &str, link: LinkMessage) -> Result<(), HostError> {
+        self.handle().await?.link().add(link).execute().await.map_err(|error| failed(doing, &error))
+    }
+
     /// Changes an interface.
     pub async fn set(&self, doing: &str, change: LinkMessageBuilder<LinkUnspec>) -> Result<(), HostError> {
         let request = self.handle().await?.link().set(change.build());

@@ -12,7 +12,7 @@ mod reservations;
 mod rules;
 mod ruleset;
 mod service;
-mod sysctl;
+pub(crate) mod sysctl;
 mod trial;
 mod tunnels;
 mod watch;
@@ -35,6 +35,7 @@ use seedbed_host::{
 };
 
 pub use self::kernel::{Kernel, links_through, open as open_netlink};
+pub(crate) use self::ruleset::removal as table_removal;
 pub use rtnetlink::Handle;
 
 /// The ports and addresses that the daemon has added to a bridge. It never removes others.
@@ -241,7 +242,8 @@ fn doing(step: &BridgeStep, bridge: &str) -> String {
     format!("{step} (bridge `{bridge}`)")
 }
 
-fn unused(port: &Link, bridge: Option<u32>) -> Result<(), String> {
+/// Fails with the reason when the machine uses an interface, other than as a port of `bridge`.
+pub(crate) fn unused(port: &Link, bridge: Option<u32>) -> Result<(), String> {
     if port.controller.is_some() && port.controller != bridge {
         return Err(format!("`{}` belongs to another bridge or bond", port.name));
     }

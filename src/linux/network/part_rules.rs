@@ -1,6 +1,5 @@
 //! The rules of ACLs and forwards as `nft` reads them. Pure.
 
-use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::net::IpAddr;
 
@@ -78,15 +77,13 @@ pub fn forward(table: &str, bridge: &str, listen: IpAddr, rules: &ForwardRules) 
     let targets = rules.ports.iter().map(|rule| port_rule(family, rule)).chain(rest);
     let translated: Vec<String> = targets.map(|target| format!("{family} daddr {listen} {target}")).collect();
     // A neighbour on the bridge would get its answers directly, from an address that it has not called.
-    let ours = format!("ct status dnat ct original {family} daddr {listen} oifname \"{bridge}\"");
-    let targets: BTreeSet<IpAddr> = rules.ports.iter().map(|rule| rule.target).chain(rules.default_target).collect();
-    // While the kernel's bridge filter is on, such a packet is bridged, and only a target that calls itself needs the rule.
-    let senders = targets.iter().map(|target| format!("{family} saddr {target} {family} daddr {target}"));
-    let hairpin = senders.chain([format!("iifname \"{bridge}\"")]).map(|sender| format!("{ours} {sender} masquerade"));
+    let hairpin = format!(
+        "ct status dnat ct original {family} daddr {listen} iifname \"{bridge}\" oifname \"{bridge}\" masquerade"
+    );
     let chains = [
         ("prerouting", "type nat hook prerouting priority -100", translated.clone()),
         ("output", "type nat hook output priority -100", translated),
-        ("postrouting", "type nat hook postrouting priority 100", hairpin.collect()),
+        ("postrouting", "type nat hook postrouting priority 100", vec![hairpin]),
     ];
     replacement(table, &chains)
 }

@@ -38,6 +38,18 @@ pub fn proxy_arp(interface: &str, on: bool) -> Result<(), HostError> {
         .map_err(|cause| failed(&format!("set proxy ARP for `{interface}`"), &cause))
 }
 
+/// Lets an interface answer at once for the addresses that it has proxy entries for.
+pub fn proxy_neighbours(interface: &str, family: Family) -> Result<(), HostError> {
+    let set = |name: String, value: &str| write(&Path::new(ROOT).join(name), value);
+    let written = match family {
+        Family::V4 => set(format!("ipv4/neigh/{interface}/proxy_delay"), "0"),
+        Family::V6 => [format!("ipv6/conf/{interface}/proxy_ndp"), "ipv6/conf/all/proxy_ndp".to_owned()]
+            .into_iter()
+            .try_for_each(|name| set(name, "1")),
+    };
+    written.map_err(|cause| failed(&format!("let `{interface}` answer for routed addresses"), &cause))
+}
+
 /// Whether IPv6 is enabled on an interface.
 pub fn speaks_ipv6(interface: &str) -> bool {
     read(&of_interface(interface).join("disable_ipv6")).is_some_and(|value| value == "0")

@@ -66,12 +66,11 @@ pub fn serve() -> io::Result<()> {
     runtime.block_on(relay(&order.proxy, listeners, container))
 }
 
-fn listen_inside(ProxyConfig { proxy, init, ids }: &ProxyConfig, container: &OwnedFd) -> io::Result<Vec<Listener>> {
-    let owner = ids.outside(proxy.socket_owner.uid).zip(ids.outside(proxy.socket_owner.gid));
-    let (uid, gid) = owner.ok_or_else(|| io::Error::other("the container has no such `uid` or `gid`"))?;
+fn listen_inside(ProxyConfig { proxy, init, .. }: &ProxyConfig, container: &OwnedFd) -> io::Result<Vec<Listener>> {
+    let owner = crate::process_ids::account_outside(init.pid, proxy.socket_owner)?;
     move_into_thread_name_spaces(container.as_fd(), ThreadNameSpaceType::NETWORK)?;
     namespaces::enter_mounts(&namespaces::of(*init, "mnt")?)?;
-    Listener::all(proxy, Account { uid, gid })
+    Listener::all(proxy, owner)
 }
 
 fn run_as(Account { uid, gid }: Account) -> rustix::io::Result<()> {

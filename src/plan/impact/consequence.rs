@@ -102,7 +102,8 @@ pub fn of(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
 /// For a field of an instance or a profile.
 fn host_power(field: &FieldChange) -> Option<String> {
     let after = field.after.as_deref()?;
-    match field.path.strip_prefix("devices.").and_then(|path| path.strip_suffix(".type")) {
+    let of_device = field.path.strip_prefix("devices.");
+    match of_device.and_then(|path| path.strip_suffix(".type").or(path.strip_suffix(".nictype"))) {
         Some(device) => grant::host_power_of_type(after).map(|why| format!("the device `{device}` {why}")),
         None => field
             .path

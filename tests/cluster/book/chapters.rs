@@ -57,6 +57,14 @@ fn plans_are_saved_rolled_back_confirmed_and_rolled_out() {
 }
 
 #[test]
+fn networks_are_connected_filtered_and_forwarded() {
+    with_container(2, "linux", |lab| {
+        follow(lab, Page::read("docs/networks.md"));
+        lab.nodes[0].run_ok(&["delete", "--force", "c1", "web"]);
+    });
+}
+
+#[test]
 fn a_pipeline_validates_plans_and_applies_over_https() {
     with_cluster(1, "fake", |lab| {
         let mut page = Page::read("docs/ci.md");

@@ -12,7 +12,7 @@ use crate::instances::equip;
 use crate::lab::{Lab, Node, exists, wait_for, with};
 
 /// Starts the daemon after a script has changed the mounts that it sees.
-fn restart_after(node: &mut Node, script: &str) {
+pub fn restart_after(node: &mut Node, script: &str) {
     node.kill9();
     node.start_as(&["sh", "-c", &format!("{script} && exec \"$0\" \"$@\"")], &[]);
     node.wait_ready();
@@ -215,7 +215,7 @@ fn whatever_is_admitted_starts_and_stops_on_a_real_host() {
             ("set default security.privileged true", true),
             ("set default security.syscalls.deny ptrace", false),
             ("set default environment.A b", true),
-            ("device add default gpu gpu", false),
+            ("device add default tpm tpm path=/dev/tpm0", false),
             ("device add default home disk pool=data source=missing path=/home", false),
             ("device remove default root", false),
         ];

@@ -79,7 +79,7 @@ async fn it_is_frozen_and_goes_on() {
 #[tokio::test]
 async fn it_stops_although_it_could_not_be_started_with_its_settings() {
     let (fake, mut work) = running().await;
-    work.local.spec.0.insert("config".to_owned(), json!({"raw.idmap": "both 1000 1000"}));
+    work.local.spec.0.insert("config".to_owned(), json!({"security.syscalls.deny": "ptrace"}));
     ask_for(&mut work, PowerState::Stopped);
     assert_eq!(reason(converge(&fake, &work).await), "Unsupported");
     assert_eq!(fake.containers.power("c1"), Power::Stopped);

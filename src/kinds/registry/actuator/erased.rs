@@ -7,7 +7,7 @@ use std::pin::Pin;
 use serde_json::Value;
 
 use super::{ActOutcome, Actuator, Intent, Local, Work};
-use crate::registry::inputs::Inputs;
+use crate::registry::inputs::{ContentInput, Inputs};
 use crate::registry::start_order::StartOrder;
 use seedbed_host::{Host, HostError, Lasting, RejectedSetting, StepContext};
 use seedbed_model::{Config, Key, Spec};
@@ -28,6 +28,12 @@ pub type DryRunFuture<'a> = Pin<Box<dyn Future<Output = Result<Vec<String>, Host
 pub trait AnyActuator: Send + Sync {
     /// See [`Actuator::inputs`]; empty for a spec that does not parse.
     fn inputs(&self, key: &Key, spec: &Spec, found: &Inputs) -> Vec<Key>;
+
+    /// See [`Actuator::depends_on`].
+    #[doc(hidden)]
+    fn depends_on(&self, _input: &ContentInput) -> bool {
+        true
+    }
 
     /// Observes and computes the steps without executing them. Empty when the host is as desired.
     fn dry_run<'a>(&'a self, host: &'a Host, work: &'a Work) -> DryRunFuture<'a>;
@@ -60,6 +66,10 @@ pub trait AnyActuator: Send + Sync {
 impl<A: Actuator> AnyActuator for A {
     fn inputs(&self, key: &Key, spec: &Spec, found: &Inputs) -> Vec<Key> {
         spec.read().map(|spec| Actuator::inputs(self, key, &spec, found)).unwrap_or_default()
+    }
+
+    fn depends_on(&self, input: &ContentInput) -> bool {
+        Actuator::depends_on(self, input)
     }
 
     fn dry_run<'a>(&'a self, host: &'a Host, work: &'a Work) -> DryRunFuture<'a> {

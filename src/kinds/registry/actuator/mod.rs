@@ -12,7 +12,7 @@ use serde_json::Value;
 
 pub(crate) use self::erased::typed;
 pub use self::erased::{AnyActuator, DryRunFuture, OutcomeFuture, PreflightFuture, UnmanagedFuture};
-use super::inputs::Inputs;
+use super::inputs::{ContentInput, Inputs};
 use super::start_order::StartOrder;
 use seedbed_host::{Host, HostError, RejectedSetting, StepContext};
 use seedbed_model::{Config, Generation, Key, MemberName, Object, Revision, Spec};
@@ -32,6 +32,13 @@ pub trait Actuator: Send + Sync + 'static {
     fn inputs(&self, key: &Key, spec: &Self::Spec, found: &Inputs) -> Vec<Key> {
         let _ = (key, spec, found);
         Vec::new()
+    }
+
+    /// Whether an input that was read can change the object. One that cannot is left out of its inputs.
+    #[doc(hidden)]
+    fn depends_on(&self, input: &ContentInput) -> bool {
+        let _ = input;
+        true
     }
 
     /// Observes the object on the host under its deterministic names; `None` when nothing exists.

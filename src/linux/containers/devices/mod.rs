@@ -4,29 +4,35 @@
 //! whoever finds it so after a crash detaches what there is of it, and begins again. An attempt that fails leaves nothing.
 
 mod bandwidth;
+mod direct;
 mod disk;
 mod nat;
 mod nic;
 mod node;
 mod proxy;
+mod routed;
 
 use super::LinuxContainers;
 use super::record::{Folder, Running};
-use seedbed_host::{DesiredContainer, Device, DeviceChanges, HostError, ProxyMode};
+use crate::process::Process;
+use seedbed_host::{DesiredContainer, Device, DeviceChanges, HostError, IdRange, ProxyMode};
 
 pub use disk::{MountSource, PreparedDisk};
-pub use node::device_rules;
+pub use node::{device_rules, wanted_nodes};
 
 impl LinuxContainers {
     /// Whether a running container has the devices that are asked for, and nothing is left of those of one that has ended.
     pub(super) async fn has_devices(&self, folder: &Folder, desired: &DesiredContainer, runs: bool) -> bool {
         match folder.started() {
             Some(started) if runs => {
+                let settings = folder.settings().unwrap_or_default();
                 started.devices == desired.devices
-                    && folder.nodes() == folder.settings().unwrap_or_default().nodes
+                    && wanted_nodes(&settings, "") == (folder.nodes(), Ok(()))
+                    && folder.swap_bytes() == settings.swap_bytes
+                    && direct::has_interfaces(folder)
                     && self.broken(folder, &started).await.is_empty()
             }
-            Some(started) => started.devices.values().all(Device::is_of_engine),
+            Some(started) => started.devices.values().all(Device::is_of_engine) && folder.interfaces().is_empty(),
             None => true,
         }
     }
@@ -41,6 +47,7 @@ impl LinuxContainers {
         let Some(started) = folder.started() else { return Ok(()) };
         let broken = self.broken(folder, &started).await;
         let DeviceChanges { detach, attach } = DeviceChanges::between(&started.devices, &desired.devices, &broken);
+        self.detach_interfaces(folder, Some(running.init)).await?;
         for (name, device) in detach {
             self.detach(folder, name, device, Some(running)).await?;
         }
@@ -48,7 +55,18 @@ impl LinuxContainers {
         for (name, device) in attach {
             outcome = outcome.and(self.attach(folder, &started, name, device, running).await);
         }
-        outcome.and(self.plug_nodes(folder, started.ids, running.init).await)
+        outcome.and(self.plug_settings(folder, started.ids, running.init).await)
+    }
+
+    /// Gives a starting or running container the nodes, the interfaces and the limit of swap that are among its settings.
+    pub(super) async fn plug_settings(&self, folder: &Folder, ids: IdRange, init: Process) -> Result<(), HostError> {
+        let outcome = self.plug_nodes(folder, ids, init).await.and(self.attach_interfaces(folder, init).await);
+        let bytes = folder.settings().unwrap_or_default().swap_bytes;
+        if bytes != folder.swap_bytes() {
+            self.cgroups.limit_swap(init.pid, bytes, &format!("limit the swap of the container `{}`", folder.name))?;
+            folder.set_swap_bytes(bytes)?;
+        }
+        outcome
     }
 
     /// Removes what the devices of a container that has ended have left on the machine.
@@ -59,6 +77,7 @@ impl LinuxContainers {
             self.detach(folder, name, device, None).await?;
         }
         node::remove_all(folder)?;
+        self.detach_interfaces(folder, None).await?;
         nic::remove_added(&self.kernel, folder).await
     }
 

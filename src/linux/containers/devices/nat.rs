@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use crate::containers::record::Folder;
-use crate::network::digest;
+use crate::network::{digest, table_removal as removal};
 use crate::{Runner, ToolCommand};
 use seedbed_host::{HostError, Proxy};
 
@@ -35,11 +35,6 @@ pub async fn is_loaded(runner: &dyn Runner, folder: &Folder, name: &str) -> bool
 /// The name of a device is the user's text, and never reaches `nft`.
 fn table(folder: &Folder, name: &str) -> String {
     format!("seedbed-proxy.{}.{}", folder.name, &digest(&[&folder.home.to_string_lossy(), name])[..12])
-}
-
-/// A table must exist to be deleted.
-fn removal(table: &str) -> String {
-    format!("table inet {table}\ndelete table inet {table}\n")
 }
 
 fn rule(Proxy { listen, connect, .. }: &Proxy) -> String {

@@ -18,12 +18,30 @@ use crate::containers::config::USUAL_DEVICES;
 use crate::containers::inside::Inside;
 use crate::containers::record::Folder;
 use crate::files::gone;
+use crate::hardware::nodes::matching_nodes;
 use crate::process::Process;
+use crate::process_ids::account_outside;
 use crate::{Doing, ToolCommand, io_failure};
-use seedbed_host::{DeviceNode, HostError, IdRange};
+use seedbed_host::{Account, DeviceNode, HostError, IdRange, LiveSettings};
 
 /// In the container's folder. Only the machine's root may enter it.
 const DIRECTORY: &str = "nodes";
+
+/// The nodes that a container is to have now, and the error for a required GPU or USB device that the machine lacks.
+pub fn wanted_nodes(settings: &LiveSettings, doing: &str) -> (BTreeMap<String, DeviceNode>, Result<(), HostError>) {
+    let (mut nodes, mut outcome) = (settings.nodes.clone(), Ok(()));
+    for (name, query) in &settings.queries {
+        let found = matching_nodes("/", query);
+        if found.is_empty() && query.required {
+            let cause =
+                format!("no {} of this member matches `{name}`", if query.is_usb { "USB device" } else { "GPU" });
+            outcome = Err(HostError::lasting(doing, "SourceMissing", cause).hinting("list them: lxc info --resources"));
+        }
+        // No device has a blank in its name, and a node that two devices match is mounted once.
+        nodes.extend(found.into_iter().map(|node| (format!("at {}", node.path.display()), node)));
+    }
+    (nodes, outcome)
+}
 
 /// The rules of a control group that allow the use of these nodes.
 ///
@@ -68,13 +86,14 @@ impl LinuxContainers {
         ids: IdRange,
         init: Process,
     ) -> Result<(), HostError> {
-        let (wanted, mut attached) = (folder.settings().unwrap_or_default().nodes, folder.nodes());
+        let doing = format!("add devices to the container `{}`", folder.name);
+        let ((wanted, mut outcome), mut attached) =
+            (wanted_nodes(&folder.settings().unwrap_or_default(), &doing), folder.nodes());
         for (name, node) in attached.clone().iter().filter(|(name, node)| wanted.get(*name) != Some(node)) {
             attached.remove(name);
             self.detach_node(folder, (name, node), ids, init).await?;
             folder.set_nodes(&attached)?;
         }
-        let mut outcome = Ok(());
         for (name, node) in &wanted {
             if attached.contains_key(name) {
                 continue;
@@ -98,7 +117,8 @@ impl LinuxContainers {
         let doing = format!("add the device `{name}` to the container `{}`", folder.name);
         let Some(number) = number(node, &doing)? else { return Ok(()) };
         let path = path_of(folder, name);
-        let made = make(&path, node, number, ids).map_err(|cause| io_failure(&doing, &cause))?;
+        let made = account_outside(init.pid, node.owner).and_then(|owner| make(&path, node, number, owner));
+        let made = made.map_err(|cause| io_failure(&doing, &cause))?;
         let source = MountSource {
             path,
             identity: (made.dev(), made.ino()),
@@ -125,7 +145,7 @@ impl LinuxContainers {
         let inside = Inside::running(&root, ids).doing("open", &root)?;
         unmount(inside, (node.path.clone(), (made.dev(), made.ino())), init, &doing).await?;
         gone(fs::remove_file(&path)).doing("remove", &path)?;
-        let (rule, still) = (rule(node, made.rdev()), folder.settings().unwrap_or_default().nodes);
+        let (rule, still) = (rule(node, made.rdev()), wanted_nodes(&folder.settings().unwrap_or_default(), &doing).0);
         let is_still_wanted =
             |other: &DeviceNode| number(other, &doing).ok().flatten().is_some_and(|it| self::rule(other, it) == rule);
         if USUAL_DEVICES.contains(&rule.as_str()) || still.values().any(is_still_wanted) {
@@ -157,9 +177,12 @@ pub fn remove_all(folder: &Folder) -> Result<(), HostError> {
     gone(fs::remove_dir_all(&directory)).doing("remove", &directory)
 }
 
-fn make(path: &std::path::Path, node: &DeviceNode, number: u64, ids: IdRange) -> io::Result<fs::Metadata> {
-    let owner = ids.outside(node.owner.uid).zip(ids.outside(node.owner.gid));
-    let (uid, gid) = owner.ok_or_else(|| io::Error::other("the container has no such `uid` or `gid`"))?;
+fn make(
+    path: &std::path::Path,
+    node: &DeviceNode,
+    number: u64,
+    Account { uid, gid }: Account,
+) -> io::Result<fs::Metadata> {
     path.parent().map_or(Ok(()), |directory| DirBuilder::new().recursive(true).mode(0o700).create(directory))?;
     mknodat(
         CWD,

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::expand::Expanded;
+use crate::instance::expand::Expanded;
 use crate::registry::Problem;
 use crate::tables::value::{read_bool, read_size};
 use seedbed_host::{Account, Protocol, Proxy, ProxyAddress, ProxyMode};

@@ -1,0 +1,4 @@
+//! The devices that connect an instance: its interfaces, their rates, and its proxies.
+
+pub mod interfaces;
+pub mod traffic;
