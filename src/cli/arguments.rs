@@ -9,7 +9,7 @@ use super::command::{
     list, logs, man, monitor, noun, operation, power, publish, rebuild, snapshot, source, template, ui, undelete,
     volume, waitready, warning, webhook,
 };
-use super::sandbox;
+use super::{help, sandbox};
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Kind, Resource as _};
 use seedbed_lite::command::ManifestVerb;
@@ -146,7 +146,7 @@ pub enum CommandLine {
 
 /// The whole command line, with a noun for each resource kind. Volumes have theirs below that of their pools.
 pub fn command() -> Command {
-    completed(noun::nouns(Cli::command(), |_| true))
+    help::grouped(completed(noun::nouns(Cli::command(), |_| true)))
 }
 
 /// The part of [`command`] that these arguments can reach: the commands whose names are among them. Building all of it
@@ -161,9 +161,11 @@ fn reachable(arguments: &[OsString]) -> Command {
 }
 
 fn completed(program: Command) -> Command {
-    with_list_options(program.mut_subcommands(|noun| match noun.get_name() == StoragePool::WORDS.noun {
-        true => noun.subcommand(volume::grammar()),
-        false => noun,
+    with_list_options(help::with_examples(program).mut_subcommands(|noun| {
+        match noun.get_name() == StoragePool::WORDS.noun {
+            true => noun.subcommand(volume::grammar()),
+            false => noun,
+        }
     }))
 }
 

@@ -3,6 +3,7 @@
 mod arguments;
 mod command;
 mod editor;
+mod help;
 mod instance;
 mod log_targets;
 mod sandbox;

@@ -37,25 +37,25 @@ pub struct SourceArgs {
 /// The commands of `seedbed source`.
 #[derive(Subcommand, Debug)]
 enum SourceVerb {
-    /// List all with their status
+    /// List the sources with their status
     #[command(visible_alias = "ls")]
     List,
-    /// Show one: its settings, what it has applied, and its errors
+    /// Show a source: its settings, what it has applied, and its errors
     Show {
-        /// Its name
+        /// The name of the source
         name: String,
     },
     /// Add a directory of a member, or a git repository
     Add(Box<AddArgs>),
-    /// Remove one; its objects stay, without an owner
+    /// Remove a source; its objects stay, without an owner
     #[command(visible_alias = "rm")]
     Remove {
-        /// Its name
+        /// The name of the source
         name: String,
     },
-    /// Change the limits and rights of one
+    /// Change the limits and rights of a source
     Set {
-        /// Its name
+        /// The name of the source
         name: String,
         #[command(flatten)]
         limits: Limits,
@@ -64,17 +64,17 @@ enum SourceVerb {
         #[command(flatten)]
         access: Box<RepositoryAccess>,
     },
-    /// Read and apply one now, even if nothing changed, and wait until its objects have converged
+    /// Read and apply a source now, even if nothing changed, and wait until its objects have converged
     Sync {
-        /// Its name
+        /// The name of the source
         name: String,
         /// How long to wait
         #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
         timeout: Duration,
     },
-    /// Suspend one: it changes nothing in the cluster for a time
+    /// Suspend a source: it changes nothing in the cluster for a time
     Suspend {
-        /// Its name
+        /// The name of the source
         name: String,
         /// How long; it resumes by itself
         #[arg(long = "for", value_parser = duration::parse, value_name = "TIME")]
@@ -82,7 +82,7 @@ enum SourceVerb {
     },
     /// End a suspension
     Resume {
-        /// Its name
+        /// The name of the source
         name: String,
     },
 }
@@ -90,7 +90,7 @@ enum SourceVerb {
 /// The arguments of `seedbed source add`.
 #[derive(Args, Debug)]
 struct AddArgs {
-    /// Its name
+    /// The name of the source
     name: String,
     /// A directory (every .yaml and .yml below) or a file
     #[arg(long, value_name = "DIR", required_unless_present = "git", conflicts_with = "git")]

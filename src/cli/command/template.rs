@@ -38,7 +38,7 @@ pub enum TemplateVerb {
         /// The file with its text
         file: PathBuf,
     },
-    /// Delete one
+    /// Delete a template
     Delete(NamedTemplate),
 }
 

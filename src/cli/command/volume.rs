@@ -30,9 +30,9 @@ pub enum VolumeVerb {
         #[command(flatten)]
         place: VolumeScope,
     },
-    /// Show one with all its keys
+    /// Show a volume with all its keys
     Show(NamedVolume),
-    /// Create one, on the member that is asked unless --target names another
+    /// Create a volume, on the member that is asked unless --target names another
     Create {
         #[command(flatten)]
         volume: NamedVolume,
@@ -43,7 +43,7 @@ pub enum VolumeVerb {
         #[arg(long, default_value = "", value_name = "TEXT", hide_default_value = true)]
         description: String,
     },
-    /// Delete one with everything in it
+    /// Delete a volume with everything in it
     #[command(visible_alias = "rm")]
     Delete(NamedVolume),
     /// Set keys
@@ -69,7 +69,7 @@ pub enum VolumeVerb {
         #[arg(required = true, value_name = "KEY")]
         keys: Vec<String>,
     },
-    /// Show one to an instance of the same member
+    /// Attach a volume to an instance of the same member
     Attach {
         #[command(flatten)]
         device: AttachmentArgs,

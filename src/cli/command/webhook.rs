@@ -31,25 +31,25 @@ pub struct WebhookArgs {
 /// The commands of `seedbed webhook`.
 #[derive(Subcommand, Debug)]
 enum WebhookVerb {
-    /// List all with their status
+    /// List the webhooks with their status
     #[command(visible_alias = "ls")]
     List,
-    /// Show one; its secret is never shown
+    /// Show a webhook; its secret is never shown
     Show {
-        /// Its name
+        /// The name of the webhook
         name: String,
     },
     /// Add an address that receives events; without --secret-file, a secret is made and printed once
     Add(AddArgs),
-    /// Remove one; messages that still wait are dropped
+    /// Remove a webhook; messages that still wait are dropped
     #[command(visible_alias = "rm")]
     Remove {
-        /// Its name
+        /// The name of the webhook
         name: String,
     },
     /// Send a message of type `test` now, and say whether it was accepted
     Test {
-        /// Its name
+        /// The name of the webhook
         name: String,
     },
 }
@@ -57,7 +57,7 @@ enum WebhookVerb {
 /// The arguments of `seedbed webhook add`.
 #[derive(Args, Debug)]
 struct AddArgs {
-    /// Its name
+    /// The name of the webhook
     name: String,
     /// The address that receives the messages: http or https
     #[arg(long, value_name = "URL")]

@@ -21,7 +21,7 @@ pub struct AliasArgs {
 /// The commands of `seedbed image alias`.
 #[derive(Subcommand, Debug)]
 enum AliasVerb {
-    /// List all
+    /// List the aliases
     #[command(visible_alias = "ls")]
     List(InProject),
     /// Give an image one more name

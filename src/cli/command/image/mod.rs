@@ -42,10 +42,10 @@ enum ImageVerb {
     Copy(pull::ImageCopyArgs),
     /// Replace one by the newest of its server
     Refresh(Named),
-    /// List all
+    /// List the images
     #[command(visible_alias = "ls")]
     List(InProject),
-    /// Show one with all its properties
+    /// Show an image with all its properties
     Show(Named),
     /// Show what one is, and which members have it
     Info(Named),

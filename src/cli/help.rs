@@ -1,0 +1,98 @@
+//! The top-level help: commands in groups, and examples of the main ones.
+
+use std::fmt::Write as _;
+
+use clap::Command;
+
+/// The groups, each with its commands separated by blanks. A command that is in none is listed under the last one.
+const GROUPS: [(&str, &str); 6] = [
+    ("Manifests", "validate plan apply confirm history export explain schema"),
+    ("GitOps and ownership", "source watch drift adopt protect hold undelete"),
+    (
+        "Instances",
+        "launch list info exec console file start stop restart pause delete snapshot restore rebuild copy move rename \
+         backup publish template",
+    ),
+    ("Diagnosis", "status top doctor logs ui audit monitor operation warning webhook"),
+    ("Servers and clusters", "init cluster config remote daemon waitready shutdown sandbox"),
+    ("Objects and tools", "get project storage network profile instance image completions man"),
+];
+
+/// Command lines without the name of the program, by their first word.
+const EXAMPLES: [&str; 20] = [
+    "validate site/",
+    "validate --dialect lxd preseed.yaml",
+    "plan site/",
+    "plan site/ --remote lxd",
+    "apply site/",
+    "apply site/ --confirm 60s",
+    "export --remote lxd",
+    "watch site/ --source site --prune",
+    "source add site --git https://git.example.org/ops/site.git --ref main",
+    "drift site/",
+    "init --auto",
+    "init --preseed cluster.yaml",
+    "launch busybox web --target node2",
+    "exec web -- ps",
+    "file push notes.txt web/root/",
+    "snapshot web before-upgrade",
+    "status",
+    "cluster add node4",
+    "explain SB014",
+    "explain storage-zfs.source",
+];
+
+/// Adds its examples to each command that has some, before the text that ends its help.
+pub fn with_examples(program: Command) -> Command {
+    program.mut_subcommands(|command| {
+        let own = EXAMPLES.iter().filter(|line| line.split(' ').next() == Some(command.get_name()));
+        let lines: Vec<String> = own.map(|line| format!("  seedbed {line}")).collect();
+        if lines.is_empty() {
+            return command;
+        }
+        let rest = command.get_after_help().map(|text| format!("\n\n{text}")).unwrap_or_default();
+        command.after_help(format!("Examples:\n{}{rest}", lines.join("\n")))
+    })
+}
+
+/// Lists the commands of the program in groups. clap has groups for options only.
+pub fn grouped(program: Command) -> Command {
+    let (header, mut groups) = (*program.get_styles().get_header(), GROUPS.map(|_| Vec::new()));
+    for command in program.get_subcommands().filter(|command| !command.is_hide_set()) {
+        let place = |(group, (_, names)): (usize, &(&str, &str))| {
+            Some((group, names.split(' ').position(|name| name == command.get_name())?))
+        };
+        let (group, position) = GROUPS.iter().enumerate().find_map(place).unwrap_or((GROUPS.len() - 1, usize::MAX));
+        groups[group].push((position, command));
+    }
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
+    for ((title, _), commands) in GROUPS.iter().zip(&mut groups) {
+        commands.sort_by_key(|(position, _)| *position);
+        let _ = writeln!(template, "\n{header}{title}:{header:#}");
+        for (_, command) in commands {
+            let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+            let aliases: String = command.get_visible_aliases().flat_map(|alias| [" [alias: ", alias, "]"]).collect();
+            let _ = writeln!(template, "  {:<12} {about}{aliases}", command.get_name());
+        }
+    }
+    program.help_template(format!("{template}\n{header}Options:{header:#}\n{{options}}{{after-help}}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_command_is_in_a_group_and_every_example_parses() {
+        let program = crate::arguments::command();
+        let mut commands: Vec<&str> =
+            program.get_subcommands().filter(|it| !it.is_hide_set()).map(Command::get_name).collect();
+        let mut listed: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| names.split(' ')).collect();
+        commands.sort_unstable();
+        listed.sort_unstable();
+        assert_eq!(listed, commands);
+        for line in EXAMPLES {
+            assert_eq!(crate::parses(format!("seedbed {line}").split(' ').map(str::to_owned)), Ok(()), "{line}");
+        }
+    }
+}
