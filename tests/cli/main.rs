@@ -7,6 +7,7 @@
 
 mod confined;
 mod hostile;
+mod reference;
 
 use std::fmt::Write as _;
 use std::fs;

@@ -159,8 +159,9 @@ mod tests {
     use std::fmt::Write as _;
 
     use super::*;
+    use crate::tables::meaning;
 
-    const SECTIONS: [(&str, &[&str]); 9] = [
+    const SECTIONS: [(&str, &[&str]); 12] = [
         ("Instances and profiles", &["instance"]),
         ("Disks", &["device-disk"]),
         ("Bridged interfaces", &["device-nic-bridged"]),
@@ -168,6 +169,9 @@ mod tests {
             "Macvlan, physical and routed interfaces",
             &["device-nic-macvlan", "device-nic-physical", "device-nic-routed"],
         ),
+        ("Device nodes", &["device-unix-char-block"]),
+        ("GPUs", &["device-gpu-physical"]),
+        ("USB devices", &["device-usb"]),
         ("Bridges", &["network-bridge"]),
         ("Storage pools", &["storage-dir", "storage-btrfs", "storage-zfs", "storage-lvm"]),
         ("Volumes", &["storage-volume-dir", "storage-volume-btrfs", "storage-volume-zfs", "storage-volume-lvm"]),
@@ -194,7 +198,11 @@ mod tests {
             }
         }
         for (title, entities) in SECTIONS {
-            write!(page, "\n## {title}\n\n| Key | Seedbed | LXD | Incus |\n|---|---|---|---|\n").unwrap();
+            write!(
+                page,
+                "\n## {title}\n\n| Key | Meaning | Default | Seedbed | LXD | Incus |\n|---|---|---|---|---|---|\n"
+            )
+            .unwrap();
             let mut keys: Vec<_> = entities.iter().flat_map(|entity| key_table::keys_of(entity)).collect();
             keys.retain(|info| !info.key.starts_with("volatile."));
             keys.sort_by_key(|info| info.key);
@@ -206,7 +214,19 @@ mod tests {
                     _ => "no",
                 };
                 let own = summary(info.entity, info.key);
-                writeln!(page, "| `{}` | {own} | {} | {} |", info.key, has("lxd"), has("incus")).unwrap();
+                let having = entities.iter().filter(|entity| key_table::lookup(entity, info.key).is_some());
+                let variants: Vec<&str> = having.filter_map(|entity| entity.rsplit('-').next()).collect();
+                let only =
+                    if variants.len() < entities.len() { format!(" ({})", variants.join(", ")) } else { String::new() };
+                let [text, default] = [meaning::of(info).text, info.default].map(|text| text.replace('|', "\\|"));
+                writeln!(
+                    page,
+                    "| `{}`{only} | {text} | {default} | {own} | {} | {} |",
+                    info.key,
+                    has("lxd"),
+                    has("incus")
+                )
+                .unwrap();
             }
         }
         page

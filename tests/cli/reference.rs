@@ -1,0 +1,134 @@
+//! The pages of `docs/reference`, from what the program itself says. `SEEDBED_BLESS=1 cargo test --test cli reference` writes them.
+
+use std::fmt::Write as _;
+use std::process::Command;
+
+use serde_json::Value;
+
+use super::Room;
+use seedbed::manifest::codes::RULES;
+
+fn assert_current(name: &str, title: &str, body: &str) {
+    let path = format!("{}/docs/reference/{name}.md", env!("CARGO_MANIFEST_DIR"));
+    let bless = "SEEDBED_BLESS=1 cargo test --test cli reference";
+    let page = format!("# {title}\n\n<!-- Generated: {bless} -->\n\n{}\n", body.trim_end());
+    if std::env::var_os("SEEDBED_BLESS").is_some() {
+        std::fs::write(&path, &page).expect("written");
+    }
+    assert!(std::fs::read_to_string(&path).is_ok_and(|text| text == page), "{path} is stale: {bless}");
+}
+
+fn cell(text: &str) -> String {
+    text.replace('|', "\\|").replace('\n', " ")
+}
+
+fn program(words: &[&str]) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_seedbed")).args(words).env_clear().env("COLUMNS", "110").output();
+    String::from_utf8(output.expect("it runs").stdout).expect("text")
+}
+
+#[test]
+fn the_reference_of_findings_is_current() {
+    let mut body = "`validate`, `plan` and `apply` name these codes, and `seedbed explain CODE` prints the same text.\n\
+                    A comment can [allow a finding](../manifests.md#findings-that-are-intended) unless it is mandatory.\n\n\
+                    | Code | Finding | Explanation | Mandatory |\n|---|---|---|---|\n"
+        .to_owned();
+    for rule in RULES {
+        let mandatory = if rule.is_mandatory { "yes" } else { "" };
+        writeln!(body, "| {} | {} | {} | {mandatory} |", rule.code, cell(rule.title), cell(rule.explanation)).unwrap();
+    }
+    assert_current("findings", "Finding codes", &body);
+}
+
+/// The help of a command and of all below it. The options of every command are shown once, at the top.
+fn commands(words: &[&str], body: &mut String) {
+    let help = program(&[words, &["--help"]].concat());
+    let is_shared = |part: &&str| part.starts_with("Options of every command") || part.starts_with("Exit codes");
+    let parts: Vec<&str> = help.trim_end().split("\n\n").filter(|part| words.is_empty() || !is_shared(part)).collect();
+    let (level, name) = ("#".repeat(words.len().clamp(1, 2) + 1), [&["seedbed"], words].concat().join(" "));
+    writeln!(body, "{level} {name}\n\n```text\n{}\n```\n", parts.join("\n\n")).unwrap();
+    let is_list =
+        |part: &&&str| !["Options", "Arguments", "Example", "Exit", "Usage"].iter().any(|it| part.starts_with(it));
+    let lines = parts.iter().skip(1).filter(is_list).flat_map(|part| part.lines().skip(1));
+    let below = lines.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    for word in
+        below.filter(|word| word.starts_with(char::is_lowercase) && *word != "help" && words.last() != Some(word))
+    {
+        commands(&[words, &[word]].concat(), body);
+    }
+}
+
+#[test]
+fn the_reference_of_commands_is_current() {
+    let mut body = "This is the output of `--help`. `seedbed man` writes the same as manual pages.\n\n".to_owned();
+    commands(&[], &mut body);
+    assert!(body.contains("### seedbed storage volume create"), "it descends into all commands");
+    assert_current("commands", "Commands", &body);
+}
+
+fn type_of(field: &Value) -> String {
+    if let Some(words) = field["enum"].as_array() {
+        let words = words.iter().filter_map(Value::as_str).filter(|word| !word.is_empty());
+        return words.map(|word| format!("`{word}`")).collect::<Vec<_>>().join(", ");
+    }
+    match field["type"].as_str().or(field["type"][0].as_str()) {
+        Some("array") => "list",
+        Some("string") => "text",
+        Some("boolean") => "true or false",
+        Some("integer" | "number") => "number",
+        Some("object") => "map",
+        _ if field["$ref"].is_string() => "map",
+        _ => "",
+    }
+    .to_owned()
+}
+
+/// A table for the fields of an object, and one for each field that has fields itself.
+fn fields(path: &str, object: &Value, body: &mut String) {
+    let Some(all) = object["properties"].as_object().or(object["items"]["properties"].as_object()) else { return };
+    let title = if path.is_empty() { "Sections".to_owned() } else { format!("`{path}`") };
+    writeln!(body, "## {title}\n\n| Field | Value | Meaning |\n|---|---|---|").unwrap();
+    for (name, field) in all {
+        writeln!(body, "| `{name}` | {} | {} |", type_of(field), cell(field["description"].as_str().unwrap_or("")))
+            .unwrap();
+    }
+    body.push('\n');
+    for (name, field) in all.iter().filter(|(name, _)| *name != "config") {
+        fields(format!("{path}.{name}").trim_start_matches('.'), field, body);
+    }
+}
+
+#[test]
+fn the_reference_of_manifests_is_current() {
+    let mut body = "[Manifests](../manifests.md) explains the format, and [Capabilities](../capabilities.md) lists the keys of `config` \
+                    and of devices.\n\n"
+        .to_owned();
+    fields("", &serde_json::from_str(&program(&["schema"])).expect("the schema"), &mut body);
+    assert!(body.contains("## `network_acls.ingress`"), "it descends into lists");
+    assert_current("manifests", "Manifest fields", &body);
+}
+
+#[test]
+fn the_reference_of_routes_is_current() {
+    let mut room = Room::new();
+    room.start_daemon();
+    let text = room.run("curl -sS --unix-socket state/unix.socket http://seedbed/1.0/openapi.json");
+    let document: Value = serde_json::from_str(&text).expect(&text);
+    let mut body = "Every member serves the schemas of requests and responses at `/1.0/openapi.json`. \
+                    [The API and its clients](../api.md) explains access.\n"
+        .to_owned();
+    for (title, is_own) in [("Seedbed's own routes", true), ("LXD's routes", false)] {
+        writeln!(body, "\n## {title}\n\n| Request | Purpose | Query |\n|---|---|---|").unwrap();
+        let paths = document["paths"].as_object().expect("paths").iter();
+        for (path, methods) in paths.filter(|(path, _)| path.starts_with("/1.0/seedbed") == is_own) {
+            for (method, route) in methods.as_object().expect("methods") {
+                let query = route["parameters"].as_array().expect("a list").iter().filter(|it| it["in"] == "query");
+                let query: Vec<String> =
+                    query.map(|it| format!("`{}`", it["name"].as_str().expect("a name"))).collect();
+                let summary = cell(route["summary"].as_str().expect("a summary"));
+                writeln!(body, "| `{} {path}` | {summary} | {} |", method.to_uppercase(), query.join(", ")).unwrap();
+            }
+        }
+    }
+    assert_current("api", "API routes", &body);
+}
