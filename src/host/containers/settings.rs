@@ -29,6 +29,8 @@ pub struct LiveSettings {
     pub interfaces: BTreeMap<String, DirectNic>,
     /// How much swap it may use; `None` for no limit.
     pub swap_bytes: Option<u64>,
+    /// Whether other containers that say so may have the same range of ids. It is recorded before the container is configured.
+    pub shares_ids: bool,
 }
 
 /// How a container is stopped when the machine halts.

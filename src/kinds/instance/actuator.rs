@@ -5,7 +5,7 @@ use super::autostart::Autostart;
 use super::desired::{bare, bare_other, desired, doing, reservations, root};
 use super::expand::expand;
 use super::image_keys::check_requirements;
-use super::live_settings::live_settings;
+use super::live_settings::{live_settings, shares_ids};
 use super::names::machine_name;
 use super::networking::interfaces;
 use super::origin::RootOrigin;
@@ -148,7 +148,13 @@ impl Actuator for InstanceActuator {
                 update_settings(host, local, &container).await?;
                 host.containers.act(&container, step).await
             }
-            Step::Container(step) => host.containers.act(&findable(local), step).await,
+            Step::Container(step) => {
+                let container = findable(local);
+                if *step == ContainerStep::Configure && shares_ids(&container) {
+                    update_settings(host, local, &container).await?;
+                }
+                host.containers.act(&container, step).await
+            }
             Step::Delay(delay) => {
                 let _a_change_ends_it_early = tokio::time::timeout(*delay, context.cancelled()).await;
                 Ok(())

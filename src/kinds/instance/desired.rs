@@ -142,7 +142,10 @@ fn ids(local: &Local<InstanceSpec>, config: &Config) -> Result<IdRange, HostErro
     }
     // The largest number would stand for the machine's own.
     let size = parsed::<u32>(local, config, "security.idmap.size")?.filter(|size| *size > IdRange::COUNT);
-    Ok(size.map_or(IdRange::ANY, |size| IdRange::any_of(size.min(u32::MAX - 1))))
+    Ok(match parsed::<u32>(local, config, "security.idmap.base")?.filter(|first| *first != 0) {
+        Some(first) => IdRange { first, count: size.unwrap_or(IdRange::COUNT) },
+        None => size.map_or(IdRange::ANY, |size| IdRange::any_of(size.min(u32::MAX - 1))),
+    })
 }
 
 fn limits(local: &Local<InstanceSpec>, config: &Config) -> Result<Limits, HostError> {

@@ -35,7 +35,13 @@ pub fn live_settings(local: &Local<InstanceSpec>, container: &DesiredContainer) 
     let queries = all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_query(device)?))).collect();
     let (interfaces, swap_bytes) = (direct_nics(local, &all).unwrap_or_default(), swap_bytes(&all.config));
     let guest = has_guest_api.then(|| guest_data(local, all, container));
-    LiveSettings { halt, guest, start, nodes, queries, interfaces, swap_bytes }
+    let shares_ids = shares_ids(container);
+    LiveSettings { shares_ids, halt, guest, start, nodes, queries, interfaces, swap_bytes }
+}
+
+/// Whether `security.idmap.base` has given the container its range.
+pub fn shares_ids(container: &DesiredContainer) -> bool {
+    container.ids.first != 0
 }
 
 /// `1` is true, not one byte.

@@ -5,7 +5,7 @@ use crate::device::unsupported::ENVIRONMENT;
 use seedbed_model::{Key, Object};
 
 /// The beginnings of these keys on a member of Seedbed.
-const ON_SEEDBED: [&str; 11] = [
+const ON_SEEDBED: [&str; 12] = [
     ENVIRONMENT,
     "limits.kernel.",
     "linux.kernel_modules",
@@ -14,6 +14,7 @@ const ON_SEEDBED: [&str; 11] = [
     "raw.idmap",
     "raw.lxc",
     "raw.seccomp",
+    "security.idmap.base",
     "security.idmap.size",
     "security.nesting",
     "security.privileged",

@@ -60,6 +60,16 @@ pub fn machine_ids() -> IdRange {
     ids(&read("/etc/subuid"), &read("/etc/subgid"))
 }
 
+/// Refuses a range that has other numbers of the machine than these.
+pub fn must_be_for_containers(range: IdRange, doing: &str) -> Result<(), HostError> {
+    let all = machine_ids();
+    if all.inside(range.first).is_some_and(|offset| range.count <= all.count - offset) {
+        return Ok(());
+    }
+    let cause = format!("it asks for the numbers {range}, and those for containers are {all}");
+    Err(HostError::lasting(doing, "InvalidConfig", cause).hinting("change `security.idmap.base`"))
+}
+
 /// The numbers that subuid(5) and subgid(5) give to root, as far as they are the same.
 fn ids(users: &str, groups: &str) -> IdRange {
     let of_root = |table: &str| {

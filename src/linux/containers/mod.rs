@@ -106,7 +106,7 @@ impl LinuxContainers {
         let _held = self.locks.hold(&desired.name).await;
         let (recorded, running) = (folder.desired(), folder.running());
         medium(desired, recorded.as_ref(), &folder).refuse(&doing)?;
-        let desired = &desired.with_ids_of(recorded.as_ref());
+        let desired = &desired.with_ids_of(recorded.as_ref().filter(|_| !folder.shares_ids()));
         match (step, running) {
             (ContainerStep::Configure, _) => self.configure(&folder, desired, &doing),
             (ContainerStep::Start | ContainerStep::Plug, Some(running)) => self.plug(&folder, desired, running).await,
@@ -164,13 +164,22 @@ impl LinuxContainers {
         let Some(own) = desired.ids.chosen(engine::machine_ids(), &taken) else {
             return Err(IdRange::exhausted(doing));
         };
-        if let Some((name, taken)) = others().find(|(_, taken)| taken.collides(own)) {
+        let is_shared = folder.shares_ids() && own == desired.ids && !desired.is_privileged();
+        if is_shared {
+            engine::must_be_for_containers(own, doing)?;
+        }
+        // Another container may have stopped sharing this one's range, and still run with it.
+        let shares =
+            |name: &str| folder.ids().contains(&own) || Folder::of(&self.state, name).is_ok_and(|it| it.shares_ids());
+        let collides =
+            |(name, taken): &(&String, IdRange)| taken.collides(own) && !(is_shared && *taken == own && shares(name));
+        if let Some((name, taken)) = others().find(collides) {
             let cause = format!("the container `{name}` has the numbers {taken} for its users");
             return Err(HostError::lasting(doing, "IdsInUse", cause).hinting("give it other numbers"));
         }
         folder.set_desired(&DesiredContainer { ids: own, ..desired.clone() })?;
         ids.insert(desired.name.clone(), folder.ids());
-        Ok(())
+        if is_shared { Ok(()) } else { folder.stop_sharing_ids() }
     }
 
     fn remove(&self, folder: &Folder) -> Result<(), HostError> {

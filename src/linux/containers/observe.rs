@@ -30,7 +30,7 @@ impl LinuxContainers {
             self.exit_watch.watch(running.monitor);
         }
         let (recorded, started) = (folder.desired(), folder.started().filter(|_| running.is_some()));
-        let desired = &desired.with_ids_of(recorded.as_ref());
+        let desired = &desired.with_ids_of(recorded.as_ref().filter(|_| !folder.shares_ids()));
         let mut needs_restart = started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
         if started.is_some() {
             needs_restart.extend(folder.settings().unwrap_or_default().start.differences(&folder.started_options()));

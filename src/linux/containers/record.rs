@@ -23,6 +23,7 @@ const OPTIONS: &str = "options.json";
 const NODES: &str = "nodes.json";
 const INTERFACES: &str = "interfaces.json";
 const SWAP: &str = "swap.json";
+const SHARED: &str = "shares-ids";
 const ENDED: &str = "ended";
 const UNFINISHED: &str = "unfinished.json";
 const SOURCES: &str = "sources.json";
@@ -147,7 +148,20 @@ impl Folder {
 
     /// Records its live settings.
     pub fn set_settings(&self, settings: &LiveSettings) -> Result<(), HostError> {
+        if settings.shares_ids {
+            self.write(SHARED, "")?;
+        }
         self.files.write(SETTINGS, settings)
+    }
+
+    /// Whether others may have its range of ids. That ends when it is given a range of its own, not with its settings.
+    pub fn shares_ids(&self) -> bool {
+        self.path(SHARED).exists()
+    }
+
+    /// Writes down that it has a range of its own.
+    pub fn stop_sharing_ids(&self) -> Result<(), HostError> {
+        self.files.remove(SHARED)
     }
 
     /// Whether it has these live settings. Without a record it has no guest API until its next start, which is no difference.

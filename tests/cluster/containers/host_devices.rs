@@ -40,6 +40,29 @@ fn a_user_of_the_machine_is_a_user_of_the_container() {
     });
 }
 
+#[test]
+fn containers_with_the_same_base_share_their_ids_and_nobody_else_does() {
+    with_members(1, |lab| {
+        let root = |name: &str| std::fs::metadata(format!("/proc/{}", init_of(lab, name))).expect("it runs").uid();
+        run(lab, "launch busybox alone");
+        let base = root("alone") + 1_000_000;
+        for name in ["a", "b"] {
+            run(lab, &format!("launch busybox {name} -c security.idmap.base={base}"));
+        }
+        assert_eq!([root("a"), root("b")], [base; 2]);
+        for (taken, reason) in [(root("alone"), "`alone` has"), (base + 1, "`a` has"), (1, "those for containers are")]
+        {
+            refused(lab, &format!("launch busybox other -c security.idmap.base={taken}"), reason);
+            crate::lxc::lxc(lab, &lab.nodes[0], "delete --force other");
+        }
+        run(lab, "config unset a security.idmap.base");
+        run(lab, "config set b environment.A=1");
+        run(lab, "restart --force a b");
+        assert!(![base, root("alone")].contains(&root("a")) && root("b") == base);
+        run(lab, "delete --force alone a b");
+    });
+}
+
 /// Two graphics cards and a USB device as the kernel describes them. Their numbers are those of `/dev/zero`.
 const HARDWARE: &str = r#"
 mkdir -p $0.sys && mount -t sysfs none $0.sys && mount -t tmpfs none /sys/class && mount -t tmpfs none /sys/bus
