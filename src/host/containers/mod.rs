@@ -99,6 +99,12 @@ pub trait Containers: Send + Sync {
         Duration::from_secs(HaltPolicy::default().timeout_s.into())
     }
 
+    /// Whether a container has this interface of the machine as a physical one.
+    #[doc(hidden)]
+    fn has_taken(&self, _interface: &str) -> bool {
+        false
+    }
+
     /// The names of the running containers that have a volume.
     fn users_of(&self, _volume: &VolumeId) -> Vec<String> {
         Vec::new()

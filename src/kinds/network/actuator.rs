@@ -54,7 +54,10 @@ impl Actuator for NetworkActuator {
             return Ok(Some(ObservedNetwork::Bridge(Box::new(observe_bridge(host, local).await?))));
         }
         match parent(local) {
-            Some(name) => Ok(host.network.link(&name).await?.map(|_| ObservedNetwork::Parent)),
+            Some(name) => {
+                let exists = host.network.link(&name).await?.is_some() || host.containers.has_taken(&name);
+                Ok(exists.then_some(ObservedNetwork::Parent))
+            }
             None => Ok(None),
         }
     }

@@ -346,6 +346,11 @@ impl Containers for LinuxContainers {
         record::users_of(&self.state, volume).collect()
     }
 
+    fn has_taken(&self, interface: &str) -> bool {
+        let mut attached = record::all(&self.state).unwrap_or_default().into_iter().flat_map(|it| it.interfaces());
+        attached.any(|(_, it)| it.lent.is_some_and(|lent| lent.name == interface))
+    }
+
     fn guest_sockets(&self) -> Option<mpsc::UnboundedReceiver<GuestSocket>> {
         self.guest_sockets.take(record::all(&self.state).unwrap_or_default())
     }
