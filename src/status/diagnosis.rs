@@ -37,11 +37,21 @@ impl StatusView {
     /// The lines under the table: messages of members, then members that do not answer, then members with trouble in
     /// their log.
     pub fn faults(&self, display_time: &DisplayTime) -> Vec<String> {
+        self.faults_of(display_time, &|_| true)
+    }
+
+    /// The same without drift that members have repaired.
+    #[doc(hidden)]
+    pub fn open_faults(&self, display_time: &DisplayTime) -> Vec<String> {
+        self.faults_of(display_time, &|cell| cell.reason != Condition::RESTORED)
+    }
+
+    fn faults_of(&self, display_time: &DisplayTime, counts: &dyn Fn(&Cell) -> bool) -> Vec<String> {
         // Outdated problems may be over, and nothing can be done about them now.
         if self.outdated.is_some() {
             return Vec::new();
         }
-        let mut lines: Vec<String> = self.rows.iter().flat_map(|row| self.row_faults(row)).collect();
+        let mut lines: Vec<String> = self.rows.iter().flat_map(|row| self.row_faults(row, counts)).collect();
         lines.extend(self.stops());
         for (member, heard) in &self.silent {
             lines.extend(self.silence(member, &display_time.since(*heard)));
@@ -55,11 +65,11 @@ impl StatusView {
         lines
     }
 
-    fn row_faults(&self, row: &Row) -> Vec<String> {
+    fn row_faults(&self, row: &Row, counts: &dyn Fn(&Cell) -> bool) -> Vec<String> {
         if row.phase == Phase::Pending && !row.is_record {
             return self.only_defined(row).into_iter().collect();
         }
-        let reporting = row.cells.iter().filter(|(_, cell)| cell.state != State::Offline);
+        let reporting = row.cells.iter().filter(|(_, cell)| cell.state != State::Offline && counts(cell));
         reporting.flat_map(|(member, cell)| complaint(row, member, cell)).collect()
     }
 

@@ -3,6 +3,7 @@
 //! A form names what its reader has seen: a signature, a digest, a generation, a revision. When that has changed since, the
 //! action is refused.
 
+use http::Method;
 use serde_json::{Value, json};
 
 use super::links;
@@ -13,8 +14,11 @@ use seedbed_api::{ApiError, ConfirmState, DriftResolution};
 use seedbed_kinds::hold::{self, HoldSpec};
 use seedbed_model::{Generation, Key, Timestamp, read_duration};
 
+/// How long an instance gets to shut down. It is never killed from the page.
+const STOP_MAX_S: u32 = 30;
+
 /// Each action, the section that is shown after it, and what is said there.
-const OUTCOMES: [(&str, &str, &str); 12] = [
+const OUTCOMES: [(&str, &str, &str); 14] = [
     ("apply", "", "The plan is committed. The members are carrying it out."),
     ("drop", "plans", "The plan is dropped."),
     ("back", "", "The way back is committed. The members are carrying it out."),
@@ -24,6 +28,8 @@ const OUTCOMES: [(&str, &str, &str); 12] = [
     ("put-back", "drift", "The declared values are put back."),
     ("hold-until", "drift", "Held: no source changes it, and its members repair nothing."),
     ("release", "drift", "The hold has ended."),
+    ("start", "instances", "The instance is running."),
+    ("stop", "instances", "The instance is stopped."),
     ("sync", "sources", "The source is being read."),
     ("suspend", "sources", "The source is suspended."),
     ("resume", "sources", "The source is resumed."),
@@ -56,6 +62,7 @@ pub async fn act(visit: &Visit) -> Result<String, ApiError> {
         "put-back" => resolve(visit, paths::DRIFT_REVERT).await?,
         "hold-until" => begin_hold(visit).await?,
         "release" => visit.delete(&hold_path(&visit.fields.parsed::<Key>("key")?)).await?,
+        "start" | "stop" => set_power(visit, verb).await?,
         "sync" | "resume" => visit.post(&source, Value::Null).await?,
         "suspend" => {
             let until = until(visit)?;
@@ -103,6 +110,21 @@ async fn resolve(visit: &Visit, path: &str) -> Result<Value, ApiError> {
     let generation = Some(Generation(visit.fields.parsed::<u64>("generation")?));
     let resolution = DriftResolution { key: visit.fields.parsed::<Key>("key")?, generation };
     visit.post(path, json!(resolution)).await
+}
+
+async fn set_power(visit: &Visit, action: &str) -> Result<Value, ApiError> {
+    let (key, seen) = (visit.fields.parsed::<Key>("key")?, Generation(visit.fields.parsed::<u64>("generation")?));
+    if !visit.backend.objects(vec![key.clone()]).await?.objects.iter().any(|it| it.key == key && it.generation == seen)
+    {
+        return Err(ApiError::new(412, format!("{key} has been changed since: read its page again")));
+    }
+    let path = format!("{}/{}/state?project={}", paths::INSTANCES, escape(&key.name), escape(key.project.as_str()));
+    let operation = visit.backend.call(Method::PUT, path, json!({"action": action, "timeout": STOP_MAX_S})).await?;
+    let ended: Value = visit.get(&format!("{}/{}/wait", paths::OPERATIONS, text(&operation, "id"))).await?;
+    match text(&ended, "err") {
+        "" => Ok(ended),
+        error => Err(ApiError::failed(error)),
+    }
 }
 
 async fn begin_hold(visit: &Visit) -> Result<Value, ApiError> {

@@ -12,6 +12,12 @@ pub trait Backend: Send + Sync {
     /// Sends a request and returns the metadata of its response. A `body` of null is none.
     fn call(&self, method: Method, path: String, body: Value) -> BoxFuture<'_, Result<Value, ApiError>>;
 
+    /// Sends a `GET` whose response has no envelope, and returns its body.
+    #[doc(hidden)]
+    fn read(&self, path: String) -> BoxFuture<'_, Result<Vec<u8>, ApiError>> {
+        Box::pin(std::future::ready(Err(ApiError::not_found(format!("there is nothing at {path}")))))
+    }
+
     /// The stored objects that the visitor may see, without secrets: those with these keys, or all of them.
     fn objects(&self, keys: Vec<Key>) -> BoxFuture<'_, Result<ObjectsReply, ApiError>>;
 }

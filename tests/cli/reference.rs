@@ -89,8 +89,8 @@ fn fields(path: &str, object: &Value, body: &mut String) {
     let title = if path.is_empty() { "Sections".to_owned() } else { format!("`{path}`") };
     writeln!(body, "## {title}\n\n| Field | Value | Meaning |\n|---|---|---|").unwrap();
     for (name, field) in all {
-        writeln!(body, "| `{name}` | {} | {} |", type_of(field), cell(field["description"].as_str().unwrap_or("")))
-            .unwrap();
+        let meaning = field["description"].as_str().or(field["items"]["description"].as_str()).unwrap_or_default();
+        writeln!(body, "| `{name}` | {} | {} |", type_of(field), cell(meaning)).unwrap();
     }
     body.push('\n');
     for (name, field) in all.iter().filter(|(name, _)| *name != "config") {

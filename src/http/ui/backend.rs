@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::body::{Body, to_bytes};
+use axum::body::{Body, Bytes, to_bytes};
 use axum::http::{Method, Request};
 use futures_util::future::BoxFuture;
 use serde_json::Value;
@@ -35,15 +35,27 @@ pub struct RouterBackend {
     pub caller: Caller,
 }
 
+impl RouterBackend {
+    /// Whether the request has succeeded, and the body of the response.
+    async fn send(&self, method: Method, path: String, body: Value) -> Result<(bool, Bytes), ApiError> {
+        let body = if body.is_null() { Body::empty() } else { Body::from(body.to_string()) };
+        let request = Request::builder().method(method).uri(path).extension(self.caller.clone()).body(body);
+        let response = self.api.clone().oneshot(request.map_err(failed)?).await.unwrap_or_else(|never| match never {});
+        Ok((response.status().is_success(), to_bytes(response.into_body(), usize::MAX).await.map_err(failed)?))
+    }
+}
+
 impl Backend for RouterBackend {
     fn call(&self, method: Method, path: String, body: Value) -> BoxFuture<'_, Result<Value, ApiError>> {
+        Box::pin(async move { metadata(&self.send(method, path, body).await?.1) })
+    }
+
+    fn read(&self, path: String) -> BoxFuture<'_, Result<Vec<u8>, ApiError>> {
         Box::pin(async move {
-            let body = if body.is_null() { Body::empty() } else { Body::from(body.to_string()) };
-            let request = Request::builder().method(method).uri(path).extension(self.caller.clone()).body(body);
-            let response =
-                self.api.clone().oneshot(request.map_err(failed)?).await.unwrap_or_else(|never| match never {});
-            let bytes = to_bytes(response.into_body(), usize::MAX).await.map_err(failed)?;
-            metadata(&bytes)
+            match self.send(Method::GET, path, Value::Null).await? {
+                (true, bytes) => Ok(bytes.into()),
+                (false, error) => metadata(&error).map(|_| Vec::new()),
+            }
         })
     }
 

@@ -91,6 +91,23 @@ pub fn has_ended(spec: &Spec, own: &Config) -> bool {
     }
 }
 
+/// Why an instance that its member has found off does not run, as a sentence; `None` for one that runs or is being started.
+#[doc(hidden)]
+pub fn why_stopped(instance: &Object) -> Option<String> {
+    let (member, placement) = instance.assigned().next()?;
+    let is_declared = instance.applied.as_ref().is_some_and(|declared| declared.text("state") == "stopped");
+    let why = match (instance.spec.text("state"), placement.config.value(LAST_POWER)) {
+        (_, Some(ENDED)) => "It has ended by itself, or was not started again after a boot.",
+        _ if is_up(instance) => return None,
+        ("stopped", _) if is_declared => "Its manifest declares it stopped.",
+        ("stopped", _) if instance.spec.0.contains_key("stop") => "It was stopped on request.",
+        ("stopped" | "", _) => "Nobody has started it.",
+        _ if placement.condition.message.is_empty() => return None,
+        _ => return Some(format!("{member} cannot start it: {}", placement.condition.message)),
+    };
+    Some(why.to_owned())
+}
+
 /// Whether the member has found an instance off when it last looked. `own` has what it remembers.
 pub fn is_switched_off(own: &Config) -> bool {
     matches!(own.value(LAST_POWER), Some(OFF | ENDED))

@@ -20,7 +20,7 @@ pub struct Concern {
 impl Concern {
     /// All of them. Those with advice are about members and whole changes, and come before those of single objects.
     pub fn all(view: &StatusView, display_time: &DisplayTime) -> Vec<Self> {
-        let mut lines = view.faults(display_time);
+        let mut lines = view.open_faults(display_time);
         for notice in view.notices_at(display_time) {
             if view.outdated.is_none() && !matches!(notice, StatusNotice::Hold { .. } | StatusNotice::Pending(_)) {
                 lines.extend(notice.lines(display_time));

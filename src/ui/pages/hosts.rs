@@ -16,7 +16,7 @@ use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_model::{Declared, Desired, Key, MemberName};
 
 /// A member that hangs must not hold up the page that is to show it.
-const LIMIT: Duration = Duration::from_secs(10);
+pub const LIMIT: Duration = Duration::from_secs(10);
 
 /// The drift of one object, or why it is not known.
 pub async fn drift(visit: &Visit, key: &Key) -> Result<DriftReport, String> {

@@ -5,6 +5,7 @@ mod drift;
 mod health;
 mod history;
 mod hosts;
+mod instance;
 mod matrix;
 mod members;
 mod object;

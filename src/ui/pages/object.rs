@@ -1,11 +1,12 @@
 //! One object: what was declared, what is stored and what the hosts have, member by member.
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::json;
 
 use super::hosts;
+use super::instance::InstancePart;
 use crate::budget::{Excerpt, ROWS_MAX, clipped};
 use crate::layout::Page;
 use crate::parts::{Tone, badge, facts, heading, table, time};
@@ -57,8 +58,8 @@ pub async fn page(visit: &Visit, key: &str) -> Result<Page, ApiError> {
     for member in &mut members.items {
         queries.push(measure(visit, &key, member));
     }
-    join_all(queries).await;
-    Ok(render(visit, (object, row), &members, &report.unwrap_or_default()))
+    let (_, instance) = join(join_all(queries), InstancePart::read(visit, object)).await;
+    Ok(render(visit, (object, row, instance.as_ref()), &members, &report.unwrap_or_default()))
 }
 
 async fn measure(visit: &Visit, key: &Key, on: &mut OnMember) {
@@ -67,7 +68,12 @@ async fn measure(visit: &Visit, key: &Key, on: &mut OnMember) {
     }
 }
 
-fn render(visit: &Visit, (object, row): (&Object, &Row), members: &Excerpt<OnMember>, report: &DriftReport) -> Page {
+fn render(
+    visit: &Visit,
+    (object, row, instance): (&Object, &Row, Option<&InstancePart>),
+    members: &Excerpt<OnMember>,
+    report: &DriftReport,
+) -> Page {
     let key = object.key.to_string();
     let has_drifted = |field: &ComparedField| report.drift.iter().any(|item| item.field == field.path);
     let mut fields = compared_fields(object, None);
@@ -86,6 +92,7 @@ fn render(visit: &Visit, (object, row): (&Object, &Row), members: &Excerpt<OnMem
     let body = html! {
         div class="bar" { (heading(&key, &clipped(object.spec.text("description")))) (badge(row.status())) }
         div class="card" { (details(visit, object)) }
+        @if let Some(instance) = instance { (instance.html(visit, object)) }
         @if members.total > 0 {
             section {
                 h2 { "Member by member" }
@@ -117,6 +124,7 @@ fn render(visit: &Visit, (object, row): (&Object, &Row), members: &Excerpt<OnMem
         "fields": fields,
         "members": members,
         "drift": report.drift,
+        "instance": instance,
     });
     Page::new(&key, data, body)
 }

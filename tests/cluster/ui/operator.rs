@@ -23,6 +23,7 @@ fn an_operator_reads_acts_and_watches_members_fail() {
         browser.call("Emulation.setScriptExecutionDisabled", json!({"value": true}));
         drift_is_resolved(lab, browser);
         browser.call("Emulation.setScriptExecutionDisabled", json!({"value": false}));
+        an_instance_is_stopped_and_started(lab, browser);
         a_plan_is_applied_kept_and_taken_back(lab, browser);
         members_fail(lab, watcher, browser);
     });
@@ -67,6 +68,20 @@ fn drift_is_resolved(lab: &Lab, browser: &mut Browser) {
     browser.click("Adopt");
     browser.sees("No drift was found.");
     assert_eq!(sh(lab, "seedbed profile get web limits.cpu"), "4\n");
+}
+
+fn an_instance_is_stopped_and_started(lab: &Lab, browser: &mut Browser) {
+    let status = || lab.nodes[0].get("/1.0/instances/web-1").expect("the instance")["status"].clone();
+    browser.open("/ui/objects/instance/web-1");
+    browser.sees("web-1 has started");
+    browser.click("Stop");
+    assert_eq!(status(), "Stopped");
+    browser.click("web-1");
+    browser.sees("It does not run. It was stopped on request.");
+    browser.audit();
+    browser.click("Start");
+    browser.sees("The instance is running.");
+    assert_eq!(status(), "Running");
 }
 
 fn a_plan_is_applied_kept_and_taken_back(lab: &Lab, browser: &mut Browser) {
