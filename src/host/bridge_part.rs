@@ -157,6 +157,11 @@ pub struct Tunnel {
     pub ends: TunnelEnds,
 }
 
+impl Tunnel {
+    /// Linux's port for VXLAN, which LXD uses.
+    pub const USUAL_PORT: u16 = 8472;
+}
+
 /// The other ends of a tunnel.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TunnelEnds {

@@ -25,13 +25,16 @@ pub fn named(network: &Key, settings: Settings<'_>) -> Vec<Key> {
 }
 
 /// The rules in LXD's order: all that drop, all that reject, all that allow, then the default of each direction. Empty for a
-/// bridge without ACLs.
+/// bridge without ACLs. While one of them is missing, every packet is rejected.
 pub fn entries(network: &Key, settings: Settings<'_>, inputs: &Inputs) -> Result<Vec<AclEntry>, Wrong> {
     let (acls, mut entries) = (named(network, settings), Vec::new());
     for acl in &acls {
         let wrong =
             |message: String| Wrong { code: "SB052", key: ACLS.to_owned(), message: format!("{acl}: {message}") };
-        let content = inputs.get(acl).ok_or_else(|| wrong("it does not exist".to_owned()))?;
+        // A host checks a bridge before the ACLs of the same apply are stored, and before it has joined.
+        let Some(content) = inputs.get(acl) else {
+            return Ok([true, false].map(|is_ingress| AclEntry { is_ingress, ..AclEntry::default() }).to_vec());
+        };
         let lists: RuleLists = content.spec.read().map_err(|cause| wrong(cause.to_string()))?;
         for (direction, rules) in [("ingress", lists.ingress), ("egress", lists.egress)] {
             for (position, rule) in rules.iter().enumerate().filter(|(_, rule)| rule.state != "disabled") {

@@ -98,6 +98,9 @@ impl Actuator for NetworkActuator {
         local: &Local<NetworkSpec>,
         before: Option<&Local<NetworkSpec>>,
     ) -> Result<Option<RejectedSetting>, HostError> {
+        if local.spec.kind == NetworkType::Macvlan {
+            return mtu_conflict(host, local).await;
+        }
         let had = before.map(|before| findable(before).ports).unwrap_or_default();
         let bridge = findable(local);
         for port in bridge.ports.iter().filter(|port| !had.contains(port)) {
@@ -211,6 +214,17 @@ fn findable(local: &Local<NetworkSpec>) -> DesiredBridge {
 
 fn parent(local: &Local<NetworkSpec>) -> Option<String> {
     local.spec.config.overlaid(&local.config).value("parent").map(str::to_owned)
+}
+
+/// Running instances would lose their interfaces, and could not get new ones.
+async fn mtu_conflict(host: &Host, local: &Local<NetworkSpec>) -> Result<Option<RejectedSetting>, HostError> {
+    let (Some(name), Some(Ok(mtu))) = (parent(local), local.spec.config.value("mtu").map(str::parse::<u32>)) else {
+        return Ok(None);
+    };
+    Ok(host.network.link(&name).await?.filter(|link| link.mtu < mtu).map(|link| {
+        let cause = format!("`{name}` has an MTU of {}", link.mtu);
+        RejectedSetting::in_the_way("mtu", HostError::lasting(format!("change {}", local.key), "InvalidConfig", cause))
+    }))
 }
 
 fn without_parent(local: &Local<NetworkSpec>) -> HostError {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::settings::{Settings, Wrong, interface_fault, of};
 use super::{NetworkSpec, NetworkType, acls, fan, raw, tunnels};
-use crate::registry::Problem;
+use crate::registry::{OtherObjects, Problem};
 use crate::unsupported::{ConfigMap, all_without_effect, refused, refused_field};
 use seedbed_host::{Cidr, Family};
 use seedbed_model::{Config, Key, MemberName};
@@ -32,6 +32,18 @@ pub fn check(key: &Key, spec: &NetworkSpec, members: &BTreeMap<MemberName, Confi
             .helping("use type: bridge with bridge.mode: fan to connect the members")
     }));
     problems
+}
+
+/// The error for a fan bridge whose overlay another one has.
+pub fn shared_overlay(key: &Key, config: &Config, others: &mut dyn OtherObjects) -> Option<Problem> {
+    let overlay = fan::overlay(config)?;
+    let mut networks = others.state().of_kind(key.kind.as_str()).filter(|other| other.key != *key);
+    let other = networks.find(|other| fan::overlay(&other.spec.config()).is_some_and(|it| it.overlaps(overlay)))?;
+    let text = format!("the overlay {overlay} overlaps that of {}", other.key);
+    Some(
+        Problem::at_value("SB042", &["config", "bridge.mode"], text)
+            .helping("set another fan.overlay_subnet, such as 241.0.0.0/8"),
+    )
 }
 
 fn named(key: &Key, spec: &NetworkSpec) -> Vec<Problem> {
@@ -62,6 +74,10 @@ fn bridge(key: &Key, config: &Config, members: &BTreeMap<MemberName, Config>) ->
     let of_acls = ["ingress", "egress"].map(|direction| acls::default(&key.name, settings, direction).err());
     let of_parts = of_acls.into_iter().chain([tunnels::tunnels(&key.name, settings).err()]).flatten();
     problems.extend(of_parts.chain(fan::check(&key.name, config)).map(in_config));
+    problems.extend(tunnels::half_unicast(settings).map(|key| {
+        let text = format!("`{key}` has no effect without the `local` of its tunnel, which uses multicast");
+        Problem::at_key("SB117", &["config", key], text).as_warning()
+    }));
     problems.extend(port_problems(key, settings, &["config"]));
     for (member, own) in members {
         problems.extend(port_problems(key, Settings(own), &["members", member.as_str()]));

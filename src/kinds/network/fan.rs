@@ -24,8 +24,6 @@ const OF_IPV4: [&str; 4] = ["ipv4.dhcp.expiry", "ipv4.firewall", "ipv4.nat", "ip
 const NAME_BYTES_MAX: usize = 11;
 /// The headers of VXLAN, UDP, IPv4 and Ethernet.
 const OVERHEAD_BYTES: u32 = 50;
-/// Linux's port for VXLAN, which LXD uses.
-pub const PORT: u16 = 8472;
 
 /// Whether a bridge is a fan bridge.
 pub fn is_fan(config: &Config) -> bool {
@@ -69,7 +67,18 @@ fn subnets(config: &Config) -> Result<(Cidr, Option<Cidr>), Wrong> {
     let overlay = read(OVERLAY, &|prefix| matches!(prefix, 8 | 16), "the size /8 or /16")?.unwrap_or(USUAL_OVERLAY);
     let least = overlay.prefix + 8;
     let sizes = format!("a size from /{least} to /30, which fits into the overlay {overlay}");
-    Ok((overlay, read(UNDERLAY, &|prefix| (least..=30).contains(&prefix), &sizes)?))
+    match read(UNDERLAY, &|prefix| (least..=30).contains(&prefix), &sizes)? {
+        Some(underlay) if underlay.overlaps(overlay) => {
+            let message = format!("the overlay {overlay} contains the underlay {underlay}");
+            Err(Wrong { code: "SB042", key: UNDERLAY.to_owned(), message })
+        }
+        underlay => Ok((overlay, underlay)),
+    }
+}
+
+/// The overlay of a fan bridge; `None` for another network.
+pub fn overlay(config: &Config) -> Option<Cidr> {
+    subnets(config).ok().filter(|_| is_fan(config)).map(|(overlay, _)| overlay)
 }
 
 /// The underlay for these members: the /24 or else the /16 that has them all.
@@ -151,7 +160,7 @@ impl FanPlace {
         }
         let ends = TunnelEnds::Fan { local: v4(self.address.address), gateway: v4(own.nth(1)), peers };
         let id = u32::from(v4(self.overlay.address)) >> 8;
-        Tunnel { name: interface(&local.key.name), id, port: PORT, mtu: self.mtu, ends }
+        Tunnel { name: interface(&local.key.name), id, port: Tunnel::USUAL_PORT, mtu: self.mtu, ends }
     }
 }
 

@@ -8,8 +8,8 @@ use seedbed_model::{Key, MemberName, Object};
 
 /// The keys that hold the subnets routed through the network.
 const ROUTES: [&str; 2] = ["ipv4.routes", "ipv6.routes"];
-/// The keys that hold interfaces of the member.
-const PORTS: [&str; 2] = ["bridge.external_interfaces", "parent"];
+/// The keys that take interfaces from the member. A `parent` stays as it is.
+const PORTS: [&str; 1] = ["bridge.external_interfaces"];
 
 pub fn cuts_off(change: &ObjectChange<'_>, members: &[MemberAddress<'_>]) -> Vec<String> {
     if let Some(object) = change.deleted {

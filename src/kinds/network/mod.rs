@@ -27,14 +27,14 @@ use serde_json::{Value, json};
 
 use super::declared_object::DeclaredObject;
 use super::registry::{
-    AnyActuator, CellFormat, Column, Completion, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem,
-    Rename, Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
+    AnyActuator, CellFormat, Column, Completion, Handling, KindNames, MemberAddress, Need, ObjectChange, OtherObjects,
+    Problem, Rename, Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
 };
 use super::tables::restricted;
 #[doc(hidden)]
 pub use fan::{UNDERLAY as FAN_UNDERLAY, foreign_names, is_fan};
 pub use seedbed_host::{Cidr, Family};
-use seedbed_model::{Config, Finding, Key, MemberName, PlacementPolicy};
+use seedbed_model::{Config, Finding, Key, MemberName, PlacementPolicy, Spec};
 
 /// The kind.
 pub struct Network;
@@ -155,6 +155,10 @@ impl Resource for Network {
         check::check(key, spec, members)
     }
 
+    fn check_with_others(&self, key: &Key, spec: &Spec, others: &mut dyn OtherObjects) -> Vec<Problem> {
+        check::shared_overlay(key, &spec.config(), others).into_iter().collect()
+    }
+
     fn needs(&self, key: &Key, spec: &NetworkSpec) -> Vec<Need> {
         let acls = acls::named(key, settings::Settings(&spec.config));
         acls.into_iter().map(|acl| Need::required(acl, &["config", acls::ACLS])).collect()
@@ -210,7 +214,11 @@ impl Resource for Network {
     // Only dnsmasq itself can validate its raw settings.
     fn needs_preflight(&self, spec: &NetworkSpec, own: &BTreeMap<MemberName, Config>, is_new: bool) -> bool {
         let has = |key: &str| own.values().chain([&spec.config]).any(|config| config.value(key).is_some());
-        spec.kind == NetworkType::Bridge && (is_new || has("raw.dnsmasq") || has("bridge.external_interfaces"))
+        match spec.kind {
+            NetworkType::Bridge => is_new || has("raw.dnsmasq") || has("bridge.external_interfaces"),
+            NetworkType::Macvlan => has("mtu") && !is_new,
+            NetworkType::Sriov | NetworkType::Physical | NetworkType::Ovn => false,
+        }
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {

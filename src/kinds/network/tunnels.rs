@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
-use super::fan::PORT;
 use super::settings::{Settings, Wrong, interface_fault};
 use seedbed_host::{Tunnel, TunnelEnds};
 
@@ -16,6 +15,15 @@ pub fn tunnels(bridge: &str, settings: Settings<'_>) -> Result<Vec<Tunnel>, Wron
     let keys = settings.0.keys().filter(|key| settings.text(key) == Some("vxlan"));
     let names: BTreeSet<&str> = keys.filter_map(|key| key.strip_prefix("tunnel.")?.strip_suffix(".protocol")).collect();
     names.into_iter().map(|name| tunnel(bridge, name, settings)).collect()
+}
+
+/// The keys `remote` that have no effect, because their tunnels lack `local`.
+pub fn half_unicast(settings: Settings<'_>) -> impl Iterator<Item = &String> {
+    let lacks_local = move |tunnel: &str| settings.text(&format!("{tunnel}.local")).is_none();
+    settings
+        .0
+        .keys()
+        .filter(move |key| key.starts_with("tunnel.") && key.strip_suffix(".remote").is_some_and(lacks_local))
 }
 
 fn tunnel(bridge: &str, name: &str, settings: Settings<'_>) -> Result<Tunnel, Wrong> {
@@ -32,12 +40,14 @@ fn tunnel(bridge: &str, name: &str, settings: Settings<'_>) -> Result<Tunnel, Wr
         None => {
             let read = |text: &str| interface_fault(text).is_none().then(|| text.to_owned());
             let interface = settings.one(&key("interface"), "the name of an interface", read)?;
-            TunnelEnds::Multicast { group: address("group")?.unwrap_or(USUAL_GROUP), interface, ttl }
+            let group = settings
+                .one(&key("group"), "a multicast address", |text| text.parse().ok().filter(IpAddr::is_multicast))?;
+            TunnelEnds::Multicast { group: group.unwrap_or(USUAL_GROUP), interface, ttl }
         }
     };
     let id =
         settings.one(&key("id"), "a number from 0 to 16777215", |text| text.parse().ok().filter(|id| *id < 1 << 24))?;
     let port = settings.one(&key("port"), "a port", |text| text.parse::<u16>().ok())?.filter(|port| *port != 0);
     let mtu = settings.mtu()?.unwrap_or(MTU);
-    Ok(Tunnel { name: interface, id: id.unwrap_or(1), port: port.unwrap_or(PORT), mtu, ends })
+    Ok(Tunnel { name: interface, id: id.unwrap_or(1), port: port.unwrap_or(Tunnel::USUAL_PORT), mtu, ends })
 }

@@ -1,8 +1,9 @@
 //! The actuator of forwards.
 
 use super::{NetworkForward, NetworkForwardSpec, check};
-use crate::registry::{Actuator, Intent, Local};
+use crate::registry::{Actuator, Inputs, Intent, Local, Problem};
 use seedbed_host::{BridgePart, Host, HostError, StepContext};
+use seedbed_model::Key;
 
 /// Loads and removes the rules of forwards on one member.
 pub struct ForwardActuator;
@@ -16,6 +17,10 @@ impl Actuator for ForwardActuator {
     type Spec = NetworkForwardSpec;
     type Observed = ObservedForward;
     type Step = BridgePart;
+
+    fn inputs(&self, key: &Key, _: &Self::Spec, _: &Inputs) -> Vec<Key> {
+        NetworkForward::split(key).map(|(name, _)| Key::in_project("network", &key.project, name)).into_iter().collect()
+    }
 
     async fn observe(&self, host: &Host, local: &Local<Self::Spec>) -> Result<Option<ObservedForward>, HostError> {
         let Some((bridge, listen)) = NetworkForward::split(&local.key) else { return Ok(None) };
@@ -56,8 +61,15 @@ impl Actuator for ForwardActuator {
     }
 }
 
+/// The network may have got another subnet since the forward was checked.
 fn desired(local: &Local<NetworkForwardSpec>) -> Result<BridgePart, HostError> {
-    let (listen, rules) = check::rules(&local.key, &local.spec)
-        .map_err(|problem| HostError::lasting(format!("make {}", local.key), "InvalidConfig", problem.message))?;
-    Ok(BridgePart::Forward(listen, Some(rules)))
+    let invalid =
+        |problem: Problem| HostError::lasting(format!("make {}", local.key), "InvalidConfig", problem.message);
+    let (listen, rules) = check::rules(&local.key, &local.spec).map_err(invalid)?;
+    let networks =
+        local.inputs.iter().filter_map(|input| Some((input.key.name.as_str(), &input.content.as_ref()?.spec)));
+    match networks.flat_map(|network| check::of_network(network, listen, &rules)).next() {
+        Some(problem) => Err(invalid(problem).hinting("change the target")),
+        None => Ok(BridgePart::Forward(listen, Some(rules))),
+    }
 }

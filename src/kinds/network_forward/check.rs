@@ -6,8 +6,8 @@ use super::{ForwardedPort, NetworkForward, NetworkForwardSpec};
 use crate::ranges::{merged, ports};
 use crate::registry::{Problem, Resource as _};
 use crate::unsupported::refused_field;
-use seedbed_host::{Cidr, Family, ForwardRules, IpProtocol, PortRange, PortRule};
-use seedbed_model::{ClusterState, Key, Object, split_address};
+use seedbed_host::{Cidr, Family, ForwardRules, IpProtocol, PortRange, PortRule, Tunnel};
+use seedbed_model::{ClusterState, Key, Object, Spec, split_address};
 
 const CODE: &str = "SB053";
 const DEFAULT_TARGET: [&str; 2] = ["config", "target_address"];
@@ -82,7 +82,7 @@ pub fn with_others(key: &Key, spec: &NetworkForwardSpec, state: &ClusterState) -
         return Vec::new();
     };
     let network = state.get(&Key::in_project("network", &key.project, name));
-    let mut problems = network.map(|network| of_network(network, listen, &rules)).unwrap_or_default();
+    let mut problems = network.map(|network| of_network((name, &network.spec), listen, &rules)).unwrap_or_default();
     let is_rival = |other: &&Object| {
         let is_here = key.location.is_some() && other.key.location == key.location;
         is_here && NetworkForward::split(&other.key).is_some_and(|(of, address)| address == listen && of != name)
@@ -101,18 +101,19 @@ pub fn with_others(key: &Key, spec: &NetworkForwardSpec, state: &ClusterState) -
     problems
 }
 
-fn of_network(network: &Object, listen: IpAddr, rules: &ForwardRules) -> Vec<Problem> {
-    if let Some(problem) = refused_field("forward-network", "type", network.spec.text("type")) {
+/// What does not fit the network with this name and spec.
+pub fn of_network((name, network): (&str, &Spec), listen: IpAddr, rules: &ForwardRules) -> Vec<Problem> {
+    if let Some(problem) = refused_field("forward-network", "type", network.text("type")) {
         return vec![Problem { path: vec!["network".to_owned()], ..problem }];
     }
-    let config = network.spec.config();
+    let config = network.config();
     let subnet = config.value(if listen.is_ipv4() { "ipv4.address" } else { "ipv6.address" });
     let is_outside = |target: IpAddr| match subnet {
         Some("none") => true,
         other => other.and_then(|text| text.parse::<Cidr>().ok()).is_some_and(|subnet| !subnet.contains(target)),
     };
     let problem = |path: &[&str], target: IpAddr| {
-        let text = format!("the target address {target} is not in the subnet of {}", network.key);
+        let text = format!("the target address {target} is not in the subnet of the network `{name}`");
         is_outside(target).then(|| Problem::at_value(CODE, path, text))
     };
     let of_ports = rules.ports.iter().enumerate();
@@ -121,10 +122,13 @@ fn of_network(network: &Object, listen: IpAddr, rules: &ForwardRules) -> Vec<Pro
     rules.default_target.and_then(|target| problem(&DEFAULT_TARGET, target)).into_iter().chain(of_ports).collect()
 }
 
-/// Whether the forward takes the port at which a member is reached.
+/// Whether the forward takes the port at which a member is reached, or that of its tunnels.
 fn captures(listen: IpAddr, rules: &ForwardRules, member: &Object) -> bool {
     let Some((host, Some(port))) = split_address(member.spec.text("address")) else { return false };
-    let of_tcp = rules.ports.iter().filter(|rule| rule.protocol == IpProtocol::Tcp);
-    let has_port = of_tcp.flat_map(|rule| &rule.listen).any(|(first, last)| (*first..=*last).contains(&port));
-    host.parse() == Ok(listen) && (has_port || rules.default_target.is_some())
+    let takes = |(protocol, port): (IpProtocol, u16)| {
+        let same = rules.ports.iter().filter(|rule| rule.protocol == protocol);
+        same.flat_map(|rule| &rule.listen).any(|(first, last)| (*first..=*last).contains(&port))
+    };
+    let of_members = [(IpProtocol::Tcp, port), (IpProtocol::Udp, Tunnel::USUAL_PORT)];
+    host.parse() == Ok(listen) && (rules.default_target.is_some() || of_members.into_iter().any(takes))
 }

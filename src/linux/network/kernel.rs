@@ -63,12 +63,13 @@ impl Kernel {
         if let Some(left) = self.find(&passing).await? {
             self.delete(&left).await?;
         }
-        let message = LinkMessageBuilder::<LinkBridge>::new(&passing).mtu(mtu).address(hwaddr.0.to_vec()).build();
+        let message = LinkMessageBuilder::<LinkBridge>::new(&passing).address(hwaddr.0.to_vec()).build();
         self.handle().await?.link().add(message).execute().await.map_err(|error| failed(&doing, &error))?;
         let made = self.find(&passing).await?;
         let made = made
             .ok_or_else(|| HostError::passing(&doing, "NetlinkFailed", "the new interface does not exist any more"))?;
-        self.set(&doing, LinkUnspec::new_with_index(made.index).name(name).alias(mark)).await
+        // An MTU that is set afterwards stays. One that the bridge was made with is reset when its last port goes.
+        self.set(&doing, LinkUnspec::new_with_index(made.index).name(name).alias(mark).mtu(mtu)).await
     }
 
     /// Makes both ends of a container's interface in one step: one on its bridge, the other in the namespace `network`.

@@ -247,6 +247,9 @@ pub(crate) fn unused(port: &Link, bridge: Option<u32>) -> Result<(), String> {
     if port.controller.is_some() && port.controller != bridge {
         return Err(format!("`{}` belongs to another bridge or bond", port.name));
     }
+    if port.alias.as_ref().is_some_and(|alias| alias.starts_with("seedbed:tunnel:")) {
+        return Err(format!("`{}` is the tunnel of a bridge", port.name));
+    }
     match port.addresses.iter().find(|address| address.scope == Reach::Global) {
         Some(address) => Err(format!("`{}` has the address {}", port.name, address.cidr)),
         None => Ok(()),

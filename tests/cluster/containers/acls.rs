@@ -78,3 +78,15 @@ fn lxds_client_edits_and_renames_an_acl() {
         assert_eq!(serde_json::json!([shown()["config"], shown()["ingress"]]), wanted, "as in LXD");
     });
 }
+
+#[test]
+fn a_change_does_not_wait_for_a_member_that_has_died() {
+    with_members(3, |lab| {
+        run(lab, "network acl create web");
+        run(lab, "network set br7 security.acls=web");
+        let dying = if lab.leader() == 2 { 1 } else { 2 };
+        lab.nodes[dying].kill9();
+        run(lab, "network acl rule add web ingress action=allow protocol=tcp destination_port=4321");
+        assert!(lab.nodes[0].shell("nft list ruleset").contains("4321"));
+    });
+}

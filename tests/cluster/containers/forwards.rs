@@ -53,6 +53,10 @@ fn ports_of_an_address_lead_to_containers_of_one_member() {
         one.run_ok(&["apply", &file]);
         assert_eq!(call(three.pid(), "10.93.0.2:443", "hi").expect("an answer"), "10.93.0.3 hi");
         one.run_ok(&["plan", &file]);
+        refused(lab, &format!("network forward port add br7 10.93.0.2 udp 8472 {first}"), "would cut node2 off");
+        run(lab, "network set br7 ipv4.address=10.78.0.1/24");
+        let status = || String::from_utf8_lossy(&one.run(&["status"]).stdout).into_owned();
+        crate::lab::wait_for("the dead target to be reported", TIMEOUT, || status().contains("not in the subnet"));
         run(lab, "network forward delete br7 10.93.0.2");
         assert!(!two.shell("nft list tables").contains("forward"));
         run(lab, "delete --force c1 c2");

@@ -25,6 +25,7 @@ fn a_macvlan_interface_is_on_the_network_of_its_member() {
         assert_eq!(mtu(), "1400");
         run(lab, "network set lan mtu=1300");
         wait_for("the MTU of the network", TIMEOUT, || mtu() == "1300");
+        refused(lab, "network set lan mtu=9000", "has an MTU of 1500");
         refused(lab, "config device set c2 eth0 limits.max=1Mbit", "takes no `limits.max`");
         refused(lab, "config device set c3 eth0 parent=none0", "no interface `none0`");
         run(lab, "config device remove c3 eth0");
@@ -86,6 +87,15 @@ fn a_routed_interface_has_its_addresses_on_the_network_of_its_member_and_no_othe
         }
         run(lab, "config device set c1 eth0 ipv4.address=10.93.0.51");
         assert_eq!(source("10.93.0.1:80"), "::ffff:10.93.0.51 ");
+
+        run(lab, "launch busybox rival --target node2");
+        refused(
+            lab,
+            "config device add rival eth0 nic nictype=routed parent=eth0 ipv4.address=10.93.0.51",
+            "another instance",
+        );
+        run(lab, "delete --force rival");
+        assert!(two.shell("ip neighbour show proxy").contains("10.93.0.51"));
 
         // The datagram from a forged address is sent first, and never arrives.
         let listener = super::in_network(one.pid(), || std::net::UdpSocket::bind("0.0.0.0:9")).expect("a socket");

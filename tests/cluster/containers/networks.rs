@@ -73,3 +73,17 @@ fn containers_reach_other_machines_by_nat_and_each_other_through_external_interf
         assert_eq!(call(client, "10.78.0.3:80", "hi").expect("an answer"), "10.78.0.2 hi");
     });
 }
+
+#[test]
+fn running_containers_are_attached_again_to_a_bridge_that_was_removed() {
+    with_members(1, |lab| {
+        run(lab, "launch busybox c1");
+        let server = format!("{}:80", lease(lab, "c1", "eth0"));
+        serve(init_of(lab, "c1"), &server);
+        let node = &lab.nodes[0];
+        node.shell("ip link delete br7");
+        wait_for("its port", TIMEOUT, || node.shell("ip link show master br7").contains("veth"));
+        assert_eq!(call(node.pid(), &server, "hi").expect("an answer"), "10.77.0.1 hi");
+        run(lab, "delete --force c1");
+    });
+}

@@ -30,6 +30,16 @@ fn containers_of_a_fan_reach_each_other_by_address_and_by_name() {
         wait_for("the name on another member", TIMEOUT, || resolved("-type=a c3.lxd").contains(&third));
         assert!(resolved(&third).contains("c3.lxd") && resolved("-type=a nobody.lxd").contains("NXDOMAIN"));
 
+        super::refused(
+            lab,
+            "network set br7 bridge.mode=fan ipv4.address= ipv6.address=",
+            "overlaps that of network/fan0",
+        );
+        run(lab, "restart --force c2");
+        assert_eq!(sh(lab, "c2", "cat /sys/class/net/eth0/mtu"), "1450", "the bridge was without a port");
+        assert_eq!(lease(lab, "c2", "eth0"), second);
+        let client = init_of(lab, "c2");
+
         run(lab, "network acl create closed");
         run(lab, "network set fan0 security.acls=closed");
         assert_eq!([fate(client, &server), fate(client, "10.93.0.1:80")], ["open", "rejected"]);
@@ -48,7 +58,9 @@ fn the_routes_of_a_fan_follow_members_that_join_and_leave() {
     with_three(|lab| {
         let members = lab.form_of(2);
         let routes = |number: usize| lab.nodes[number].shell("ip route show dev fan0-fan | cut -d ' ' -f 1 | xargs");
-        lab.nodes[0].run_ok(&["apply", &lab.write("fan.yaml", FAN)]);
+        let with_acl = "network_acls: [{name: all, ingress: [{action: allow}], egress: [{action: allow}]}]
+networks: [{name: fan0, config: {bridge.mode: fan, security.acls: all}}]";
+        lab.nodes[0].run_ok(&["apply", &lab.write("fan.yaml", with_acl)]);
         wait_for("a route to node2", TIMEOUT, || routes(0).trim() == "240.2.0.0/24");
         lab.nodes[2].run_ok(&["init", "--preseed", &members]);
         wait_for("a route to node3", TIMEOUT, || routes(0).trim() == "240.2.0.0/24 240.3.0.0/24");

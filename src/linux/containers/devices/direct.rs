@@ -134,6 +134,10 @@ impl LinuxContainers {
             return Err(HostError::lasting(doing, "InterfaceTaken", cause).hinting("give it another `name`"));
         }
         if let NicConnection::Macvlan(mode) = &nic.connection {
+            if nic.mtu > Some(parent.mtu) {
+                let cause = format!("`{}` has an MTU of {}", parent.name, parent.mtu);
+                return Err(HostError::lasting(doing, "InvalidConfig", cause).hinting("lower `mtu`"));
+            }
             folder.set_interface(name, Some(&record))?;
             let link = LinkMacVlan::new(&nic.name, parent.index, macvlan_mode(mode));
             self.kernel.add(doing, link.setns_by_fd(network.file.as_raw_fd()).build()).await?;
@@ -156,12 +160,12 @@ impl LinuxContainers {
 
     async fn detach_interface(
         &self,
-        AttachedNic { nic, index, lent, .. }: &AttachedNic,
+        attached @ AttachedNic { nic, index, lent, .. }: &AttachedNic,
         network: Option<&GuestNetwork>,
         doing: &str,
     ) -> Result<(), HostError> {
         if let NicConnection::Routed { .. } = nic.connection {
-            return routed::detach(&*self.runner, nic, network.map(|it| &it.file), doing).await;
+            return routed::detach(&*self.runner, attached, network.map(|it| &it.file), doing).await;
         }
         let Some(network) = network else { return Ok(()) };
         // The container may have renamed it.

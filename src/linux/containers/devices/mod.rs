@@ -25,6 +25,11 @@ impl LinuxContainers {
     pub(super) async fn has_devices(&self, folder: &Folder, desired: &DesiredContainer, runs: bool) -> bool {
         match folder.started() {
             Some(started) if runs => {
+                for nic in started.nics() {
+                    if nic::loose_end(&self.kernel, nic).await.is_some() {
+                        return false;
+                    }
+                }
                 let settings = folder.settings().unwrap_or_default();
                 started.devices == desired.devices
                     && wanted_nodes(&settings, "") == (folder.nodes(), Ok(()))
@@ -52,6 +57,9 @@ impl LinuxContainers {
             self.detach(folder, name, device, Some(running)).await?;
         }
         let mut outcome = Ok(());
+        for nic in started.nics() {
+            outcome = outcome.and(nic::reconnect(&self.kernel, nic).await);
+        }
         for (name, device) in attach {
             outcome = outcome.and(self.attach(folder, &started, name, device, running).await);
         }

@@ -1,5 +1,7 @@
 //! Gives a running container another interface.
 
+use rtnetlink::LinkUnspec;
+
 use crate::containers::interfaces;
 use crate::containers::record::Folder;
 use crate::network::Kernel;
@@ -23,6 +25,22 @@ async fn finish(kernel: &Kernel, folder: &Folder, nic: &Nic, init: Process, doin
         folder.remember_link(&link.name, link.index)?;
     }
     interfaces::bring_up(init, &nic.name, doing).await
+}
+
+/// The indexes of the machine's end and of its bridge, if that end is on no bridge: the bridge was removed and made again.
+pub async fn loose_end(kernel: &Kernel, nic: &Nic) -> Option<(u32, u32)> {
+    if nic.bridge.is_empty() {
+        return None;
+    }
+    let end = kernel.find(&nic.host_name).await.ok()?.filter(|end| end.controller.is_none())?;
+    Some((end.index, kernel.find(&nic.bridge).await.ok()??.index))
+}
+
+/// Puts such an end back on its bridge. The container keeps its addresses.
+pub async fn reconnect(kernel: &Kernel, nic: &Nic) -> Result<(), HostError> {
+    let Some((end, bridge)) = loose_end(kernel, nic).await else { return Ok(()) };
+    let doing = format!("attach `{}` to the bridge `{}`", nic.host_name, nic.bridge);
+    kernel.set(&doing, LinkUnspec::new_with_index(end).controller(bridge)).await
 }
 
 /// Removes those of a container that has ended. The engine does not know them, and one open socket keeps its network alive.

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::net::IpAddr;
 use std::os::fd::AsRawFd;
 
+use crate::containers::record::AttachedNic;
 use crate::network::sysctl;
 use crate::{Runner, ToolCommand};
 use seedbed_host::{DirectNic, Family, HostError, NicConnection, RoutedFamily};
@@ -46,10 +47,16 @@ pub async fn attach(runner: &dyn Runner, nic: &DirectNic, network: &File, doing:
         if !sysctl::forwards(of) {
             sysctl::forward(of)?;
         }
-        parent.iter().try_for_each(|parent| sysctl::proxy_neighbours(parent, of))?;
-        let outside = on_machine(family, host_name) + &proxies("replace", family, parent.as_deref());
-        runner.run(ToolCommand::new("ip", ["-batch", "-"]).reading(outside)).await?.checked(doing)?;
-        runner.run(ip_in(network, in_container(family, &nic.name))).await?.checked(doing)?;
+        let taken = |error: HostError| error.hinting("another instance, or the member, may have one of its addresses");
+        runner.run(ip(on_machine(family, host_name))).await?.checked(doing).map_err(taken)?;
+        let twice = |error: HostError| {
+            error.hinting("if it has another default route, set `ipv4.gateway` and `ipv6.gateway` to none")
+        };
+        runner.run(ip_in(network, in_container(family, &nic.name))).await?.checked(doing).map_err(twice)?;
+    }
+    for family in families {
+        parent.iter().try_for_each(|parent| sysctl::proxy_neighbours(parent, Family::of(family.host_address)))?;
+        runner.run(ip(proxies("replace", family, parent.as_deref()))).await?.checked(doing)?;
     }
     Ok(())
 }
@@ -57,7 +64,7 @@ pub async fn attach(runner: &dyn Runner, nic: &DirectNic, network: &File, doing:
 /// Removes what there is of that. The interfaces may be gone already, so `ip` may fail.
 pub async fn detach(
     runner: &dyn Runner,
-    nic: &DirectNic,
+    AttachedNic { nic, is_complete, .. }: &AttachedNic,
     network: Option<&File>,
     doing: &str,
 ) -> Result<(), HostError> {
@@ -73,8 +80,10 @@ pub async fn detach(
                 .map(|line| line.replacen(" add ", " delete ", 1).replace(" nodad", "") + "\n")
                 .collect()
         };
-        let outside = undone(on_machine(family, host_name)) + &proxies("delete", family, parent_name(nic).as_deref());
-        runner.run(ToolCommand::new("ip", ["-force", "-batch", "-"]).reading(outside)).await?;
+        // The entries on the parent come last. Those of an interface that has failed are another instance's.
+        let parent = parent_name(nic).filter(|_| *is_complete);
+        let outside = undone(on_machine(family, host_name)) + &proxies("delete", family, parent.as_deref());
+        runner.run(ip(outside)).await?;
         if let Some(network) = network {
             runner.run(ip_in(network, undone(in_container(family, &nic.name)))).await?;
         }
@@ -107,6 +116,10 @@ fn address(address: IpAddr, interface: &str) -> String {
 fn proxies(verb: &str, family: &RoutedFamily, parent: Option<&str>) -> String {
     let line = |address| Some(format!("neighbour {verb} proxy {address} dev {}\n", parent?));
     family.addresses.iter().filter_map(line).collect()
+}
+
+fn ip(commands: String) -> ToolCommand {
+    ToolCommand::new("ip", ["-force", "-batch", "-"]).reading(commands)
 }
 
 fn ip_in(network: &File, commands: String) -> ToolCommand {
