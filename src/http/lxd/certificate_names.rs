@@ -1,4 +1,4 @@
-//! `PUT` and `PATCH /1.0/certificates/X`: the name and the projects of a trusted certificate.
+//! `PUT` and `PATCH /1.0/certificates/X`: the name, the projects and the certificate of a trusted client.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use seedbed_service::access::certificate_changes;
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::{check_match, parse, patched};
 
-/// `PUT` and `PATCH /1.0/certificates/FINGERPRINT`: only administrators get here.
+/// `PUT` and `PATCH /1.0/certificates/FINGERPRINT`.
 pub async fn replace(
     State(server): State<Arc<ServerCore>>,
     Extension(caller): Extension<Caller>,

@@ -4,11 +4,15 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::Value;
+
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
+use crate::change::unchanged;
 use crate::diff::placement::DeclaredConfigs;
 use crate::rules::{ownership, references};
-use seedbed_kinds::{self as kinds, Kind, Scope};
+use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::{self as kinds, Kind, Resource as _, Scope};
 use seedbed_model::{Change, Command, Key, Object, Phase, Placement, Stage};
 
 /// Starts the deletion of an object.
@@ -43,6 +47,9 @@ pub fn delete(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
         }
         changes.extend(own.map(|own| Change::Delete { key: own.key.clone() }));
     }
+    // A certificate loses its access to a deleted project, so a later one of the name is closed to it.
+    let certificates = users.extract_if(.., |user| user.kind.as_str() == Certificate::KIND);
+    changes.extend(certificates.filter_map(|key| Some(without_project(request.state.get(&key)?, &request.key.name))));
     if !users.is_empty() && kinds::project_of(request.key).is_some() {
         return Err(messages.not_empty("removed").hinting(format!("still in it: {}", joined(&users))));
     }
@@ -53,6 +60,15 @@ pub fn delete(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
     changes.extend(released.map(|(object, management)| Change::Put(ownership::with_management(object, management))));
     changes.push(Change::Delete { key: request.key.clone() });
     Ok(request.command(changes, Vec::new()))
+}
+
+fn without_project(certificate: &Object, project: &str) -> Change {
+    let mut put = unchanged(certificate);
+    if let Some(Value::Array(projects)) = put.spec.0.get_mut("projects") {
+        projects.retain(|name| name != project);
+    }
+    put.references = kinds::references(&put.key, &put.spec);
+    Change::Put(put)
 }
 
 /// Cancels a deletion. Parts that members have removed already are created again.

@@ -61,12 +61,16 @@ pub fn requested_certificate(request: &CertificateAdd, caller: &Caller) -> Resul
     let der = STANDARD
         .decode(request.certificate.trim())
         .map_err(|cause| ApiError::bad_request(format!("the certificate is no base64: {cause}")))?;
-    let (rest, _) = x509_parser::parse_x509_certificate(&der)
+    parsed(&der)
+}
+
+pub(super) fn parsed(der: &[u8]) -> Result<PeerCertificate, ApiError> {
+    let (rest, _) = x509_parser::parse_x509_certificate(der)
         .map_err(|cause| ApiError::bad_request(format!("the certificate cannot be read: {cause}")))?;
     if !rest.is_empty() {
         return Err(ApiError::bad_request("there is something behind the certificate: give it alone"));
     }
-    Ok(PeerCertificate::of(&der))
+    Ok(PeerCertificate::of(der))
 }
 
 /// Checks what a certificate is restricted to. Returns the preconditions that its projects stay.

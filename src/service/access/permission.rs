@@ -40,6 +40,7 @@ impl Permission {
             ["1.0", "profiles"] | ["1.0", "profiles", _] => Self::Objects(&Profile),
             ["1.0", "storage-pools", _, "volumes", rest @ ..] if is_of_volumes(rest) => Self::Objects(&StorageVolume),
             ["1.0", "operations", _] | ["1.0", "operations", _, "wait" | "websocket"] => Self::Filtered,
+            ["1.0", "certificates", _] if matches!(*method, Method::PUT | Method::PATCH) => Self::Filtered,
             ["1.0", rest @ ..] if reads => Self::to_read(rest),
             _ => Self::Administrator,
         }
@@ -77,7 +78,7 @@ fn is_of_instances(rest: &[&str]) -> bool {
 }
 
 fn is_of_images(rest: &[&str]) -> bool {
-    matches!(rest, [] | [_] | ["aliases", ..] | [_, "export" | "refresh"])
+    matches!(rest, [] | [_] | ["aliases", ..] | [_, "export" | "refresh" | "secret"])
 }
 
 fn is_of_volumes(rest: &[&str]) -> bool {

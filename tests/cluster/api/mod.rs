@@ -3,6 +3,7 @@
 mod advisories;
 mod commands;
 mod limits;
+mod renewal;
 mod tenants;
 
 use serde_json::Value;
