@@ -79,7 +79,7 @@ impl FakeVolumes {
         if let Some(there) = self.observe_now(desired)? {
             return there.medium.refuse(doing);
         }
-        if let Some(size) = desired.size
+        if let Some(size) = strict_size(desired)
             && !self.abilities_now(&desired.id.pool)?.has_quotas
         {
             return Err(no_quota(doing, "dir", size));
@@ -100,7 +100,7 @@ impl FakeVolumes {
         let doing = format!("{step} (volume `{}`)", desired.id);
         if matches!(step, VolumeStep::Make(_) | VolumeStep::Resize)
             && !self.abilities_now(&desired.id.pool)?.has_quotas
-            && let Some(size) = desired.size
+            && let Some(size) = strict_size(desired)
         {
             return Err(no_quota(doing, "dir", size));
         }
@@ -122,6 +122,11 @@ impl FakeVolumes {
             _ => Ok(()),
         }
     }
+}
+
+/// The size that a pool must be able to keep to. A root goes without its limit.
+fn strict_size(desired: &DesiredVolume) -> Option<u64> {
+    desired.size.filter(|_| desired.id.kind != VolumeKind::Container)
 }
 
 fn foreign(id: &VolumeId) -> VolumeMedium {

@@ -46,7 +46,7 @@ pub async fn rename(site: &VolumeContext<'_>, from: &str) -> Result<(), HostErro
 pub async fn resize(site: &VolumeContext<'_>) -> Result<(), HostError> {
     let (volume, size, doing) = (site.place.main(), site.desired.size, site.doing(&VolumeStep::Resize));
     let Some(mark) = Mark::read(&volume.path).filter(|mark| mark.size != size) else { return Ok(()) };
-    site.driver.must_limit(size, &doing)?;
+    site.driver.must_limit(site.desired, &doing)?;
     if site.driver.resize(&volume, size).await? {
         return site.driver.save_mark(&volume, Mark { size, ..mark }).await;
     }

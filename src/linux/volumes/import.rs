@@ -27,7 +27,7 @@ pub async fn import(
     if must_be_free(site, &doing(site)).await? {
         return Ok(());
     }
-    site.driver.must_limit(site.desired.size, &doing(site))?;
+    site.driver.must_limit(site.desired, &doing(site))?;
     // An earlier attempt may have left snapshots, which are not whole without their volume.
     change::remove(site).await?;
     let received = match format {

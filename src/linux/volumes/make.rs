@@ -20,7 +20,7 @@ pub async fn make(site: &VolumeContext<'_>, source: &VolumeSource) -> Result<(),
     if must_be_free(site, &doing).await? {
         return Ok(());
     }
-    site.driver.must_limit(site.desired.size, &doing)?;
+    site.driver.must_limit(site.desired, &doing)?;
     let earlier = match source {
         VolumeSource::Empty => stage_image(site, None).await.map(|()| Mark::default())?,
         VolumeSource::Image(image) => stage_image(site, Some(image)).await.map(|()| Mark::default())?,

@@ -13,7 +13,7 @@ pub async fn rebuild(
     request: Revision,
 ) -> Result<(), HostError> {
     let doing = site.doing(&VolumeStep::Rebuild { image: image.cloned(), request });
-    site.driver.must_limit(site.desired.size, &doing)?;
+    site.driver.must_limit(site.desired, &doing)?;
     stage_image(site, image).await?;
     site.finish_staging(Mark { fulfilled: request, ..Mark::default() }).await?;
     site.driver.close_snapshots(&site.place).await?;

@@ -16,7 +16,7 @@ use crate::volumes::mark::Mark;
 use crate::volumes::place::{SlotRole, VolumePaths, VolumeSlot};
 use crate::volumes::step::StepGuard;
 use crate::{Doing, Runner};
-use seedbed_host::{HostError, StepContext, VolumeAbilities, VolumeId, no_quota};
+use seedbed_host::{DesiredVolume, HostError, StepContext, VolumeAbilities, VolumeId, VolumeKind, no_quota};
 
 /// The driver of one pool.
 pub struct Driver {
@@ -67,9 +67,10 @@ impl Driver {
         if let PoolBackend::Zfs(pool) = &self.backend { Some(pool) } else { None }
     }
 
-    /// Refuses a size that cannot be kept to, before anything is made.
-    pub fn must_limit(&self, size: Option<u64>, doing: &str) -> Result<(), HostError> {
-        match size {
+    /// Refuses a size that cannot be kept to, before anything is made. A root goes without its limit, as in LXD: its size
+    /// may come from a profile for several pools, and a project with `limits.disk` requires one.
+    pub fn must_limit(&self, volume: &DesiredVolume, doing: &str) -> Result<(), HostError> {
+        match volume.size.filter(|_| volume.id.kind != VolumeKind::Container) {
             Some(size) if !self.abilities().has_quotas => Err(no_quota(doing, "dir", size)),
             Some(_) | None => Ok(()),
         }

@@ -114,7 +114,7 @@ impl TreePool {
     pub async fn resize(&self, volume: &VolumeSlot, size: Option<u64>) -> Result<bool, HostError> {
         let at = volume.path.to_string_lossy();
         match size {
-            None if !self.is_btrfs => {}
+            _ if !self.is_btrfs => {}
             None => self.btrfs(&["qgroup", "limit", "none", &at]).await?,
             Some(size) => {
                 self.btrfs(&["quota", "enable", &at]).await?;
