@@ -159,6 +159,8 @@ async fn a_vote_is_handed_over_before_a_voter_has_stopped() {
     second.daemon.server().replica.store().read_index().await.expect("a leader");
     let after = voters(&second);
     assert!(after.len() == 3 && !after.contains(&id), "{before:?} became {after:?}");
+    let stopped: Value = third.client.get("/1.0/cluster/members/node1").await.expect("the member");
+    assert_eq!((&stopped["roles"], &stopped["database"]), (&json!([]), &json!(false)));
     let restarted = Daemon::start(options(first.dir.path())).await.expect("a daemon");
     second.wait_online(4).await;
     let shown: Value = third.client.get("/1.0/cluster/members/node1").await.expect("the member");

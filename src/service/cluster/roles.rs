@@ -33,9 +33,12 @@ impl RoleAssignment {
         Self { members, voters: voters(&store), limits: RoleLimits::of(&records.config) }
     }
 
-    /// The members that are next to get a vote.
+    /// The members that are next to get a vote. One that has shut down, or does not answer, is not among them.
     pub fn standbys(&self) -> BTreeSet<MemberId> {
-        standbys(&self.members, &self.voters, self.limits)
+        let absent = |it: &Candidate| it.is_offline || it.is_stopping || !it.is_reachable;
+        let members: Vec<Candidate> =
+            self.members.iter().map(|it| Candidate { is_offline: absent(it), ..it.clone() }).collect();
+        standbys(&members, &self.voters, self.limits)
     }
 
     /// The voters without a member that stops; `None` when they stay as they are.
