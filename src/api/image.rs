@@ -52,7 +52,7 @@ pub struct ImageUpdateSource {
     pub alias: String,
     /// The certificate of the server in PEM; empty when authorities vouch for it.
     pub certificate: String,
-    /// `simplestreams`.
+    /// `simplestreams` or `lxd`.
     pub protocol: String,
     /// The address of the server.
     pub server: String,

@@ -176,7 +176,7 @@ pub struct InstanceSource {
     /// The server that has the image; empty for this one.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub server: String,
-    /// What that server speaks: `simplestreams`.
+    /// What that server speaks: `simplestreams` or `lxd`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub protocol: String,
     /// Its certificate in PEM; empty when authorities vouch for it.

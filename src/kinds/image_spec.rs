@@ -153,7 +153,9 @@ pub fn alias_fault(alias: &str) -> Option<&'static str> {
         "" => Some("the name is empty"),
         _ if alias.chars().any(|c| c.is_control() || c.is_whitespace()) => Some("it contains blanks"),
         _ if alias.contains(Key::SEPARATORS) => Some("it contains `:` or `@`"),
-        _ if !alias.split('/').all(is_step) => Some("it is a path with an empty step or dots"),
+        _ if !alias.strip_suffix('/').unwrap_or(alias).split('/').all(is_step) => {
+            Some("it is a path with an empty step or dots")
+        }
         _ if alias.parse::<Fingerprint>().is_ok() => Some("it looks like the fingerprint of another image"),
         _ => None,
     }

@@ -21,7 +21,12 @@ use seedbed_service::objects::records;
 use seedbed_service::{EXTENSIONS, Pair, commit_once};
 
 /// The routes that are open to strangers. Each addition needs a reason in the same change.
-const OPEN: [(&str, &str); 10] = [
+const OPEN: [(&str, &str); 14] = [
+    // Other servers get public images, and private ones with a secret.
+    ("GET", "/1.0/images"),
+    ("GET", "/1.0/images/x"),
+    ("GET", "/1.0/images/x/export"),
+    ("GET", "/1.0/images/aliases/x"),
     ("GET", "/"),
     ("GET", "/1.0"),
     ("POST", "/1.0/certificates"),
@@ -151,7 +156,7 @@ async fn clients_without_access_are_refused_on_every_route() {
             for method in [Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE] {
                 let status = ask(&client, &method, path).await;
                 let is_open = OPEN.contains(&(method.as_str(), path));
-                let is_fine = if is_open { matches!(status, 200 | 400 | 403) } else { status == 403 };
+                let is_fine = if is_open { matches!(status, 200 | 400 | 403 | 404) } else { status == 403 };
                 assert!(is_fine, "{kind}: {method} {path} gave {status}");
             }
         }

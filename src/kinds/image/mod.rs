@@ -71,10 +71,11 @@ mod tests {
             found.into_iter().map(|problem| problem.path.join(" ")).collect::<Vec<_>>()
         };
         let print = "0123456789abcdef".repeat(4);
-        spec.aliases = ["busybox", "debian/12", "Ubuntu_22.04-lts"].map(|name| (name.to_owned(), String::new())).into();
+        spec.aliases =
+            ["busybox", "debian/12", "a/b/", "Ubuntu_22.04-lts"].map(|name| (name.to_owned(), String::new())).into();
         assert_eq!(codes(&print, &spec), [""; 0]);
         assert_eq!(codes("busybox", &spec), ["name"]);
-        for alias in ["", "a b", "a:b", "a//b", "../a", "/a", "a/", &print] {
+        for alias in ["", "a b", "a:b", "a//b", "../a", "/a", "a//", "/", &print] {
             spec.aliases = [(alias.to_owned(), String::new())].into();
             assert_eq!(codes(&print, &spec), [format!("aliases {alias}")], "{alias}");
         }

@@ -7,6 +7,7 @@ pub mod certificates;
 pub mod client_tokens;
 pub mod credentials;
 pub mod format_0;
+pub mod image_secrets;
 pub mod key_derivation;
 pub mod misdirected_calls;
 pub mod password;

@@ -10,7 +10,9 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::format_0::Format0Members;
+use super::image_secrets::ImageSecrets;
 use super::misdirected_calls::MisdirectedCalls;
+use super::permission::segments;
 use super::rate_limit::{Rate, RateLimit};
 use super::summary::EventSummary;
 use crate::peers::request_origin;
@@ -37,6 +39,9 @@ pub struct Strangers {
     /// Members that still run bc97785.
     #[doc(hidden)]
     pub format_0: Format0Members,
+    /// What lets one of them have a private image.
+    #[doc(hidden)]
+    pub image_secrets: ImageSecrets,
     requests: RateLimit,
     guesses: RateLimit,
     wrong: EventSummary,
@@ -48,6 +53,7 @@ impl Default for Strangers {
         Self {
             misdirected: MisdirectedCalls::default(),
             format_0: Format0Members::default(),
+            image_secrets: ImageSecrets::default(),
             requests: RateLimit::new(REQUESTS_OF_ADDRESS, REQUESTS_OF_ALL),
             guesses: RateLimit::new(GUESSES_OF_ADDRESS, GUESSES_OF_ALL),
             wrong: EventSummary::new("strangers gave a wrong trust password or token"),
@@ -63,8 +69,18 @@ pub fn is_open(method: &Method, path: &str) -> bool {
             matches!(path, "/" | paths::SERVER | internal::JOIN_CHALLENGE)
                 || path.starts_with(internal::MEMBERSHIP)
                 || path.starts_with(internal::EPOCH)
+                || is_of_images(path)
         }
         Method::POST => path == paths::CERTIFICATES || JOIN.contains(&path) || is_push_hook(path),
+        _ => false,
+    }
+}
+
+/// Whether a path is one through which other servers get images. Its handler shows only public ones, and those of a secret.
+fn is_of_images(path: &str) -> bool {
+    match segments(path).as_slice() {
+        ["1.0", "images", "aliases"] => false,
+        ["1.0", "images", rest @ ..] => matches!(rest, [] | [_] | [_, "export"] | ["aliases", ..]),
         _ => false,
     }
 }
@@ -77,7 +93,7 @@ pub fn is_push_hook(path: &str) -> bool {
 
 /// Whether a member that is still joining may send this request: only those of the join.
 pub fn is_open_to_joiner(method: &Method, path: &str) -> bool {
-    is_open(method, path) && path != paths::CERTIFICATES && !is_push_hook(path)
+    is_open(method, path) && path != paths::CERTIFICATES && !is_push_hook(path) && !is_of_images(path)
 }
 
 impl Strangers {

@@ -4,6 +4,9 @@
 //! same image, and instances fetch what their member lacks. What was unpacked of them in its pools goes with them.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
 
 use seedbed_api::ApiError;
 use seedbed_host::{
@@ -16,6 +19,9 @@ use seedbed_model::{MemberName, Revision};
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::failed;
 use seedbed_store::Store;
+
+const REMOVAL_WAIT_MAX: Duration = Duration::from_secs(5);
+const REMOVAL_LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// A file of an image: from this member, or from another one that has it.
 ///
@@ -67,6 +73,21 @@ pub async fn remove_unused(host: &Host, store: &Store, me: &MemberName, image: &
         host.volumes.act(&volume, &VolumeStep::Remove, &StepContext::detached()).await.map_err(failed)?;
     }
     host.images.remove(image).await.map_err(failed)
+}
+
+/// Waits until the members have removed the files of a deleted image, unless another project has it. Those that take
+/// longer than [`REMOVAL_WAIT_MAX`] remove them afterwards.
+pub async fn wait_until_removed(host: &Host, store: &Store, image: &Fingerprint) {
+    let is_held = async || {
+        matches!(host.images.observe(image).await, Ok(Some(_)))
+            || matches!(host.image_source.find(image).await, Ok(Some(_)))
+    };
+    let removed = async {
+        while is_used(store, image) == Ok(false) && is_held().await {
+            sleep(REMOVAL_LOOK_EVERY).await;
+        }
+    };
+    let _the_image_is_gone_all_the_same = timeout(REMOVAL_WAIT_MAX, removed).await;
 }
 
 fn is_used(store: &Store, image: &Fingerprint) -> Result<bool, ApiError> {

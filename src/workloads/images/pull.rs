@@ -3,15 +3,16 @@
 //! An image first arrives as a cached one, which expires by itself. A second entry says what it is there for, and takes that
 //! from the image that it replaces. So whatever a crash interrupts leaves the earlier image as it was.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::catalog::{self, Catalog};
+use super::lxd_server::{LxdAddress, LxdServer};
 use super::remote::{OnProgress, Remote};
 use super::settings::{HOUR_MS, ImageSettings};
-use super::simplestreams::ListedImage;
 use super::{add, project_of, update};
 use seedbed_api::{ApiError, ImagesPost, InstanceSource};
-use seedbed_host::{ImageDeclaration, RemoteImage};
+use seedbed_host::{ExpectedImage, Fingerprint, ImageDeclaration, ImageUpload, RemoteImage};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::{Image, ImageSpec};
 use seedbed_model::{Key, Object, Phase, ProjectName};
@@ -32,25 +33,35 @@ pub struct Pull<'a> {
     project: ProjectName,
     settings: ImageSettings,
     progress: OnProgress<'a>,
+    /// See [`secret_in`].
+    secret: &'a str,
 }
 
 /// The image of another server that a request names.
 ///
 /// # Errors
-/// When it names none, or one of a server that does not speak simplestreams.
+/// When it names none, or one of a server with an unknown protocol.
 pub fn remote_of(source: &InstanceSource) -> Result<RemoteImage, ApiError> {
-    if source.protocol != "simplestreams" {
-        let text =
-            "images are pulled from simplestreams servers only: export the image, and then: lxc image import FILE";
-        return Err(ApiError::new(501, text));
-    }
+    let server = match source.protocol.as_str() {
+        "simplestreams" => source.server.clone(),
+        "" | "lxd" | "incus" => LxdAddress::of(&source.server, &source.project),
+        other => {
+            return Err(ApiError::new(501, format!("images are pulled by simplestreams or lxd, not by {other:?}")));
+        }
+    };
     if !matches!(source.image_type.as_str(), "" | "container") {
         return Err(ApiError::new(501, "this is an image of a virtual machine, and this version runs containers only"));
     }
     // LXD's client writes aliases into both fields.
     let name = if source.fingerprint.is_empty() { &source.alias } else { &source.fingerprint };
-    let remote = RemoteImage::new(&source.server, name).map_err(|cause| ApiError::bad_request(cause.to_string()))?;
+    let remote = RemoteImage::new(&server, name).map_err(|cause| ApiError::bad_request(cause.to_string()))?;
     Ok(RemoteImage { certificate: source.certificate.clone(), ..remote })
+}
+
+/// The secret with which the source of a request gets a private image of an LXD server; empty without one. It is not stored.
+pub fn secret_in(body: &[u8]) -> String {
+    let fields: serde_json::Value = serde_json::from_slice(body).unwrap_or_default();
+    fields["source"]["secret"].as_str().unwrap_or_default().to_owned()
 }
 
 impl<'a> Pull<'a> {
@@ -65,7 +76,13 @@ impl<'a> Pull<'a> {
         progress: OnProgress<'a>,
     ) -> Result<Self, ApiError> {
         let project = project_of(&server.replica.store(), named.clone())?;
-        Ok(Self { server, by, project, settings: ImageSettings::of(&server.replica, named)?, progress })
+        Ok(Self { server, by, project, settings: ImageSettings::of(&server.replica, named)?, progress, secret: "" })
+    }
+
+    /// The same with the secret of a private image.
+    #[must_use]
+    pub fn with_secret(self, secret: &'a str) -> Self {
+        Self { secret, ..self }
     }
 
     /// The image for a new instance. The server is not asked for one that follows it anyway, and need not answer for one
@@ -90,7 +107,8 @@ impl<'a> Pull<'a> {
         let now = self.server.replica.now();
         self.edit(|catalog| {
             let spec = catalog.image(&image)?;
-            spec.cache(&remote, self.settings.updates_cached());
+            // A secret is good only once.
+            spec.cache(&remote, self.settings.updates_cached() && self.secret.is_empty());
             // Expiry counts days: not every launch needs an entry.
             if now.0 - spec.last_used_at.0 > HOUR_MS {
                 spec.last_used_at = now;
@@ -177,24 +195,47 @@ impl<'a> Pull<'a> {
         // must not hold up other projects by naming their images.
         let _turn = self.server.host.image_locks.hold(&format!("pull {}", self.project)).await;
         let remote = Remote::new(image, &self.settings);
-        let listed = remote.find().await?;
-        let key = Key::in_project(Image::KIND, &self.project, listed.files.fingerprint.as_str());
-        // Files that only other projects have are downloaded again: to know a fingerprint is not to have the image.
-        if self.stored(&key).await?.is_none_or(|image| image.is_lost()) {
-            self.add(&remote, &listed, &key).await?;
+        let host = &self.server.host;
+        if let Some(address) = LxdAddress::read(&image.server) {
+            let server = LxdServer { remote: &remote, address, secret: self.secret };
+            let (fingerprint, found) = server.find(&image.alias).await?;
+            if self.lacks(&fingerprint).await? {
+                let upload = server.download(host, &found, self.progress).await?;
+                let expected = ExpectedImage { fingerprint: Some(fingerprint), ..ExpectedImage::default() };
+                self.add(upload, &expected, found.filename, found.put.properties).await?;
+            }
+            return Ok(found.fingerprint);
         }
-        Ok(key.name)
+        let listed = remote.find().await?;
+        if self.lacks(&listed.files.fingerprint).await? {
+            let mut upload = host.images.receive().await.map_err(failed)?;
+            remote.download(&listed, upload.as_mut(), self.progress).await?;
+            let filename = listed.paths.first().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
+            self.add(upload, &listed.files.expected(), filename.to_owned(), listed.properties.clone()).await?;
+        }
+        Ok(listed.files.fingerprint.to_string())
     }
 
-    async fn add(&self, remote: &Remote, listed: &ListedImage, key: &Key) -> Result<(), ApiError> {
-        let (host, image) = (&self.server.host, &listed.files.fingerprint);
-        let mut upload = host.images.receive().await.map_err(failed)?;
-        remote.download(listed, upload.as_mut(), self.progress).await?;
-        let _turn = host.image_locks.hold(image.as_str()).await;
-        let kept = upload.finish(&listed.files.expected()).await.map_err(failed)?;
+    /// Files that only other projects have are downloaded again: to know a fingerprint is not to have the image.
+    async fn lacks(&self, image: &Fingerprint) -> Result<bool, ApiError> {
+        Ok(self.stored(&self.key(image)).await?.is_none_or(|image| image.is_lost()))
+    }
+
+    fn key(&self, image: &Fingerprint) -> Key {
+        Key::in_project(Image::KIND, &self.project, image.as_str())
+    }
+
+    async fn add(
+        &self,
+        upload: Box<dyn ImageUpload>,
+        expected: &ExpectedImage,
+        filename: String,
+        properties: BTreeMap<String, String>,
+    ) -> Result<(), ApiError> {
+        let (host, image) = (&self.server.host, &upload.fingerprint());
+        let (key, _turn) = (&self.key(image), host.image_locks.hold(image.as_str()).await);
+        let kept = upload.finish(expected).await.map_err(failed)?;
         let image_metadata = host.images.metadata(image).await.map_err(failed)?;
-        let filename = listed.paths.first().and_then(|path| path.rsplit('/').next()).unwrap_or_default().to_owned();
-        let properties = listed.properties.clone();
         let (request, now) =
             (add::ImageRequest { filename, properties, ..Default::default() }, self.server.replica.now());
         let spec = ImageSpec { cached: true, last_used_at: now, ..add::spec_of(kept, image_metadata, &request, now) };

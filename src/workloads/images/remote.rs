@@ -26,7 +26,7 @@ pub const PULLING: &str = "pulling the image";
 /// The server of one image.
 pub struct Remote {
     image: RemoteImage,
-    downloader: Downloader,
+    pub(super) downloader: Downloader,
     bytes_max: u64,
 }
 
@@ -71,11 +71,7 @@ impl Remote {
         progress: OnProgress<'_>,
     ) -> Result<(), ApiError> {
         let (first, root) = (image.files.metadata.size, image.files.root.as_ref().map_or(0, |root| root.size));
-        if first.saturating_add(root) > self.bytes_max {
-            return Err(
-                self.error(format!("it is larger than the {} that the project may pull", ByteSize(self.bytes_max)))
-            );
-        }
+        self.must_fit(first.saturating_add(root))?;
         let parts = [(ImagePart::Metadata, 0, first), (ImagePart::Root, first, root)];
         for (path, (part, before, size)) in image.paths.iter().zip(parts) {
             let (mut file, mut done) = (self.downloader.file(self.url(path), size), before);
@@ -86,6 +82,12 @@ impl Remote {
             }
         }
         Ok(())
+    }
+
+    /// Refuses an image of this size if that is more than the project may pull.
+    pub(super) fn must_fit(&self, size: u64) -> Result<(), ApiError> {
+        let too_large = || format!("it is larger than the {} that the project may pull", ByteSize(self.bytes_max));
+        if size > self.bytes_max { Err(self.error(too_large())) } else { Ok(()) }
     }
 
     async fn document<D: DeserializeOwned, T>(&self, path: &str, read: impl FnOnce(D) -> T) -> Result<T, ApiError> {
@@ -101,7 +103,7 @@ impl Remote {
         format!("{}/{}", self.image.server, path.trim_start_matches('/'))
     }
 
-    fn not_downloaded(&self, error: DownloadError) -> ApiError {
+    pub(super) fn not_downloaded(&self, error: DownloadError) -> ApiError {
         match error {
             DownloadError::Refused(cause) => self.error(cause),
             DownloadError::Unreachable(cause) => self.error(format!(
@@ -111,7 +113,7 @@ impl Remote {
         }
     }
 
-    fn error(&self, cause: impl Display) -> ApiError {
+    pub(super) fn error(&self, cause: impl Display) -> ApiError {
         ApiError::new(502, format!("cannot pull {}: {cause}", self.image))
     }
 }

@@ -16,7 +16,7 @@ use seedbed_kinds::image::PREFIX_MIN;
 pub const INDEX: &str = "streams/v1/index.json";
 
 /// A property with a longer name or value is left out, and so are further requirements: every member stores them.
-const PROPERTY_BYTES_MAX: usize = 1024;
+pub(super) const PROPERTY_BYTES_MAX: usize = 1024;
 const REQUIREMENTS_MAX: usize = 32;
 
 /// The index of a server.

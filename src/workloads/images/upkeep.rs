@@ -65,11 +65,13 @@ pub struct ImageUpdates {
     context: LoopContext,
     /// It is not stored: a new leader asks the servers once more.
     requested_at: BTreeMap<Key, Timestamp>,
+    /// Nobody knows when the server of an earlier image was last asked, so that is due at once, as in LXD.
+    started_at: Timestamp,
 }
 
 impl ImageUpdates {
     pub fn new(context: LoopContext) -> Self {
-        Self { context, requested_at: BTreeMap::new() }
+        Self { started_at: context.server.replica.now(), context, requested_at: BTreeMap::new() }
     }
 }
 
@@ -77,11 +79,17 @@ impl BackgroundLoop for ImageUpdates {
     const SCHEDULE: Schedule = of_leader("image-updates");
 
     async fn round(&mut self) -> Result<NextRound, ApiError> {
-        update_due(&self.context.server, &mut self.requested_at).await.map(|()| NextRound::After(EVERY))
+        update_due(&self.context.server, &mut self.requested_at, self.started_at)
+            .await
+            .map(|()| NextRound::After(EVERY))
     }
 }
 
-async fn update_due(server: &ServerCore, requested_at: &mut BTreeMap<Key, Timestamp>) -> Result<(), ApiError> {
+async fn update_due(
+    server: &ServerCore,
+    requested_at: &mut BTreeMap<Key, Timestamp>,
+    started_at: Timestamp,
+) -> Result<(), ApiError> {
     let images = server.replica.store().list(Image::KIND).map_err(store_failed)?;
     requested_at.retain(|key, _| images.iter().any(|image| image.key == *key));
     for image in &images {
@@ -90,7 +98,8 @@ async fn update_due(server: &ServerCore, requested_at: &mut BTreeMap<Key, Timest
         if !follows || image.phase == Phase::Deleting {
             continue;
         }
-        let since_ms = now.0 - requested_at.get(key).unwrap_or(&image.created_at).0;
+        let last = requested_at.get(key).or(Some(&image.created_at).filter(|at| **at >= started_at));
+        let since_ms = last.map_or(i64::MAX, |last| now.0 - last.0);
         if ImageSettings::of(&server.replica, &key.project)?
             .update_interval_ms()
             .is_some_and(|due_ms| since_ms >= due_ms)

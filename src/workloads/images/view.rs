@@ -1,5 +1,6 @@
 //! Images in the form of LXD's API.
 
+use super::lxd_server::LxdAddress;
 use seedbed_api::{self as api, ApiError, ImageAlias, ImageAliasEntry, ImagePut, ImageUpdateSource};
 use seedbed_kinds::image::ImageSpec;
 use seedbed_model::Object;
@@ -19,12 +20,16 @@ pub fn show(object: &Object) -> Result<api::Image, ApiError> {
     let spec: ImageSpec = typed(object)?;
     let put = editable(&spec);
     let size = spec.size();
-    let update_source = spec.remote().map(|remote| ImageUpdateSource {
-        alias: remote.alias.clone(),
-        certificate: remote.certificate.clone(),
-        protocol: "simplestreams".to_owned(),
-        server: remote.server.clone(),
-        image_type: TYPE.to_owned(),
+    let update_source = spec.remote().map(|remote| {
+        let lxd = LxdAddress::read(&remote.server).map(|address| ("lxd", address.server));
+        let (protocol, server) = lxd.unwrap_or(("simplestreams", &remote.server));
+        ImageUpdateSource {
+            alias: remote.alias.clone(),
+            certificate: remote.certificate.clone(),
+            protocol: protocol.to_owned(),
+            server: server.to_owned(),
+            image_type: TYPE.to_owned(),
+        }
     });
     let alias = |(name, description)| ImageAlias { name, description };
     Ok(api::Image {

@@ -33,6 +33,7 @@ pub struct RemoteLaunch {
     target: Option<MemberName>,
     post: InstancesPost,
     remote: RemoteImage,
+    secret: String,
 }
 
 impl RemoteLaunch {
@@ -45,6 +46,7 @@ impl RemoteLaunch {
         project: ProjectName,
         target: Option<MemberName>,
         mut post: InstancesPost,
+        secret: String,
     ) -> Result<Self, ApiError> {
         let mut remote = RemoteImage { architecture: post.architecture.clone(), ..remote_of(&post.source)? };
         create::spec_of(&post, None)?;
@@ -59,7 +61,7 @@ impl RemoteLaunch {
         if let Some(member) = target.as_ref().filter(|target| !target.as_str().starts_with('@')) {
             server.replica.member(member)?.spec.text("architecture").clone_into(&mut remote.architecture);
         }
-        Ok(Self { key, target, post, remote })
+        Ok(Self { key, target, post, remote, secret })
     }
 
     /// Pulls the image, commits the instance, and waits for its root.
@@ -67,8 +69,8 @@ impl RemoteLaunch {
     /// # Errors
     /// Why one of these has failed.
     pub async fn run(self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
-        let Self { key, target, mut post, remote } = self;
-        let fingerprint = pull(server, caller, &key.project, &remote, handle).await?;
+        let Self { key, target, mut post, remote, secret } = self;
+        let fingerprint = pull(server, caller, &key.project, (&remote, &secret), handle).await?;
         post.source = InstanceSource { kind: post.source.kind, fingerprint, ..InstanceSource::default() };
         create::create(server, caller, key.project.clone(), target, &post).await?;
         progress::follow_new(server, caller, &key, handle).await
@@ -83,14 +85,14 @@ pub async fn pull(
     server: &ServerCore,
     caller: &Caller,
     project: &ProjectName,
-    remote: &RemoteImage,
+    (remote, secret): (&RemoteImage, &str),
     handle: &OperationHandle,
 ) -> Result<String, ApiError> {
     // A project that only uses the images of `default` must not decide what they are, or which server they follow.
     caller.scope().require(project_of(&server.replica.store(), project.clone())?.as_str())?;
     // Under one name with that of unpacking: clients show only one.
     let show = |done, total| handle.show(progress::SHOWN_AS, progress_text(done, total));
-    Pull::new(server, &caller.audit(), project, &show)?.cached(remote).await
+    Pull::new(server, &caller.audit(), project, &show)?.with_secret(secret).cached(remote).await
 }
 
 /// Stores in an instance of this member the fingerprint of the image that its manifest calls `name`. Where that is the

@@ -41,11 +41,11 @@ pub async fn rebuild(
     server: &ServerCore,
     caller: &Caller,
     instance: &Object,
-    source: &InstanceSource,
+    (source, secret): (&InstanceSource, &str),
     handle: &OperationHandle,
 ) -> Result<(), ApiError> {
     let (key, store, before) = (&instance.key, server.replica.store(), typed::<InstanceSpec>(instance)?);
-    let image = image_of(server, caller, instance, source, handle).await?;
+    let image = image_of(server, caller, instance, (source, secret), handle).await?;
     let mut restore = None;
     let decide = || {
         let state =
@@ -96,7 +96,7 @@ async fn image_of(
     server: &ServerCore,
     caller: &Caller,
     instance: &Object,
-    source: &InstanceSource,
+    (source, secret): (&InstanceSource, &str),
     handle: &OperationHandle,
 ) -> Result<Option<Object>, ApiError> {
     let (project, architecture) = (&instance.key.project, instance.spec.text("architecture"));
@@ -106,7 +106,7 @@ async fn image_of(
         SourceType::Image if source.server.is_empty() => create::image_name(source)?.unwrap_or_default().to_owned(),
         SourceType::Image => {
             let remote = RemoteImage { architecture: architecture.to_owned(), ..remote_of(source)? };
-            base_image::pull(server, caller, project, &remote, handle).await?
+            base_image::pull(server, caller, project, (&remote, secret), handle).await?
         }
         _ => return Err(ApiError::bad_request("an instance is rebuilt from an image, or from none for an empty root")),
     };

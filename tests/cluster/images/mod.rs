@@ -11,6 +11,7 @@ mod progress;
 mod properties;
 mod pulls;
 pub mod server;
+mod sharing;
 mod templates;
 
 use std::collections::BTreeSet;

@@ -6,12 +6,14 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method};
 use serde_json::Value;
 
+use super::sharing;
 use crate::images::catalog::{self, Catalog};
 use crate::images::{aliases, project_of, view};
 use seedbed_api::{ApiError, ImageAliasEntry, paths};
 use seedbed_http::server::requests::{CollectionRequest, ObjectRequest};
 use seedbed_http::server::response::{ApiResponse, ApiResult};
-use seedbed_model::ProjectName;
+use seedbed_kinds::image::ImageSpec;
+use seedbed_model::{Object, ProjectName};
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
@@ -37,8 +39,14 @@ pub async fn add((State(server), Extension(caller), query): CollectionRequest, b
 
 /// `GET /1.0/images/aliases/NAME`.
 pub async fn show((State(server), Extension(caller), Path(name), query): ObjectRequest) -> ApiResult {
-    caller.trusted()?;
-    let (target, description) = catalog_of(&server, query.project())?.alias(&name).ok_or_else(aliases::not_found)?;
+    let found = if caller.is_trusted() {
+        catalog_of(&server, query.project())?.alias(&name)
+    } else {
+        let description = |image: &Object| image.spec.read::<ImageSpec>().ok()?.aliases.remove(&name);
+        let images = sharing::public_images(&server, &query)?;
+        images.iter().find_map(|image| Some((image.key.name.clone(), description(image)?)))
+    };
+    let (target, description) = found.ok_or_else(aliases::not_found)?;
     let entry = view::alias(&name, &target, &description);
     Ok(ApiResponse::of(&entry)?.tagged(&entry))
 }

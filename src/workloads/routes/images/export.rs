@@ -11,7 +11,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_TYPE};
 use axum::response::Response;
 use tokio::io::AsyncReadExt as _;
 
-use super::find;
+use super::sharing;
 use crate::images::files;
 use seedbed_api::ApiError;
 use seedbed_api::multipart::{FORM, PartHead, end_text};
@@ -29,8 +29,8 @@ const BINARY: &str = "application/octet-stream";
 pub async fn export(
     (State(server), Extension(caller), Path(digits), query): ObjectRequest,
 ) -> Result<Response, ApiError> {
-    caller.trusted()?;
-    let object = find(&server, query.project(), &digits)?;
+    let of_secret = |secret: &str| server.strangers.image_secrets.redeem(secret);
+    let object = sharing::visible(&server, &caller, (&query, &digits), of_secret)?;
     let spec: ImageSpec = typed(&object)?;
     let image = object.key.name.parse::<Fingerprint>().map_err(|cause| unusable(&cause))?;
     let first = File::open(&server.host, &image, ImagePart::Metadata, spec.metadata.size).await?;

@@ -4,6 +4,7 @@ mod aliases;
 mod export;
 mod publish;
 mod pull;
+mod sharing;
 mod upload;
 
 use axum::body::Bytes;
@@ -14,10 +15,11 @@ use axum::{Extension, Router};
 use serde_json::{Map, Value, json};
 
 use crate::images::update::{ImageUpdate, update};
-use crate::images::{no_image, project_of, view};
+use crate::images::{files, no_image, project_of};
 use crate::routes::state::WorkloadRouteState;
 use seedbed_api::{ApiError, paths};
 use seedbed_http::server::filter::ObjectFilter;
+use seedbed_http::server::query::RequestQuery;
 use seedbed_http::server::requests::{CollectionRequest, ObjectRequest};
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_kinds::Resource as _;
@@ -40,14 +42,26 @@ pub fn routes() -> Router<WorkloadRouteState> {
         .route(&one, get(show).put(replace).patch(replace).delete(remove))
         .route(&format!("{one}/export"), get(export::export))
         .route(&format!("{one}/refresh"), post(pull::refresh))
+        .route(&format!("{one}/secret"), post(sharing::secret))
         .route(&all_aliases, get(aliases::list).post(aliases::add))
         // Aliases may contain slashes.
         .route(&format!("{all_aliases}/{{*name}}"), one_alias)
 }
 
 async fn list((State(server), Extension(caller), query): CollectionRequest) -> ApiResult {
-    caller.trusted()?;
     let filter = ObjectFilter::read(query.value("filter"))?;
+    let images = if caller.is_trusted() { listed(&server, &query)? } else { sharing::public_images(&server, &query)? };
+    let mut shown = Vec::new();
+    for image in &images {
+        let object = json!(sharing::show(&caller, image)?);
+        if filter.passes(&object) {
+            shown.push(if query.wants_objects() { object } else { json!(path_of(&image.key)) });
+        }
+    }
+    ApiResponse::of(&shown)
+}
+
+fn listed(server: &ServerCore, query: &RequestQuery) -> Result<Vec<Object>, ApiError> {
     let store = server.replica.store();
     let project = match query.is_set("all-projects") {
         true => None,
@@ -56,19 +70,12 @@ async fn list((State(server), Extension(caller), query): CollectionRequest) -> A
     let mut images = store.list(Image::KIND).map_err(store_failed)?;
     images.retain(|image| project.as_ref().is_none_or(|project| image.key.project == *project));
     images.retain(|image| image.phase != Phase::Deleting);
-    let mut shown = Vec::new();
-    for image in &images {
-        let object = json!(view::show(image)?);
-        if filter.passes(&object) {
-            shown.push(if query.wants_objects() { object } else { json!(path_of(&image.key)) });
-        }
-    }
-    ApiResponse::of(&shown)
+    Ok(images)
 }
 
 async fn show((State(server), Extension(caller), Path(digits), query): ObjectRequest) -> ApiResult {
-    caller.trusted()?;
-    let image = view::show(&find(&server, query.project(), &digits)?)?;
+    let of_secret = |secret: &str| server.strangers.image_secrets.image(secret);
+    let image = sharing::show(&caller, &sharing::visible(&server, &caller, (&query, &digits), of_secret)?)?;
     Ok(ApiResponse::of(&image)?.tagged(&image.put))
 }
 
@@ -95,6 +102,9 @@ async fn remove((State(server), Extension(caller), Path(digits), query): ObjectR
     let resources = resources(&name);
     let path = ObjectPath::new(&Image, project, &name);
     change::delete(&server, &caller, &path).await?;
+    if let Ok(image) = name.parse() {
+        files::wait_until_removed(&server.host, &server.replica.store(), &image).await;
+    }
     // It is gone: the operation only exists because clients expect one.
     let subject = Subject { resources, project: Some(query.project()), ..server.subject("Deleting image") };
     let operation = server.operations.start(subject, async |_| Ok(Map::new()));

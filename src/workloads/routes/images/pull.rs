@@ -8,7 +8,7 @@ use serde_json::Map;
 
 use super::{find, resources};
 use crate::images::expiry::delete_expired;
-use crate::images::pull::{Pull, remote_of};
+use crate::images::pull::{Pull, remote_of, secret_in};
 use crate::images::remote::progress_text;
 use crate::images::update::check_profiles;
 use seedbed_api::{ApiError, ImagesPost, SourceType};
@@ -30,10 +30,10 @@ pub fn copy((State(server), Extension(caller), query): CollectionRequest, body: 
     if post.source.kind != SourceType::Image {
         return Err(ApiError::new(
             501,
-            "this source is not supported: download the image, and then: lxc image import FILE",
+            "this source is not supported: use --mode=pull or --mode=relay, or: lxc image import FILE",
         ));
     }
-    let (remote, project) = (remote_of(&post.source)?, query.project());
+    let (remote, secret, project) = (remote_of(&post.source)?, secret_in(body), query.project());
     check_profiles(&server.replica.store(), &project, post.put.profiles.iter().flatten())?;
     let subject =
         Subject { project: Some(project.clone()), cancel: Cancel::AtOnce, ..server.subject("Downloading image") };
@@ -41,7 +41,8 @@ pub fn copy((State(server), Extension(caller), query): CollectionRequest, body: 
     let operation = server.operations.start(subject, |handle| {
         request_origin::within(origin, async move {
             let show = |done, total| handle.show(SHOWN_AS, progress_text(done, total));
-            let image = Pull::new(&here, &caller.audit(), &project, &show)?.copy(&remote, &post).await?;
+            let image =
+                Pull::new(&here, &caller.audit(), &project, &show)?.with_secret(&secret).copy(&remote, &post).await?;
             handle.show("size", typed::<ImageSpec>(&find(&here, project, &image)?)?.size().to_string());
             handle.show("fingerprint", image);
             Ok(Map::new())

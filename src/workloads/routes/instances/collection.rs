@@ -7,6 +7,7 @@ use axum::body::Bytes;
 use axum::extract::State;
 use serde_json::{Map, Value, json};
 
+use crate::images::pull::secret_in;
 use crate::instances::base_image::RemoteLaunch;
 use crate::instances::place::{self, member_of};
 use crate::instances::runtime::{self, Detail};
@@ -89,7 +90,8 @@ pub async fn create((State(server), Extension(caller), query): CollectionRequest
     caller.trusted()?;
     let post: InstancesPost = parse(&body)?;
     if post.source.kind == SourceType::Image && !post.source.server.is_empty() {
-        return create_from_remote(&server, caller, RemoteLaunch::new(&server, query.project(), query.target(), post)?);
+        let launch = RemoteLaunch::new(&server, query.project(), query.target(), post, secret_in(&body))?;
+        return create_from_remote(&server, caller, launch);
     }
     let key =
         create::create(&server, &caller, query.project(), server.replica.named_member(query.target()), &post).await?;
