@@ -113,7 +113,7 @@ pub struct StorageVolumeSnapshot {
     pub content_type: String,
     /// When it was created, in RFC 3339.
     pub created_at: String,
-    /// When it is deleted by itself, in RFC 3339; `None` for never.
+    /// When it is deleted by itself, in RFC 3339; in the year 1, or `None`, for never.
     pub expires_at: Option<String>,
 }
 

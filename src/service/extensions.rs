@@ -37,6 +37,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "tests/cluster/api/tenants.rs",
         "a_restricted_client_works_in_its_project_and_reaches_nothing_else",
     ),
+    ("certificate_self_renewal", "tests/cluster/api/renewal.rs", "a_client_renews_its_own_certificate"),
     (
         "certificate_token",
         "tests/cluster/api/tenants.rs",
@@ -96,6 +97,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "tests/cluster/transfer/backups.rs",
         "an_instance_comes_back_from_its_backup_and_from_its_image",
     ),
+    ("container_copy_project", "tests/cluster/transfer/places.rs", "instances_and_volumes_change_projects"),
     (
         "container_cpu_time",
         "src/daemon/tests/instances.rs",
@@ -127,6 +129,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "tests/cluster/containers/halt.rs",
         "containers_stop_in_order_without_a_quorum_and_start_again",
     ),
+    ("container_incremental_copy", "tests/cluster/transfer/places.rs", "a_copy_is_refreshed"),
     (
         "container_only_migration",
         "src/daemon/tests/instances.rs",
@@ -180,6 +183,7 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "src/workloads/instances/create.rs",
         "profiles_are_those_of_the_request_then_those_of_the_image_then_the_usual_ones",
     ),
+    ("image_source_project", "tests/cluster/images/sharing.rs", "servers_pull_images_of_each_other"),
     ("instance_all_projects", "src/daemon/tests/instances.rs", "lists_are_filtered_and_have_as_much_as_is_asked_for"),
     (
         "instance_get_full",
@@ -191,6 +195,8 @@ const SHOWN: &[(&str, &str, &str)] = &[
         "src/daemon/tests/instances.rs",
         "an_instance_is_made_changed_and_deleted_through_any_member",
     ),
+    ("instance_pool_move", "tests/cluster/transfer/places.rs", "an_instance_changes_pools_and_stays_itself"),
+    ("instance_project_move", "tests/cluster/transfer/places.rs", "instances_and_volumes_change_projects"),
     ("instances", "src/daemon/tests/instances.rs", "an_instance_is_made_changed_and_deleted_through_any_member"),
     ("metrics", "src/daemon/tests/lxd_api.rs", "a_member_listens_for_its_cluster_and_for_metrics_where_it_says"),
     ("network", "src/daemon/tests/extensions.rs", "pools_and_networks_of_every_member_are_looked_at_through_any"),

@@ -1,4 +1,4 @@
-//! `seedbed copy`, `move` and `rename`: other instances, other members and other names.
+//! `seedbed copy`, `move` and `rename`: other instances, other places and other names.
 
 use clap::Args;
 use hyper::Method;
@@ -26,6 +26,9 @@ pub struct CopyArgs {
     /// The storage pool of the copy, unless it is that of the instance
     #[arg(long, short, value_name = "POOL")]
     storage: Option<String>,
+    /// Give an earlier copy of this name the present files and snapshots
+    #[arg(long)]
+    refresh: bool,
     #[command(flatten)]
     place: InProject,
 }
@@ -36,8 +39,14 @@ pub struct MoveArgs {
     /// The instance, which must not run
     name: String,
     /// Its new member, or @GROUP for any member of a group
-    #[arg(long, value_name = "MEMBER")]
-    target: String,
+    #[arg(long, value_name = "MEMBER", required_unless_present_any = ["storage", "target_project"])]
+    target: Option<String>,
+    /// Its new storage pool
+    #[arg(long, short, value_name = "POOL")]
+    storage: Option<String>,
+    /// Its new project
+    #[arg(long, value_name = "PROJECT")]
+    target_project: Option<String>,
     #[command(flatten)]
     place: InProject,
 }
@@ -58,9 +67,10 @@ pub struct RenameArgs {
 /// # Errors
 /// Why it cannot be copied.
 pub async fn run(args: &CopyArgs, session: &Session) -> Result<Exit, Failure> {
-    let CopyArgs { from, to, instance_only, target, storage, place } = args;
+    let CopyArgs { from, to, instance_only, target, storage, refresh, place } = args;
     let (kind, source) = (SourceType::Copy, from.clone());
-    let source = InstanceSource { kind, source, instance_only: *instance_only, ..InstanceSource::default() };
+    let source =
+        InstanceSource { kind, source, instance_only: *instance_only, refresh: *refresh, ..InstanceSource::default() };
     let mut body = json!({ "name": to, "source": source });
     if let Some(pool) = storage {
         body["devices"] = root_in(pool, &path_of(from, place), session).await?;
@@ -83,16 +93,18 @@ pub async fn rename(args: &RenameArgs, session: &Session) -> Result<Exit, Failur
     Ok(Exit::Done)
 }
 
-/// Moves it to another member.
+/// Moves it to another member, pool or project.
 ///
 /// # Errors
 /// When it runs, and when the member cannot take it.
 pub async fn relocate(args: &MoveArgs, session: &Session) -> Result<Exit, Failure> {
-    let MoveArgs { name, target, place } = args;
-    let path = place.one(name, "", &[format!("target={}", paths::escape(target))]);
-    operate(session, (Method::POST, &path), &json!({ "migration": true }), &format!("Moving {name}")).await?;
+    let MoveArgs { name, target, storage, target_project, place } = args;
+    let query = Vec::from_iter(target.iter().map(|target| format!("target={}", paths::escape(target))));
+    let body = json!({ "migration": true, "pool": storage, "project": target_project });
+    operate(session, (Method::POST, &place.one(name, "", &query)), &body, &format!("Moving {name}")).await?;
+    let place = InProject { project: target_project.clone().or_else(|| place.project.clone()) };
     let (shown, _) = session.fetch(&place.one(name, "", &[])).await?;
-    let member = shown["location"].as_str().unwrap_or(target);
+    let member = shown["location"].as_str().filter(|member| *member != "none").unwrap_or("this server");
     session.screen.say(&format!("{name} is on {member}; to start it: seedbed start {name}{}", place.option()));
     Ok(Exit::Done)
 }

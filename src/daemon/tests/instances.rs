@@ -222,7 +222,7 @@ async fn an_instance_and_its_snapshots_are_copied_on_their_member() {
         assert_eq!(shown["snapshots"].as_array().map(Vec::len), Some(snapshots), "{name}");
     }
     let asked = json!({"name": "c5", "source": {"type": "copy", "source": "c1", "project": "shop"}});
-    assert_eq!(status(&second.client, Method::POST, ALL, asked).await.0, 501, "nothing leaves its project");
+    assert_eq!(status(&second.client, Method::POST, ALL, asked).await.0, 404, "there is no such project");
 }
 
 #[tokio::test(flavor = "multi_thread")]

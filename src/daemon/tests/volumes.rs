@@ -105,7 +105,12 @@ async fn a_size_that_nobody_can_keep_to_is_refused_before_anything_is_stored() {
         (Method::POST, "custom", json!({"name": "a/b"}), 400),
         (Method::POST, "container", json!({"name": "c1"}), 400),
         (Method::POST, "custom", json!({"name": "disk", "content_type": "block"}), 501),
-        (Method::POST, "custom/home", json!({"name": "other", "project": "other"}), 501),
+        (
+            Method::POST,
+            "custom",
+            json!({"name": "b", "source": {"type": "copy", "name": "home", "refresh": true}}),
+            501,
+        ),
         (Method::DELETE, "container/c1", Value::Null, 400),
     ] {
         let (code, text) = status(&machine.client, method.clone(), &format!("{ALL}/{path}"), body).await;

@@ -59,6 +59,19 @@ impl BackupFiles {
         written.await.map_err(|cause| self.failure("write", &cause))
     }
 
+    /// Gives a file the name of another one, in one step.
+    ///
+    /// # Errors
+    /// When it is gone, or the disk fails.
+    #[doc(hidden)]
+    pub async fn rename(&self, from: &str, to: &str) -> Result<(), HostError> {
+        let renamed = async {
+            fs::rename(self.path(from)?, self.path(to)?).await?;
+            fs::File::open(&self.dir).await?.sync_all().await
+        };
+        renamed.await.map_err(|cause| self.failure("rename", &cause))
+    }
+
     /// A file, with its size in bytes.
     ///
     /// # Errors

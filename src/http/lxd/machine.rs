@@ -1,5 +1,6 @@
 //! The routes for the runtime state of objects on one member: usage of pools, state and leases of networks.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::Extension;
@@ -11,10 +12,11 @@ use crate::server::forwarding;
 use crate::server::requests::ObjectRequest;
 use crate::server::response::{ApiResponse, ApiResult};
 use seedbed_api::ApiError;
-use seedbed_host::{DesiredPool, Link};
+use seedbed_host::{DesiredPool, Lease, Link};
+use seedbed_kinds::instance::{Instance, reserved_addresses};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_kinds::{Kind, Provenance};
+use seedbed_kinds::{Kind, Provenance, Resource as _, local_of};
 use seedbed_model::Object;
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::{INTERFACE_BYTES_MAX, failed};
@@ -80,17 +82,34 @@ async fn leased(server: Arc<ServerCore>, path: ObjectPath) -> ApiResult {
     require_visible(&server.replica.store(), &path, Provenance::Managed)?;
     let name = path.object(&server.replica.store())?.key.name;
     let me = server.replica.node().name.clone();
-    let found = server.host.network.leases(&name).await.map_err(failed)?;
-    let lease = |lease: &seedbed_host::Lease| {
+    let (fixed, mut given) = (static_leases(&server, &name)?, server.host.network.leases(&name).await.map_err(failed)?);
+    given.retain(|lease| fixed.iter().all(|other| other.address != lease.address));
+    let all = fixed.iter().map(|lease| (lease, "static")).chain(given.iter().map(|lease| (lease, "dynamic")));
+    let show = |(lease, kind): (&Lease, &str)| {
         json!({
             "hostname": lease.hostname,
             "hwaddr": lease.hwaddr,
             "address": lease.address,
-            "type": "dynamic",
+            "type": kind,
             "location": me,
         })
     };
-    ApiResponse::of(&found.iter().map(lease).collect::<Vec<_>>())
+    ApiResponse::of(&all.map(show).collect::<Vec<_>>())
+}
+
+/// The addresses that interfaces of this member's instances have on a bridge by their configuration.
+fn static_leases(server: &ServerCore, bridge: &str) -> Result<Vec<Lease>, ApiError> {
+    let (node, mut leases) = (server.replica.node(), Vec::new());
+    for instance in node.store.list(Instance::KIND).map_err(store_failed)? {
+        let local = local_of(&instance, &node.name, |key| node.store.get(key)).map_err(store_failed)?;
+        for reserved in local.iter().flat_map(reserved_addresses).filter(|it| it.bridge == bridge) {
+            let addresses = reserved.ipv4.map(IpAddr::from).into_iter().chain(reserved.ipv6.map(IpAddr::from));
+            let (hostname, hwaddr) = (&instance.key.name, reserved.hwaddr.to_string());
+            let lease = |address| Lease { hostname: hostname.clone(), hwaddr: hwaddr.clone(), address, expires: 0 };
+            leases.extend(addresses.map(lease));
+        }
+    }
+    Ok(leases)
 }
 
 /// Runs `here` on this member, or forwards the request to the member that `?target=` names.

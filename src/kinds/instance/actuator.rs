@@ -20,9 +20,9 @@ use crate::snapshots::{RestoreRequest, lost_notice};
 use seedbed_host::transfer::{Transfer, receive_volume};
 use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
-    ObservedContainer, Power, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image, shut_down,
+    ObservedContainer, Power, Reservation, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image, shut_down,
 };
-use seedbed_model::{Condition, Config, Key, MemberName, Object};
+use seedbed_model::{Condition, Config, Key, MemberName, Object, Spec};
 
 /// Creates, changes and removes instances on one member.
 pub struct InstanceActuator;
@@ -88,6 +88,7 @@ impl Actuator for InstanceActuator {
             volume,
             root,
             is_copy_on_write,
+            has_quotas: abilities.has_quotas,
             other,
             reserved,
             has_stale_settings,
@@ -211,19 +212,22 @@ impl Actuator for InstanceActuator {
             return Some(notice);
         }
         let parts = have.container.as_ref().map(|container| container.needs_restart.join(", "));
-        let Some(parts) = parts.filter(|parts| !parts.is_empty()) else { return ignored_keys(local) };
+        let Some(parts) = parts.filter(|parts| !parts.is_empty()) else { return ignored_keys(local, have) };
         let message = format!("it runs as it was started: a restart is needed for {parts}");
         Some(Notice { reason: Condition::RESTART_NEEDED, message })
     }
 }
 
 /// Tells of keys that do nothing, also those of profiles: LXD's clients are shown no warnings when they set one.
-fn ignored_keys(local: &Local<InstanceSpec>) -> Option<Notice> {
+fn ignored_keys(local: &Local<InstanceSpec>, have: &ObservedInstance) -> Option<Notice> {
     let all = expand(&local.spec, &local.inputs);
     let warnings = without_effect(&all.config, &all.devices);
     let keys: Vec<String> = warnings.iter().map(|warning| warning.path[1..].join(".")).collect();
-    let message = format!("these keys have no effect on containers: {}", keys.join(", "));
-    (!keys.is_empty()).then_some(Notice { reason: Condition::KEYS_IGNORED, message })
+    let of_keys = format!("these keys have no effect on containers: {}", keys.join(", "));
+    let of_size = format!("`size` of its root has no effect: the pool `{}` has no quotas", have.volume.id.pool);
+    let notes = [(!keys.is_empty(), of_keys), (have.volume.size.is_some() && !have.has_quotas, of_size)];
+    let notes: Vec<String> = notes.into_iter().filter_map(|(holds, note)| holds.then_some(note)).collect();
+    (!notes.is_empty()).then(|| Notice { reason: Condition::KEYS_IGNORED, message: notes.join("; ") })
 }
 
 fn has_stale_settings(host: &Host, local: &Local<InstanceSpec>) -> bool {
@@ -251,6 +255,17 @@ pub async fn written_root(host: &Host, instance: &Object, member: &MemberName) -
     let Some(local) = Local::of(instance, member) else { return Ok(None) };
     let found = host.containers.observe(&bare(&typed::<InstanceActuator>(&local)?)).await?;
     Ok(found.filter(|found| found.medium == ContainerMedium::Ours).and_then(|found| found.root))
+}
+
+/// The ID by which cloud-init tells whether it has run in an instance before; `None` without a guest API.
+pub fn cloud_init_id(local: &Local<Spec>) -> Option<String> {
+    let local = typed::<InstanceActuator>(local).ok()?;
+    live_settings(&local, &desired(&local).ok()?).guest.map(|guest| guest.instance_id)
+}
+
+/// What the DHCP servers of its member are to keep for an instance.
+pub fn reserved_addresses(local: &Local<Spec>) -> Vec<Reservation> {
+    typed::<InstanceActuator>(local).and_then(|local| reservations(&local)).unwrap_or_default()
 }
 
 /// The container of the instance that the root comes from. That of a copy does not matter once the copy is made.

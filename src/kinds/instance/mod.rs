@@ -70,6 +70,8 @@ use seedbed_model::{
 
 pub use actuator::written_root;
 #[doc(hidden)]
+pub use actuator::{cloud_init_id, reserved_addresses};
+#[doc(hidden)]
 pub use check::{expanded, obstacles};
 #[doc(hidden)]
 pub use complete::is_fingerprint;
@@ -84,6 +86,8 @@ pub use names::dns_name;
 pub use names::machine_name;
 #[doc(hidden)]
 pub use oci::OciImage;
+#[doc(hidden)]
+pub use origin::InstanceIdentity;
 pub use origin::{OtherInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
 #[doc(hidden)]
@@ -93,6 +97,8 @@ pub use snapshots::Snapshot;
 pub use start_keys::{is_read_at_start, is_read_at_start_on_lxd, needs_restart};
 #[doc(hidden)]
 pub use templates::template_fault;
+#[doc(hidden)]
+pub use volumes::RootVolume;
 
 /// The kind.
 pub struct Instance;
@@ -225,7 +231,7 @@ impl Resource for Instance {
         declared_fields: &["description", TYPE, "image", "profiles", "config", "devices", "ephemeral", "state"],
         resolved_fields: &["image"],
         moves: false,
-        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP],
+        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP, InstanceIdentity::FIELD, RootVolume::FIELD],
         routes: Routes::Own,
         ..Handling::USUAL
     };

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::InstanceSpec;
 use super::names::machine_name;
+use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
 use seedbed_model::{Object, Revision};
 
@@ -38,6 +39,34 @@ pub struct OtherInstance {
     pub name: String,
     /// Tells it from a later one of the name.
     pub uid: Revision,
+}
+
+/// Who an instance is across its names, pools and projects. Its hardware addresses and its backups follow from that. Only an
+/// instance that has taken the place of another one stores it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InstanceIdentity {
+    /// The uid that it had at first.
+    pub uid: Revision,
+    /// The name that its container had at first.
+    pub name: String,
+    /// See [`InstanceSpec::pending_trigger`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trigger: Option<String>,
+    /// Whether the instance whose place it takes may still be there, with the same addresses.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_waiting: bool,
+}
+
+impl InstanceIdentity {
+    /// The field of the spec. It is among the unknown fields, because programs construct an [`InstanceSpec`].
+    pub const FIELD: &'static str = "identity";
+
+    /// That of a stored instance.
+    pub fn of(stored: &Object, spec: &InstanceSpec) -> Self {
+        let name = spec.first_name(&machine_name(&stored.key)).to_owned();
+        let trigger = spec.pending_trigger().map(str::to_owned);
+        Self { uid: spec.first_uid(stored.uid), name, trigger, is_waiting: false }
+    }
 }
 
 impl RootOrigin {
@@ -93,8 +122,28 @@ fn with_snapshots(of: VolumeId, spec: &InstanceSpec) -> VolumeSource {
 }
 
 impl InstanceSpec {
+    /// Whether it leaves its addresses to the instance whose place it takes. That ends with its first start at the latest.
+    pub(super) fn leaves_addresses(&self) -> bool {
+        self.state.is_none() && self.unknown.get(InstanceIdentity::FIELD).is_some_and(|it| it["is_waiting"] == true)
+    }
+
+    /// The templates that wait for its first start, in LXD's words; `None` after that, and where it is not known.
+    #[doc(hidden)]
+    pub fn pending_trigger(&self) -> Option<&str> {
+        match (self.unknown.get(InstanceIdentity::FIELD), &self.origin, &self.transfer) {
+            _ if self.state.is_some() => None,
+            (Some(identity), ..) => identity["trigger"].as_str(),
+            (None, Some(RootOrigin::Copy { .. }), _) | (None, _, Some(Transfer::Copy(_))) => Some("copy"),
+            (None, None, None) if !self.image.is_empty() => Some("create"),
+            _ => None,
+        }
+    }
+
     /// The name that its container had before it was renamed; `name` is the present one.
     pub fn first_name<'a>(&'a self, name: &'a str) -> &'a str {
+        if let Some(first) = self.unknown.get(InstanceIdentity::FIELD).and_then(|identity| identity["name"].as_str()) {
+            return first;
+        }
         match &self.origin {
             Some(RootOrigin::Renamed { first_name, .. }) => first_name,
             Some(RootOrigin::Copy { .. }) | None => name,
@@ -103,6 +152,9 @@ impl InstanceSpec {
 
     /// The uid that an instance had before it was renamed; `uid` is its present one.
     pub fn first_uid(&self, uid: Revision) -> Revision {
+        if let Some(first) = self.unknown.get(InstanceIdentity::FIELD).and_then(|identity| identity["uid"].as_u64()) {
+            return Revision(first);
+        }
         match self.origin {
             Some(RootOrigin::Renamed { first, .. }) => first,
             Some(RootOrigin::Copy { .. }) | None => uid,

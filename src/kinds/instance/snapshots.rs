@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::InstanceSpec;
+use super::{InstanceIdentity, InstanceSpec};
 use crate::follow_up::FOLLOW_UP;
 use crate::snapshots::{self, RestoreRequest, is_lost};
 use seedbed_host::{HostError, ObservedVolume, VolumeStep};
@@ -35,7 +35,7 @@ impl InstanceSpec {
             restore: None,
             origin: None,
             transfer: None,
-            unknown: self.unknown.without(FOLLOW_UP),
+            unknown: self.unknown.without(FOLLOW_UP).without(InstanceIdentity::FIELD),
             ..self.clone()
         }
     }

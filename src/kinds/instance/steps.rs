@@ -32,6 +32,8 @@ pub struct ObservedInstance {
     pub root: Option<ObservedVolume>,
     /// Whether a snapshot of it takes no time. Programs would write in the middle of a longer one.
     pub is_copy_on_write: bool,
+    /// Whether its pool can limit its size.
+    pub has_quotas: bool,
     /// The container of the instance that its root comes from, as long as that matters.
     pub other: Option<ObservedContainer>,
     /// What the DHCP servers of the machine keep for it.
@@ -188,7 +190,7 @@ fn to_declared(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     };
     let addresses = reservations(local)?;
     let is_otherwise = have.map_or(!addresses.is_empty(), |have| have.reserved == ServiceState::Otherwise);
-    let reserve = is_otherwise.then_some(Step::Reserve(addresses));
+    let reserve = (is_otherwise && !local.spec.leaves_addresses()).then_some(Step::Reserve(addresses));
     // An address, a limit or a size that cannot be had does not keep it running.
     if power != Power::Stopped && local.spec.state == Some(PowerState::Stopped) && !local.inputs.is_moving() {
         let resize: Vec<Step> =

@@ -1,16 +1,48 @@
-//! The custom volumes that an instance uses. Each is on one member, so the instance has to be there, too. Pure.
+//! The volumes of an instance: its root, and the custom ones that it uses. Each of those is on one member, so the instance
+//! has to be there, too. Pure.
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::InstanceSpec;
 use super::complete::effective;
 use super::expand::Expanded;
 use crate::custom_volume::{KIND, VolumeName};
-use crate::registry::{Inputs, Problem};
+use crate::registry::{Inputs, Problem, lenient};
 use crate::tables::value::read_bool;
-use seedbed_model::{ClusterState, Config, Key, MemberName, Object, Phase};
+use seedbed_model::{ClusterState, Config, Key, MemberName, Object, Phase, Spec};
+
+/// What users have noted at the volume of an instance's root. Snapshots, copies and backups have it, too.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RootVolume {
+    /// Free text.
+    #[serde(deserialize_with = "lenient")]
+    pub description: String,
+    /// Its keys `user.*`.
+    #[serde(deserialize_with = "lenient")]
+    pub config: Config,
+}
+
+impl RootVolume {
+    /// The field of the spec. It is among the unknown fields, because programs construct an [`InstanceSpec`].
+    pub const FIELD: &'static str = "root_volume";
+    /// How its keys begin.
+    pub const KEYS: &'static str = "user.";
+
+    /// That of an instance or a snapshot.
+    pub fn of(spec: &InstanceSpec) -> Self {
+        spec.unknown.get(Self::FIELD).and_then(|field| Self::deserialize(field).ok()).unwrap_or_default()
+    }
+
+    /// Stores it in the spec of an instance.
+    pub fn write(&self, spec: &mut Spec) {
+        spec.0.remove(Self::FIELD);
+        spec.0.extend((*self != Self::default()).then(|| (Self::FIELD.to_owned(), json!(self))));
+    }
+}
 
 /// A volume that an instance does not start without.
 pub struct UsedVolume {

@@ -61,7 +61,13 @@ pub async fn replace(
 ) -> ApiResult {
     caller.trusted()?;
     let is_conditional = method == Method::PUT && headers.contains_key("if-match");
-    let has_read = is_conditional && parse::<serde_json::Value>(&body).is_ok_and(|it| it.get("roles").is_some());
+    let fields: serde_json::Value = parse(&body).unwrap_or_default();
+    let has_read = is_conditional && fields.get("roles").is_some();
+    // A request that leaves the groups out means the default one.
+    if fields["groups"].as_array().is_some_and(Vec::is_empty) {
+        let text = format!("Cluster members need to belong to at least one group: add {name} to another one first");
+        return Err(seedbed_api::ApiError::bad_request(text));
+    }
     member_changes::replace(&server, &caller, &name, has_read, |now| {
         check_match(&headers, now)?;
         if method == Method::PATCH { patched(now, &body) } else { parse(&body) }

@@ -50,3 +50,15 @@ pub fn copy(
     }
     Ok(command)
 }
+
+/// Adds fields that no request can name to the object that a command creates.
+pub fn with_fields(mut command: Command, fields: &Spec) -> Command {
+    if let Command::Write(write) = &mut command {
+        for change in &mut write.changes {
+            if let Change::Put(put) = change {
+                put.spec.0.extend(fields.0.clone());
+            }
+        }
+    }
+    command
+}

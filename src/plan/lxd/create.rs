@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::messages::Messages;
-use super::{ApiRequest, Refusal, companions, guard, holding};
+use super::{ApiRequest, Refusal, companions, guard, holding, newly_set};
 use crate::rules::restricted::restrict;
 use crate::scheduler::{self, Load, SchedulerInput};
 use seedbed_kinds::{Completion, Kind, Problem, Rng, variant};
@@ -203,6 +203,7 @@ fn create_live(
     guard::validate(request, kind, &spec, &placements)?;
     let relied_upon = guard::references(request, None, &spec)?;
     guard::accept(restrict(request.key, &spec, request.state, &BTreeMap::new()))?;
+    newly_set::refuse(request, &spec, &placements)?;
     // Nobody comes back to a request: what would only keep a declared object waiting is refused.
     let missing = kind.check_with_others(request.key, &spec, &mut &*request.state).into_iter();
     guard::accept(missing.map(|problem| Problem { severity: Severity::Error, ..problem }).collect())?;

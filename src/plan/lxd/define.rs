@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::messages::Messages;
-use super::{ApiRequest, Refusal, guard};
+use super::{ApiRequest, Refusal, guard, newly_set};
 use seedbed_kinds::variant;
 use seedbed_model::{Command, Config, MemberName, Phase, Spec, Stage};
 
@@ -46,5 +46,6 @@ pub fn define(request: &ApiRequest<'_>, spec: &Spec, target: &MemberName) -> Res
     let shared = kind.normalise(&shared, held).map_err(|problem| Refusal::new(400, problem.message))?;
     placements.insert(target.clone(), own);
     guard::validate(request, kind, &shared, &placements)?;
+    newly_set::refuse(request, &shared, &placements)?;
     Ok(request.command(vec![request.put(kind, Stage::Define, shared, placements)], Vec::new()))
 }

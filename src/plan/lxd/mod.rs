@@ -3,6 +3,7 @@
 //! Pure functions from the stored state and a request to one log entry, or to a refusal with LXD's message. All checks
 //! come first, including the liveness of the members, so a refused request has changed nothing.
 
+mod annotate;
 mod companions;
 mod copy;
 mod create;
@@ -13,8 +14,10 @@ mod holding;
 mod import;
 mod messages;
 mod moving;
+mod newly_set;
 mod power;
 mod rename;
+mod replace;
 mod snapshots;
 mod update;
 mod volumes;
@@ -29,6 +32,10 @@ use seedbed_model::{
     Write,
 };
 
+#[doc(hidden)]
+pub use annotate::{annotate_root, annotate_snapshot};
+#[doc(hidden)]
+pub use copy::with_fields;
 pub use copy::{CopiedPart, copy};
 pub use create::{create, create_everywhere, create_on};
 pub use define::define;
@@ -37,6 +44,8 @@ pub use import::import;
 pub use moving::move_instance;
 pub use power::set_power;
 pub use rename::{rename, rename_instance};
+#[doc(hidden)]
+pub use replace::{delete_replaced, must_be_replaceable, take_over};
 pub use snapshots::{SnapshotChange, change_snapshots, next_snapshot_name, restore_snapshot};
 pub use update::update;
 #[doc(hidden)]

@@ -62,19 +62,10 @@ pub fn rename(request: &ApiRequest<'_>, name: &str) -> Result<Command, Refusal> 
 /// # Errors
 /// LXD's refusals, and that its member is still busy with it or does not answer.
 pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, Refusal> {
-    let (kind, stored) = guard::at_its_member(request)?;
-    if Evacuation::all(request.state).iter().any(|it| it.is_relocating(stored) || it.entry(stored).is_some()) {
-        let text = format!("{} is part of an evacuation", request.key);
-        return Err(Refusal::new(409, text).hinting("rename it once its member is restored"));
-    }
-    check_renamable(stored, &Messages::of(kind, request.key))?;
+    let (kind, stored) = (guard::kind_of(request.key)?, renamable_instance(request)?);
     let to = Key { name: name.to_owned(), ..request.key.clone() };
     if request.state.get(&to).is_some() {
         return Err(Refusal::new(409, format!("Name {name:?} already in use")));
-    }
-    if !stored.has_arrived() || stored.is_moving() {
-        let text = format!("{} is not yet as it was asked to be", request.key);
-        return Err(Refusal::new(409, text).hinting("rename it once its member has done that"));
     }
     let mut spec = typed(stored)?;
     spec.origin = Some(RootOrigin::renamed(stored, &spec));
@@ -83,6 +74,21 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     guard::validate_as(request, kind, &to, &spec, &stored.member_configs())?;
     let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
     Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))
+}
+
+/// The instance of a request, if it may leave its name.
+pub fn renamable_instance<'a>(request: &ApiRequest<'a>) -> Result<&'a Object, Refusal> {
+    let (kind, stored) = guard::at_its_member(request)?;
+    if Evacuation::all(request.state).iter().any(|it| it.is_relocating(stored) || it.entry(stored).is_some()) {
+        let text = format!("{} is part of an evacuation", request.key);
+        return Err(Refusal::new(409, text).hinting("try again once its member is restored"));
+    }
+    check_renamable(stored, &Messages::of(kind, request.key))?;
+    if !stored.has_arrived() || stored.is_moving() {
+        let text = format!("{} is not yet as it was asked to be", request.key);
+        return Err(Refusal::new(409, text).hinting("try again once its member has done that"));
+    }
+    Ok(stored)
 }
 
 /// Refuses another name for what is protected, not whole, owned by a source, or declared and without data.

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 
 use super::messages::Messages;
-use super::{ApiRequest, Refusal, companions, guard};
+use super::{ApiRequest, Refusal, companions, guard, newly_set};
 use crate::diff::choices::with_requested_choices;
 use crate::rules::constraints::refuse;
 use crate::rules::restricted::restrict;
 use seedbed_kinds::tables::key_table::{self, Edit};
 use seedbed_kinds::{self as kinds, Completion, Kind, Rng};
 use seedbed_model::{
-    Change, Command, Config, Generation, Key, MemberName, Object, Phase, Placement, PlacementPolicy, Spec, Stage,
+    Change, Command, Config, Generation, Key, MemberName, Object, Phase, Placement, PlacementPhase, PlacementPolicy,
+    Spec, Stage,
 };
 
 /// Replaces the configuration and the description of an object. Fields that the request leaves out stay.
@@ -100,6 +101,7 @@ fn shared(
     guard::accept(kind.edit(&stored.spec, &new))?;
     guard::accept(refuse(request.key, &stored.spec, &new, request.state, &BTreeMap::new()))?;
     guard::accept(restrict(request.key, &new, request.state, &BTreeMap::new()))?;
+    newly_set::refuse(request, &new, &placements)?;
     local_edits(kind, stored, &new, &placements)?;
     let references = guard::references(request, Some(&stored.spec), &new)?;
     guard::accept(kind.check_with_others(request.key, &new, &mut &*request.state))?;
@@ -124,8 +126,12 @@ fn local(
     }
     let mut placements = stored.member_configs();
     let entry = placements.entry(target.clone()).or_default();
-    *entry = replaced(kind, &stored.spec, entry, &own);
+    // A member that has failed to create the object is repaired by unsetting what is wrong.
+    let has_failed = |it: &Placement| it.phase == PlacementPhase::Errored && it.applied_generation == Generation(0);
+    let is_repair = stored.placements.get(target).is_some_and(has_failed);
+    *entry = if is_repair { own } else { replaced(kind, &stored.spec, entry, &own) };
     guard::validate(request, kind, &stored.spec, &placements)?;
+    newly_set::refuse(request, &stored.spec, &placements)?;
     local_edits(kind, stored, &stored.spec, &placements)?;
     let stage = if stored.phase == Phase::Pending { Stage::Define } else { Stage::Live };
     if stage == Stage::Live {

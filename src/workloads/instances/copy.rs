@@ -4,50 +4,86 @@ use serde_json::json;
 
 use super::place;
 use seedbed_api::{ApiError, InstanceSource, InstancesPost};
-use seedbed_kinds::instance::InstanceSpec;
-use seedbed_model::{Config, Key, MemberName, PartialState, ProjectName, Spec};
-use seedbed_plan::lxd::{self, CopiedPart};
+use seedbed_kinds::instance::{InstanceSpec, RootVolume};
+use seedbed_model::{Config, Key, MemberName, Object, PartialState, ProjectName, Spec};
+use seedbed_plan::lxd::{self, ApiRequest, CopiedPart};
 use seedbed_plan::read_set;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::objects::change;
+use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::records::{self, typed};
 use seedbed_service::rng::SystemRng;
 use seedbed_service::server::ServerCore;
 
-/// Commits a copy of the instance or snapshot that a request names. Returns its key.
-///
-/// # Errors
-/// When there is no such instance or snapshot, and when the copy is to be in another project.
-pub async fn copy(
-    server: &ServerCore,
-    caller: &Caller,
-    project: ProjectName,
-    target: Option<MemberName>,
-    (name, post): (&str, &InstancesPost),
-) -> Result<Key, ApiError> {
-    let InstanceSource { source, project: from, instance_only, refresh, .. } = &post.source;
-    if *refresh || (!from.is_empty() && *from != project.0) {
-        return Err(ApiError::new(501, "copies are made anew, and in the project of their instance only"));
+/// A copy that is still to be committed.
+pub struct NewCopy {
+    /// The instance that has the files.
+    pub of: Object,
+    /// What is copied of it.
+    pub part: CopiedPart,
+    /// What a request could say of the copy.
+    pub spec: Spec,
+    /// Its other fields.
+    pub carried: Spec,
+    /// Its member; `None` for that of the instance.
+    pub target: Option<MemberName>,
+}
+
+impl NewCopy {
+    /// The copy of the instance or snapshot that a request to `project` names.
+    ///
+    /// # Errors
+    /// When there is no such instance or snapshot.
+    pub fn requested(
+        server: &ServerCore,
+        project: &ProjectName,
+        target: Option<MemberName>,
+        post: &InstancesPost,
+    ) -> Result<Self, ApiError> {
+        let InstanceSource { source, project: from, instance_only, .. } = &post.source;
+        let from = if from.is_empty() { project.clone() } else { ProjectName::from(from.as_str()) };
+        let (of, snapshot) = source.split_once('/').map_or((source.as_str(), None), |(of, name)| (of, Some(name)));
+        let of = place::path(from, of).object(&server.replica.store())?;
+        let now: InstanceSpec = typed(&of)?;
+        let (then, part) = match snapshot {
+            None if *instance_only => (now, CopiedPart::Alone),
+            None => (now, CopiedPart::WithSnapshots),
+            Some(name) => {
+                let found = now.snapshots.get(name).cloned();
+                let found = found.ok_or_else(|| ApiError::not_found("Instance snapshot not found"))?;
+                (found.instance, CopiedPart::Snapshot(found.request))
+            }
+        };
+        let mut carried = Spec::default();
+        RootVolume::of(&then).write(&mut carried);
+        Ok(Self { of, part, spec: spec_of(post, &then)?, carried, target })
     }
-    let (of, snapshot) = source.split_once('/').map_or((source.as_str(), None), |(of, name)| (of, Some(name)));
-    let of = place::path(project.clone(), of).object(&server.replica.store())?;
-    let now: InstanceSpec = typed(&of)?;
-    let (then, part) = match snapshot {
-        None if *instance_only => (now, CopiedPart::Alone),
-        None => (now, CopiedPart::WithSnapshots),
-        Some(name) => {
-            let found = now.snapshots.get(name).cloned();
-            let found = found.ok_or_else(|| ApiError::not_found("Instance snapshot not found"))?;
-            (found.instance, CopiedPart::Snapshot(found.request))
-        }
-    };
-    let spec = spec_of(post, &then)?;
-    let path = place::path(project, name);
-    let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
-    change::begin(server, caller, &path, &extent, |request| {
-        lxd::copy(request, &spec, (&of, part), target.as_ref(), &mut SystemRng)
-    })
-    .await
+
+    /// Commits it, and returns its key. `replaced` is the instance whose place it is to take: nothing is copied unless it can.
+    ///
+    /// # Errors
+    /// See [`lxd::copy`] and [`lxd::must_be_replaceable`].
+    pub async fn commit(
+        &self,
+        server: &ServerCore,
+        caller: &Caller,
+        path: &ObjectPath,
+        replaced: Option<&Object>,
+    ) -> Result<Key, ApiError> {
+        let extent = |key: &Key, known: &PartialState| {
+            let mut reads = read_set::of_request(key, &self.spec, true, known);
+            reads.extend(replaced.map(|old| read_set::of_rename(&old.key, &key.name, known)).unwrap_or_default());
+            reads
+        };
+        change::begin(server, caller, path, &extent, |request| {
+            if let Some(old) = replaced {
+                lxd::must_be_replaceable(&ApiRequest { key: &old.key, ..request.clone() }, old)?;
+            }
+            let copy = lxd::copy(request, &self.spec, (&self.of, self.part), self.target.as_ref(), &mut SystemRng)?;
+            Ok(lxd::with_fields(copy, &self.carried))
+        })
+        .await
+    }
 }
 
 /// What the copy has: keys and devices of the request win over those of the instance, as in LXD. What a member has chosen for

@@ -2,7 +2,8 @@
 
 use serde_json::json;
 
-use super::{copy, names, place};
+use super::copy::NewCopy;
+use super::{names, place};
 use crate::images;
 use seedbed_api::{ApiError, InstanceSource, InstancesPost, SourceType};
 use seedbed_kinds::Resource as _;
@@ -33,7 +34,8 @@ pub async fn create(
     server.replica.store().read_index().await.map_err(store_failed)?;
     let name = if post.name.is_empty() { free_name(server, &project)? } else { post.name.clone() };
     if post.source.kind == SourceType::Copy {
-        return copy::copy(server, caller, project, target, (&name, post)).await;
+        let copy = NewCopy::requested(server, &project, target, post)?;
+        return copy.commit(server, caller, &place::path(project, &name), None).await;
     }
     let image = image_name(&post.source)?.map(|name| image(server, &project, name)).transpose()?;
     let mut spec = spec_of(post, image.as_ref())?;

@@ -15,6 +15,8 @@ pub mod power;
 pub mod progress;
 pub mod rebuild;
 pub mod recordings;
+pub mod rename;
+pub mod replace;
 pub mod runtime;
 mod sockets;
 pub mod update;

@@ -4,9 +4,11 @@
 use serde_json::Value;
 
 use super::place;
-use super::progress::follow;
+use super::progress::{follow, without_retry};
+use crate::snapshots::schedule;
 use seedbed_api::{ApiError, InstanceStatePut};
 use seedbed_host::Power;
+use seedbed_kinds::instance::power::wanted;
 use seedbed_kinds::instance::{PowerState, StopRequest, machine_name, start_obstacle};
 use seedbed_model::{Key, Object};
 use seedbed_service::access::caller::Caller;
@@ -108,7 +110,8 @@ pub async fn change(
     let path = place::path(instance.key.project.clone(), &instance.key.name);
     let switch = Switch { server, caller, path: &path, handle };
     match action {
-        PowerAction::Start | PowerAction::Unfreeze => switch.to(PowerState::Running, None).await,
+        PowerAction::Start => switch.start(instance).await,
+        PowerAction::Unfreeze => switch.to(PowerState::Running, None).await,
         PowerAction::Freeze => switch.to(PowerState::Frozen, None).await,
         PowerAction::Restart(stop) => {
             if let Some(condition) = start_obstacle(instance) {
@@ -116,8 +119,14 @@ pub async fn change(
                     format!("{} would not start again, so it was not stopped: {}", instance.key, condition.message);
                 return Err(ApiError::conflict(text));
             }
-            switch.to(PowerState::Stopped, Some(StopRequest { restart: true, ..stop })).await?;
-            switch.to(PowerState::Running, None).await
+            if let Err(error) = switch.attempt(PowerState::Stopped, Some(StopRequest { restart: true, ..stop })).await?
+            {
+                // Otherwise its member would stop it at some later time, and nobody would start it.
+                change::begin_power(server, caller, &path, wanted(instance), None).await?;
+                let message = format!("{}; {} was not restarted", without_retry(&error.message), instance.key);
+                return Err(ApiError { message, ..error });
+            }
+            switch.start(instance).await
         }
         PowerAction::Stop(stop) => {
             switch.to(PowerState::Stopped, Some(stop)).await?;
@@ -148,14 +157,25 @@ struct Switch<'a> {
 }
 
 impl Switch<'_> {
-    async fn to(&self, state: PowerState, stop: Option<StopRequest>) -> Result<(), ApiError> {
+    async fn start(&self, instance: &Object) -> Result<(), ApiError> {
+        schedule::before_start(self.server, instance).await;
+        self.to(PowerState::Running, None).await
+    }
+
+    /// Commits the request, and waits for the member. The inner error leaves the request open.
+    async fn attempt(&self, state: PowerState, stop: Option<StopRequest>) -> Result<Result<(), ApiError>, ApiError> {
         let key = change::begin_power(self.server, self.caller, self.path, state, stop).await?;
         let followed = follow(self.server, &key, self.handle).await;
         // What else is wrong with its declaration stays in its condition.
         if followed.is_err() && state == PowerState::Stopped && self.has_stopped(&key).await {
-            return Ok(());
+            return Ok(Ok(()));
         }
-        followed.map_err(|error| {
+        Ok(followed)
+    }
+
+    async fn to(&self, state: PowerState, stop: Option<StopRequest>) -> Result<(), ApiError> {
+        let key = self.path.key(&self.server.replica.store())?;
+        self.attempt(state, stop).await?.map_err(|error| {
             let back = if state == PowerState::Stopped { "let it run: seedbed start" } else { "give up: seedbed stop" };
             let message =
                 format!("{}; its member tries again; to {back} {}{}", error.message, key.name, key.project.option());

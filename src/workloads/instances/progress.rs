@@ -75,7 +75,7 @@ pub async fn follow_new(
 }
 
 /// An error of a member without its promise of a further attempt.
-fn without_retry(message: &str) -> &str {
+pub(super) fn without_retry(message: &str) -> &str {
     let end = ["; the next attempt follows", GOES_ON].iter().find_map(|promise| message.rfind(promise));
     &message[..end.unwrap_or(message.len())]
 }

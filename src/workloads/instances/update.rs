@@ -4,7 +4,7 @@ use hyper::{HeaderMap, Method};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::view::{put_of, tagged, without_given};
+use super::view::{View, put_of, tagged, without_given};
 use seedbed_api::{ApiError, InstancePut};
 use seedbed_kinds::instance::InstanceSpec;
 use seedbed_model::{Key, Object, Spec};
@@ -52,7 +52,9 @@ pub async fn update(
         let spec: InstanceSpec = typed(object)?;
         let now = put_of(object, spec.clone());
         check_match(headers, &tagged(&now))?;
-        let put = replaced(&now, &requested, *method == Method::PATCH)?;
+        let mut put = replaced(&now, &requested, *method == Method::PATCH)?;
+        let derived = View::new(&server.replica)?.derived(object)?;
+        put.config.retain(|key, value| derived.get(key) != Some(&*value));
         spec_of(InstancePut { config: without_given(put.config, object, &spec), ..put })
     };
     change::begin_update(server, caller, path, &requested, revise).await

@@ -10,9 +10,9 @@ use seedbed_api::{
     InterfaceAddress, InterfaceCounters, MemoryUsage,
 };
 use seedbed_host::{ContainerState, Counters, Link, LinkAddress, Power};
-use seedbed_kinds::instance::{Expanded, InstanceSpec, Snapshot, expand};
-use seedbed_kinds::{Inputs, local_of};
-use seedbed_model::{Config, Key, MemberName, Object, PlacementPhase, Timestamp, read_bool};
+use seedbed_kinds::instance::{Expanded, InstanceSpec, Snapshot, cloud_init_id, expand};
+use seedbed_kinds::{Inputs, Local, local_of};
+use seedbed_model::{Config, Key, MemberName, Object, PlacementPhase, Spec, Timestamp, read_bool};
 use seedbed_service::error::store_failed;
 use seedbed_service::events::rfc3339;
 use seedbed_service::objects::records::{spec_of, typed};
@@ -103,6 +103,17 @@ impl View {
         Ok(expand(&typed(object)?, &self.inputs(object)?))
     }
 
+    /// The keys that follow from all the rest. They take too long for lists, so only a single instance has them.
+    ///
+    /// # Errors
+    /// When it cannot be read.
+    pub fn derived(&self, object: &Object) -> Result<Config, ApiError> {
+        let (spec, id) = (typed::<InstanceSpec>(object)?, self.local(object)?.as_ref().and_then(cloud_init_id));
+        let keys =
+            [("volatile.apply_template", spec.pending_trigger()), ("volatile.cloud-init.instance-id", id.as_deref())];
+        Ok(keys.into_iter().filter_map(|(key, value)| Some((key, value?))).collect())
+    }
+
     /// Whether an instance must not be deleted: `security.protection.delete`.
     ///
     /// # Errors
@@ -113,9 +124,12 @@ impl View {
     }
 
     fn inputs(&self, object: &Object) -> Result<Inputs, ApiError> {
-        let Some(member) = member_of(object) else { return Ok(Inputs::default()) };
-        let local = local_of(object, member, |key| self.get(key)).map_err(store_failed)?;
-        Ok(local.map(|local| local.inputs).unwrap_or_default())
+        Ok(self.local(object)?.map(|local| local.inputs).unwrap_or_default())
+    }
+
+    fn local(&self, object: &Object) -> Result<Option<Local<Spec>>, ApiError> {
+        let Some(member) = member_of(object) else { return Ok(None) };
+        local_of(object, member, |key| self.get(key)).map_err(store_failed)
     }
 
     fn get(&self, key: &Key) -> Result<Option<Object>, StoreError> {

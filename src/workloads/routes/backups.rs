@@ -17,7 +17,7 @@ use crate::transfer::backups::{self, BackupRecord, NewBackup};
 use crate::transfer::import::{Import, ImportRequest};
 use crate::transfer::index::BackupType;
 use crate::volumes::VolumeRequest;
-use seedbed_api::{ApiError, paths};
+use seedbed_api::{ApiError, BackupsPost, paths};
 use seedbed_host::transfer::BackupFiles;
 use seedbed_http::server::forwarding;
 use seedbed_http::server::query::RequestQuery;
@@ -58,6 +58,7 @@ pub fn routes(object: &str) -> Router<WorkloadRouteState> {
     let all = get(|parts, request| on_its_member(parts, request, list))
         .post(|parts, request| on_its_member(parts, request, create));
     let one = get(|parts, request| on_its_member(parts, request, show))
+        .post(|parts, request| on_its_member(parts, request, rename))
         .delete(|parts, request| on_its_member(parts, request, remove));
     Router::new().route(&format!("{object}/backups"), all).route(&format!("{object}/backups/{{backup}}"), one).route(
         &format!("{object}/backups/{{backup}}/export"),
@@ -154,17 +155,29 @@ async fn export(here: Here, _: Request) -> Result<Response, ApiError> {
 
 async fn remove(here: Here, _: Request) -> Result<Response, ApiError> {
     backups::remove(&here.workloads, &here.record().await?.file).await?;
-    // It is gone: the operation only exists because clients expect one.
-    let subject = subject(&here.workloads.server, "Removing backup", &here.object.key, &here.query);
-    Ok(ApiResponse::operation(&here.workloads.server.operations.start(subject, async |_| Ok(Map::new())))?
-        .into_response())
+    here.done("Removing backup")
+}
+
+async fn rename(here: Here, request: Request) -> Result<Response, ApiError> {
+    let record = here.record().await?;
+    let BackupsPost { name, .. } = parse(&forwarding::read(request).await?.1)?;
+    backups::rename(&here.workloads, &here.object, &record, &name).await?;
+    here.done("Renaming backup")
 }
 
 impl Here {
+    /// An operation for what is done already: clients expect one.
+    fn done(&self, description: &'static str) -> Result<Response, ApiError> {
+        let server = &self.workloads.server;
+        let subject = subject(server, description, &self.object.key, &self.query);
+        Ok(ApiResponse::operation(&server.operations.start(subject, async |_| Ok(Map::new())))?.into_response())
+    }
+
     async fn record(&self) -> Result<BackupRecord, ApiError> {
         let mut all = backups::list(&self.workloads, &self.object).await?.into_iter();
+        let owner = if VolumeName::of(&self.object.key).is_some() { "Storage volume" } else { "Instance" };
         all.find(|record| Some(&record.name) == self.backup.as_ref())
-            .ok_or_else(|| ApiError::not_found("Backup not found"))
+            .ok_or_else(|| ApiError::not_found(format!("{owner} backup not found")))
     }
 }
 

@@ -18,7 +18,7 @@ use crate::instances::progress::follow_existing;
 use crate::routes::state::WorkloadRouteState;
 use crate::state::Workloads;
 use crate::volumes::snapshots::restore;
-use crate::volumes::{OnMachine, VolumeRequest, copy, create, migration, view as volumes};
+use crate::volumes::{OnMachine, VolumeRequest, copy, create, migration, root, view as volumes};
 use seedbed_api::{ApiError, StorageVolume, StorageVolumePost, StorageVolumesPost, paths};
 use seedbed_http::server::filter::ObjectFilter;
 use seedbed_http::server::forwarding;
@@ -27,7 +27,6 @@ use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_kinds::storage_volume::StorageVolume as Kind;
 use seedbed_model::{Key, MemberName, ProjectName};
 use seedbed_service::access::caller::Caller;
-use seedbed_service::access::scope::AccessScope;
 use seedbed_service::machine::failed;
 use seedbed_service::objects::change::{self, ObjectUpdate};
 use seedbed_service::objects::view::{self, Usage};
@@ -172,8 +171,12 @@ fn volume_request(
 
 async fn show((State(server), Extension(caller), Path(names), query): OneRequest) -> ApiResult {
     caller.trusted()?;
+    if names.1 == ROOT {
+        let (_, shown) = root::find(&server.replica, &root_request(names, &query))?;
+        return Ok(ApiResponse::of(&shown)?.tagged(&root::editable(&shown)));
+    }
     if names.1 != CUSTOM {
-        return show_other(&server, &names, &query);
+        return Err(ApiError::not_found("Storage volume not found"));
     }
     let (store, is_clustered) = (server.replica.store(), server.replica.is_clustered()?);
     let volume = volume_request(names, &query)?.find(&store)?.object(&store)?;
@@ -183,12 +186,9 @@ async fn show((State(server), Extension(caller), Path(names), query): OneRequest
     Ok(ApiResponse::of(&shown)?.tagged(&editable))
 }
 
-/// The root of an instance.
-fn show_other(server: &ServerCore, (pool, kind, name): &(String, String, String), query: &RequestQuery) -> ApiResult {
-    // The only user of a root is its own instance.
-    let all = volumes::list(&server.replica, pool, Some(&query.project()), &AccessScope::Everything)?;
-    let found = all.into_iter().find(|volume| volume.kind == *kind && volume.name == *name);
-    ApiResponse::of(&found.ok_or_else(|| ApiError::not_found("Storage volume not found"))?)
+/// The root of an instance that a request names.
+fn root_request((pool, _, name): (String, String, String), query: &RequestQuery) -> VolumeRequest {
+    VolumeRequest { project: query.project(), pool, name, target: None }
 }
 
 async fn replace(
@@ -198,10 +198,14 @@ async fn replace(
     body: Bytes,
 ) -> ApiResult {
     caller.trusted()?;
-    let request = volume_request(names, &query)?;
     let mut fields: Map<String, Value> = parse(&body)?;
-    let path = request.current(&server).await?;
-    if let Some(snapshot) = fields.get("restore").and_then(Value::as_str).filter(|snapshot| !snapshot.is_empty()) {
+    let restored = fields.get("restore").and_then(Value::as_str).filter(|snapshot| !snapshot.is_empty());
+    if names.1 == ROOT && restored.is_none() {
+        root::update(&server, &caller, &root_request(names, &query), (&method, &headers, &body)).await?;
+        return ApiResponse::done();
+    }
+    let path = volume_request(names, &query)?.current(&server).await?;
+    if let Some(snapshot) = restored {
         restore(&server, &caller, &path, snapshot).await?;
         return ApiResponse::done();
     }
@@ -219,7 +223,7 @@ async fn remove((State(server), Extension(caller), Path(names), query): OneReque
     ApiResponse::done()
 }
 
-/// `POST …/NAME`: another name at once, another pool or member as an operation. Where the body names the member that has the
+/// `POST …/NAME`: another name at once, another pool, project or member as an operation. Where the body names the member that has the
 /// volume, the target is the one that gets it.
 async fn rename((State(server), Extension(caller), Path(names), query): OneRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
@@ -229,9 +233,6 @@ async fn rename((State(server), Extension(caller), Path(names), query): OneReque
     let from = request.current(&server).await?;
     if receiver.is_some() {
         return Err(migration::other_server());
-    }
-    if !project.is_empty() && project != request.project.0 {
-        return Err(ApiError::new(501, "volumes cannot move to other projects"));
     }
     let (subject, here) = (request.subject(&server, "Moving storage volume"), Arc::clone(&server));
     let stays = server.replica.named_member(query.target()).is_none_or(|target| Some(target) == from.location);
@@ -243,11 +244,12 @@ async fn rename((State(server), Extension(caller), Path(names), query): OneReque
         }));
     }
     let pool = if pool.is_empty() { request.pool.clone() } else { pool };
-    if stays && pool == request.pool {
+    let project = if project.is_empty() { request.project.clone() } else { ProjectName(project) };
+    if stays && pool == request.pool && project == request.project {
         copy::rename(&server, &caller, &from, &VolumeRequest { name, ..request }).await?;
         return ApiResponse::done();
     }
-    let to = VolumeRequest { name, pool, target: server.replica.named_member(query.target()), ..request };
+    let to = VolumeRequest { project, name, pool, target: server.replica.named_member(query.target()) };
     let work = async move |handle: OperationHandle| {
         copy::relocate(&here, &caller, (&from, &to), &handle).await.map(|()| Map::new())
     };
@@ -262,9 +264,7 @@ async fn state(
     caller.trusted()?;
     let store = server.replica.store();
     let OnMachine { member, volume } = match names {
-        (pool, kind, name) if kind == ROOT => {
-            VolumeRequest { project: query.project(), pool, name, target: None }.root_on_machine(&store)?
-        }
+        names if names.1 == ROOT => root_request(names, &query).root_on_machine(&store)?,
         names => volume_request(names, &query)?.on_machine(&store)?,
     };
     if let Some(member) = member.filter(|member| *member != server.replica.node().name) {

@@ -88,6 +88,21 @@ async fn take(server: &ServerCore, Object { key, .. }: &Object, config: &Config)
     if is_instance(key) && !also_stopped && power::now(server, key).await? == Power::Stopped {
         return Ok(());
     }
+    snapshot(server, key).await
+}
+
+/// Makes the snapshot of `@startup`, if the schedule of an instance that is about to start has that. A failure is only logged.
+pub async fn before_start(server: &ServerCore, instance: &Object) {
+    let config = View::new(&server.replica).and_then(|view| view.expanded(instance)).unwrap_or_default().config;
+    let mut schedules = config.value("snapshots.schedule").unwrap_or_default().split(", ");
+    if schedules.any(|schedule| schedule.eq_ignore_ascii_case("@startup"))
+        && let Err(error) = snapshot(server, &instance.key).await
+    {
+        tracing::warn!(object = %instance.key, error = error.message, "the snapshot before its start has failed");
+    }
+}
+
+async fn snapshot(server: &ServerCore, key: &Key) -> Result<(), ApiError> {
     let Some(path) = ObjectPath::of(key) else { return Ok(()) };
     let caller = Caller::Member(server.replica.node().name.clone());
     let snapshot = begin(server, &caller, &path, &InstanceSnapshotsPost::default()).await?;

@@ -14,6 +14,8 @@ use crate::state::Workloads;
 use seedbed_api::{ApiError, Backup, BackupsPost};
 use seedbed_host::transfer::{BackupFiles, VolumeExport};
 use seedbed_host::{DesiredVolume, Held};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::{Instance, InstanceIdentity};
 use seedbed_model::{Key, Object, Revision, Timestamp};
 use seedbed_service::events::rfc3339;
 use seedbed_service::machine::failed;
@@ -33,6 +35,9 @@ pub struct BackupRecord {
     pub of: Key,
     /// Tells that from a later one of the name.
     pub uid: Revision,
+    /// Who its instance is under any name; `None` for a volume, and in the records of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub identity: Option<(Revision, String)>,
     /// When it is deleted by itself; `None` for never.
     pub expires_at: Option<Timestamp>,
     created_at: Timestamp,
@@ -50,6 +55,13 @@ pub struct NewBackup {
 }
 
 impl BackupRecord {
+    /// Whether it is a backup of this object.
+    pub fn is_of(&self, object: &Object) -> bool {
+        // The member may have had another name when the backup of a volume was made.
+        (self.uid == object.uid && self.of.unlocated() == object.key.unlocated())
+            || (self.identity.is_some() && self.identity == identity_of(object))
+    }
+
     /// The backup in the form of LXD's API.
     pub fn show(&self) -> Backup {
         Backup {
@@ -80,8 +92,8 @@ impl NewBackup {
         let export = VolumeExport { compressor, ..backup_of(server, object, &volume.id, is_alone).await? };
         let (name, held) = choose_name(workloads, object, &post.name).await?;
         let (file, created_at) = (uuid::Uuid::new_v4().to_string(), server.replica.now());
-        let record =
-            BackupRecord { name, file, of: object.key.clone(), uid: object.uid, expires_at, created_at, is_alone };
+        let (of, uid, identity) = (object.key.clone(), object.uid, identity_of(object));
+        let record = BackupRecord { name, file, of, uid, identity, expires_at, created_at, is_alone };
         Ok(Self { record, volume, export, _name: held })
     }
 
@@ -103,14 +115,54 @@ impl NewBackup {
     }
 }
 
+/// See [`BackupRecord::identity`].
+pub fn identity_of(object: &Object) -> Option<(Revision, String)> {
+    let spec = (object.key.kind.as_str() == Instance::KIND).then(|| object.spec.read().ok()).flatten()?;
+    let InstanceIdentity { uid, name, .. } = InstanceIdentity::of(object, &spec);
+    Some((uid, name))
+}
+
+/// Gives a backup of an object another name.
+///
+/// # Errors
+/// When the name is taken or impossible, and when the record cannot be written.
+pub async fn rename(workloads: &Workloads, object: &Object, backup: &BackupRecord, name: &str) -> Result<(), ApiError> {
+    if name.is_empty() {
+        return Err(ApiError::bad_request("No name provided"));
+    }
+    let (name, _held) = choose_name(workloads, object, name).await?;
+    revise(workloads, &backup.file, |record| record.name = name).await
+}
+
+/// Changes the record of a file, in one step.
+///
+/// # Errors
+/// When it is gone, or cannot be written.
+pub async fn revise(workloads: &Workloads, file: &str, change: impl FnOnce(&mut BackupRecord)) -> Result<(), ApiError> {
+    let (files, _none_is_removed) =
+        (BackupFiles::of(&workloads.server.host), workloads.backup_locks.hold(RECORD).await);
+    let (name, next) = (format!("{file}{RECORD}"), format!("{file}.next"));
+    let mut record = read(&files, &name).await?.ok_or_else(|| ApiError::not_found("Backup not found"))?;
+    change(&mut record);
+    files.remove(&next).await.map_err(failed)?;
+    files.write(&next, Box::pin(Cursor::new(json!(record).to_string()))).await.map_err(failed)?;
+    files.rename(&next, &name).await.map_err(failed)
+}
+
+/// `None` for a record that was not written to its end.
+async fn read(files: &BackupFiles, name: &str) -> Result<Option<BackupRecord>, ApiError> {
+    let ((mut stream, _), mut text) = (files.read(name).await.map_err(failed)?, Vec::new());
+    stream.read_to_end(&mut text).await.map_err(|cause| ApiError::failed(format!("read a backup: {cause}")))?;
+    Ok(serde_json::from_slice(&text).ok())
+}
+
 /// The backups of an object on this member, the oldest first.
 ///
 /// # Errors
 /// When they cannot be read.
 pub async fn list(workloads: &Workloads, object: &Object) -> Result<Vec<BackupRecord>, ApiError> {
     let mut own = all(workloads).await?;
-    // The member may have had another name when the backup of a volume was made.
-    own.retain(|record| record.of.unlocated() == object.key.unlocated() && record.uid == object.uid);
+    own.retain(|record| record.is_of(object));
     own.sort_by_key(|record| record.created_at);
     Ok(own)
 }
@@ -124,10 +176,7 @@ pub async fn all(workloads: &Workloads) -> Result<Vec<BackupRecord>, ApiError> {
     let _none_is_removed = workloads.backup_locks.hold(RECORD).await;
     let (files, mut records) = (BackupFiles::of(&server.host), Vec::new());
     for name in files.names().map_err(failed)?.iter().filter(|name| name.ends_with(RECORD)) {
-        let ((mut stream, _), mut text) = (files.read(name).await.map_err(failed)?, Vec::new());
-        stream.read_to_end(&mut text).await.map_err(|cause| ApiError::failed(format!("read a backup: {cause}")))?;
-        // What was not written to its end is no backup.
-        records.extend(serde_json::from_slice::<BackupRecord>(&text));
+        records.extend(read(&files, name).await?);
     }
     Ok(records)
 }

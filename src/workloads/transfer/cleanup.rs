@@ -45,19 +45,22 @@ async fn remove_unused(workloads: &Workloads) -> Result<(), ApiError> {
     let store = server.replica.store();
     store.read_index().await.map_err(store_failed)?;
     let lost = LostRevisions::read(&store).map_err(store_failed)?;
+    let mut objects = store.list(Instance::KIND).map_err(store_failed)?;
+    objects.extend(store.list(StorageVolume::KIND).map_err(store_failed)?);
+    let identities: BTreeSet<_> = objects.iter().filter_map(backups::identity_of).collect();
     for record in backups::all(workloads).await? {
-        // The key of a volume changes when its member is renamed, which may happen at this moment.
-        let is_owner = |object: &Object| object.uid == record.uid && object.key.unlocated() == record.of.unlocated();
-        let has_owner = store.get(&record.of).map_err(store_failed)?.as_ref().is_some_and(is_owner)
-            || store.list(StorageVolume::KIND).map_err(store_failed)?.iter().any(is_owner);
+        let owner = objects.iter().find(|object| object.uid == record.uid && record.is_of(object));
+        let has_owner = owner.is_some() || record.identity.as_ref().is_some_and(|it| identities.contains(it));
         if (has_owner || lost.contains(record.uid)) && record.expires_at.is_none_or(|at| at > server.replica.now()) {
             unused.remove(record.file.as_str());
         }
-    }
-    for kind in [Instance::KIND, StorageVolume::KIND] {
-        for file in store.list(kind).map_err(store_failed)?.iter().filter_map(awaited) {
-            unused.remove(file.as_str());
+        // A record of an earlier release would lose its instance with a rename.
+        if let Some(identity) = owner.filter(|_| record.identity.is_none()).and_then(backups::identity_of) {
+            backups::revise(workloads, &record.file, |record| record.identity = Some(identity)).await?;
         }
+    }
+    for file in objects.iter().filter_map(awaited) {
+        unused.remove(file.as_str());
     }
     for file in unused {
         backups::remove(workloads, file).await?;

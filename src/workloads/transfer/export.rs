@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::index::{BackupType, DESCRIPTION, INDEX};
 use crate::instances::runtime;
-use crate::instances::view::{NEVER, View};
+use crate::instances::view::View;
 use crate::volumes;
 use seedbed_api::ApiError;
 use seedbed_host::VolumeId;
@@ -12,10 +12,11 @@ use seedbed_host::archive::Compressor;
 use seedbed_host::transfer::VolumeExport;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::instance::RootVolume;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::snapshots::WithSnapshots;
 use seedbed_kinds::storage_pool::StoragePool;
-use seedbed_model::{Object, ProjectName};
+use seedbed_model::{Config, Object, ProjectName};
 use seedbed_service::cluster::configuration::configuration;
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::stored;
@@ -80,12 +81,7 @@ pub async fn backup_of(
 
 fn describe_volume(volume: &Object) -> Result<Value, ApiError> {
     let shown = volumes::view::show(volume, &Usage::default(), false);
-    let mut snapshots = volumes::snapshots::list(volume)?;
-    for snapshot in &mut snapshots {
-        // LXD 5.0.2 crashes when it imports a snapshot without this time.
-        snapshot.expires_at.get_or_insert_with(|| NEVER.to_owned());
-    }
-    Ok(json!({"volume": shown, "volume_snapshots": snapshots}))
+    Ok(json!({"volume": shown, "volume_snapshots": volumes::snapshots::list(volume)?}))
 }
 
 /// LXD also wants to hear of the pool, and of the volumes that the files were in.
@@ -98,13 +94,18 @@ async fn describe_instance(server: &ServerCore, instance: &Object, pool: &Object
     for put in all.filter(|put| put.architecture.is_empty()) {
         std::env::consts::ARCH.clone_into(&mut put.architecture);
     }
-    let volume = |name: &str| json!({"name": name, "type": "container", "content_type": "filesystem", "config": {}});
+    let volume = |name: &str, description: &str, config: &Config| {
+        json!({
+            "name": name, "type": "container", "content_type": "filesystem", "description": description, "config": config,
+        })
+    };
+    let (root, of_snapshots) = (RootVolume::of(&typed(instance)?), volumes::snapshots::list(instance)?);
     Ok(json!({
         "container": shown,
         "snapshots": snapshots,
         "pool": {"name": pool.key.name, "driver": pool.spec.text("driver"), "config": {}},
-        "volume": volume(&instance.key.name),
-        "volume_snapshots": Vec::from_iter(snapshots.iter().map(|snapshot| volume(&snapshot.name))),
+        "volume": volume(&instance.key.name, &root.description, &root.config),
+        "volume_snapshots": Vec::from_iter(of_snapshots.iter().map(|it| volume(&it.name, &it.description, &it.config))),
     }))
 }
 

@@ -3,6 +3,8 @@
 //!
 //! One description of the backup is read, once. What is stored is made of it and checked; the archive gives nothing but files.
 
+use std::collections::BTreeMap;
+
 use serde_json::json;
 use tokio::io::AsyncReadExt as _;
 
@@ -17,8 +19,10 @@ use seedbed_host::transfer::{BackupFiles, Transfer};
 use seedbed_host::{ByteStream, Held};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::profile::{Profile, ProfileSpec};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::snapshots::SnapshotRecord;
+use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_kinds::tables::value::read_size;
 use seedbed_model::{Command, Config, Key, PartialState, ProjectName, Report, Revision, Spec};
@@ -122,13 +126,17 @@ impl ImportRequest {
         let index = self.index(server, file).await?;
         let path = self.path(server, self.name.as_ref().unwrap_or(&index.name));
         let (own, described) = index.contents(self.kind)?;
-        let (spec, mut snapshots) = (self.spec_of(&own)?, Vec::new());
+        let pool = self.pool_for(server, &own)?;
+        let (spec, mut snapshots) = (self.spec_of(&own, pool.as_deref())?, Vec::new());
+        let mut carried = Spec::default();
+        own.root.write(&mut carried);
         for (number, then) in (1..).zip(&described) {
             let time = |text: &Option<String>| moment(text.as_deref().unwrap_or_default());
             let (created_at, expires_at) =
                 (time(&then.created_at)?.unwrap_or(server.replica.now()), time(&then.expires_at)?);
-            let content =
-                path.kind.snapshot(&self.spec_of(then)?).ok_or_else(|| refusal("a snapshot cannot be read"))?;
+            let mut kept = self.spec_of(then, pool.as_deref())?;
+            then.root.write(&mut kept);
+            let content = path.kind.snapshot(&kept).ok_or_else(|| refusal("a snapshot cannot be read"))?;
             snapshots.push((
                 then.name.clone(),
                 SnapshotRecord { request: Revision(number), created_at, expires_at, content },
@@ -140,6 +148,7 @@ impl ImportRequest {
         let extent = |key: &Key, known: &PartialState| read_set::of_request(key, &spec, true, known);
         let decide = |api_request: &lxd::ApiRequest<'_>| {
             lxd::import(api_request, &spec, (&transfer, &snapshots), &mut SystemRng)
+                .map(|command| lxd::with_fields(command, &carried))
         };
         Ok((change::begin(server, caller, &path, &extent, decide).await?, path))
     }
@@ -165,8 +174,25 @@ impl ImportRequest {
         }
     }
 
+    /// The pool that takes the place of the one in the backup: that of the request, or where the instance names one that
+    /// does not exist, that of the profile `default`.
+    fn pool_for(&self, server: &ServerCore, own: &Described) -> Result<Option<String>, ApiError> {
+        let store = server.replica.store();
+        let pool_in = |devices: &BTreeMap<String, Config>| {
+            let mut roots = devices.values().filter(|device| device.value("path") == Some("/"));
+            roots.find_map(|root| root.value("pool")).map(str::to_owned)
+        };
+        match pool_in(&own.devices).filter(|_| self.pool.is_none()) {
+            Some(pool) if store.get(&StoragePool::key(&pool)).map_err(store_failed)?.is_none() => {
+                let profile = ObjectPath::new(&Profile, self.project.clone(), "default").object(&store)?;
+                Ok(pool_in(&records::typed::<ProfileSpec>(&profile)?.devices))
+            }
+            Some(_) | None => Ok(self.pool.clone()),
+        }
+    }
+
     /// What another server has chosen for itself is left out.
-    fn spec_of(&self, described: &Described) -> Result<Spec, ApiError> {
+    fn spec_of(&self, described: &Described, pool: Option<&str>) -> Result<Spec, ApiError> {
         let Described { description, architecture, profiles, ephemeral, mut config, mut devices, .. } =
             described.clone();
         config.retain(|key, _| !key.starts_with("volatile."));
@@ -176,12 +202,12 @@ impl ImportRequest {
             }
             return records::spec_of(&json!({"description": description, "config": config}));
         }
-        if let Some(pool) = &self.pool {
+        if let Some(pool) = pool {
             let usual = Config::from([("type", "disk"), ("path", "/")]);
             let is_root = |device: &Config| usual.iter().all(|(key, value)| device.get(key) == Some(value));
             let had = described.devices.iter().chain(&described.expanded_devices).find(|(_, device)| is_root(device));
             let (name, root) = had.map_or(("root", &usual), |(name, root)| (name.as_str(), root));
-            devices.insert(name.to_owned(), root.overlaid(&Config::from([("pool", pool.as_str())])));
+            devices.insert(name.to_owned(), root.overlaid(&Config::from([("pool", pool)])));
         }
         records::spec_of(&json!({
             "description": description,

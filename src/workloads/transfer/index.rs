@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use seedbed_api::ApiError;
 use seedbed_host::archive::{Section, shown};
+use seedbed_kinds::instance::RootVolume;
 use seedbed_kinds::lenient;
 use seedbed_model::{Config, Revision};
 
@@ -73,6 +74,9 @@ pub struct Described {
     pub ephemeral: bool,
     pub created_at: Option<String>,
     pub expires_at: Option<String>,
+    /// What is noted at the root of an instance or of its snapshot. The backup has it beside them.
+    #[serde(skip)]
+    pub root: RootVolume,
 }
 
 impl BackupType {
@@ -96,6 +100,19 @@ impl BackupType {
     }
 }
 
+impl Described {
+    /// Some versions write the name of the instance or volume before that of a snapshot.
+    fn short_name(&self) -> &str {
+        self.name.rsplit('/').next().unwrap_or_default()
+    }
+
+    fn with_root(self, volume: Option<&Self>) -> Self {
+        let Self { description, mut config, .. } = volume.cloned().unwrap_or_default();
+        config.retain(|key, _| key.starts_with(RootVolume::KEYS));
+        Self { root: RootVolume { description, config }, ..self }
+    }
+}
+
 impl Index {
     /// What is in the backup, and its snapshots, the oldest first.
     ///
@@ -114,13 +131,19 @@ impl Index {
         }
         let all = self.config.unwrap_or_default();
         let (own, described) = match wanted {
-            BackupType::Container => (all.container, all.snapshots),
+            BackupType::Container => {
+                let with_its_root = |snapshot: Described| {
+                    let volume = all.volume_snapshots.iter().find(|it| it.short_name() == snapshot.short_name());
+                    snapshot.with_root(volume)
+                };
+                let snapshots = all.snapshots.into_iter().map(with_its_root).collect();
+                (all.container.map(|own| own.with_root(all.volume.as_ref())), snapshots)
+            }
             BackupType::Custom => (all.volume, all.volume_snapshots),
         };
         let own = own.ok_or_else(|| refusal("it does not describe what is in it"))?;
         let find = |name: String| {
-            // Some versions write the name of the instance or volume before it.
-            let found = described.iter().find(|snapshot| snapshot.name.rsplit('/').next() == Some(&name));
+            let found = described.iter().find(|snapshot| snapshot.short_name() == name);
             let missing = || refusal(&format!("it does not describe its snapshot `{}`", shown(name.as_bytes())));
             found.ok_or_else(missing).map(|found| Described { name, ..found.clone() })
         };

@@ -2,8 +2,9 @@
 
 use crate::instances::place::member_of;
 use crate::instances::progress::follow_existing;
+use crate::instances::rename;
 use seedbed_api::ApiError;
-use seedbed_model::{Generation, Key, MemberName, Object, PlacementPhase};
+use seedbed_model::{Generation, Key, MemberName, Object, PartialState, PlacementPhase};
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::objects::change;
@@ -19,10 +20,12 @@ pub struct Move {
     path: ObjectPath,
     /// The member that it was assigned to before.
     from: Option<MemberName>,
+    /// The name that it gets once it has arrived.
+    name: Option<String>,
 }
 
 impl Move {
-    /// Commits a move, without waiting for it.
+    /// Commits a move, without waiting for it. Nothing moves unless the instance can also get the new `name`.
     ///
     /// # Errors
     /// See [`lxd::move_instance`].
@@ -31,14 +34,21 @@ impl Move {
         caller: &Caller,
         path: &ObjectPath,
         target: &MemberName,
+        name: Option<&str>,
     ) -> Result<Self, ApiError> {
         let mut from = None;
         let decide = |request: &lxd::ApiRequest<'_>| {
             from = request.state.get(request.key).and_then(member_of).cloned();
-            lxd::move_instance(request, target)
+            let moved = lxd::move_instance(request, target)?;
+            name.map(|name| lxd::rename_instance(request, name)).transpose().map(|_| moved)
         };
-        let instance = change::begin(server, caller, path, &read_set::of_move, decide).await?;
-        Ok(Self { instance, path: path.clone(), from })
+        let extent = |key: &Key, known: &PartialState| {
+            let mut reads = read_set::of_move(key, known);
+            reads.extend(name.map(|name| read_set::of_rename(key, name, known)).unwrap_or_default());
+            reads
+        };
+        let instance = change::begin(server, caller, path, &extent, decide).await?;
+        Ok(Self { instance, path: path.clone(), from, name: name.map(str::to_owned) })
     }
 
     /// Waits until only the new member has the instance. When that cannot take it, it goes back.
@@ -46,15 +56,24 @@ impl Move {
     /// # Errors
     /// Why it has not moved, or not yet.
     pub async fn finish(&self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
-        let Err(error) = self.wait(server, handle).await else { return Ok(()) };
+        let Err(error) = self.wait(server, handle).await else { return self.rename(server, caller, handle).await };
         let Some(from) = self.from.as_ref().filter(|_| error.status != 404) else { return Err(error) };
         let is_refused = self.path.object(&server.replica.store()).is_ok_and(|instance| has_failed(&instance));
-        let back = async { Self::begin(server, caller, &self.path, from).await?.wait(server, handle).await };
+        let back = async { Self::begin(server, caller, &self.path, from, None).await?.wait(server, handle).await };
         let left = match is_refused && back.await.is_ok() {
             true => format!("it stays on {from}"),
             false => "its members go on by themselves: see seedbed status".to_owned(),
         };
         Err(ApiError { message: format!("{}; {left}", error.message), ..error })
+    }
+
+    async fn rename(&self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
+        let Some(name) = &self.name else { return Ok(()) };
+        let renamed = rename::begin(server, caller, &self.instance, name).await.map_err(|error| ApiError {
+            message: format!("{}; {} has moved, and keeps its name", error.message, self.instance),
+            ..error
+        })?;
+        follow_existing(server, &renamed, handle).await
     }
 
     async fn wait(&self, server: &ServerCore, handle: &OperationHandle) -> Result<(), ApiError> {

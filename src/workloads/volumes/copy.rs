@@ -28,12 +28,12 @@ pub async fn copy(
     post: &StorageVolumesPost,
 ) -> Result<Key, ApiError> {
     let StorageVolumeSource { name, pool, project, location, volume_only, refresh, .. } = &post.source;
-    if *refresh || (!project.is_empty() && *project != new.project.0) {
-        return Err(ApiError::new(501, "copies are made anew, and in the project of their volume only"));
+    if *refresh {
+        return Err(ApiError::new(501, "a copy of a volume is not refreshed: delete it, and copy the volume again"));
     }
     let (name, snapshot) = name.split_once('/').map_or((name.as_str(), None), |(of, name)| (of, Some(name)));
     let of = VolumeRequest {
-        project: new.project.clone(),
+        project: if project.is_empty() { new.project.clone() } else { project.as_str().into() },
         pool: if pool.is_empty() { new.pool.clone() } else { pool.clone() },
         name: name.to_owned(),
         target: if location.is_empty() { new.target.clone() } else { Some(MemberName(location.clone())) },

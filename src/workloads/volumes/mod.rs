@@ -3,6 +3,7 @@
 pub mod copy;
 pub mod create;
 pub mod migration;
+pub mod root;
 pub mod snapshots;
 pub mod view;
 

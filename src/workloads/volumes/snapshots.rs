@@ -1,13 +1,15 @@
 //! Snapshots of custom volumes. [`crate::snapshots`] makes, renames and deletes them.
 //! A restore brings back the files alone, as in LXD.
 
+use serde::Deserialize as _;
+
 use crate::instances::place::member_of;
-use crate::instances::view::View;
+use crate::instances::view::{NEVER, View};
 use crate::snapshots::revise;
 use seedbed_api::{ApiError, StorageVolumeSnapshot};
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::instance::Instance;
 use seedbed_kinds::instance::power::is_up;
+use seedbed_kinds::instance::{Instance, RootVolume};
 use seedbed_kinds::snapshots::{SnapshotRecord, WithSnapshots};
 use seedbed_kinds::{Resource as _, effective_key_of};
 use seedbed_model::{Key, Object};
@@ -20,7 +22,7 @@ use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::records::typed;
 use seedbed_service::server::ServerCore;
 
-/// The snapshots of a volume, the oldest first.
+/// The snapshots of a custom volume or of the root of an instance, the oldest first.
 ///
 /// # Errors
 /// When the volume cannot be read.
@@ -69,12 +71,17 @@ fn refuse_if_mounted(server: &ServerCore, volume: &Object) -> Result<(), ApiErro
 }
 
 fn show((name, snapshot): (String, SnapshotRecord)) -> StorageVolumeSnapshot {
+    let content = &snapshot.content;
+    let RootVolume { description, config } = match content.0.get("instance") {
+        Some(then) => RootVolume::deserialize(&then[RootVolume::FIELD]).unwrap_or_default(),
+        None => RootVolume { description: content.text("description").to_owned(), config: content.config() },
+    };
     StorageVolumeSnapshot {
         name,
-        description: snapshot.content.text("description").to_owned(),
-        config: snapshot.content.config(),
+        description,
+        config,
         content_type: "filesystem".to_owned(),
         created_at: rfc3339(snapshot.created_at),
-        expires_at: snapshot.expires_at.map(rfc3339),
+        expires_at: Some(snapshot.expires_at.map_or_else(|| NEVER.to_owned(), rfc3339)),
     }
 }

@@ -1,7 +1,7 @@
 //! Volumes in the form of LXD's API: custom ones, and the roots of instances.
 
-use super::snapshots;
-use crate::instances::place::{self, member_of};
+use super::{root, snapshots};
+use crate::instances::place;
 use crate::instances::view::View;
 use seedbed_api::{ApiError, StorageVolume, StorageVolumeSnapshot};
 use seedbed_kinds::Resource as _;
@@ -9,12 +9,11 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::storage_volume::StorageVolume as Kind;
-use seedbed_model::{Config, MemberName, Object, ProjectName};
+use seedbed_model::{MemberName, Object, ProjectName};
 use seedbed_service::access::scope::AccessScope;
 use seedbed_service::error::store_failed;
 use seedbed_service::events::rfc3339;
 use seedbed_service::machine::stored;
-use seedbed_service::objects::address::address;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::view::Usage;
 use seedbed_service::replica::Replica;
@@ -70,7 +69,7 @@ fn snapshot_of(volume: &StorageVolume, snapshot: StorageVolumeSnapshot) -> Stora
     StorageVolume { name, description, config, created_at, used_by: Vec::new(), ..volume.clone() }
 }
 
-fn bare(kind: &str, name: &str, object: &Object, member: Option<&MemberName>) -> StorageVolume {
+pub(super) fn bare(kind: &str, name: &str, object: &Object, member: Option<&MemberName>) -> StorageVolume {
     StorageVolume {
         name: name.to_owned(),
         kind: kind.to_owned(),
@@ -82,7 +81,7 @@ fn bare(kind: &str, name: &str, object: &Object, member: Option<&MemberName>) ->
     }
 }
 
-/// The roots of instances in a pool.
+/// The roots of instances in a pool, with their snapshots.
 fn roots(replica: &Replica, pool: &str, project: Option<&ProjectName>) -> Result<Vec<StorageVolume>, ApiError> {
     let store = replica.store();
     // An instance belongs to the project that it was made in, whatever that shares with others.
@@ -93,17 +92,9 @@ fn roots(replica: &Replica, pool: &str, project: Option<&ProjectName>) -> Result
     let (view, is_clustered) = (View::new(replica)?, replica.is_clustered()?);
     let mut roots = Vec::new();
     for instance in &instances {
-        let expanded = view.expanded(instance)?;
-        let root = expanded.roots().find(|root| root.value("pool") == Some(pool));
-        roots.extend(root.map(|root| root_of(instance, root, is_clustered)));
+        let Some(volume) = root::show(&view, instance, pool, is_clustered)? else { continue };
+        roots.push(volume.clone());
+        roots.extend(snapshots::list(instance)?.into_iter().map(|snapshot| snapshot_of(&volume, snapshot)));
     }
     Ok(roots)
-}
-
-fn root_of(instance: &Object, root: &Config, is_clustered: bool) -> StorageVolume {
-    StorageVolume {
-        config: root.value("size").map(|size| ("size", size)).into_iter().collect(),
-        used_by: address(&instance.key).into_iter().collect(),
-        ..bare("container", &instance.key.name, instance, member_of(instance).filter(|_| is_clustered))
-    }
 }

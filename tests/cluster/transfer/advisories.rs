@@ -144,12 +144,10 @@ fn cve_2026_28384_and_48755_the_name_of_a_compression_is_no_command() {
 #[test]
 fn cve_2026_55621_and_55622_nothing_is_copied_out_of_another_project() {
     with_daemon(|lab| {
-        run(lab, &["init --empty c1", "storage volume create data v"]);
-        let source = json!({"type": "copy", "source": "c1", "name": "v", "pool": "data", "project": "default"});
-        for all in ["instances", "storage-pools/data/volumes/custom"] {
-            let post = json!({"name": "loot", "source": source});
-            assert_eq!(lab.nodes[0].request("POST", &format!("/1.0/{all}?project=shop"), Some(&post)).0, 501);
-        }
+        run(lab, &["init --empty c1 -c security.nesting=true"]);
+        // An administrator may name another project, but gets nothing past the restrictions of this one.
+        refused(lab, "copy c1 loot --target-project shop", "nesting is forbidden");
+        refused(lab, "move c1 --target-project shop", "nesting is forbidden");
         let publish = json!({"source": {"type": "instance", "name": "c1", "project": "default"}});
         assert_eq!(lab.nodes[0].request("POST", "/1.0/images?project=shop", Some(&publish)).0, 404);
         let as_member = json!({"of": "instance/c1", "uid": 1, "part": "alone"});

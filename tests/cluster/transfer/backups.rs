@@ -57,12 +57,19 @@ fn an_instance_comes_back_from_its_backup_and_from_its_image() {
 
 fn only_what_nobody_needs_is_cleaned_up(lab: &mut Lab) {
     let (all, one) = ("/1.0/instances/c3/backups", &lab.nodes[0]);
-    for post in [json!({"name": "kept"}), json!({"name": "old", "expires_at": "2020-01-01T00:00:00Z"})] {
+    for post in [json!({"name": "first"}), json!({"name": "old", "expires_at": "2020-01-01T00:00:00Z"})] {
         let (_, begun) = one.request("POST", all, Some(&post));
         let ended = one.get(&format!("/1.0/operations/{}/wait", begun["id"].as_str().expect("an operation")));
         assert_eq!(ended.expect("its end")["status"], "Success");
     }
-    refused(lab, "rename c3 other", "has backups");
+    let rename =
+        |to: &str| format!(r#"query --wait -X POST -d '{{"name": "{to}"}}' /1.0/instances/other/backups/first"#);
+    run(lab, &["rename c3 other"]);
+    refused(lab, &rename("first"), "already exists");
+    refused(lab, &rename("a/b"), "without slashes");
+    run(lab, &[&rename("kept")]);
+    refused(lab, &rename("again"), "Instance backup not found");
+    run(lab, &["rename other c3"]);
     lab.nodes[2].kill9();
     sh(&lab.nodes[2].state_dir, "echo half > backups/cut-off");
     lab.nodes[2].start();

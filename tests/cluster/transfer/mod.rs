@@ -3,6 +3,7 @@
 mod advisories;
 mod backups;
 mod moves;
+mod places;
 mod real_lxd;
 mod soak;
 

@@ -7,9 +7,11 @@ use axum::body::Bytes;
 use axum::extract::State;
 use serde_json::{Map, Value, json};
 
+use super::moving::replacing;
 use crate::images::pull::secret_in;
 use crate::instances::base_image::RemoteLaunch;
 use crate::instances::place::{self, member_of};
+use crate::instances::replace::Replacement;
 use crate::instances::runtime::{self, Detail};
 use crate::instances::view::View;
 use crate::instances::{create, progress, subject};
@@ -92,6 +94,12 @@ pub async fn create((State(server), Extension(caller), query): CollectionRequest
     if post.source.kind == SourceType::Image && !post.source.server.is_empty() {
         let launch = RemoteLaunch::new(&server, query.project(), query.target(), post, secret_in(&body))?;
         return create_from_remote(&server, caller, launch);
+    }
+    if post.source.kind == SourceType::Copy
+        && post.source.refresh
+        && let Some(begun) = Replacement::of_refresh(&server, &caller, query.project(), &post).await?
+    {
+        return replacing(&server, caller, "Refreshing instance", begun);
     }
     let key =
         create::create(&server, &caller, query.project(), server.replica.named_member(query.target()), &post).await?;

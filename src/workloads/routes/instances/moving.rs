@@ -1,4 +1,5 @@
-//! Moves of instances to other members. Any member commits them: the one that has the instance may be why it is to move.
+//! Moves of instances to other members, pools and projects. Any member commits them: the one that has the instance may be
+//! why it is to move.
 
 use std::sync::Arc;
 
@@ -6,35 +7,59 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use serde_json::Map;
 
+use crate::instances::replace::Replacement;
+use crate::instances::view::View;
 use crate::instances::{place, subject};
 use crate::transfer::moving::Move;
 use seedbed_api::{ApiError, InstancePost};
 use seedbed_http::server::requests::ObjectRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
+use seedbed_model::Object;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::server::ServerCore;
 
-/// `POST /1.0/instances/NAME?target=MEMBER` with `migration`.
+/// `POST /1.0/instances/NAME` with `migration`, and with a pool, a project or `?target=MEMBER`.
 pub async fn migrate(
     (State(server), Extension(caller), Path(name), query): ObjectRequest,
     post: &InstancePost,
 ) -> ApiResult {
     caller.trusted()?;
-    if !post.pool.is_empty() || !post.project.is_empty() {
-        return Err(ApiError::new(
-            501,
-            "instances do not move to other pools and projects: export it, and import it there",
-        ));
+    let (path, target) = (place::path(query.project(), &name), query.target());
+    let new_name = Some(post.name.as_str()).filter(|new| !new.is_empty() && *new != name);
+    if !post.pool.is_empty() || !post.project.is_empty() || (post.instance_only && target.is_some()) {
+        server.replica.store().read_index().await.map_err(store_failed)?;
+        let instance = path.object(&server.replica.store())?;
+        let is_copied = post.instance_only || changes_place(&server, &instance, post)?;
+        if is_copied || (target.is_none() && new_name.is_some()) {
+            let target = server.replica.named_member(target);
+            let begun = Replacement::of_move(&server, &caller, instance, (post, target)).await?;
+            return replacing(&server, caller, "Migrating instance", begun);
+        }
+        if target.is_none() {
+            return Err(ApiError::bad_request(format!("{} is in that pool and project already", instance.key)));
+        }
     }
-    let Some(target) = query.target() else {
+    let Some(target) = target else {
         return Err(ApiError::new(501, "instances do not move to other servers: export it, and import it there"));
     };
-    if post.instance_only || !(post.name.is_empty() || post.name == name) {
-        return Err(ApiError::new(
-            501,
-            "an instance moves with its name and its snapshots: change those before or after",
-        ));
-    }
-    let begun = Move::begin(&server, &caller, &place::path(query.project(), &name), &target).await?;
+    let begun = Move::begin(&server, &caller, &path, &target, new_name).await?;
     let (subject, here) = (subject(&server, "Migrating instance", &begun.instance), Arc::clone(&server));
     let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(|()| Map::new());
     ApiResponse::operation(&server.operations.start(subject, finish))
+}
+
+/// The operation that ends when a copy has taken the place of an instance.
+pub fn replacing(server: &Arc<ServerCore>, caller: Caller, description: &'static str, begun: Replacement) -> ApiResult {
+    let (subject, here) = (subject(server, description, &begun.old.key), Arc::clone(server));
+    let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(|()| Map::new());
+    ApiResponse::operation(&server.operations.start(subject, finish))
+}
+
+/// Whether a request names another pool or project than the instance is in.
+fn changes_place(server: &ServerCore, instance: &Object, post: &InstancePost) -> Result<bool, ApiError> {
+    let all = View::new(&server.replica)?.expanded(instance)?;
+    let pool = all.roots().find_map(|root| root.value("pool")).unwrap_or_default();
+    let differs = |named: &str, now: &str| !named.is_empty() && named != now;
+    Ok(differs(&post.pool, pool) || differs(&post.project, instance.key.project.as_str()))
 }

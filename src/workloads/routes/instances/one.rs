@@ -13,16 +13,14 @@ use super::{Here, InstanceRequest, moving, on_its_member};
 use crate::instances::place::{self, InstanceLocation};
 use crate::instances::runtime::{self, RuntimeState};
 use crate::instances::view::{View, tagged};
-use crate::instances::{power, progress, subject, update};
+use crate::instances::{power, progress, rename, subject, update};
 use crate::snapshots;
-use crate::transfer::backups;
 use seedbed_api::{ApiError, InstancePost};
 use seedbed_host::Power;
 use seedbed_http::server::forwarding;
 use seedbed_http::server::requests::ObjectRequest;
 use seedbed_http::server::response::ApiResponse;
-use seedbed_model::{Key, Object, PartialState};
-use seedbed_plan::{lxd, read_set};
+use seedbed_model::Object;
 use seedbed_service::objects::change;
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
@@ -45,7 +43,10 @@ pub async fn show(
         // What is stored of it is shown nevertheless.
         Ok(InstanceLocation::There(_)) | Err(_) => (path.object(&server.replica.store())?, RuntimeState::Unknown),
     };
-    let shown = View::new(&server.replica)?.show(&instance, &known, query.wants_objects())?;
+    let view = View::new(&server.replica)?;
+    let (mut shown, derived) = (view.show(&instance, &known, query.wants_objects())?, view.derived(&instance)?);
+    (shown.put.config, shown.expanded_config) =
+        (derived.overlaid(&shown.put.config), derived.overlaid(&shown.expanded_config));
     Ok(ApiResponse::of(&shown)?.tagged(&tagged(&shown.put)).into_response())
 }
 
@@ -88,17 +89,10 @@ pub async fn rename(parts: InstanceRequest, request: Request) -> Result<Response
 }
 
 async fn rename_here(here: Here, name: String) -> Result<Response, ApiError> {
-    let Here { workloads, server, caller, query, instance } = here;
+    let Here { server, caller, instance, .. } = here;
     require_stopped(&server, &instance, "Renaming of running instance not allowed").await?;
-    if !backups::list(&workloads, &instance).await?.is_empty() {
-        return Err(ApiError::conflict("Instance has backups on its member: fetch and delete them first"));
-    }
-    let path = place::path(query.project(), &instance.key.name);
-    let extent = |key: &Key, known: &PartialState| read_set::of_rename(key, &name, known);
-    let old =
-        change::begin(&server, &caller, &path, &extent, |api_request| lxd::rename_instance(api_request, &name)).await?;
-    let (subject, here) = (subject(&server, "Renaming instance", &old), Arc::clone(&server));
-    let new = Key { name, ..old };
+    let new = rename::begin(&server, &caller, &instance.key, &name).await?;
+    let (subject, here) = (subject(&server, "Renaming instance", &instance.key), Arc::clone(&server));
     let operation = server
         .operations
         .start(subject, async move |handle| progress::follow(&here, &new, &handle).await.map(|()| Map::new()));

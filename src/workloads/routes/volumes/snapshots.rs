@@ -9,14 +9,17 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use serde_json::Map;
 
-use super::{OneRequest, ROOT, following, show_other, volume_request};
+use super::{OneRequest, ROOT, following, root_request, volume_request};
+use crate::instances::place;
 use crate::routes::state::WorkloadRouteState;
 use crate::snapshots::{begin, moment, revise};
-use crate::volumes::{VolumeRequest, snapshots};
+use crate::volumes::{VolumeRequest, root, snapshots};
 use seedbed_api::{ApiError, InstanceSnapshotPost, StorageVolumeSnapshot, paths};
 use seedbed_http::server::requests::ObjectRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
-use seedbed_plan::lxd::SnapshotChange;
+use seedbed_plan::lxd::{self, ApiRequest, SnapshotChange};
+use seedbed_plan::read_set;
+use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::operations::handle::OperationHandle;
 use seedbed_service::wire::{check_match, parse, patched};
@@ -34,18 +37,21 @@ pub fn routes(volume: &str) -> Router<WorkloadRouteState> {
 
 async fn list((State(server), Extension(caller), Path(names), query): OneRequest) -> ApiResult {
     caller.trusted()?;
-    // The snapshots of a root are listed with its instance.
-    if names.1 == ROOT {
-        return show_other(&server, &names, &query).and_then(|_| ApiResponse::of(&Vec::<String>::new()));
-    }
-    let (volume, store) = (volume_request(names, &query)?, server.replica.store());
-    let all = snapshots::list(&volume.find(&store)?.object(&store)?)?.into_iter();
+    let (kind, store) = (names.1.clone(), server.replica.store());
+    let (parent, volume) = if kind == ROOT {
+        let volume = root_request(names, &query);
+        (root::find(&server.replica, &volume)?.0, volume)
+    } else {
+        let volume = volume_request(names, &query)?;
+        (volume.find(&store)?.object(&store)?, volume)
+    };
+    let all = snapshots::list(&parent)?.into_iter();
     if query.wants_objects() {
         let in_full =
             |it: StorageVolumeSnapshot| StorageVolumeSnapshot { name: format!("{}/{}", volume.name, it.name), ..it };
         return ApiResponse::of(&all.map(in_full).collect::<Vec<_>>());
     }
-    let below = paths::volume(&volume.pool, &volume.name);
+    let below = format!("{}/{kind}/{}", paths::volumes(&volume.pool), paths::escape(&volume.name));
     ApiResponse::of(&all.map(|it| format!("{below}/snapshots/{}", paths::escape(&it.name))).collect::<Vec<_>>())
 }
 
@@ -67,14 +73,10 @@ async fn replace(request: VolumeSnapshotRequest, headers: HeaderMap, body: Bytes
     let (_, path, now) = find(&request).await?;
     check_match(&headers, &now.expires_at)?;
     let put: StorageVolumeSnapshot = patched(&now, &body)?;
-    if put.description != now.description {
-        return Err(ApiError::bad_request(
-            "a snapshot keeps the description of its volume: only expires_at can change",
-        ));
-    }
     let expires_at = moment(put.expires_at.as_deref().unwrap_or_default())?;
     let (State(server), Extension(caller), ..) = request;
-    revise(&server, &caller, &path, &SnapshotChange::Expire { name: now.name, expires_at }).await?;
+    let decide = |request: &ApiRequest<'_>| lxd::annotate_snapshot(request, &now.name, &put.description, expires_at);
+    change::begin(&server, &caller, &path, &read_set::of_snapshots, decide).await?;
     ApiResponse::done()
 }
 
@@ -95,8 +97,9 @@ async fn change(
     description: &'static str,
     of: impl FnOnce(String) -> SnapshotChange,
 ) -> ApiResult {
-    let (volume, path, snapshot) = find(&request).await?;
-    let (State(server), Extension(caller), ..) = request;
+    let (_, path, snapshot) = find(&request).await?;
+    let (State(server), Extension(caller), Path((pool, kind, name, _)), query) = request;
+    let volume = volume_request((pool, kind, name), &query)?;
     let key = revise(&server, &caller, &path, &of(snapshot.name)).await?;
     following(&server, volume.subject(&server, description), key)
 }
@@ -104,8 +107,15 @@ async fn change(
 async fn find(request: &VolumeSnapshotRequest) -> Result<(VolumeRequest, ObjectPath, StorageVolumeSnapshot), ApiError> {
     let (State(server), Extension(caller), Path((pool, kind, volume, name)), query) = request;
     caller.trusted()?;
-    let volume = volume_request((pool.clone(), kind.clone(), volume.clone()), query)?;
-    let path = volume.current(server).await?;
+    let names = (pool.clone(), kind.clone(), volume.clone());
+    let (path, volume) = if kind == ROOT {
+        let volume = root_request(names, query);
+        root::find(&server.replica, &volume)?;
+        (place::path(query.project(), &volume.name), volume)
+    } else {
+        let volume = volume_request(names, query)?;
+        (volume.current(server).await?, volume)
+    };
     let found = snapshots::list(&path.object(&server.replica.store())?)?.into_iter().find(|it| it.name == *name);
     Ok((volume, path, found.ok_or_else(|| ApiError::not_found("Storage volume snapshot not found"))?))
 }

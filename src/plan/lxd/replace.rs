@@ -1,0 +1,51 @@
+//! Instances whose place a copy takes: for a move to another pool or project, and for the refresh of an earlier copy.
+
+use serde_json::json;
+
+use super::rename::renamable_instance;
+use super::snapshots::typed;
+use super::{ApiRequest, Refusal, delete, guard};
+use seedbed_kinds::instance::InstanceIdentity;
+use seedbed_kinds::instance::power::is_switched_off;
+use seedbed_model::{Command, Expect, Key, Object, Stage};
+
+/// Refuses to replace the instance of a request, unless it is at rest and still what was `read` of it.
+///
+/// # Errors
+/// When it runs or has changed, and when it could not be renamed either.
+pub fn must_be_replaceable(request: &ApiRequest<'_>, read: &Object) -> Result<(), Refusal> {
+    let stored = renamable_instance(request)?;
+    if (stored.uid, stored.generation) != (read.uid, read.generation) {
+        return Err(Refusal::new(409, format!("{} has changed meanwhile", request.key)).hinting("try again"));
+    }
+    if !stored.assigned().all(|(_, placement)| is_switched_off(&placement.config)) {
+        return Err(Refusal::new(400, format!("{} is running", request.key)).hinting("stop it first"));
+    }
+    Ok(())
+}
+
+/// Deletes the instance of a request, now that the `copy` that takes its place is whole.
+///
+/// # Errors
+/// Those of [`must_be_replaceable`], and when the copy is gone.
+pub fn delete_replaced(request: &ApiRequest<'_>, read: &Object, copy: &Key) -> Result<Command, Refusal> {
+    must_be_replaceable(request, read)?;
+    let whole = request.state.get(copy).filter(|copy| copy.is_converged());
+    let whole = whole.ok_or_else(|| Refusal::new(409, format!("{copy} has changed meanwhile")))?;
+    let mut command = delete(request)?;
+    if let Command::Write(write) = &mut command {
+        write.expect.push(Expect::unchanged(whole));
+    }
+    Ok(command)
+}
+
+/// Gives the copy of a request the addresses of the instance that it has replaced, which is gone.
+///
+/// # Errors
+/// When its member does not answer.
+pub fn take_over(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
+    let (kind, stored) = guard::at_its_member(request)?;
+    let mut spec = stored.spec.clone();
+    spec.0.insert(InstanceIdentity::FIELD.to_owned(), json!(InstanceIdentity::of(stored, &typed(stored)?)));
+    Ok(request.command(vec![request.put(kind, Stage::Live, spec, stored.member_configs())], Vec::new()))
+}

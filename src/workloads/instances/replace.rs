@@ -1,0 +1,172 @@
+//! A copy that takes the place of an instance: a move to another pool or project, and the refresh of an earlier copy.
+//!
+//! The instance is deleted only when the copy is whole, so a crash leaves one of them or both. A copy that is to have the
+//! very name of the instance has a temporary one until then.
+
+use serde_json::json;
+
+use super::copy::NewCopy;
+use super::place::{self, member_of};
+use super::progress::{self, follow_existing};
+use super::rename;
+use super::view::View;
+use seedbed_api::{ApiError, InstancePost, InstancesPost};
+use seedbed_kinds::instance::{InstanceIdentity, InstanceSpec, RootVolume};
+use seedbed_model::{Config, Key, MemberName, Object, PartialState, Phase, ProjectName, Spec};
+use seedbed_plan::lxd::{self, CopiedPart};
+use seedbed_plan::read_set;
+use seedbed_service::access::caller::Caller;
+use seedbed_service::error::store_failed;
+use seedbed_service::objects::change;
+use seedbed_service::objects::records::{self, typed};
+use seedbed_service::operations::handle::OperationHandle;
+use seedbed_service::server::ServerCore;
+
+/// A replacement whose copy is committed.
+pub struct Replacement {
+    /// The instance that goes.
+    pub old: Object,
+    copy: Key,
+    /// The name that the copy has in the end.
+    name: String,
+}
+
+impl Replacement {
+    /// Begins to move an instance to the pool, the project and the name of a request, and to `target`.
+    ///
+    /// # Errors
+    /// When the instance runs or is protected, and all refusals of copies.
+    pub async fn of_move(
+        server: &ServerCore,
+        caller: &Caller,
+        old: Object,
+        (post, target): (&InstancePost, Option<MemberName>),
+    ) -> Result<Self, ApiError> {
+        let mut now: InstanceSpec = typed(&old)?;
+        if !post.pool.is_empty() {
+            let all = View::new(&server.replica)?.expanded(&old)?;
+            let roots = all.devices.iter().filter(|(_, device)| all.roots().any(|root| root == *device));
+            let pool = Config::from([("pool", post.pool.as_str())]);
+            now.devices.extend(roots.map(|(name, root)| (name.clone(), root.overlaid(&pool))));
+        }
+        let part = if post.instance_only { CopiedPart::Alone } else { CopiedPart::WithSnapshots };
+        let carried = carried(InstanceIdentity::of(&old, &now), &now);
+        let copy = NewCopy { of: old.clone(), part, spec: settings_of(&now)?, carried, target };
+        let or = |given: &str, usual: &str| if given.is_empty() { usual } else { given }.to_owned();
+        let place = (ProjectName(or(&post.project, old.key.project.as_str())), or(&post.name, &old.key.name));
+        Self::begin(server, caller, old, &copy, place).await
+    }
+
+    /// Begins to give an earlier copy the files and the snapshots that the source of a request has now. It keeps its
+    /// configuration and its member. `None` when there is no instance of that name yet.
+    ///
+    /// # Errors
+    /// When the earlier copy runs or is protected, and all refusals of copies.
+    pub async fn of_refresh(
+        server: &ServerCore,
+        caller: &Caller,
+        project: ProjectName,
+        post: &InstancesPost,
+    ) -> Result<Option<Self>, ApiError> {
+        let store = server.replica.store();
+        store.read_index().await.map_err(store_failed)?;
+        let key = place::path(project.clone(), &post.name).key(&store)?;
+        let Some(old) = store.get(&key).map_err(store_failed)? else { return Ok(None) };
+        let (copy, now) = (NewCopy::requested(server, &project, member_of(&old).cloned(), post)?, typed(&old)?);
+        let InstanceSpec { snapshots, .. } = &now;
+        if copy.of.key == key {
+            return Err(ApiError::bad_request(format!("{key} cannot be refreshed from itself")));
+        }
+        if copy.part != CopiedPart::WithSnapshots && !snapshots.is_empty() {
+            let text = format!("{key} would lose its snapshots: delete them, or leave --instance-only out");
+            return Err(ApiError::bad_request(text));
+        }
+        let identity = InstanceIdentity { trigger: Some("copy".to_owned()), ..InstanceIdentity::of(&old, &now) };
+        let carried = carried(identity, &now);
+        let [image, architecture] = ["image", "architecture"].map(|field| copy.spec.text(field).to_owned());
+        let copy = NewCopy { spec: settings_of(&InstanceSpec { image, architecture, ..now })?, carried, ..copy };
+        Self::begin(server, caller, old, &copy, (project, key.name)).await.map(Some)
+    }
+
+    async fn begin(
+        server: &ServerCore,
+        caller: &Caller,
+        old: Object,
+        copy: &NewCopy,
+        (project, name): (ProjectName, String),
+    ) -> Result<Self, ApiError> {
+        if View::new(&server.replica)?.is_protected(&old)? {
+            return Err(ApiError::bad_request(format!(
+                "{} is protected: unset security.protection.delete first",
+                old.key
+            )));
+        }
+        let is_in_place = (&project, &name) == (&old.key.project, &old.key.name);
+        let first =
+            if is_in_place { format!("{name:.48}-copy-{:.8}", uuid::Uuid::new_v4().to_string()) } else { name.clone() };
+        let copy = copy.commit(server, caller, &place::path(project, &first), Some(&old)).await?;
+        Ok(Self { old, copy, name })
+    }
+
+    /// Waits for the copy, deletes the instance, and gives the copy its name and its addresses.
+    ///
+    /// # Errors
+    /// Why one of these has failed, with what is left.
+    pub async fn finish(&self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
+        let Self { old, copy, name } = self;
+        let noting =
+            |note: String| move |error: ApiError| ApiError { message: format!("{}; {note}", error.message), ..error };
+        let stays = || noting(format!("{} stays as it was", old.key));
+        progress::follow_new(server, caller, copy, handle).await.map_err(stays())?;
+        let left = || noting(format!("the new files are in {copy}"));
+        match self.delete_old(server, caller).await {
+            Ok(()) => {}
+            // Only a refusal makes it certain that the instance stays. If somebody has deleted it, the copy is all there is.
+            Err(error) if matches!(error.status, 400 | 409) && self.has_old(server) => {
+                change::delete(server, caller, &place::path(copy.project.clone(), &copy.name)).await.map_err(left())?;
+                return Err(stays()(error));
+            }
+            Err(error) => return Err(left()(error)),
+        }
+        change::wait_until_gone(server, &(old.key.clone(), Some(old.uid))).await.map_err(left())?;
+        if copy.name != *name {
+            follow_existing(server, &rename::begin(server, caller, copy, name).await.map_err(left())?, handle).await?;
+        }
+        let path = place::path(copy.project.clone(), name);
+        let key = change::begin(server, caller, &path, &read_set::of_snapshots, lxd::take_over).await?;
+        follow_existing(server, &key, handle).await
+    }
+
+    async fn delete_old(&self, server: &ServerCore, caller: &Caller) -> Result<(), ApiError> {
+        let Self { old, copy, name } = self;
+        let extent = |key: &Key, known: &PartialState| {
+            let mut reads = read_set::of_rename(key, name, known);
+            reads.keys.insert(copy.clone());
+            reads
+        };
+        let path = place::path(old.key.project.clone(), &old.key.name);
+        change::begin(server, caller, &path, &extent, |request| lxd::delete_replaced(request, old, copy))
+            .await
+            .map(drop)
+    }
+
+    fn has_old(&self, server: &ServerCore) -> bool {
+        let now = server.replica.store().get(&self.old.key).ok().flatten();
+        now.is_some_and(|now| now.uid == self.old.uid && now.phase != Phase::Deleting)
+    }
+}
+
+/// What a request could say of an instance.
+fn settings_of(instance: &InstanceSpec) -> Result<Spec, ApiError> {
+    let mut spec = records::spec_of(&instance.content())?;
+    spec.0.remove(RootVolume::FIELD);
+    Ok(spec)
+}
+
+/// The other fields that a copy takes over.
+fn carried(identity: InstanceIdentity, instance: &InstanceSpec) -> Spec {
+    let identity = InstanceIdentity { is_waiting: true, ..identity };
+    let mut fields = Spec([(InstanceIdentity::FIELD.to_owned(), json!(identity))].into_iter().collect());
+    RootVolume::of(instance).write(&mut fields);
+    fields
+}
