@@ -1,12 +1,12 @@
 //! Descriptions and keys that change no file: those of the volume of an instance's root, and those of snapshots of volumes.
 
+use serde::Deserialize as _;
 use serde_json::json;
 
 use super::messages::Messages;
 use super::snapshots::{read, stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
-use seedbed_kinds::Resource as _;
-use seedbed_kinds::instance::{Instance, InstanceSpec, RootVolume};
+use seedbed_kinds::instance::{InstanceSpec, RootVolume};
 use seedbed_kinds::snapshots::WithSnapshots;
 use seedbed_model::{Command, Stage, Timestamp};
 
@@ -42,11 +42,11 @@ pub fn annotate_snapshot(
     let mut spec: WithSnapshots = read(stored)?;
     let snapshot = spec.snapshots.get_mut(name).ok_or_else(|| Messages::of(kind, request.key).snapshot_not_found())?;
     snapshot.expires_at = expires_at;
-    if request.key.kind.as_str() == Instance::KIND {
-        let then: Option<InstanceSpec> = typed(stored)?.snapshots.remove(name).map(|it| it.instance);
-        let (mut content, root) = (stored_form(&then)?, then.as_ref().map(RootVolume::of).unwrap_or_default());
-        RootVolume { description: description.to_owned(), ..root }.write(&mut content);
-        snapshot.content.0.insert("instance".to_owned(), json!(content));
+    if let Some(then) = snapshot.content.0.get_mut("instance") {
+        let instance = InstanceSpec::deserialize(&*then).map_err(|cause| Refusal::new(500, cause.to_string()))?;
+        let mut content = stored_form(&instance)?;
+        RootVolume { description: description.to_owned(), ..RootVolume::of(&instance) }.write(&mut content);
+        *then = json!(content);
     } else if snapshot.content.text("description") != description {
         snapshot.content.0.insert("description".to_owned(), json!(description));
     }

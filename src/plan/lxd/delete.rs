@@ -48,8 +48,10 @@ pub fn delete(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
         changes.extend(own.map(|own| Change::Delete { key: own.key.clone() }));
     }
     // A certificate loses its access to a deleted project, so a later one of the name is closed to it.
-    let certificates = users.extract_if(.., |user| user.kind.as_str() == Certificate::KIND);
-    changes.extend(certificates.filter_map(|key| Some(without_project(request.state.get(&key)?, &request.key.name))));
+    for certificate in request.state.of_kind(Certificate::KIND) {
+        let named = users.extract_if(.., |user| *user == certificate.key);
+        changes.extend(named.map(|_| without_project(certificate, &request.key.name)));
+    }
     if !users.is_empty() && kinds::project_of(request.key).is_some() {
         return Err(messages.not_empty("removed").hinting(format!("still in it: {}", joined(&users))));
     }

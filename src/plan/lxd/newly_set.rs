@@ -7,9 +7,8 @@ use serde_json::Value;
 
 use super::{ApiRequest, Refusal};
 use seedbed_kinds::Resource as _;
-use seedbed_kinds::instance::{CLUSTER_GROUP, Instance, LAST_POWER};
+use seedbed_kinds::instance::{CLUSTER_GROUP, LAST_POWER};
 use seedbed_kinds::project::Project;
-use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::tables::restricted::is_restricted;
 use seedbed_model::{Config, Key, MemberName, Spec};
 
@@ -24,17 +23,16 @@ pub fn refuse(request: &ApiRequest<'_>, spec: &Spec, placements: &BTreeMap<Membe
     for (member, own) in placements {
         keys.extend(changed(own, stored.and_then(|stored| stored.placements.get(member)).map(|held| &held.config)));
     }
-    match request.key.kind.as_str() {
-        StoragePool::KIND if spec.text("driver") == "dir" && keys.contains("size") => {
-            Err(Refusal::new(400, "A dir storage pool has no size of its own")
-                .hinting("leave `size` out, or use the driver btrfs, zfs or lvm"))
-        }
-        Instance::KIND => {
-            refuse_repeated_profile(spec, stored.map(|stored| &stored.spec))?;
-            refuse_volatile(request, &keys)
-        }
-        _ => Ok(()),
+    if spec.text("driver") == "dir" && keys.contains("size") {
+        return Err(Refusal::new(400, "A dir storage pool has no size of its own")
+            .hinting("leave `size` out, or use the driver btrfs, zfs or lvm"));
     }
+    // The other rules are for what has profiles: instances.
+    if !spec.0.contains_key("profiles") {
+        return Ok(());
+    }
+    refuse_repeated_profile(spec, stored.map(|stored| &stored.spec))?;
+    refuse_volatile(request, &keys)
 }
 
 /// The keys that get a value that they did not have.

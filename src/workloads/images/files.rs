@@ -21,7 +21,7 @@ use seedbed_service::machine::failed;
 use seedbed_store::Store;
 
 const REMOVAL_WAIT_MAX: Duration = Duration::from_secs(5);
-const REMOVAL_LOOK_EVERY: Duration = Duration::from_millis(50);
+const REMOVAL_POLL_EVERY: Duration = Duration::from_millis(50);
 
 /// A file of an image: from this member, or from another one that has it.
 ///
@@ -84,7 +84,7 @@ pub async fn wait_until_removed(host: &Host, store: &Store, image: &Fingerprint)
     };
     let removed = async {
         while is_used(store, image) == Ok(false) && is_held().await {
-            sleep(REMOVAL_LOOK_EVERY).await;
+            sleep(REMOVAL_POLL_EVERY).await;
         }
     };
     let _the_image_is_gone_all_the_same = timeout(REMOVAL_WAIT_MAX, removed).await;

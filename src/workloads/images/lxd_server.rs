@@ -145,8 +145,8 @@ impl LxdServer<'_> {
 
     fn url(&self, path: &str) -> String {
         let (LxdAddress { server, project }, secret) = (&self.address, paths::escape(self.secret));
-        let given = [("project", *project), ("secret", secret.as_str())].into_iter().filter(|(_, it)| !it.is_empty());
-        let query: Vec<String> = given.map(|(name, value)| format!("{name}={value}")).collect();
+        let mut query = vec![format!("project={project}"), format!("secret={secret}")];
+        query.retain(|pair| !pair.ends_with('='));
         format!("{server}{}/{path}?{}", paths::IMAGES, query.join("&")).trim_end_matches('?').to_owned()
     }
 }

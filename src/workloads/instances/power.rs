@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::place;
 use super::progress::{follow, without_retry};
-use crate::snapshots::schedule;
+use crate::snapshots::unattended;
 use seedbed_api::{ApiError, InstanceStatePut};
 use seedbed_host::Power;
 use seedbed_kinds::instance::power::wanted;
@@ -158,7 +158,7 @@ struct Switch<'a> {
 
 impl Switch<'_> {
     async fn start(&self, instance: &Object) -> Result<(), ApiError> {
-        schedule::before_start(self.server, instance).await;
+        unattended::before_start(self.server, instance).await;
         self.to(PowerState::Running, None).await
     }
 

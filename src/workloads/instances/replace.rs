@@ -83,7 +83,7 @@ impl Replacement {
         }
         let identity = InstanceIdentity { trigger: Some("copy".to_owned()), ..InstanceIdentity::of(&old, &now) };
         let carried = carried(identity, &now);
-        let [image, architecture] = ["image", "architecture"].map(|field| copy.spec.text(field).to_owned());
+        let (image, architecture) = (copy.spec.text("image").to_owned(), copy.spec.text("architecture").to_owned());
         let copy = NewCopy { spec: settings_of(&InstanceSpec { image, architecture, ..now })?, carried, ..copy };
         Self::begin(server, caller, old, &copy, (project, key.name)).await.map(Some)
     }

@@ -3,6 +3,7 @@
 pub mod expiry;
 pub mod kept;
 pub mod schedule;
+pub mod unattended;
 
 use crate::instances::progress::follow;
 use crate::instances::view::View;

@@ -4,11 +4,11 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use super::begin;
+use super::unattended::snapshot;
 use crate::instances::place::member_of;
 use crate::instances::power;
 use crate::instances::view::View;
-use seedbed_api::{ApiError, InstanceSnapshotsPost};
+use seedbed_api::ApiError;
 use seedbed_host::Power;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
@@ -17,18 +17,13 @@ use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_kinds::tables::cron::Cron;
 use seedbed_model::{Config, Key, Object, Phase, Timestamp, read_bool};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
-use seedbed_service::access::caller::Caller;
-use seedbed_service::commit::settle;
 use seedbed_service::error::store_failed;
 use seedbed_service::loop_context::LoopContext;
-use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::server::ServerCore;
 
 const MINUTE_MS: i64 = 60_000;
 /// So far it looks back after slow snapshots, or when the clock has jumped.
 const LATE_MAX_MINUTES: i64 = 24 * 60;
-/// A snapshot that takes longer is given up.
-const SNAPSHOT_MAX: Duration = Duration::from_secs(3600);
 
 /// The loop.
 pub struct ScheduledSnapshots {
@@ -89,25 +84,4 @@ async fn take(server: &ServerCore, Object { key, .. }: &Object, config: &Config)
         return Ok(());
     }
     snapshot(server, key).await
-}
-
-/// Makes the snapshot of `@startup`, if the schedule of an instance that is about to start has that. A failure is only logged.
-pub async fn before_start(server: &ServerCore, instance: &Object) {
-    let config = View::new(&server.replica).and_then(|view| view.expanded(instance)).unwrap_or_default().config;
-    let mut schedules = config.value("snapshots.schedule").unwrap_or_default().split(", ");
-    if schedules.any(|schedule| schedule.eq_ignore_ascii_case("@startup"))
-        && let Err(error) = snapshot(server, &instance.key).await
-    {
-        tracing::warn!(object = %instance.key, error = error.message, "the snapshot before its start has failed");
-    }
-}
-
-async fn snapshot(server: &ServerCore, key: &Key) -> Result<(), ApiError> {
-    let Some(path) = ObjectPath::of(key) else { return Ok(()) };
-    let caller = Caller::Member(server.replica.node().name.clone());
-    let snapshot = begin(server, &caller, &path, &InstanceSnapshotsPost::default()).await?;
-    let Err(error) = settle(&server.replica.store(), std::slice::from_ref(key), SNAPSHOT_MAX).await else {
-        return Ok(());
-    };
-    snapshot.take_back(server, &caller, error).await
 }

@@ -14,8 +14,8 @@ use crate::state::Workloads;
 use seedbed_api::{ApiError, Backup, BackupsPost};
 use seedbed_host::transfer::{BackupFiles, VolumeExport};
 use seedbed_host::{DesiredVolume, Held};
-use seedbed_kinds::Resource as _;
-use seedbed_kinds::instance::{Instance, InstanceIdentity};
+use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::instance::InstanceIdentity;
 use seedbed_model::{Key, Object, Revision, Timestamp};
 use seedbed_service::events::rfc3339;
 use seedbed_service::machine::failed;
@@ -117,7 +117,7 @@ impl NewBackup {
 
 /// See [`BackupRecord::identity`].
 pub fn identity_of(object: &Object) -> Option<(Revision, String)> {
-    let spec = (object.key.kind.as_str() == Instance::KIND).then(|| object.spec.read().ok()).flatten()?;
+    let spec = VolumeName::of(&object.key).is_none().then(|| object.spec.read().ok()).flatten()?;
     let InstanceIdentity { uid, name, .. } = InstanceIdentity::of(object, &spec);
     Some((uid, name))
 }

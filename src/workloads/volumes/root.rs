@@ -4,37 +4,18 @@
 use hyper::{HeaderMap, Method};
 
 use super::VolumeRequest;
-use super::view::bare;
-use crate::instances::place::{self, member_of};
+use super::view::root_of;
+use crate::instances::place;
 use crate::instances::view::View;
 use seedbed_api::{ApiError, StorageVolume};
 use seedbed_kinds::instance::RootVolume;
 use seedbed_model::Object;
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::access::caller::Caller;
-use seedbed_service::objects::address::address;
 use seedbed_service::objects::change;
-use seedbed_service::objects::records::typed;
 use seedbed_service::replica::Replica;
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::{check_match, parse, patched};
-
-/// The root of an instance; `None` when it is not in this pool.
-///
-/// # Errors
-/// When the instance cannot be read.
-pub fn show(view: &View, instance: &Object, pool: &str, is_clustered: bool) -> Result<Option<StorageVolume>, ApiError> {
-    let expanded = view.expanded(instance)?;
-    let Some(disk) = expanded.roots().find(|root| root.value("pool") == Some(pool)) else { return Ok(None) };
-    let RootVolume { description, mut config } = RootVolume::of(&typed(instance)?);
-    config.extend(disk.value("size").map(|size| ("size".to_owned(), size.to_owned())));
-    Ok(Some(StorageVolume {
-        config,
-        description,
-        used_by: address(&instance.key).into_iter().collect(),
-        ..bare("container", &instance.key.name, instance, member_of(instance).filter(|_| is_clustered))
-    }))
-}
 
 /// The instance whose root a request names, with that root.
 ///
@@ -44,7 +25,7 @@ pub fn find(replica: &Replica, request: &VolumeRequest) -> Result<(Object, Stora
     let missing = || ApiError::not_found("Storage volume not found");
     let instance = place::path(request.project.clone(), &request.name).object(&replica.store());
     let instance = instance.map_err(|error| if error.status == 404 { missing() } else { error })?;
-    let shown = show(&View::new(replica)?, &instance, &request.pool, replica.is_clustered()?)?;
+    let shown = root_of(&View::new(replica)?, &instance, &request.pool, replica.is_clustered()?)?;
     Ok((instance, shown.ok_or_else(missing)?))
 }
 

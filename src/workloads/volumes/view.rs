@@ -1,12 +1,12 @@
 //! Volumes in the form of LXD's API: custom ones, and the roots of instances.
 
-use super::{root, snapshots};
-use crate::instances::place;
+use super::snapshots;
+use crate::instances::place::{self, member_of};
 use crate::instances::view::View;
 use seedbed_api::{ApiError, StorageVolume, StorageVolumeSnapshot};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::instance::Instance;
+use seedbed_kinds::instance::{Instance, RootVolume};
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::storage_volume::StorageVolume as Kind;
 use seedbed_model::{MemberName, Object, ProjectName};
@@ -14,7 +14,9 @@ use seedbed_service::access::scope::AccessScope;
 use seedbed_service::error::store_failed;
 use seedbed_service::events::rfc3339;
 use seedbed_service::machine::stored;
+use seedbed_service::objects::address::address;
 use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::objects::records::typed;
 use seedbed_service::objects::view::Usage;
 use seedbed_service::replica::Replica;
 
@@ -69,7 +71,7 @@ fn snapshot_of(volume: &StorageVolume, snapshot: StorageVolumeSnapshot) -> Stora
     StorageVolume { name, description, config, created_at, used_by: Vec::new(), ..volume.clone() }
 }
 
-pub(super) fn bare(kind: &str, name: &str, object: &Object, member: Option<&MemberName>) -> StorageVolume {
+fn bare(kind: &str, name: &str, object: &Object, member: Option<&MemberName>) -> StorageVolume {
     StorageVolume {
         name: name.to_owned(),
         kind: kind.to_owned(),
@@ -92,9 +94,31 @@ fn roots(replica: &Replica, pool: &str, project: Option<&ProjectName>) -> Result
     let (view, is_clustered) = (View::new(replica)?, replica.is_clustered()?);
     let mut roots = Vec::new();
     for instance in &instances {
-        let Some(volume) = root::show(&view, instance, pool, is_clustered)? else { continue };
+        let Some(volume) = root_of(&view, instance, pool, is_clustered)? else { continue };
         roots.push(volume.clone());
         roots.extend(snapshots::list(instance)?.into_iter().map(|snapshot| snapshot_of(&volume, snapshot)));
     }
     Ok(roots)
+}
+
+/// The root of an instance; `None` when it is not in this pool.
+///
+/// # Errors
+/// When the instance cannot be read.
+pub fn root_of(
+    view: &View,
+    instance: &Object,
+    pool: &str,
+    is_clustered: bool,
+) -> Result<Option<StorageVolume>, ApiError> {
+    let expanded = view.expanded(instance)?;
+    let Some(disk) = expanded.roots().find(|root| root.value("pool") == Some(pool)) else { return Ok(None) };
+    let RootVolume { description, mut config } = RootVolume::of(&typed(instance)?);
+    config.extend(disk.value("size").map(|size| ("size".to_owned(), size.to_owned())));
+    Ok(Some(StorageVolume {
+        config,
+        description,
+        used_by: address(&instance.key).into_iter().collect(),
+        ..bare("container", &instance.key.name, instance, member_of(instance).filter(|_| is_clustered))
+    }))
 }
