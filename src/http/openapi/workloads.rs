@@ -77,6 +77,7 @@ fn backups(of: &At) -> Vec<Endpoint> {
         all.get("List the backups").lists::<api::Backup>(),
         all.post("Make a backup").takes::<api::BackupsPost>().operation(),
         one.get("Show a backup").returns::<api::Backup>(),
+        one.post("Rename a backup").takes::<NewName>().operation(),
         one.delete("Delete a backup").operation(),
         one.join("export").get("Download a backup").media(BYTES),
     ]
@@ -89,6 +90,7 @@ fn images() -> Vec<Endpoint> {
         all.get("List the images").lists::<api::Image>().query(&[FILTER, ALL_PROJECTS]),
         all.post("Upload, pull or publish an image").takes::<NewImage>().takes_bytes().operation(),
         one.join("refresh").post("Pull the newest version of an image").operation(),
+        one.join("secret").post("Make a secret with which another server gets an image").operation(),
         one.delete("Delete an image").operation(),
         one.join("export").get("Download an image").media(BYTES).media(api::multipart::FORM),
         aliases.get("List the aliases").lists::<api::ImageAliasEntry>(),

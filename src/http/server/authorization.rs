@@ -11,11 +11,11 @@ use axum::http::Method;
 use axum::middleware::Next;
 use axum::response::Response;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::forwarding;
 use super::query::RequestQuery;
-use seedbed_api::ApiError;
+use seedbed_api::{ApiError, SourceType};
 use seedbed_kinds::Kind;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::permission::{Permission, segments};
@@ -105,7 +105,9 @@ async fn check_body(server: &ServerCore, scope: &AccessScope, request: Request) 
     }
     // A volume of another member is named in the secrets of a migration.
     let offered = source.get("secrets").and_then(|secrets| secrets.get("source_project"));
-    for origin in [source.get("project"), offered].into_iter().filter_map(text) {
+    // The project of an image of another server is one of that server.
+    let is_remote_image = source.get("type") == Some(&json!(SourceType::Image)) && text(source.get("server")).is_some();
+    for origin in [source.get("project").filter(|_| !is_remote_image), offered].into_iter().filter_map(text) {
         scope.require(origin)?;
     }
     Ok(request)

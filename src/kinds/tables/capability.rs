@@ -259,7 +259,7 @@ mod tests {
         assert_eq!(support("instance", "security.protection.start", "false"), None);
         assert_eq!(support("instance", "limits.memory.hugepages", "false"), Some(Support::NoEffect));
         assert_eq!(support("instance", "snapshots.schedule", "@daily"), Some(Support::Works));
-        assert_eq!(support("instance", "snapshots.schedule", "@daily,@startup"), Some(Support::NoEffect));
+        assert_eq!(support("instance", "snapshots.schedule", "@daily,@startup"), Some(Support::Works));
         assert_eq!(support("server", "storage.images_volume", "data/images"), Some(Support::NoEffect));
         assert_eq!(summary("network-bridge", "bridge.driver"), "works; refused when `openvswitch`");
     }

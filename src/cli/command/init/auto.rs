@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::draft::{self, Draft};
 use super::machine::{Machine, PORT};
-use seedbed_model::Config;
+use seedbed_model::{Config, Secret};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -19,6 +19,9 @@ pub struct AutoArgs {
     /// With --auto: the port to listen on; 8443 by default
     #[arg(long, requires = "network_address", value_name = "PORT")]
     network_port: Option<u16>,
+    /// With --auto: the password with which clients become trusted. Other users of the machine can see it here
+    #[arg(long, requires = "network_address", value_name = "PASSWORD")]
+    trust_password: Option<String>,
     /// With --auto: the driver of the storage pool; dir by default
     #[arg(long, value_name = "DRIVER")]
     storage_backend: Option<String>,
@@ -41,6 +44,7 @@ impl AutoArgs {
         let mut draft = Draft::default();
         if let Some(address) = self.network_address {
             draft.address = SocketAddr::new(address, self.network_port.unwrap_or(PORT)).to_string();
+            draft.password = Secret::new(self.trust_password.clone().unwrap_or_default());
         }
         if !machine.has_root || self.storage_backend.is_some() {
             let driver = self.storage_backend.as_deref().unwrap_or("dir");
