@@ -308,7 +308,10 @@ impl Resource for Instance {
     }
 
     fn forbidden(&self, project: &Config, spec: &InstanceSpec) -> Vec<Problem> {
-        restricted::forbidden(project, &spec.config, &spec.devices)
+        match spec.instance_type() {
+            CONTAINER => restricted::forbidden_in_container(project, &spec.config, &spec.devices),
+            _ => restricted::forbidden(project, &spec.config, &spec.devices),
+        }
     }
 
     fn after_recovery(&self, object: &mut Object, _: Timestamp) -> Option<String> {

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::registry::{Problem, Provenance};
 use crate::tables::value;
+use seedbed_host::{IdMap, IdMapping};
 use seedbed_model::Config;
 
 /// Low-level keys that can harm the host. A profile applies to containers and virtual machines, so both must be allowed
-/// to use them.
+/// before a profile may use them.
 const LOW_LEVEL: [&str; 15] = [
     "boot.host_shutdown_timeout",
     "limits.memory.hugepages",
@@ -77,14 +78,35 @@ pub fn sees_network(project: &Config, name: &str, provenance: Provenance) -> boo
     !is_restricted(project) || (is_usable && allowed_names(project, NETWORKS).is_none_or(|names| names.contains(name)))
 }
 
-/// All violations in the configuration and the devices of an instance or a profile. Paths are relative to that object.
+/// All violations in the configuration and the devices of a profile or a virtual machine. Paths are relative to that object.
 pub fn forbidden(project: &Config, config: &Config, devices: &BTreeMap<String, Config>) -> Vec<Problem> {
+    violations(project, &["containers.lowlevel", "virtual-machines.lowlevel"], config, devices)
+}
+
+/// The same for a container, which needs no permission that is about virtual machines.
+pub(crate) fn forbidden_in_container(
+    project: &Config,
+    config: &Config,
+    devices: &BTreeMap<String, Config>,
+) -> Vec<Problem> {
+    violations(project, &["containers.lowlevel"], config, devices)
+}
+
+/// `low_level` has the permissions that a low-level key needs.
+fn violations(
+    project: &Config,
+    low_level: &[&str],
+    config: &Config,
+    devices: &BTreeMap<String, Config>,
+) -> Vec<Problem> {
     if !is_restricted(project) {
         return Vec::new();
     }
     let project = Restrictions(project);
+    let goes_low = low_level.iter().all(|name| project.allows(name));
     let keys = config.iter().filter(|(_, value)| !value.is_empty());
-    let of_keys = keys.filter_map(|(key, value)| Some(problem(&["config", key], project.of_key(key, value)?)));
+    let of_keys =
+        keys.filter_map(|(key, value)| Some(problem(&["config", key], project.of_key(key, value, goes_low)?)));
     let of_devices = devices.iter().filter_map(|(name, device)| {
         Some(problem(&["devices", name], format!("Invalid device {name:?}: {}", project.of_device(device)?)))
     });
@@ -108,6 +130,12 @@ fn problem(path: &[&str], text: String) -> Problem {
         .helping("the project is restricted: see its restricted.* keys")
 }
 
+/// The first and the last number of `1000` or `1000-1999`.
+fn id_range(text: &str) -> Option<(u32, u32)> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    first.trim().parse().ok().zip(last.trim().parse().ok())
+}
+
 struct Restrictions<'a>(&'a Config);
 
 impl Restrictions<'_> {
@@ -115,13 +143,13 @@ impl Restrictions<'_> {
         self.0.value(&format!("restricted.{name}")) == Some("allow")
     }
 
-    fn of_key(&self, key: &str, value: &str) -> Option<String> {
+    fn of_key(&self, key: &str, value: &str, goes_low: bool) -> Option<String> {
         let is_on = value::read_bool(value) == Some(true);
         let forbidden = |what: &str| Some(format!("Invalid value {value:?} for config {key:?}: {what}"));
         let privilege = self.0.value("restricted.containers.privilege").unwrap_or("unprivileged");
-        let goes_low = self.allows("containers.lowlevel") && self.allows("virtual-machines.lowlevel");
         let names_interface = key.starts_with("volatile.") && key.ends_with(".host_name");
-        if (LOW_LEVEL.contains(&key) || names_interface) && !goes_low {
+        if (LOW_LEVEL.contains(&key) || names_interface) && !goes_low && !(key == "raw.idmap" && self.grants_ids(value))
+        {
             return Some(format!("Use of low-level config {key:?} is forbidden"));
         }
         match key {
@@ -137,6 +165,19 @@ impl Restrictions<'_> {
             }
             _ => None,
         }
+    }
+
+    /// Whether `restricted.idmap.uid` and `restricted.idmap.gid` list every ID of the host that a `raw.idmap` maps.
+    fn grants_ids(&self, raw_idmap: &str) -> bool {
+        let lists = |key: &str, mappings: &[IdMapping]| {
+            let ranges: Vec<(u32, u32)> =
+                self.0.value(key).unwrap_or_default().split(',').filter_map(id_range).collect();
+            mappings.iter().all(|it| {
+                ranges.iter().any(|(first, last)| *first <= it.outside && it.outside + (it.count - 1) <= *last)
+            })
+        };
+        IdMap::read(raw_idmap)
+            .is_ok_and(|map| lists("restricted.idmap.uid", &map.users) && lists("restricted.idmap.gid", &map.groups))
     }
 
     fn intercepts(&self) -> bool {
@@ -250,6 +291,30 @@ mod tests {
         ] {
             let project: Vec<_> = project.into_iter().collect();
             assert_eq!(allowed(&project, key, value), expected, "{project:?} {key}={value}");
+        }
+    }
+
+    #[test]
+    fn raw_idmap_may_map_the_ids_that_the_project_lists() {
+        let project = [("restricted.idmap.uid", "1000, 2000-2009"), ("restricted.idmap.gid", "1000")];
+        for (map, expected) in [
+            ("both 1000 0", true),
+            ("uid 2000-2009 0-9\ngid 1000 0", true),
+            ("uid 2000-2010 0-10", false),
+            ("both 2000 0", false),
+            ("uid 1000 0\ngid 0 0", false),
+            ("uid 1000", false),
+        ] {
+            assert_eq!(found(&project, &[("raw.idmap", map)], &[]).is_empty(), expected, "{map}");
+        }
+    }
+
+    #[test]
+    fn a_container_needs_no_permission_for_virtual_machines() {
+        let config: Config = [("raw.lxc", "x")].into_iter().collect();
+        for (key, expected) in [("restricted.containers.lowlevel", 0), ("restricted.virtual-machines.lowlevel", 1)] {
+            let project: Config = [("restricted", "true"), (key, "allow")].into_iter().collect();
+            assert_eq!(forbidden_in_container(&project, &config, &BTreeMap::new()).len(), expected, "{key}");
         }
     }
 
