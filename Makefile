@@ -165,10 +165,10 @@ interop: packages toolchain
 	cargo test --test cluster real_lxd -- --ignored
 
 # Other people's clients: pylxd, Ansible, schemathesis on /1.0/openapi.json, and `lxc` side by side with a real LXD. Needs root and
-# some minutes. ONLY=pylxd runs one of them; EXAMPLES and SEED are the knobs of schemathesis.
+# some minutes. ONLY=pylxd runs one of them; EXAMPLES and SEED are the knobs of schemathesis. With PROGRAM=FILE, nothing is built.
 clients: PACKAGES += lxd openssl python3-venv
 clients: packages toolchain
-	cargo build
+	[ -n "$(PROGRAM)" ] || cargo build
 	[ -d target/clients ] || python3 -m venv target/clients
 	target/clients/bin/pip install --quiet --no-compile --requirement tests/clients/requirements.txt
 	target/clients/bin/python -W ignore::ResourceWarning -m unittest discover --verbose --start-directory tests/clients --pattern 'test_*$(ONLY)*.py'

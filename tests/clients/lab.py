@@ -5,7 +5,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "bench"))
 import cluster
 
-cluster.BIN = str(HERE.parents[1] / "target/debug/seedbed")
+cluster.BIN = str(HERE.parents[1] / (os.environ.get("PROGRAM") or "target/debug/seedbed"))
 SEEDBED = {**cluster.SEEDBED, "name": "seedbed"}
 IMAGINED = {**SEEDBED, "start_cmd": SEEDBED["start_cmd"].replace(" daemon ", " daemon --host fake ")}
 # `ip netns exec` would hide the cgroups, and LXD needs a /sys that shows the interfaces of its namespace.

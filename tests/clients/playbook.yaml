@@ -4,8 +4,8 @@
   vars:
     url: "unix:{{ lookup('env', 'LXD_DIR') }}/unix.socket"
   tasks:
-  - community.general.lxd_project: {url: "{{ url }}", name: shop, description: for sale}
-  - community.general.lxd_profile: {url: "{{ url }}", name: small, config: {limits.memory: 128MiB}}
+  - community.general.lxd_project: {url: "{{ url }}", name: shop, description: "{{ owner | default('me') }} sells"}
+  - community.general.lxd_profile: {url: "{{ url }}", name: small, config: {limits.memory: "{{ memory | default('128MiB') }}"}}
   - community.general.lxd_container:
       url: "{{ url }}"
       name: web
@@ -13,7 +13,7 @@
       target: node2
       source: {type: image, alias: busybox}
       profiles: [default, small]
-      config: {user.owner: me}
+      config: {user.owner: "{{ owner | default('me') }}"}
 
 # The image has no Python, so these are the tasks that need none. `script` sends a file.
 - name: The connection reaches the container through another member

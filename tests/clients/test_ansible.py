@@ -18,3 +18,14 @@ class Ansible(unittest.TestCase):
             ]:
                 self.assertIn(f"changed={changed}", play(f"-e state={state} --skip-tags inside"))
                 self.assertEqual(lab.ok(node, "lxc list -f csv -c sL,limits.memory"), listed)
+
+    def test_a_playbook_changes_what_it_has_made(self):
+        with lab.formed(lab.SEEDBED) as cluster:
+            node = cluster.nodes[0]
+            play = f"ansible-playbook -i web, {lab.HERE}/playbook.yaml -e state=started --skip-tags inside"
+            lab.ok(node, f"lxc image import {cluster.image} --alias busybox")
+            lab.ok(node, play)
+            for changed in [3, 0]:
+                self.assertIn(f"changed={changed}", lab.ok(node, f"{play} -e memory=96MiB -e owner=shop"))
+            self.assertEqual(lab.ok(node, "lxc list -f csv -c s,limits.memory,user.owner"), "RUNNING,96MiB,shop\n")
+            self.assertIn("description: shop sells", lab.ok(node, "lxc project show shop"))
