@@ -46,7 +46,7 @@ fn commands(words: &[&str], body: &mut String) {
     let is_shared = |part: &&str| part.starts_with("Options of every command") || part.starts_with("Exit codes");
     let parts: Vec<&str> = help.trim_end().split("\n\n").filter(|part| words.is_empty() || !is_shared(part)).collect();
     let (level, name) = ("#".repeat(words.len().clamp(1, 2) + 1), [&["seedbed"], words].concat().join(" "));
-    writeln!(body, "{level} {name}\n\n```text\n{}\n```\n", parts.join("\n\n")).unwrap();
+    writeln!(body, "{level} {name}\n\n```text\n{}\n```\n", parts.join("\n\n")).expect("a string takes any text");
     let is_list =
         |part: &&&str| !["Options", "Arguments", "Example", "Exit", "Usage"].iter().any(|it| part.starts_with(it));
     let lines = parts.iter().skip(1).filter(is_list).flat_map(|part| part.lines().skip(1));
@@ -87,10 +87,10 @@ fn type_of(field: &Value) -> String {
 fn fields(path: &str, object: &Value, body: &mut String) {
     let Some(all) = object["properties"].as_object().or(object["items"]["properties"].as_object()) else { return };
     let title = if path.is_empty() { "Sections".to_owned() } else { format!("`{path}`") };
-    writeln!(body, "## {title}\n\n| Field | Value | Meaning |\n|---|---|---|").unwrap();
+    writeln!(body, "## {title}\n\n| Field | Value | Meaning |\n|---|---|---|").expect("a string takes any text");
     for (name, field) in all {
         let meaning = field["description"].as_str().or(field["items"]["description"].as_str()).unwrap_or_default();
-        writeln!(body, "| `{name}` | {} | {} |", type_of(field), cell(meaning)).unwrap();
+        writeln!(body, "| `{name}` | {} | {} |", type_of(field), cell(meaning)).expect("a string takes any text");
     }
     body.push('\n');
     for (name, field) in all.iter().filter(|(name, _)| *name != "config") {
