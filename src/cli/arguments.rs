@@ -14,7 +14,7 @@ use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{Kind, Resource as _};
 use seedbed_lite::command::ManifestVerb;
 use seedbed_lite::global::Global;
-use seedbed_lite::{explain, schema};
+use seedbed_lite::{explain, migrate, schema};
 use seedbed_model::program::full_version;
 use seedbed_terminal::process::exit_codes;
 use seedbed_terminal::screen::with_list_options;
@@ -108,6 +108,8 @@ pub enum Verb {
     Backup(backup::BackupArgs),
     /// Make an image of an instance or a snapshot
     Publish(publish::PublishArgs),
+    /// Bring an LXD or Incus over: its configuration, images, volumes and containers
+    Migrate(migrate::MigrateArgs),
     /// Manage the members
     Cluster(cluster::ClusterArgs),
     /// Manage the configuration of the server and of instances

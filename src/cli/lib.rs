@@ -96,6 +96,7 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Move(args) => command::copy::relocate(&args, session).await,
             Verb::Backup(args) => command::backup::run(&args, session).await,
             Verb::Publish(args) => command::publish::run(&args, session).await,
+            Verb::Migrate(args) => seedbed_lite::migrate::run(&args, session).await,
             Verb::Rename(args) => command::copy::rename(&args, session).await,
             Verb::Cluster(args) => command::cluster::run(&args, session).await,
             Verb::Config(args) => command::config::run(&args, session).await,

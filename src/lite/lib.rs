@@ -8,6 +8,7 @@ pub mod duration;
 pub mod explain;
 pub mod follow;
 pub mod global;
+pub mod migrate;
 mod output;
 mod parallel;
 pub mod remote;

@@ -34,6 +34,7 @@ mod view;
 mod write;
 
 pub use events::{ServerChange, ServerEvents};
+pub use paths::{below_object, of_collection};
 pub use records::lease::ServerLock;
 pub use target::LxdTarget;
 

@@ -76,6 +76,17 @@ impl LxdTarget {
         last.as_ref().map_or(Ok(Vec::new()), |last| view::finish_export(desired, &last.snapshot).map_err(client_error))
     }
 
+    /// All objects as [`Target::read`] gives them, and the answers of the server that they are made of.
+    ///
+    /// # Errors
+    /// When the server cannot be read.
+    pub async fn read_whole(&self) -> Result<(ObjectsReply, ServerSnapshot), ClientError> {
+        let snapshot = self.link.snapshot().await?;
+        let reply = view::reply(&snapshot, &[]).map_err(client_error)?;
+        *self.last.lock() = Some(LastRead { snapshot: snapshot.clone(), at: None, planned: Vec::new() });
+        Ok((reply, snapshot))
+    }
+
     fn keep(&self, snapshot: ServerSnapshot, planned: Vec<Key>) {
         *self.last.lock() = Some(LastRead { snapshot, at: Some(Instant::now()), planned });
     }

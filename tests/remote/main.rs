@@ -11,6 +11,7 @@ mod images;
 mod instances;
 mod laws;
 mod members;
+mod migration;
 mod ovn;
 mod ownership;
 mod pitfalls;

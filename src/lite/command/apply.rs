@@ -134,7 +134,7 @@ fn reason(text: &str) -> Result<String, String> {
 }
 
 // Only a person at a terminal is asked. A script has decided before.
-fn is_wanted() -> bool {
+pub(crate) fn is_wanted() -> bool {
     if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
         return true;
     }

@@ -135,7 +135,7 @@ fn partly_defined(reply: &ObjectsReply) -> Vec<(Key, String)> {
     reply.objects.iter().filter(is_partly).map(remark).collect()
 }
 
-fn exported(reply: ObjectsReply) -> ExportedManifest {
+pub(crate) fn exported(reply: ObjectsReply) -> ExportedManifest {
     let ObjectsReply { revision, objects, hidden, .. } = reply;
     let objects = objects.into_iter().map(|object| (object.key.clone(), object)).collect();
     let mut export = export(&ClusterState { revision, objects });

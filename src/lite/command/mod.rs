@@ -2,7 +2,7 @@
 
 mod adopt;
 mod against;
-mod apply;
+pub(crate) mod apply;
 mod confirm;
 mod drift;
 pub mod export;
