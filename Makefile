@@ -138,6 +138,7 @@ test-remote: packages toolchain lxd
 	tests/remote/install-incus
 	for server in lxd-1 incus-1; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored --skip members:: || exit 1; done
 	for server in lxd-3 incus-2; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored || exit 1; done
+	cargo test --test cluster the_client_of_incus -- --ignored
 
 # Profiles on a real LXD, beside the bare API calls, a loop of `lxc` and Ansible. Needs root and some minutes.
 bench-remote: PACKAGES += ansible python3 time

@@ -60,6 +60,7 @@ fn inside(one: &At) -> Vec<Endpoint> {
         files.get("Read a file, a link or a directory").query(&path).returns::<Vec<String>>().media(BYTES),
         files.post("Write a file; X-LXD-* give type, uid, gid and mode").query(&path).takes_bytes().done(),
         files.delete("Delete a file").query(&path).done(),
+        one.join("sftp").get("With `Upgrade: sftp`, speak SFTP about the files").upgrade(),
         one.join("logs").get("List the logs").returns::<Vec<String>>(),
         log.get("Read a log").media(BYTES),
         log.delete("Delete a log").done(),

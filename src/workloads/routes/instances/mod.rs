@@ -9,6 +9,7 @@ mod metadata;
 mod moving;
 mod one;
 mod rebuild;
+mod sftp;
 mod snapshots;
 mod state;
 
@@ -53,6 +54,7 @@ fn below(all: &'static str) -> Router<WorkloadRouteState> {
         .route(&inner("exec"), post(exec::exec))
         .route(&inner("console"), get(logs::console).post(exec::console).delete(logs::clear_console))
         .route(&inner("files"), get(files::read).post(files::write).delete(files::remove))
+        .route(&inner("sftp"), get(sftp::open))
         .route(&inner("metadata"), get(metadata::show).put(metadata::replace).patch(metadata::replace))
         .route(
             &inner("metadata/templates"),

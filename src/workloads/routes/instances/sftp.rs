@@ -1,0 +1,44 @@
+//! `GET /1.0/instances/NAME/sftp`: turns the connection into an SFTP session for the files of an instance, running or not.
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::StatusCode;
+use axum::http::header::{CONNECTION, UPGRADE};
+use axum::response::{IntoResponse as _, Response};
+use hyper_util::rt::TokioIo;
+
+use super::{Here, InstanceRequest, on_its_member};
+use seedbed_api::ApiError;
+use seedbed_kinds::instance::machine_name;
+
+const PROTOCOL: &str = "sftp";
+
+/// Opens a session. It ends when its client is no longer trusted.
+pub async fn open(parts: InstanceRequest, request: Request) -> Result<Response, ApiError> {
+    on_its_member(parts, request, open_here).await
+}
+
+async fn open_here(Here { server, caller, instance, .. }: Here, request: Request) -> Result<Response, ApiError> {
+    if request.headers().get(UPGRADE).is_none_or(|protocol| protocol != PROTOCOL) {
+        return Err(ApiError::bad_request("Missing or invalid upgrade header"));
+    }
+    // Access control takes a `GET` for a request that changes nothing.
+    if server.peers.is_isolated {
+        return Err(ApiError::conflict("this is a copy of a backup, made for inspection: it has no SFTP sessions"));
+    }
+    if !server.host.containers.has_sftp() {
+        return Err(ApiError::new(501, "the simulated host has no SFTP: use `seedbed file` or `lxc file`"));
+    }
+    let upgrade = hyper::upgrade::on(request);
+    tokio::spawn(async move {
+        let Ok(connection) = upgrade.await else { return };
+        let (name, (requests, replies)) = (machine_name(&instance.key), tokio::io::split(TokioIo::new(connection)));
+        tokio::select! {
+            ended = server.host.containers.serve_sftp(&name, Box::pin(requests), Box::pin(replies)) => {
+                ended.unwrap_or_else(|error| tracing::debug!(%error, "an SFTP session broke off"));
+            }
+            () = server.trust.until_untrusted(&caller, &server.replica) => {}
+        }
+    });
+    Ok((StatusCode::SWITCHING_PROTOCOLS, [(CONNECTION, "Upgrade"), (UPGRADE, PROTOCOL)], Body::empty()).into_response())
+}
