@@ -160,7 +160,8 @@ fn for_all_members(draft: &mut MigrationDraft, (key, mut declared): (&Key, Decla
     own.values_mut().for_each(|config| config.retain(|name, _| !stays(name)));
     if *key == Key::server() {
         let mut config = declared.spec.config();
-        left.extend(config.0.extract_if(.., |name, _| name.starts_with("cluster.")).map(|(name, _)| name));
+        left.extend(config.keys().filter(|name| name.starts_with("cluster.")).cloned());
+        config.retain(|name, _| !left.contains(name));
         declared.spec.set_config(&config);
     }
     left.sort();
