@@ -1,5 +1,7 @@
 //! `seedbed migrate` from the real server to a real daemon, which has a network of its own.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use crate::server::{Process, Server, assert_has, eventually, with};
@@ -92,6 +94,17 @@ fn state_of(server: &Server) -> (String, Vec<Value>) {
     (server.sh(script), instances)
 }
 
+/// The metrics of `web` that have LXD's names, each with the names of its labels.
+fn series(metrics: &str) -> BTreeSet<String> {
+    let of_web = metrics.lines().filter(|line| line.starts_with("lxd_") && line.contains("name=\"web\""));
+    let shape = |(name, labels): (&str, &str)| {
+        let names: BTreeSet<&str> = labels.split(',').filter_map(|label| Some(label.split_once('=')?.0)).collect();
+        // LXD 5.0.2 leaves `type` out for file systems.
+        format!("{name} {:?}", Vec::from_iter(names.into_iter().filter(|label| *label != "type")))
+    };
+    of_web.filter_map(|line| line.split_once('{')).map(shape).collect()
+}
+
 #[test]
 fn containers_come_over_with_their_files_snapshots_volumes_and_addresses() {
     with(|server| {
@@ -108,6 +121,7 @@ fn containers_come_over_with_their_files_snapshots_volumes_and_addresses() {
             lxc query -X POST --wait -d '{\"name\": \"early\"}' /1.0/storage-pools/data/volumes/custom/home/snapshots
             lxc exec web -- sh -ec 'echo late > /root/data; echo later > /srv/more'");
         let late = server.sh(&format!("lxc exec web -- sh -c '{DESCRIBE}'"));
+        let measured = series(&server.sh("lxc query /1.0/metrics"));
         let (old, new) = (server.get("/1.0/instances/web"), Destination::start(server));
 
         let ahead = new.migrate(0, "--dry-run");
@@ -135,6 +149,10 @@ fn containers_come_over_with_their_files_snapshots_volumes_and_addresses() {
         assert_eq!(new.get("/1.0/images/aliases/busybox")["target"], old["config"]["volatile.base_image"]);
         assert_eq!(new.get("/1.0")["config"]["user.site"], "old");
         new.run("plan migration");
+        // Incus has other names. Which block devices a container has touched is left to chance.
+        let ours = series(&server.sh("curl -s --unix-socket new/unix.socket http://new/1.0/metrics"));
+        let lacking: Vec<_> = measured.difference(&ours).filter(|it| !it.starts_with("lxd_disk_")).collect();
+        assert!(lacking.is_empty() && (server.is_incus || measured.len() > 20), "{lacking:?} of {measured:?}");
 
         for line in ["stop web", "restore web early", "storage volume restore data home early", "start web"] {
             new.run(line);

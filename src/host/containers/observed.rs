@@ -1,5 +1,7 @@
 //! The observed state of containers, and what they use.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::id_range::IdRange;
@@ -115,6 +117,40 @@ pub struct MemoryUse {
     pub peak: u64,
     /// Swapped out now.
     pub swap: u64,
+}
+
+/// What a running container uses, in the detail of metrics.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ContainerUsage {
+    /// For each processor, the nanoseconds in user mode and in the kernel. Where the kernel has only sums, there is one.
+    pub cpu_ns: Vec<[u64; 2]>,
+    /// How many processes and threads it has.
+    pub processes: u64,
+    /// Its memory.
+    pub memory: MemoryUse,
+    /// The most memory that it may use, in bytes: its limit, or all that the machine has.
+    pub memory_max: u64,
+    /// The kinds of memory in bytes, by the names that `memory.stat` has in version 2 of control groups.
+    pub memory_kinds: BTreeMap<String, u64>,
+    /// For each interface: the bytes, packets, errors and drops that it has received, and then those that it has sent.
+    pub interfaces: BTreeMap<String, [u64; 8]>,
+    /// For each block device: the bytes read and written, and the numbers of reads and of writes.
+    pub disks: BTreeMap<String, [u64; 4]>,
+    /// The file systems of its root and its disks.
+    pub file_systems: Vec<FileSystemUsage>,
+}
+
+/// The space of a file system that a container has.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FileSystemUsage {
+    /// Where the container has it.
+    pub path: String,
+    /// What the machine has mounted.
+    pub device: String,
+    /// Its type: `ext4`.
+    pub kind: String,
+    /// Its size, its free space, and what is available of that to others than root, in bytes.
+    pub bytes: [u64; 3],
 }
 
 /// What is written down while a container runs.

@@ -62,6 +62,9 @@ fn check_head(
         (Permission::Anybody, _)
         | (Permission::Metrics, AccessScope::Metrics)
         | (Permission::Filtered, AccessScope::Projects(_)) => Ok(()),
+        (Permission::Metrics, AccessScope::Projects(projects) | AccessScope::ProjectMetrics(projects)) => {
+            AccessScope::Projects(projects.clone()).require(query.project().as_str())
+        }
         (Permission::Project(name), _) => scope.require(&name),
         (Permission::Activity, _) => scope.require(query.project().as_str()),
         (Permission::Objects(_), _) if request.method().is_safe() => scope.require(query.project().as_str()),

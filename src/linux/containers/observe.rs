@@ -1,9 +1,13 @@
 //! The observed state of containers, from their records and their processes.
 
+mod file_systems;
+
 use super::pause;
 use super::record::{Folder, Running};
 use super::{LinuxContainers, interfaces, power};
-use seedbed_host::{ContainerMedium, ContainerState, DesiredContainer, HostError, ObservedContainer, Power};
+use seedbed_host::{
+    ContainerMedium, ContainerState, ContainerUsage, DesiredContainer, HostError, ObservedContainer, Power,
+};
 
 impl LinuxContainers {
     pub(super) fn power(&self, running: Option<Running>) -> Power {
@@ -63,6 +67,19 @@ impl LinuxContainers {
             memory: self.cgroups.memory_of(pid),
             links: links?,
         })
+    }
+
+    pub(super) async fn usage_now(&self, name: &str) -> Result<Option<ContainerUsage>, HostError> {
+        let folder = Folder::of(&self.state, name)?;
+        let (Some(running), Some(desired)) = (folder.running(), folder.desired()) else { return Ok(None) };
+        let (cgroups, state) = (self.cgroups.clone(), self.state.clone());
+        // The file system of a disk may be slow to answer.
+        let measured = tokio::task::spawn_blocking(move || {
+            let usage = cgroups.usage_of(running.init.pid);
+            let is_its_own = running.init.runs();
+            is_its_own.then(|| ContainerUsage { file_systems: file_systems::of(&state, &desired), ..usage })
+        });
+        measured.await.map_err(|cause| HostError::passing(format!("measure the container `{name}`"), "Panicked", cause))
     }
 }
 

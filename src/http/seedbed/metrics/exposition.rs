@@ -35,7 +35,7 @@ impl Collector for Families {
 fn write(family: &MetricFamily, encoder: &mut DescriptorEncoder) -> fmt::Result {
     let sort = match family.figures {
         Figures::Gauge(_) => MetricType::Gauge,
-        Figures::Counter(_) => MetricType::Counter,
+        Figures::Counter(_) | Figures::Seconds(_) => MetricType::Counter,
         Figures::Histogram(_) => MetricType::Histogram,
     };
     // The library adds the full stop.
@@ -47,6 +47,9 @@ fn write(family: &MetricFamily, encoder: &mut DescriptorEncoder) -> fmt::Result 
             false => to.encode_family(labels)?.encode_gauge(value),
         }),
         Figures::Counter(figures) => figures.iter().try_for_each(|(labels, value)| {
+            to.encode_family(labels)?.encode_counter(value, None::<&Exemplar<NoLabelSet, f64>>)
+        }),
+        Figures::Seconds(figures) => figures.iter().try_for_each(|(labels, value)| {
             to.encode_family(labels)?.encode_counter(value, None::<&Exemplar<NoLabelSet, f64>>)
         }),
         Figures::Histogram(figures) => figures.iter().try_for_each(|(labels, timing)| {

@@ -58,6 +58,8 @@ pub enum Figures {
     Gauge(Vec<(Labels, f64)>),
     /// Values that only grow.
     Counter(Vec<(Labels, u64)>),
+    /// Times in seconds that only grow.
+    Seconds(Vec<(Labels, f64)>),
     /// Distributions of durations.
     Histogram(Vec<(Labels, DurationHistogram)>),
 }
@@ -69,12 +71,17 @@ pub fn families(snapshot: &MetricsInput) -> Vec<MetricFamily> {
     all.extend(of_objects(snapshot));
     all.extend(of_confirmation(snapshot));
     all.extend(of_work(&snapshot.tally));
-    all.retain(|family| match &family.figures {
-        Figures::Gauge(figures) => !figures.is_empty(),
+    all.retain(has_samples);
+    all
+}
+
+/// Whether there is anything to show of a family.
+pub fn has_samples(family: &MetricFamily) -> bool {
+    match &family.figures {
+        Figures::Gauge(figures) | Figures::Seconds(figures) => !figures.is_empty(),
         Figures::Counter(figures) => !figures.is_empty(),
         Figures::Histogram(figures) => !figures.is_empty(),
-    });
-    all
+    }
 }
 
 fn of_member(snapshot: &MetricsInput) -> Vec<MetricFamily> {

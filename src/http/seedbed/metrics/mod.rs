@@ -6,6 +6,7 @@
 mod activity;
 mod exposition;
 pub mod figures;
+mod instances;
 mod members;
 mod pools;
 #[cfg(test)]
@@ -20,9 +21,12 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 
 use self::exposition::text;
-use self::figures::MetricsInput;
+use self::figures::{MetricFamily, MetricsInput};
 use crate::server::frontend::Frontend;
+use crate::server::query::RequestQuery;
 use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::project::Project;
 use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
 use seedbed_model::{Key, ReadSet};
 use seedbed_service::access::caller::Caller;
@@ -39,13 +43,29 @@ fn measured() -> ReadSet {
     ReadSet { keys, kinds: [Key::MEMBER.into()].into(), placed: true, uncreated: true, ..ReadSet::default() }
 }
 
-/// `GET /1.0/metrics`.
+/// `GET /1.0/metrics`. `?project=` selects instances. A certificate that is restricted to projects gets only the instances of those.
 pub async fn show(
     State(frontend): State<Arc<Frontend>>,
     Extension(caller): Extension<Caller>,
+    query: RequestQuery,
 ) -> Result<Response, ApiError> {
-    let server = &frontend.server;
     caller.trusted()?;
+    let allowed = caller.scope().projects();
+    let is_shown = |project: &str| {
+        query.value(Project::WORDS.noun).is_none_or(|named| named == project)
+            && allowed.is_none_or(|all| all.contains(project))
+    };
+    let mut families = if allowed.is_none() { of_member(&frontend).await? } else { Vec::new() };
+    families.extend(instances::families(&frontend.server, is_shown).await?);
+    let text = text(families).map_err(|cause| ApiError::failed(format!("cannot write the metrics: {cause}")))?;
+    let mut response = text.into_response();
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(OPENMETRICS));
+    Ok(response)
+}
+
+/// The metrics of the cluster and of this member.
+async fn of_member(frontend: &Frontend) -> Result<Vec<MetricFamily>, ApiError> {
+    let server = &frontend.server;
     let node = server.replica.node();
     let leadership = node.store.leadership().borrow().clone();
     let outdated = server.replica.outdated();
@@ -71,8 +91,5 @@ pub async fn show(
         families.extend(blocking::block_in_place(|| of_feature(&server.replica))?);
     }
     families.extend(pools::families(server).await?);
-    let text = text(families).map_err(|cause| ApiError::failed(format!("cannot write the metrics: {cause}")))?;
-    let mut response = text.into_response();
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(OPENMETRICS));
-    Ok(response)
+    Ok(families)
 }
