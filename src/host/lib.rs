@@ -49,8 +49,8 @@ pub use containers::{
 };
 #[doc(hidden)]
 pub use containers::{
-    DeviceNode, DeviceQuery, DirectNic, GuestData, GuestSocket, HaltPolicy, IdMap, IdMapping, LiveSettings,
-    NicConnection, RoutedFamily, StartOptions,
+    ContainerUsage, DeviceNode, DeviceQuery, DirectNic, FileSystemUsage, GuestData, GuestSocket, HaltPolicy, IdMap,
+    IdMapping, LiveSettings, NicConnection, RoutedFamily, StartOptions,
 };
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;
@@ -84,6 +84,10 @@ pub type HostFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, HostError>> +
 
 /// Bytes that are read as they come.
 pub type ByteStream = Pin<Box<dyn AsyncRead + Send>>;
+
+/// Takes bytes as they come.
+#[doc(hidden)]
+pub type ByteSink = Pin<Box<dyn tokio::io::AsyncWrite + Send>>;
 
 /// A future that ends when something that the daemon made on the machine was changed or lost.
 pub type Disturbance<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;

@@ -12,7 +12,7 @@ pub use compression::{FileFormat, form, open};
 pub use entries::{ArchiveEntry, Entries, EntryKind};
 pub use image::{parse as parse_metadata, read_metadata};
 pub use layout::{Layout, Section};
-pub use pax::is_taken_along;
+pub use pax::{is_taken_along, record as pax_record};
 pub use sparse::PARTS_MAX;
 pub use writer::{Compressor, Writer};
 

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-use super::{Disturbance, HostFuture, VolumeId};
+use super::{ByteSink, ByteStream, Disturbance, HostFuture, VolumeId};
 
 pub use desired::{Bandwidth, ContainerStep, DesiredContainer, Device, Disk, DiskSource, Nic};
 pub use device_changes::DeviceChanges;
@@ -31,6 +31,8 @@ pub use limits::{Cpus, LimitError, Limits, Memory};
 pub use observed::{
     ContainerEntry, ContainerLog, ContainerMedium, ContainerState, Ending, Engine, MemoryUse, ObservedContainer, Power,
 };
+#[doc(hidden)]
+pub use observed::{ContainerUsage, FileSystemUsage};
 pub use proxy::{Account, Proxy, ProxyMode};
 pub use proxy_address::{NoProxyAddress, Protocol, ProxyAddress, ProxySocket};
 #[doc(hidden)]
@@ -78,6 +80,21 @@ pub trait Containers: Send + Sync {
 
     /// Removes a file, a link or an empty directory of the container, running or not.
     fn delete_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, ()>;
+
+    /// Whether [`serve_sftp`](Self::serve_sftp) answers.
+    fn has_sftp(&self) -> bool {
+        false
+    }
+
+    /// Answers SFTP requests for the files of a container, running or not, until they end. No link leads out of it.
+    fn serve_sftp<'a>(&'a self, _name: &'a str, _requests: ByteStream, _replies: ByteSink) -> HostFuture<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// What a container uses, in detail; `None` when it does not run, and where the machine does not measure it.
+    fn usage<'a>(&'a self, _name: &'a str) -> HostFuture<'a, Option<ContainerUsage>> {
+        Box::pin(async { Ok(None) })
+    }
 
     /// Waits until a container has ended, and it is worth looking at once. A machine that cannot tell waits for ever.
     fn disturbed(&self) -> Disturbance<'_> {

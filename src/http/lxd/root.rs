@@ -53,7 +53,15 @@ pub async fn show(
     // `Environment` is a public struct, which cannot get a field without breaking its users.
     let mut answer = serde_json::json!(answer);
     answer["environment"]["server_commit"] = program::commit().unwrap_or_default().into();
+    for key in config.keys().filter(|key| is_secret(key) && is_of_incus(request.headers())) {
+        answer["config"][key] = "true".into();
+    }
     Ok(ApiResponse::of(&answer)?.tagged(&config).into_response())
+}
+
+/// The client of Incus reads only texts in a configuration. It gets the text `true` for a secret, and sends that back.
+fn is_of_incus(headers: &axum::http::HeaderMap) -> bool {
+    headers.get("user-agent").is_some_and(|agent| agent.as_bytes().starts_with(b"Incus "))
 }
 
 /// `PUT /1.0` unsets the keys that are missing from the body. `PATCH /1.0` keeps them.
@@ -63,7 +71,9 @@ pub async fn replace(
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
     let (head, body) = forwarding::read(request).await?;
-    let given: ServerPut = parse(&body)?;
+    let mut given: ServerPut = parse(&body)?;
+    let hidden = given.config.iter_mut().filter(|(key, value)| is_secret(key) && *value == "true");
+    hidden.filter(|_| is_of_incus(&head.headers)).for_each(|(_, value)| *value = true.into());
     let me = server.replica.node().name.clone();
     let member = query.target().unwrap_or_else(|| me.clone());
     let is_patch = head.method == Method::PATCH;

@@ -50,6 +50,7 @@ enum Outcome {
     Operation,
     Media(&'static str),
     Websocket,
+    Upgrade,
 }
 
 /// A path below `/1.0`, from which its endpoints are made.
@@ -163,6 +164,11 @@ impl Endpoint {
         self.or(Outcome::Websocket)
     }
 
+    /// It switches to another protocol.
+    pub fn upgrade(self) -> Self {
+        self.or(Outcome::Upgrade)
+    }
+
     fn or(mut self, outcome: Outcome) -> Self {
         self.outcomes.push(outcome);
         self
@@ -208,6 +214,7 @@ impl Outcome {
                 ("202", "Begun", Some((JSON, envelope("async", &generator.subschema_for::<Operation>()))))
             }
             Self::Websocket => ("101", "The websocket is open", None),
+            Self::Upgrade => ("101", "The protocol is switched", None),
         };
         responses[status]["description"] = json!(meaning);
         if let Some((media_type, content)) = content {

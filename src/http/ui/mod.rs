@@ -121,7 +121,7 @@ fn visit_of(site: &Site, visitor: Visitor, path: &str, fields: Fields) -> Visit 
         projects: match scope {
             AccessScope::Everything => None,
             AccessScope::Projects(projects) => Some(projects),
-            AccessScope::Metrics => Some(Default::default()),
+            AccessScope::Metrics | AccessScope::ProjectMetrics(_) => Some(Default::default()),
         },
         display_time: DisplayTime::utc(replica.now()),
         path: percent_decode_str(below).decode_utf8_lossy().into_owned(),

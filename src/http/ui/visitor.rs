@@ -46,7 +46,7 @@ impl Visitor {
         let server = &frontend.server;
         let is_open = |secret: &String| frontend.sessions.caller(secret, self.address, Instant::now()).is_some();
         matches!(self.caller, Caller::Local { .. } | Caller::Client { .. })
-            && *self.caller.scope() != AccessScope::Metrics
+            && matches!(self.caller.scope(), AccessScope::Everything | AccessScope::Projects(_))
             && self.session.as_ref().is_none_or(is_open)
             && server.trust.is_still_trusted(&self.caller, &server.replica)
     }

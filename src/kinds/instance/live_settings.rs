@@ -116,6 +116,10 @@ fn guest_data(local: &Local<InstanceSpec>, all: Expanded, container: &DesiredCon
 
 /// As in LXD, the ID changes with a copy, a rename, the keys of cloud-init and the names of the interfaces.
 fn instance_id(local: &Local<InstanceSpec>, all: &Expanded, container: &DesiredContainer) -> String {
+    // A container from another server keeps its ID, or cloud-init would set it up again.
+    if let Some(id) = all.config.value("volatile.cloud-init.instance-id") {
+        return id.to_owned();
+    }
     let keys = GuestData::PREFIXES.iter().flat_map(|prefix| CLOUD_INIT_KEYS.map(|key| format!("{prefix}{key}")));
     let keys: BTreeMap<String, &str> = keys.filter_map(|key| all.config.value(&key).map(|it| (key, it))).collect();
     let interfaces: Vec<&str> = container.nics().map(|nic| nic.name.as_str()).collect();

@@ -43,7 +43,11 @@ impl InstanceSpec {
     /// The instance with the configuration of a snapshot, and with the request to restore its files.
     #[must_use]
     pub fn restored(&self, snapshot: &Snapshot, request: Revision) -> Self {
+        // An imported snapshot has none of these.
+        let mut identity = self.config.clone();
+        identity.retain(|key, _| key.starts_with("volatile.") && (key.ends_with(".hwaddr") || key.ends_with("-id")));
         Self {
+            config: identity.overlaid(&snapshot.instance.config),
             state: self.state,
             stop: self.stop,
             snapshots: self.snapshots.clone(),

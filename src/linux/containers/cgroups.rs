@@ -1,5 +1,7 @@
 //! Control groups, in both versions and in the mixture of both: limits, what is used, and whether a container is frozen.
 
+mod usage;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

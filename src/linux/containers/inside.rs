@@ -1,6 +1,7 @@
 //! The files of a container, as it sees them itself while it runs, and as they are on disk while it does not. The kernel resolves
 //! every path within the container's root: no link leads out.
 
+pub mod sftp;
 pub mod upload;
 
 use std::ffi::OsStr;

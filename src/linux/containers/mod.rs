@@ -320,6 +320,19 @@ impl Containers for LinuxContainers {
         })
     }
 
+    fn has_sftp(&self) -> bool {
+        true
+    }
+
+    fn serve_sftp<'a>(&'a self, name: &'a str, from: ByteStream, to: seedbed_host::ByteSink) -> HostFuture<'a, ()> {
+        let doing = format!("serve the files of the container `{name}`");
+        Box::pin(async move { inside::sftp::serve(|| self.inside(name, &doing), (from, to), &doing).await })
+    }
+
+    fn usage<'a>(&'a self, name: &'a str) -> HostFuture<'a, Option<seedbed_host::ContainerUsage>> {
+        Box::pin(self.usage_now(name))
+    }
+
     fn disturbed(&self) -> Disturbance<'_> {
         Box::pin(self.exit_watch.next())
     }

@@ -78,9 +78,6 @@ pub(super) fn parsed(der: &[u8]) -> Result<PeerCertificate, ApiError> {
 /// # Errors
 /// 404 for a missing project: whoever made one of that name later would share it without knowing.
 pub fn check_scope(store: &Store, spec: &CertificateSpec) -> Result<Vec<Expect>, ApiError> {
-    if spec.restricted && spec.usage == CertificateUsage::Metrics {
-        return Err(ApiError::bad_request("metrics are not kept apart by project: leave --restricted out"));
-    }
     let referring = |name: &String| {
         let project = store.get(&Project::key(name)).map_err(store_failed)?;
         let project = project.ok_or_else(|| ApiError::not_found(format!("Project {name:?} not found")))?;

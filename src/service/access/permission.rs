@@ -71,6 +71,7 @@ fn is_of_instances(rest: &[&str]) -> bool {
         rest,
         [] | [_]
             | [_, "state" | "exec" | "console" | "files" | "logs" | "metadata" | "rebuild" | "snapshots" | "backups"]
+            | [_, "sftp"]
             | [_, "logs" | "snapshots" | "backups", _]
             | [_, "metadata", "templates"]
             | [_, "backups", _, "export"]

@@ -14,17 +14,19 @@ pub enum AccessScope {
     Projects(BTreeSet<String>),
     /// The metrics.
     Metrics,
+    /// The metrics of the instances in these projects.
+    ProjectMetrics(BTreeSet<String>),
 }
 
 impl AccessScope {
-    /// The scope of a certificate; `None` when it admits no client. Metrics are not kept apart by project, so a
-    /// restricted certificate does not get them.
+    /// The scope of a certificate; `None` when it admits no client.
     pub fn of(spec: &CertificateSpec) -> Option<Self> {
         match (spec.usage, spec.restricted) {
             (CertificateUsage::Client, false) => Some(Self::Everything),
             (CertificateUsage::Client, true) => Some(Self::Projects(spec.projects.iter().cloned().collect())),
             (CertificateUsage::Metrics, false) => Some(Self::Metrics),
-            (CertificateUsage::Metrics, true) | (CertificateUsage::Server, _) => None,
+            (CertificateUsage::Metrics, true) => Some(Self::ProjectMetrics(spec.projects.iter().cloned().collect())),
+            (CertificateUsage::Server, _) => None,
         }
     }
 
@@ -38,7 +40,15 @@ impl AccessScope {
         match self {
             Self::Everything => true,
             Self::Projects(projects) => projects.contains(project),
-            Self::Metrics => false,
+            Self::Metrics | Self::ProjectMetrics(_) => false,
+        }
+    }
+
+    /// The projects that it is restricted to, if it is.
+    pub fn projects(&self) -> Option<&BTreeSet<String>> {
+        match self {
+            Self::Projects(projects) | Self::ProjectMetrics(projects) => Some(projects),
+            Self::Everything | Self::Metrics => None,
         }
     }
 

@@ -4,7 +4,9 @@ mod advisories;
 mod commands;
 mod limits;
 mod renewal;
+mod sftp;
 mod tenants;
+mod usage;
 
 use serde_json::Value;
 

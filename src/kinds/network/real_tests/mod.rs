@@ -18,7 +18,7 @@ use tempfile::TempDir;
 
 use super::NetworkSpec;
 use super::actuator::NetworkActuator;
-use crate::registry::{ActOutcome, Actuator, AnyActuator, Intent, Local, Work};
+use crate::registry::{ActOutcome, AnyActuator, Intent, Local, Work};
 use seedbed_host::{BridgeFacts, BridgeMedium, Host, Lasting, Link, Reach, StepContext};
 use seedbed_linux as linux;
 use seedbed_model::{Config, Key, Revision, Spec};

@@ -21,7 +21,7 @@ const UMASK: u32 = 0o022;
 impl Inside {
     /// The same files, for another thread.
     pub(super) fn duplicate(&self) -> std::io::Result<Self> {
-        Ok(Self { root: self.root.try_clone()?, ..*self })
+        Ok(Self { root: self.root.try_clone()?, ids: self.ids.clone(), ..*self })
     }
 
     /// What is at a path, without opening it.
@@ -102,8 +102,9 @@ impl Inside {
         }
         // A new owner clears the set-user-ID bit, so the mode comes after it. -1 keeps an id, as in chown(2).
         if let Some((uid, gid)) = changes.owner {
-            let [uid, gid] = [uid, gid].map(|id| self.outside(Some(id).filter(|id| *id != u32::MAX)));
-            chownat(file, "", uid?.map(Uid::from_raw), gid?.map(Gid::from_raw), AtFlags::EMPTY_PATH)?;
+            let [uid, gid] = [uid, gid].map(|id| Some(id).filter(|id| *id != u32::MAX));
+            let (uid, gid) = self.outside(uid, gid)?;
+            chownat(file, "", uid.map(Uid::from_raw), gid.map(Gid::from_raw), AtFlags::EMPTY_PATH)?;
         }
         if let Some(mode) = changes.mode {
             chmodat(CWD, own_path(file), Mode::from_raw_mode(mode & 0o7777), AtFlags::empty())?;
