@@ -167,7 +167,8 @@ interop: packages toolchain
 
 # Other people's clients: pylxd, Ansible, schemathesis on /1.0/openapi.json, and `lxc` side by side with a real LXD. Needs root and
 # some minutes. ONLY=pylxd runs one of them; EXAMPLES and SEED are the knobs of schemathesis. With PROGRAM=FILE, nothing is built.
-clients: PACKAGES += lxd openssl python3-venv
+# The daemon of LXD is installed only for the tests that compare with it.
+clients: PACKAGES += $(if $(filter ansible pylxd,$(ONLY)),,lxd)
 clients: packages toolchain
 	[ -n "$(PROGRAM)" ] || cargo build
 	[ -d target/clients ] || python3 -m venv target/clients
