@@ -4,6 +4,7 @@ mod compression;
 mod entries;
 mod image;
 mod layout;
+mod owners;
 mod pax;
 mod sparse;
 mod writer;
@@ -12,7 +13,9 @@ pub use compression::{FileFormat, form, open};
 pub use entries::{ArchiveEntry, Entries, EntryKind};
 pub use image::{parse as parse_metadata, read_metadata};
 pub use layout::{Layout, Section};
-pub use pax::{is_taken_along, record as pax_record};
+#[doc(hidden)]
+pub use owners::{BackupOwners, SHIFT_KEYS};
+pub use pax::is_taken_along;
 pub use sparse::PARTS_MAX;
 pub use writer::{Compressor, Writer};
 

@@ -71,7 +71,7 @@ pub fn is_taken_along(attribute: &str) -> bool {
 }
 
 /// The first record, `LENGTH KEY=VALUE` and a line end, and what follows it. The length is that of the whole record.
-pub fn record(records: &[u8]) -> Option<(&str, &[u8], &[u8])> {
+fn record(records: &[u8]) -> Option<(&str, &[u8], &[u8])> {
     let space = records.iter().position(|byte| *byte == b' ')?;
     let length: usize = std::str::from_utf8(&records[..space]).ok()?.parse().ok()?;
     let (record, rest) = records.split_at_checked(length)?;

@@ -13,7 +13,7 @@ use super::{VolumeContext, change};
 use crate::Doing;
 use crate::background::{TaskContext, in_background};
 use crate::images::{TreeWriter, belongs};
-use seedbed_host::archive::{self, ArchiveEntry, EntryKind, Layout};
+use seedbed_host::archive::{self, ArchiveEntry, BackupOwners, EntryKind, Layout};
 use seedbed_host::transfer::{StreamFormat, VolumeImport, bad_archive};
 use seedbed_host::{ByteStream, HostError, MetadataFile, VolumeKind};
 
@@ -118,7 +118,10 @@ fn unpack(
     // Only one tree is open at a time: there may be more snapshots than files may be open.
     let mut open: Option<(usize, TreeWriter)> = None;
     let mut bytes_left = import.bytes_max;
-    while let Some(entry) = entries.next_entry().map_err(bad_archive)? {
+    let mut owners = BackupOwners::default();
+    while let Some(mut entry) = entries.next_entry().map_err(bad_archive)? {
+        owners.learn(&entry, &mut entries).map_err(bad_archive)?;
+        owners.shift_back(&mut entry);
         let Some((index, entry)) = layout.locate(entry).map_err(bad_archive)? else { continue };
         if !is_kept(&entry, kind)? {
             continue;

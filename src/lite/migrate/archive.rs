@@ -1,7 +1,6 @@
 //! Adapts a backup, which is a tar archive without compression, while it passes from the source to this cluster.
 //!
-//! Its description is replaced by the declaration in the manifests, and the owners of its files are [shifted
-//! back](super::owners).
+//! Its description is replaced by the declaration in the manifests.
 
 use std::io;
 
@@ -13,30 +12,26 @@ use serde_json::{Value, json};
 use tar::Header;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
-use super::owners::{self, BackupOwners};
 use seedbed_client::Body;
+use seedbed_host::archive::SHIFT_KEYS;
 use seedbed_kinds::instance::IMAGE_KEYS;
 use seedbed_model::{Config, Spec, printable_json};
 use seedbed_terminal::failure::Failure;
 
 const BLOCK: usize = 512;
 const CHUNK_BYTES: u64 = 256 << 10;
-/// The largest description of a backup, and of one of its entries.
+/// The largest description of a backup.
 const DESCRIPTION_BYTES_MAX: u64 = 16 << 20;
 const INDEX: &[u8] = b"backup/index.yaml";
 
 /// The rest of an archive.
 struct Entries<R> {
     reader: R,
-    owners: BackupOwners,
-    /// How much of the current entry's content has not passed yet, with its padding.
-    content_bytes: u64,
-    has_ended: bool,
 }
 
-/// The backup for an object that is declared so. The body fails if the backup breaks off, so that no part is taken for the whole.
+/// The backup for an object that is declared so. The import refuses one that breaks off.
 pub async fn adapted(reader: impl AsyncRead + Send + Unpin + 'static, declared: &Spec) -> Result<Body, Failure> {
-    let mut entries = Entries { reader, owners: BackupOwners::default(), content_bytes: 0, has_ended: false };
+    let mut entries = Entries { reader };
     let index = entries.index(declared).await.map_err(|cause| Failure::because("read the backup", &cause))?;
     let rest = stream::try_unfold(entries, async |mut entries| Ok(entries.next().await?.map(|bytes| (bytes, entries))));
     let all = futures_util::StreamExt::chain(stream::iter([Ok(index)]), rest);
@@ -57,37 +52,14 @@ impl<R: AsyncRead + Unpin> Entries<R> {
         let text = String::from_utf8(self.description(&header).await?).map_err(io::Error::other)?;
         // The error would quote the text, which may have secrets.
         let mut index: Value = serde_saphyr::from_str(&text).map_err(|_| io::Error::other("its index is no YAML"))?;
-        self.owners = BackupOwners::of(&index);
         declare(&mut index, declared)?;
         Ok(entry(header, printable_json(&index.to_string()).as_bytes()))
     }
 
     async fn next(&mut self) -> io::Result<Option<Vec<u8>>> {
-        if self.content_bytes > 0 {
-            let count = self.content_bytes.min(CHUNK_BYTES);
-            self.content_bytes -= count;
-            return self.read(count).await.map(Some);
-        }
-        if self.has_ended {
-            return Ok(None);
-        }
-        let mut header = self.header().await?;
-        if header.as_bytes().iter().all(|byte| *byte == 0) {
-            self.has_ended = true;
-            return Ok(Some(vec![0; 2 * BLOCK]));
-        }
-        let mut extended = None;
-        let mut records = Vec::new();
-        if header.entry_type().is_pax_local_extensions() {
-            records = owners::records(&self.description(&header).await?)?;
-            extended = Some(std::mem::replace(&mut header, self.header().await?));
-        }
-        let size = owners::number(&records, "size").map_or_else(|| header.entry_size(), Ok)?;
-        self.content_bytes = size.checked_next_multiple_of(BLOCK as u64).ok_or(io::ErrorKind::InvalidData)?;
-        self.owners.shift_back(&mut header, &mut records)?;
-        let mut bytes = extended.map(|extended| entry(extended, &owners::text(&records))).unwrap_or_default();
-        bytes.extend(header.as_bytes());
-        Ok(Some(bytes))
+        let mut bytes = Vec::new();
+        (&mut self.reader).take(CHUNK_BYTES).read_to_end(&mut bytes).await?;
+        Ok(Some(bytes).filter(|bytes| !bytes.is_empty()))
     }
 
     async fn header(&mut self) -> io::Result<Header> {
@@ -128,7 +100,7 @@ fn declare(index: &mut Value, declared: &Spec) -> io::Result<()> {
         return Err(io::Error::other("its index has a format that this version does not read"));
     };
     let mut config: Config = serde_json::from_value(own.remove("config").unwrap_or_default()).unwrap_or_default();
-    config.retain(|key, _| key.starts_with(IMAGE_KEYS));
+    config.retain(|key, _| key.starts_with(IMAGE_KEYS) || SHIFT_KEYS.contains(&key.as_str()));
     own.insert("config".to_owned(), json!(config.overlaid(&declared.config())));
     own.remove("devices");
     for field in ["description", "devices", "profiles", "ephemeral"] {
@@ -141,52 +113,26 @@ fn declare(index: &mut Value, declared: &Spec) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    const VOLUME: &str = r#"{type: custom, config: {volume: {config: {user.old: a,
-        volatile.idmap.last: '[{"Isuid":true,"Isgid":true,"Hostid":3000000,"Nsid":0,"Maprange":65536}]'}},
-        volume_snapshots: [{name: early, config: {}}]}}"#;
+    const VOLUME: &str = "{type: custom, config: {volume: {config: {user.old: a, volatile.idmap.last: '[]'}}}}";
 
-    fn backup() -> Vec<u8> {
+    #[tokio::test]
+    async fn a_volume_gets_its_declaration_and_keeps_its_id_map_and_its_files() {
+        let large = "x".repeat(600_000);
         let mut archive = tar::Builder::new(Vec::new());
-        let mut add = |path: &str, owner: u64, records: &[(&str, &[u8])], content: &str| {
-            archive.append_pax_extensions(records.iter().copied()).expect("records");
+        for (path, content) in [("backup/index.yaml", VOLUME), ("backup/volume/a", &large)] {
             let mut header = Header::new_ustar();
             header.set_size(content.len() as u64);
-            header.set_uid(owner);
-            header.set_gid(owner);
             archive.append_data(&mut header, path, content.as_bytes()).expect("an entry");
-        };
-        add("backup/index.yaml", 0, &[], VOLUME);
-        add("backup/volume-snapshots/early/a", 3_000_007, &[], "unshifted then");
-        add("backup/volume/a", 3_000_007, &[], "one");
-        add("backup/volume/b", 0, &[("uid", b"3000008"), ("gid", b"3000009")], "two");
-        archive.into_inner().expect("an archive")
-    }
-
-    async fn passed(bytes: Vec<u8>) -> io::Result<Bytes> {
+        }
+        let backup = io::Cursor::new(archive.into_inner().expect("an archive"));
         let declared = serde_json::from_value(json!({"config": {"user.new": "b"}})).expect("a spec");
-        Ok(adapted(io::Cursor::new(bytes), &declared).await.expect("an index").collect().await?.to_bytes())
-    }
+        let bytes = adapted(backup, &declared).await.expect("an index").collect().await.expect("whole").to_bytes();
 
-    #[tokio::test]
-    async fn a_volume_gets_its_declaration_and_the_owners_that_its_containers_saw() {
-        let bytes = passed(backup()).await.expect("whole");
-        let mut found = Vec::new();
-        for entry in tar::Archive::new(&bytes[..]).entries().expect("entries") {
-            let mut entry = entry.expect("an entry");
-            let owner = (entry.header().uid().expect("a uid"), entry.header().gid().expect("a gid"));
-            found.push((owner, io::read_to_string(&mut entry).expect("text")));
-        }
-        let index: Value = serde_json::from_str(&found.remove(0).1).expect("JSON");
-        assert_eq!(index["config"]["volume"]["config"], json!({"user.new": "b"}));
-        let expected = [((3_000_007, 3_000_007), "unshifted then"), ((7, 7), "one"), ((8, 9), "two")];
-        assert_eq!(found, expected.map(|(owner, text)| (owner, text.to_owned())));
-    }
-
-    #[tokio::test]
-    async fn a_backup_that_breaks_off_is_an_error_also_between_two_entries() {
-        let whole = backup();
-        for missing in [2 * BLOCK, 3 * BLOCK, 3 * BLOCK + 7] {
-            assert!(passed(whole[..whole.len() - missing].to_vec()).await.is_err(), "{missing}");
-        }
+        let mut archive = tar::Archive::new(&bytes[..]);
+        let entries = archive.entries().expect("entries");
+        let found: Vec<_> = entries.map(|entry| io::read_to_string(entry.expect("an entry")).expect("text")).collect();
+        let index: Value = serde_json::from_str(&found[0]).expect("JSON");
+        assert_eq!(index["config"]["volume"]["config"], json!({"user.new": "b", "volatile.idmap.last": "[]"}));
+        assert!(found[1..] == [large]);
     }
 }

@@ -19,7 +19,6 @@ mod draft;
 mod images;
 mod meter;
 mod origin;
-mod owners;
 mod report;
 mod sift;
 
