@@ -40,6 +40,54 @@ fn the_reference_of_findings_is_current() {
     assert_current("findings", "Finding codes", &body);
 }
 
+/// A table of the variants of an enum in a source file, with their comments.
+fn variants(file: &str, name: &str, is_lower_case: bool) -> String {
+    let source = std::fs::read_to_string(format!("{}/src/{file}", env!("CARGO_MANIFEST_DIR"))).expect("the source");
+    let (_, rest) = source.split_once(&format!("pub enum {name} {{\n")).expect("the enum");
+    let (mut table, mut meaning) = ("| Name | Meaning |\n|---|---|\n".to_owned(), Vec::new());
+    for line in rest.lines().map(str::trim).take_while(|line| *line != "}").filter(|line| !line.starts_with('#')) {
+        if let Some(text) = line.strip_prefix("/// ") {
+            meaning.push(text);
+            continue;
+        }
+        let word = line.strip_suffix(',').expect("a variant without fields");
+        let word = if is_lower_case { word.to_lowercase() } else { word.to_owned() };
+        table.extend(["| `", &word, "` | ", &std::mem::take(&mut meaning).join(" "), " |\n"]);
+    }
+    table
+}
+
+#[test]
+fn the_reference_of_states_is_current() {
+    let sections = [
+        (
+            "Objects",
+            "The column STATUS of `seedbed status`. It shows `Degraded` for a created object that now fails on a member.",
+            variants("model/object.rs", "Phase", false),
+        ),
+        (
+            "An object on a member",
+            "The columns of the members in `seedbed status`. A state other than `ready` comes with a reason, such as \
+            `MissingTool` or `InterfaceUnfit`, and with a message that says what to do. These reasons are not a closed list: \
+            [Troubleshooting](../errors.md) has the common causes.",
+            variants("status/cell.rs", "State", true),
+        ),
+        (
+            "Conditions of members",
+            "[Member health](../operating/health.md) has the states of members, and what to do about a condition.",
+            variants("model/health/condition.rs", "MemberConditionReason", false),
+        ),
+        ("Sources", "The states in `seedbed source list`.", variants("kinds/source/status.rs", "SourceState", false)),
+        (
+            "Reasons of sources",
+            "The list is closed, so alerts can rely on it.",
+            variants("kinds/source/status.rs", "Reason", false),
+        ),
+    ];
+    let body = sections.map(|(title, text, table)| format!("## {title}\n\n{text}\n\n{table}"));
+    assert_current("states", "States and reasons", &body.join("\n"));
+}
+
 /// The help of a command and of all below it. The options of every command are shown once, at the top.
 fn commands(words: &[&str], body: &mut String) {
     let help = program(&[words, &["--help"]].concat());

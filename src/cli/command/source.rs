@@ -105,7 +105,7 @@ struct AddArgs {
     #[arg(long, value_name = "KEYS", requires = "git")]
     verify_signatures: Option<PathBuf>,
     /// A directory below it that is a layer; may be given several times, the base first
-    #[arg(long = "layer", value_name = "DIR")]
+    #[arg(long = "layer", visible_alias = "overlay", value_name = "DIR")]
     layers: Vec<String>,
     /// A value for ${NAME}; without any, ${ is plain text
     #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable)]

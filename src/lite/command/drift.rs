@@ -28,7 +28,7 @@ pub struct DriftArgs {
     #[arg(long, value_name = "FILE")]
     expect: Option<std::path::PathBuf>,
     /// Take what was changed by hand in this object as declared, until a manifest declares it again
-    #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
+    #[arg(long, visible_alias = "accept", value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
     adopt: Option<Key>,
     /// Apply the last declaration of this object again
     #[arg(long, value_name = "KEY", conflicts_with_all = ["paths", "expect"])]

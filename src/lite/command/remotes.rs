@@ -54,7 +54,7 @@ enum RemoteVerb {
 
 #[derive(Args, Debug)]
 struct AddRemoteArgs {
-    /// Its name
+    /// The name of the remote
     name: String,
     /// https://HOST[:PORT], or the path of a socket
     address: String,

@@ -19,7 +19,7 @@ pub enum RemoteVerb {
     List(InProject),
     /// Take a declaration back; an image that was only there for it is deleted
     Delete {
-        /// Its name
+        /// The name of the image server
         name: String,
         #[command(flatten)]
         place: InProject,

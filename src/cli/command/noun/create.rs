@@ -13,7 +13,7 @@ use seedbed_terminal::failure::Failure;
 /// The arguments of `create`.
 #[derive(Args, Debug)]
 pub struct CreateArgs {
-    /// Its name
+    /// The name of the object
     name: String,
     /// Keys and values
     #[arg(value_name = "KEY=VALUE")]

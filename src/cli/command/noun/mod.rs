@@ -20,23 +20,23 @@ pub use view::{list, show};
 /// The verbs of every noun.
 #[derive(Subcommand, Debug)]
 pub enum NounVerb {
-    /// List all
+    /// List the objects of this kind
     #[command(visible_alias = "ls")]
     List(#[command(flatten)] ScopeArgs),
-    /// Show one with all its keys
+    /// Show an object with all its keys
     Show(Named),
-    /// Show the status of one on every member
+    /// Show the status of an object on every member
     Info(Named),
-    /// Create one, or define it on one member with --target
+    /// Create an object, or define it on one member with --target
     Create(create::CreateArgs),
-    /// Delete one
+    /// Delete an object
     #[command(visible_alias = "rm")]
     Delete(Named),
-    /// Set keys
+    /// Set configuration keys
     Set(change::SetArgs),
-    /// Print the value of one key
+    /// Print the value of a configuration key
     Get(change::KeyArgs),
-    /// Remove keys
+    /// Remove configuration keys
     Unset(change::KeysArgs),
 }
 
@@ -57,7 +57,7 @@ pub struct ScopeArgs {
 /// One object.
 #[derive(Args, Debug)]
 pub struct Named {
-    /// Its name
+    /// The name of the object
     pub name: String,
     /// The member and the project.
     #[command(flatten)]
