@@ -26,7 +26,7 @@ fn an_existing_lxd_is_exported_planned_and_applied() {
     if !lxd_program().exists() {
         return skip("it needs the daemon of LXD, which `make test` unpacks");
     }
-    for open in [|| Page::section("README.md", "If you run LXD or Incus"), || Page::read("docs/remotes.md")] {
+    for open in [|| Page::section("README.md", "If you run LXD or Incus"), || Page::read("docs/first-hour.md")] {
         with(&["10.0.0.5"], |lab| {
             start(lab, &lxd_program());
             let mut page = open();
