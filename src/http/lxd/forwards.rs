@@ -15,15 +15,16 @@ use crate::server::query::RequestQuery;
 use crate::server::requests::ObjectRequest;
 use crate::server::response::{ApiResponse, ApiResult};
 use seedbed_api::{ApiError, paths};
-use seedbed_kinds::Resource as _;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::network_forward::NetworkForward;
+use seedbed_kinds::{Provenance, Resource as _};
 use seedbed_model::Object;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::objects::change::{self, CreateMode, ObjectUpdate};
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::objects::view;
+use seedbed_service::projects::visibility::require_visible;
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
@@ -48,7 +49,7 @@ async fn list((State(server), Extension(caller), Path(network), query): ObjectRe
 
 async fn create((State(server), Extension(caller), Path(network), query): ObjectRequest, body: Bytes) -> ApiResult {
     caller.trusted()?;
-    ObjectPath::new(&Network, query.project(), &network).object(&server.replica.store())?;
+    visible_network(&server, &query, &network)?;
     let mut fields: Map<String, Value> = parse(&body)?;
     let listen = address(fields.get("listen_address").and_then(Value::as_str).unwrap_or_default())?;
     drop_unknown(&NetworkForward, &mut fields);
@@ -100,12 +101,19 @@ fn find((server, caller, Path((network, text)), query): &ForwardRequest) -> Resu
 /// The forwards of a network on all members, with their listen addresses.
 fn of_network(server: &ServerCore, query: &RequestQuery, name: &str) -> Result<Vec<(IpAddr, Object)>, ApiError> {
     let store = server.replica.store();
-    let network = ObjectPath::new(&Network, query.project(), name).object(&store)?.key;
+    let network = visible_network(server, query, name)?.key;
     let with_address = |forward: Object| {
         let (of, listen) = NetworkForward::split(&forward.key)?;
         (of == network.name && forward.key.project == network.project).then_some((listen, forward))
     };
     Ok(store.list(NetworkForward::KIND).map_err(store_failed)?.into_iter().filter_map(with_address).collect())
+}
+
+/// The network, unless the project of the request may not see it.
+fn visible_network(server: &ServerCore, query: &RequestQuery, name: &str) -> Result<Object, ApiError> {
+    let (store, path) = (server.replica.store(), ObjectPath::new(&Network, query.project(), name));
+    require_visible(&store, &path, Provenance::Managed)?;
+    path.object(&store)
 }
 
 fn shown(forward: &Object, listen: IpAddr, is_clustered: bool) -> Value {
