@@ -308,10 +308,7 @@ impl Resource for Instance {
     }
 
     fn forbidden(&self, project: &Config, spec: &InstanceSpec) -> Vec<Problem> {
-        match spec.instance_type() {
-            CONTAINER => restricted::forbidden_in_container(project, &spec.config, &spec.devices),
-            _ => restricted::forbidden(project, &spec.config, &spec.devices),
-        }
+        restricted::forbidden_in_instance(project, spec.instance_type(), &spec.config, &spec.devices)
     }
 
     fn after_recovery(&self, object: &mut Object, _: Timestamp) -> Option<String> {

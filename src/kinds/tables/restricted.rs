@@ -83,13 +83,18 @@ pub fn forbidden(project: &Config, config: &Config, devices: &BTreeMap<String, C
     violations(project, &["containers.lowlevel", "virtual-machines.lowlevel"], config, devices)
 }
 
-/// The same for a container, which needs no permission that is about virtual machines.
-pub(crate) fn forbidden_in_container(
+/// The same for an instance of this type. A container needs no permission that is about virtual machines.
+#[doc(hidden)]
+pub fn forbidden_in_instance(
     project: &Config,
+    instance_type: &str,
     config: &Config,
     devices: &BTreeMap<String, Config>,
 ) -> Vec<Problem> {
-    violations(project, &["containers.lowlevel"], config, devices)
+    match instance_type {
+        "" | "container" => violations(project, &["containers.lowlevel"], config, devices),
+        _ => forbidden(project, config, devices),
+    }
 }
 
 /// `low_level` has the permissions that a low-level key needs.
@@ -314,7 +319,7 @@ mod tests {
         let config: Config = [("raw.lxc", "x")].into_iter().collect();
         for (key, expected) in [("restricted.containers.lowlevel", 0), ("restricted.virtual-machines.lowlevel", 1)] {
             let project: Config = [("restricted", "true"), (key, "allow")].into_iter().collect();
-            assert_eq!(forbidden_in_container(&project, &config, &BTreeMap::new()).len(), expected, "{key}");
+            assert_eq!(forbidden_in_instance(&project, "", &config, &BTreeMap::new()).len(), expected, "{key}");
         }
     }
 

@@ -8,7 +8,7 @@ use seedbed_kinds::cluster_group::{ClusterGroup, naming};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::member::Member;
 use seedbed_kinds::storage_volume::StorageVolume;
-use seedbed_kinds::tables::restricted::{GROUPS, POOLS, allowed_names, forbidden};
+use seedbed_kinds::tables::restricted::{GROUPS, POOLS, allowed_names, forbidden_in_instance};
 use seedbed_model::{ClusterState, Key, MemberName};
 
 /// Everything in a project that it forbids, one sentence each.
@@ -23,7 +23,8 @@ pub fn violated(project: &ProjectContent) -> BTreeSet<String> {
         is_closed.then(|| format!("{key}: its project may not use the storage pool {pool}: see {POOLS}"))
     };
     for (key, instance) in project.instances() {
-        let problems = forbidden(&project.config, &instance.config, &instance.devices);
+        let instance_type = project.state.get(key).map_or("", |it| it.spec.text("type"));
+        let problems = forbidden_in_instance(&project.config, instance_type, &instance.config, &instance.devices);
         found.extend(problems.iter().map(|problem| format!("{key}: {}", problem.message)));
         found.extend(instance.devices.values().filter_map(|device| in_pool(key, device.value("pool")?)));
         let outside = project.members.get(key).into_iter().flatten().filter(is_outside);

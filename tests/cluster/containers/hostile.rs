@@ -98,6 +98,19 @@ fn no_link_leads_out_of_the_paths_that_a_project_allows() {
 }
 
 #[test]
+fn a_project_that_allows_low_level_keys_of_containers_may_use_them() {
+    with_members(1, |lab| {
+        run(lab, "project create shop -c features.images=false -c restricted=true");
+        run(lab, "init busybox c1 --storage data --project shop");
+        let set = "config set c1 linux.kernel_modules=loop --project shop";
+        refused(lab, set, "low-level");
+        run(lab, "project set shop restricted.containers.lowlevel=allow");
+        run(lab, set);
+        refused(lab, "project unset shop restricted.containers.lowlevel", "low-level");
+    });
+}
+
+#[test]
 fn a_container_with_nesting_mounts_what_containers_of_its_own_need() {
     with_members(1, |lab| {
         run(lab, "launch busybox c1 --config security.nesting=true");
