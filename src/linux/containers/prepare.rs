@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rustix::fs::{CWD, Mode, OFlags, ResolveFlags, openat2};
+use rustix::io::Errno;
 use tokio::time::sleep;
 
 use super::config::{self, HOOK, SECCOMP, SECCOMP_FILE, Surroundings};
@@ -145,7 +146,11 @@ impl LinuxContainers {
             DiskSource::Path { path, shift, .. } => (path.clone(), *shift && !desired.is_privileged()),
         };
         let refuses_links = matches!(disk.source, DiskSource::Path { refuses_links: true, .. });
-        let found = if refuses_links { metadata_without_links(&path) } else { std::fs::metadata(&path) };
+        if refuses_links && is_translated {
+            let cause = "`shift` would let a project with restricted paths make set-user-ID files of the member's root";
+            return Err(HostError::lasting(doing, "SourceRefused", cause).hinting("unset `shift`"));
+        }
+        let found = if refuses_links { metadata_of_restricted(&path) } else { std::fs::metadata(&path) };
         match found {
             Ok(found) => Ok(Some(MountSource {
                 identity: (found.dev(), found.ino()),
@@ -205,7 +210,11 @@ async fn load_modules(runner: &dyn Runner, modules: &[String], doing: &str) -> R
     Ok(())
 }
 
-fn metadata_without_links(path: &Path) -> std::io::Result<std::fs::Metadata> {
-    let opened = openat2(CWD, path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), ResolveFlags::NO_SYMLINKS)?;
-    std::fs::File::from(opened).metadata()
+/// Follows no link but a last one that stays within its own directory. Any other fails with `ELOOP`.
+fn metadata_of_restricted(path: &Path) -> std::io::Result<std::fs::Metadata> {
+    let flags = OFlags::PATH | OFlags::CLOEXEC;
+    let (directory, name) = path.parent().zip(path.file_name()).unwrap_or((path, ".".as_ref()));
+    let directory = openat2(CWD, directory, flags, Mode::empty(), ResolveFlags::NO_SYMLINKS)?;
+    let opened = openat2(directory, name, flags, Mode::empty(), ResolveFlags::BENEATH | ResolveFlags::NO_MAGICLINKS);
+    std::fs::File::from(opened.map_err(|cause| if cause == Errno::XDEV { Errno::LOOP } else { cause })?).metadata()
 }

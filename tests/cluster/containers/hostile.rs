@@ -91,6 +91,13 @@ fn no_link_leads_out_of_the_paths_that_a_project_allows() {
             refused(lab, &add("loot", path), "symbolic link");
             run(lab, "config device remove c1 loot --project shop");
         }
+        refused(lab, &format!("{} shift=true", add("loot", "own")), "set-user-ID");
+        run(lab, "config device remove c1 loot --project shop");
+        lab.nodes[0].shell(&format!("cd {shared} && ln -s note own/same && ln -s ../.. own/up"));
+        refused(lab, &add("loot", "own/up"), "symbolic link");
+        run(lab, "config device remove c1 loot --project shop");
+        run(lab, &add("same", "own/same"));
+        assert_eq!(run(lab, "exec c1 --project shop -- cat /same"), "mine");
         run(lab, "stop c1 --force --project shop");
         lab.nodes[0].shell(&format!("cd {shared} && mv own old && ln -s /etc own"));
         refused(lab, "start c1 --project shop", "symbolic link");
