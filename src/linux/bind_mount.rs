@@ -6,7 +6,11 @@ use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::path::Path;
 
 use rustix::fs::CWD;
-use rustix::mount::{MoveMountFlags, OpenTreeFlags, move_mount, open_tree};
+use rustix::io::Errno;
+use rustix::mount::{
+    FsMountFlags, FsOpenFlags, MountAttrFlags, MoveMountFlags, OpenTreeFlags, fsconfig_create, fsconfig_set_flag,
+    fsconfig_set_string, fsmount, fsopen, move_mount, open_tree,
+};
 
 use super::namespaces;
 
@@ -28,7 +32,34 @@ const NO_DEVICES: u64 = 0x4;
 const IDMAP: u64 = 0x0010_0000;
 const PRIVATE: u64 = 1 << 18;
 
+/// The file systems that are looked for on a block device. The driver of ext4 also reads ext2 and ext3.
+const FILE_SYSTEMS: [&str; 4] = ["ext4", "xfs", "btrfs", "vfat"];
+
 impl BindMount {
+    /// Shows the file system on a block device. Being read-only is a property of the file system, which no container can change.
+    pub fn of_device(device: &Path, read_only: bool) -> io::Result<Self> {
+        let mount_as = |file_system: &str| {
+            let context = fsopen(file_system, FsOpenFlags::FSOPEN_CLOEXEC)?;
+            fsconfig_set_string(&context, "source", device)?;
+            if read_only {
+                fsconfig_set_flag(&context, "ro")?;
+            }
+            fsconfig_create(&context)?;
+            fsmount(&context, FsMountFlags::FSMOUNT_CLOEXEC, MountAttrFlags::MOUNT_ATTR_NODEV)
+        };
+        // A device that is mounted already is busy for all drivers but its own.
+        let mut failure = None;
+        for file_system in FILE_SYSTEMS {
+            match mount_as(file_system) {
+                Ok(mount) => return Ok(Self(mount)),
+                Err(Errno::INVAL | Errno::NODEV) => {}
+                Err(cause) => failure = failure.or(Some(cause)),
+            }
+        }
+        let unknown = || io::Error::other(format!("it has none of the file systems {}", FILE_SYSTEMS.join(", ")));
+        Err(failure.map_or_else(unknown, Into::into))
+    }
+
     /// Shows a file or directory. What is mounted in it later does not appear at the source.
     pub fn of(source: &Path) -> io::Result<Self> {
         let mount = Self(open_tree(CWD, source, OpenTreeFlags::OPEN_TREE_CLONE | OpenTreeFlags::OPEN_TREE_CLOEXEC)?);

@@ -1,7 +1,7 @@
 //! Everything that a container needs of the machine before it starts, and the limits that it has while it runs.
 
 use std::collections::BTreeSet;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{FileTypeExt as _, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -152,12 +152,15 @@ impl LinuxContainers {
         }
         let found = if refuses_links { metadata_of_restricted(&path) } else { std::fs::metadata(&path) };
         match found {
+            Ok(found) if found.file_type().is_block_device() => {
+                MountSource::of_device(path, disk.read_only, is_translated, doing).await.map(Some)
+            }
             Ok(found) => Ok(Some(MountSource {
                 identity: (found.dev(), found.ino()),
                 is_file: !found.is_dir(),
                 path,
                 is_translated,
-                is_node: false,
+                ..MountSource::default()
             })),
             Err(cause) if refuses_links && cause.raw_os_error() == Some(libc::ELOOP) => {
                 let cause = format!("`{}` has a symbolic link, which its project may not follow", path.display());

@@ -56,6 +56,34 @@ fn a_container_neither_writes_to_a_read_only_disk_nor_leads_one_onto_the_machine
     });
 }
 
+#[test]
+fn the_file_system_of_a_block_device_is_a_disk() {
+    with_members(1, |lab| {
+        let (node, dir) = (&lab.nodes[0], lab.dir.path().display().to_string());
+        node.shell(&format!("cd {dir}; mkdir content; echo hello > content/note; truncate -s 32M disk.img"));
+        let device = node.shell(&format!("losetup --find --show {dir}/disk.img"));
+        let device = device.trim();
+        // A device that is detached while it is open stays until it is closed, also when the test fails.
+        let _open = std::fs::File::open(device).expect("the device");
+        node.shell(&format!("losetup --detach {device}"));
+        run(lab, "launch busybox c1");
+        let add = format!("config device add c1 disk disk source={device} path=/srv shift=true");
+        refused(lab, &add, "has none of the file systems");
+        run(lab, "config device remove c1 disk");
+
+        node.shell(&format!("mkfs.ext4 -q -d {dir}/content {device}"));
+        run(lab, &add);
+        sh(lab, "c1", "echo again >> /srv/note");
+        run(lab, "restart c1");
+        assert_eq!(sh(lab, "c1", "cat /srv/note"), "hello\nagain");
+        run(lab, "config device remove c1 disk");
+        assert_eq!(sh(lab, "c1", "ls /srv"), "");
+        run(lab, &format!("{add} readonly=true"));
+        let said = sh(lab, "c1", "busybox mount -o remount,rw /srv; echo x > /srv/note; true");
+        assert!(said.contains("Read-only file system"), "{said}");
+    });
+}
+
 /// incus#146: an interface of the machine was hurt.
 #[test]
 fn interfaces_and_their_limits_come_and_go_while_a_container_runs() {

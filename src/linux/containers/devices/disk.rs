@@ -24,9 +24,27 @@ pub struct MountSource {
     pub is_translated: bool,
     /// Whether it is a device node, which the container is to use.
     pub is_node: bool,
+    /// Whether it is the file system on the block device at `path`. `identity` is then that of its root.
+    pub is_file_system: bool,
 }
 
 impl MountSource {
+    /// The file system on a block device. It is mounted for a moment, so that a device without one fails early.
+    pub async fn of_device(
+        path: PathBuf,
+        read_only: bool,
+        is_translated: bool,
+        doing: &str,
+    ) -> Result<Self, HostError> {
+        let device = path.clone();
+        let tried = tokio::task::spawn_blocking(move || BindMount::of_device(&device, read_only)?.identity()).await;
+        let identity = tried.map_err(|cause| HostError::passing(doing, "Panicked", cause))?.map_err(|cause| {
+            HostError::lasting(doing, "InvalidSource", format!("cannot mount `{}`: {cause}", path.display()))
+                .hinting("make a file system on it, or use a device of the type unix-block")
+        })?;
+        Ok(Self { path, identity, is_translated, is_file_system: true, ..Self::default() })
+    }
+
     /// Mounts it at a path of the container whose first process is `init`.
     pub async fn mount(
         self,
@@ -39,7 +57,11 @@ impl MountSource {
         // Opening the namespace below proves that this was still the root of `init`.
         let (inside, is_file) = (Inside::running(&root, ids).doing("open", &root)?, self.is_file);
         let prepared = tokio::task::spawn_blocking(move || {
-            let mount = if read_only { BindMount::read_only(&self.path) } else { BindMount::of(&self.path) }?;
+            let mount = match (self.is_file_system, read_only) {
+                (true, _) => BindMount::of_device(&self.path, read_only),
+                (false, true) => BindMount::read_only(&self.path),
+                (false, false) => BindMount::of(&self.path),
+            }?;
             if self.is_node {
                 mount.allow_devices()?;
             }

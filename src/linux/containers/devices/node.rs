@@ -124,7 +124,7 @@ impl LinuxContainers {
             identity: (made.dev(), made.ino()),
             is_file: true,
             is_node: true,
-            is_translated: false,
+            ..MountSource::default()
         };
         source.mount((node.path.clone(), false), ids, init, &doing).await?;
         // Last, so that a node that could not be mounted leaves no permission behind.
