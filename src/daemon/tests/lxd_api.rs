@@ -228,6 +228,10 @@ async fn a_member_listens_for_its_cluster_and_for_metrics_where_it_says() {
     assert_eq!(status(&trusted, Method::GET, "/1.0/profiles", Value::Null).await.0, 404);
     let stranger = Client::https(&metrics, presented, None).expect("a client");
     assert_eq!(status(&stranger, Method::GET, "/1.0/metrics", Value::Null).await.0, 403);
+    patch(json!({"config": {"core.metrics_authentication": "false"}})).await.expect("changed");
+    assert!(stranger.send(Method::GET, "/1.0/metrics", Bytes::new()).await.expect("metrics").body.starts_with(b"# "));
+    let at_api = Client::https(&first.address, presented, None).expect("a client");
+    assert_eq!(status(&at_api, Method::GET, "/1.0/metrics", Value::Null).await.0, 403);
     // An address in use is refused with its key, and all ports stay open as they were.
     let taken =
         patch(json!({"config": {"core.metrics_address": second.address}})).await.expect_err("taken").to_string();

@@ -55,9 +55,11 @@ pub fn metrics_router(frontend: &Arc<Frontend>) -> Router {
     Router::new()
         .route("/", get(root::versions))
         .route(paths::METRICS, get(metrics::show))
-        .fallback(unknown)
         .layer(from_fn_with_state(Arc::clone(server), authorization::authorize))
+        // After the permissions: no certificate would give access to another path on this port.
+        .fallback(unknown)
         .layer(from_fn_with_state(Arc::clone(frontend), access::control))
+        .layer(from_fn_with_state(Arc::clone(frontend), metrics::serve_strangers))
         .layer(from_fn_with_state(Arc::clone(server), outdated_header::add))
         .with_state(Arc::clone(frontend))
 }

@@ -25,6 +25,7 @@ struct Privilege {
 const PRIVILEGES: &[Privilege] = &[
     privilege("config", "core.trust_password", "grants access to everyone who knows it"),
     privilege("config", "core.trust_ca_certificates", "grants access to every certificate of that authority"),
+    privilege("config", "core.metrics_authentication", "can show the metrics to everyone"),
     privilege("config", "candid.*", "grants access to every user of that server"),
     privilege("config", "rbac.*", "grants access to every user of that server"),
     privilege("config", "oidc.*", "grants access to every user of that server"),

@@ -15,22 +15,26 @@ mod tests;
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::extract::State;
-use axum::http::HeaderValue;
+use axum::extract::{Request, State};
 use axum::http::header::CONTENT_TYPE;
+use axum::http::{HeaderValue, Method};
+use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
 use self::exposition::text;
 use self::figures::{MetricFamily, MetricsInput};
 use crate::server::frontend::Frontend;
 use crate::server::query::RequestQuery;
-use seedbed_api::ApiError;
+use seedbed_api::{ApiError, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
+use seedbed_kinds::tables::value::read_bool;
 use seedbed_model::{Key, ReadSet};
 use seedbed_service::access::caller::Caller;
+use seedbed_service::access::scope::AccessScope;
 use seedbed_service::blocking;
+use seedbed_service::cluster::configuration::configuration;
 use seedbed_service::error::store_failed;
 use seedbed_store::Epoch;
 
@@ -50,12 +54,35 @@ pub async fn show(
     query: RequestQuery,
 ) -> Result<Response, ApiError> {
     caller.trusted()?;
-    let allowed = caller.scope().projects();
+    answer(&frontend, caller.scope(), &query).await
+}
+
+/// Middleware of `core.metrics_address`: with `core.metrics_authentication=false`, it answers strangers too.
+pub async fn serve_strangers(
+    State(frontend): State<Arc<Frontend>>,
+    query: RequestQuery,
+    request: Request,
+    next: Next,
+) -> Result<Response, ApiError> {
+    let replica = &frontend.server.replica;
+    let is_stranger = !request.extensions().get::<Caller>().is_some_and(Caller::is_trusted);
+    if is_stranger && request.method() == Method::GET && request.uri().path() == paths::METRICS {
+        let config = configuration(replica, &replica.node().name)?;
+        if config.value("core.metrics_authentication").and_then(read_bool) == Some(false) {
+            frontend.server.strangers.count()?;
+            return answer(&frontend, &AccessScope::Metrics, &query).await;
+        }
+    }
+    Ok(next.run(request).await)
+}
+
+async fn answer(frontend: &Arc<Frontend>, scope: &AccessScope, query: &RequestQuery) -> Result<Response, ApiError> {
+    let allowed = scope.projects();
     let is_shown = |project: &str| {
         query.value(Project::WORDS.noun).is_none_or(|named| named == project)
             && allowed.is_none_or(|all| all.contains(project))
     };
-    let mut families = if allowed.is_none() { of_member(&frontend).await? } else { Vec::new() };
+    let mut families = if allowed.is_none() { of_member(frontend).await? } else { Vec::new() };
     families.extend(instances::families(&frontend.server, is_shown).await?);
     let text = text(families).map_err(|cause| ApiError::failed(format!("cannot write the metrics: {cause}")))?;
     let mut response = text.into_response();
