@@ -132,7 +132,7 @@ impl Inside {
             made?;
         }
         let directory = self.open(path, OFlags::RDONLY | OFlags::DIRECTORY, Mode::empty())?;
-        self.give(&directory, belongings.or_usual(0o750, is_new))
+        self.give(&directory, belongings.or_usual(0o755, is_new))
     }
 
     /// Makes a link; one that is there, or a file, is replaced.

@@ -72,7 +72,9 @@ async fn write_here(here: Here, request: Request) -> Result<Response, ApiError> 
     };
     let given = |header: &str, radix: u32| number(headers, header, radix).filter(|_| !is_there);
     let (uid, gid, mode) = (given("x-lxd-uid", 10), given("x-lxd-gid", 10), given("x-lxd-mode", 8));
-    let file = NewFile { uid, gid, mode: mode.map(|mode| mode & 0o7777), content };
+    // As in LXD, a directory that a client makes without a mode is closed to others.
+    let usual = matches!(content, NewContent::Directory).then_some(0o750);
+    let file = NewFile { uid, gid, mode: mode.map(|mode| mode & 0o7777).or(usual), content };
     containers.write_file(&name, &path, file).await.map_err(refused)?;
     Ok(ApiResponse::done()?.into_response())
 }
