@@ -107,7 +107,7 @@ fn an_instance_waits_for_those_of_earlier_waves_on_other_members() {
         };
         let one = &lab.nodes[0];
         one.run_ok(&["apply", &site("state: stopped", "state: stopped")]);
-        let impossible = "state: running, devices: {root: {type: disk, path: /, pool: data, size: 1GiB}}";
+        let impossible = "state: running, config: {security.idmap.size: 2000000000}";
         one.run_exit(&["apply", &site(impossible, "state: running"), "--canary=node1,node2"], 4);
         let status = || one.get("/1.0/instances/on-node2").expect("it is there")["status"].clone();
         assert_eq!(status(), "Stopped");
