@@ -49,6 +49,8 @@ fn in_the_manifest() -> Vec<(&'static str, &'static str)> {
         // Images are pulled by the service, which does not run here.
         let is_plain =
             is_plain && kind.words().kind != "remote-image" && kinds::tables::capability::has_kind(kind.words().kind);
+        // A forward needs a bridge with a subnet, and an address in its name.
+        let is_plain = is_plain && kind.words().kind != "network-forward";
         is_plain && !kind.words().section.is_empty() && !is_known(kind.words().kind)
     });
     let name = |kind: &dyn kinds::Kind| if kind.handling().parent.is_some() { "data/custom/sample" } else { "sample" };
