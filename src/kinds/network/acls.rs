@@ -55,6 +55,9 @@ pub fn entries(network: &Key, settings: Settings<'_>, inputs: &Inputs) -> Result
 /// The rule for packets that no other rule matches.
 pub fn default(bridge: &str, settings: Settings<'_>, direction: &str) -> Result<AclEntry, Wrong> {
     let key = |name: &str| format!("{ACLS}.default.{direction}.{name}");
+    if settings.list(&key("action")).any(|action| action == "allow-stateless") {
+        return Err(Wrong { code: "SB047", key: key("action"), message: "bridges keep state: use allow".to_owned() });
+    }
     Ok(AclEntry {
         is_ingress: direction == "ingress",
         verdict: settings.among(&key("action"), &["allow", "reject", "drop"])?.and_then(verdict).unwrap_or_default(),
