@@ -37,6 +37,14 @@ pub struct NetworkAclSpec {
 /// The kind.
 pub struct NetworkAcl;
 
+impl NetworkAcl {
+    /// Whether the key is that of an ACL.
+    #[doc(hidden)]
+    pub fn is(key: &Key) -> bool {
+        key.kind.as_str() == Self::KIND
+    }
+}
+
 impl Resource for NetworkAcl {
     type Spec = NetworkAclSpec;
 

@@ -5,6 +5,7 @@ use crate::set::cluster::DeclaredCluster;
 use crate::set::index::SetIndex;
 use crate::set::object_set::ObjectSet;
 use seedbed_kinds::custom_volume::{self, VolumeName};
+use seedbed_kinds::network_acl::NetworkAcl;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{self as kinds, Need, Resource as _, Spot, Strength};
@@ -28,7 +29,9 @@ pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&Dec
             findings.push(missing(key, &project, index).at(found.place(&project.path, Spot::Value)));
         }
         for need in &found.needs {
-            if need.strength == Strength::Required && !exists(&need.key, index) {
+            // LXD's preseed cannot declare ACLs, so files without any name those that were made in another way.
+            let is_elsewhere = NetworkAcl::is(&need.key) && index.of_kind(need.key.kind.as_str()).next().is_none();
+            if need.strength == Strength::Required && !is_elsewhere && !exists(&need.key, index) {
                 findings.push(missing(key, need, index).at(found.place(&need.path, Spot::Value)));
             }
         }
