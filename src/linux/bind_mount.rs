@@ -40,9 +40,9 @@ impl BindMount {
     pub fn of_device(device: &Path, read_only: bool) -> io::Result<Self> {
         let mount_as = |file_system: &str| {
             let context = fsopen(file_system, FsOpenFlags::FSOPEN_CLOEXEC)?;
-            fsconfig_set_string(&context, "source", device)?;
+            fsconfig_set_string(&context, c"source", device)?;
             if read_only {
-                fsconfig_set_flag(&context, "ro")?;
+                fsconfig_set_flag(&context, c"ro")?;
             }
             fsconfig_create(&context)?;
             fsmount(&context, FsMountFlags::FSMOUNT_CLOEXEC, MountAttrFlags::MOUNT_ATTR_NODEV)
