@@ -152,6 +152,8 @@ async fn clients_without_access_are_refused_on_every_route() {
         ("one that is joining", Some(&joining)),
     ] {
         let client = showing(pair, &first);
+        // Each round asks for nearly as many open routes as one address may in a second.
+        tokio::time::sleep(Duration::from_secs(1)).await;
         for path in &paths {
             for method in [Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE] {
                 let status = ask(&client, &method, path).await;
