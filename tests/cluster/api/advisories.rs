@@ -16,7 +16,7 @@ fn cve_2026_34179_a_restricted_certificate_does_not_change_itself() {
         for change in [json!({"type": "server"}), json!({"restricted": false}), json!({"projects": ["bank"]})] {
             let reason = if change["type"].is_string() { "type cannot be changed" } else { "may only be renewed" };
             shop.refused(&query("PATCH", &path, &change), reason);
-            shop.refused(&query("PUT", &path, &change), "Error: ");
+            shop.refused(&query("PUT", &path, &change), reason);
         }
         assert_eq!(shop.get(&path), before);
     });
