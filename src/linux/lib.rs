@@ -19,6 +19,7 @@ mod process;
 mod process_ids;
 pub mod proxy;
 mod run;
+mod scoped_open;
 mod signals;
 mod storage;
 mod user;

@@ -11,7 +11,7 @@ use std::path::{Component, Path};
 
 use rustix::fs::{
     AtFlags, CWD, FileType, Gid, Mode, OFlags, ResolveFlags, Stat, Uid, chownat, fchmod, fchown, fstat, fstatfs,
-    mkdirat, mknodat, openat, openat2, readlinkat, statat, symlinkat, unlinkat,
+    mkdirat, mknodat, openat, readlinkat, statat, symlinkat, unlinkat,
 };
 use rustix::io::Errno;
 use rustix::mount::{UnmountFlags, unmount};
@@ -20,6 +20,7 @@ use rustix::thread::{CapabilitySet, set_thread_groups};
 use crate::io_failure;
 use crate::namespaces::{make_files_as, use_rights};
 use crate::process_ids::ContainerIds;
+use crate::scoped_open;
 use seedbed_host::{Account, FileAttributes, HostError, IdRange};
 
 /// The root of a container, and whose its files are.
@@ -237,7 +238,7 @@ impl Inside {
     fn resolve(&self, path: &Path, flags: OFlags, mode: Mode) -> rustix::io::Result<OwnedFd> {
         let path = if path.as_os_str().is_empty() { Path::new("/") } else { path };
         let within = ResolveFlags::IN_ROOT | ResolveFlags::NO_MAGICLINKS;
-        openat2(&self.root, path, flags | OFlags::CLOEXEC, mode, within)
+        scoped_open::open(&self.root, path, flags | OFlags::CLOEXEC, mode, within)
     }
 
     fn parent<'a>(&self, path: &'a Path) -> rustix::io::Result<(OwnedFd, &'a OsStr)> {

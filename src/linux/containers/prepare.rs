@@ -14,7 +14,7 @@ use super::devices::{MountSource, PreparedDisk, device_rules, wanted_nodes};
 use super::engine::{self, has_apparmor, has_seccomp};
 use super::record::{self, Folder, Running};
 use super::{LinuxContainers, lxcfs, user_of};
-use crate::{Runner, ToolCommand, volumes};
+use crate::{Runner, ToolCommand, scoped_open, volumes};
 use seedbed_host::{Cpus, DesiredContainer, Device, Disk, DiskSource, HostError, IdMap, IdRange, Nic, VolumeId};
 
 /// Written into the container's folder, so that it is the same for as long as the container runs.
@@ -218,6 +218,7 @@ fn metadata_of_restricted(path: &Path) -> std::io::Result<std::fs::Metadata> {
     let flags = OFlags::PATH | OFlags::CLOEXEC;
     let (directory, name) = path.parent().zip(path.file_name()).unwrap_or((path, ".".as_ref()));
     let directory = openat2(CWD, directory, flags, Mode::empty(), ResolveFlags::NO_SYMLINKS)?;
-    let opened = openat2(directory, name, flags, Mode::empty(), ResolveFlags::BENEATH | ResolveFlags::NO_MAGICLINKS);
+    let within = ResolveFlags::BENEATH | ResolveFlags::NO_MAGICLINKS;
+    let opened = scoped_open::open(directory, Path::new(name), flags, Mode::empty(), within);
     std::fs::File::from(opened.map_err(|cause| if cause == Errno::XDEV { Errno::LOOP } else { cause })?).metadata()
 }
