@@ -159,13 +159,23 @@ async fn a_vote_is_handed_over_before_a_voter_has_stopped() {
     second.daemon.server().replica.store().read_index().await.expect("a leader");
     let after = voters(&second);
     assert!(after.len() == 3 && !after.contains(&id), "{before:?} became {after:?}");
-    let stopped: Value = third.client.get("/1.0/cluster/members/node1").await.expect("the member");
-    assert_eq!((&stopped["roles"], &stopped["database"]), (&json!([]), &json!(false)));
+    assert_eq!(first_member_with_roles(&third, json!([])).await["database"], false);
     let restarted = Daemon::start(options(first.dir.path())).await.expect("a daemon");
-    second.wait_online(4).await;
-    let shown: Value = third.client.get("/1.0/cluster/members/node1").await.expect("the member");
-    assert_eq!(shown["roles"], json!(["database-standby"]));
+    first_member_with_roles(&third, json!(["database-standby"])).await;
     restarted.stop().await;
+}
+
+/// Waits until a member shows these roles of node1, which announces its stop and its start to each member separately.
+async fn first_member_with_roles(asked: &Machine, roles: Value) -> Value {
+    let mut shown = Value::Null;
+    for _ in 0..1200 {
+        shown = asked.client.get("/1.0/cluster/members/node1").await.expect("the member");
+        if shown["roles"] == roles {
+            return shown;
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(25)).await;
+    }
+    panic!("waited in vain for the roles {roles}: {shown}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
