@@ -107,11 +107,7 @@ impl Leader {
             self.store.set_voters(next).await?;
         } else if let Some(next) = better_leader(&members, &member_set.voters, member_set.leader, limits) {
             tracing::info!(%next, "handing over the lead, as the roles ask");
-            let mut with_next = member_set.voters.clone();
-            if with_next.insert(next) {
-                self.store.set_voters(with_next).await?;
-            }
-            self.store.transfer_leadership(next).await?;
+            self.store.hand_over(next).await?;
         }
         Ok(())
     }

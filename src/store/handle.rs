@@ -7,11 +7,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
-use openraft::async_runtime::WatchReceiver;
 use openraft::error::{InitializeError, RaftError};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 use super::blocking::BlockingIo;
 use super::error::StoreError;
@@ -26,21 +25,19 @@ use super::options::{Peer, StoreOptions};
 use super::raft::leadership::{Leadership, PeerStatus};
 use super::raft::log_match::Replicas;
 use super::raft::network::{Addresses, PeerClients};
+use super::raft::pacing::Pacing;
 use super::raft::stopping::StoppingMembers;
 use super::raft::transport::{Rpc, Transport};
 use super::raft::types::node;
 use super::raft::{config, members, metrics, rpc_server};
-use super::{disk, read_index, submit, tasks};
+use super::{compaction, disk, read_index, submit, tasks};
 use seedbed_model::{
     AuditCheck, ChainedEntry, ClusterState, Command, Key, KindName, Level, MemberId, MemberName, Object, PartialState,
-    ProjectName, ReadSet, Reply, Revision, millis,
+    ProjectName, ReadSet, Reply, Revision,
 };
 
 /// The longest wait until a sole voter has elected itself.
 const ELECTION_MAX: Duration = Duration::from_secs(2);
-
-/// openraft ignores a request for a snapshot while it takes one: the request is repeated after this time.
-const SNAPSHOT_RETRY: Duration = Duration::from_millis(200);
 
 /// The replicated state of the cluster on one member. Cloning is cheap.
 #[derive(Clone)]
@@ -64,12 +61,15 @@ impl Store {
         let (lock, log, machine) = opened.map_err(|panic| failure.error(panic))??;
         let (addresses, replicas) = (Addresses::default(), Replicas::default());
         let (unreachable_successor, workers) = (Arc::default(), io.clone());
-        let network = PeerClients { me: me.id, transport, addresses, replicas, unreachable_successor, io: workers };
+        let pacing = Pacing::new(&timing);
+        let network =
+            PeerClients { me: me.id, transport, addresses, replicas, pacing, unreachable_successor, io: workers };
         let config = Arc::new(config::of(&timing)?);
         let raft = Raft::new(me.id.0, config, network.clone(), log.clone(), machine.clone()).await;
         let raft = raft.map_err(|fatal| failure.error(fatal))?;
         let (proposals_in, proposals_out) = mpsc::unbounded_channel();
         let (readers, readers_out) = mpsc::unbounded_channel();
+        let (reports, reports_out) = mpsc::unbounded_channel();
         let inner = Arc::new(Inner {
             me,
             speaks: level,
@@ -84,6 +84,7 @@ impl Store {
             leadership: watch::Sender::new(Leadership::nobody()),
             proposals_in,
             readers,
+            reports,
             tasks: Mutex::default(),
             contact: LeaderContact::new(),
             stopping: StoppingMembers::default(),
@@ -92,7 +93,7 @@ impl Store {
             is_closing: AtomicBool::new(false),
             changing: tokio::sync::Mutex::default(),
         });
-        tasks::start(&inner, proposals_out, readers_out);
+        tasks::start(&inner, proposals_out, readers_out, reports_out);
         let store = Store { inner };
         store.elect_if_alone().await?;
         Ok(store)
@@ -318,6 +319,12 @@ impl Store {
         members::transfer(&self.inner, to).boxed().await
     }
 
+    /// The same for any member: a learner gets a vote first.
+    #[doc(hidden)]
+    pub async fn hand_over(&self, to: MemberId) -> Result<(), StoreError> {
+        members::hand_over(&self.inner, to).boxed().await
+    }
+
     /// Answers an RPC of a peer. The caller has verified that the peer is a member.
     pub async fn answer(&self, rpc: Rpc, body: Bytes) -> Result<Bytes, StoreError> {
         rpc_server::answer(&self.inner, rpc, &body).boxed().await
@@ -338,23 +345,7 @@ impl Store {
 
     /// Takes a snapshot now and compacts the log; returns when the snapshot is on disk.
     pub async fn snapshot(&self) -> Result<(), StoreError> {
-        let started = Instant::now();
-        let goal = self.inner.machine.progress().borrow().index();
-        let mut metrics = self.inner.raft.metrics();
-        let taken = async {
-            loop {
-                self.inner.machine.want_snapshot();
-                self.inner.raft.trigger().snapshot().await.map_err(|fatal| self.inner.fatal(&fatal))?;
-                let is_over = metrics
-                    .wait_until(|now| now.snapshot.is_some_and(|id| id.index >= goal) || now.running_state.is_err());
-                if timeout(SNAPSHOT_RETRY, is_over).await.is_ok() {
-                    return Ok::<(), StoreError>(());
-                }
-            }
-        };
-        let result = timeout(self.inner.timing.wait(), taken).await;
-        self.inner.failure.check()?;
-        result.unwrap_or_else(|_| Err(StoreError::Timeout { waited_ms: millis(started.elapsed()) }))
+        compaction::snapshot(&self.inner).await
     }
 
     /// Returns once this store has failed, as with a full disk. It then refuses writes, and reads too, since its copy

@@ -35,6 +35,12 @@ pub(super) struct PendingProposal {
     pub(super) outcome: oneshot::Sender<Result<ProposalOutcome, TransportError>>,
 }
 
+/// The report of another member, which waits on the leader for its batch.
+pub(super) struct HeldReport {
+    pub(super) proposal: Proposal,
+    pub(super) outcome: oneshot::Sender<ProposalOutcome>,
+}
+
 /// The store behind its handle.
 pub(super) struct Inner {
     pub(super) me: Peer,
@@ -51,6 +57,7 @@ pub(super) struct Inner {
     pub(super) leadership: watch::Sender<Leadership>,
     pub(super) proposals_in: mpsc::UnboundedSender<PendingProposal>,
     pub(super) readers: mpsc::UnboundedSender<oneshot::Sender<Option<u64>>>,
+    pub(super) reports: mpsc::UnboundedSender<HeldReport>,
     pub(super) tasks: Mutex<Vec<tokio::task::JoinHandle<()>>>,
     /// Whether the owner is closing the store: a task that ends from then on has not failed.
     pub(super) is_closing: AtomicBool,

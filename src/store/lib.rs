@@ -9,6 +9,7 @@
 
 mod block_in_place;
 mod blocking;
+mod compaction;
 mod disk;
 mod error;
 mod failure;
@@ -23,6 +24,7 @@ mod log;
 mod machine;
 mod options;
 mod recovery;
+mod report_batches;
 #[doc(hidden)]
 pub mod reserve;
 mod submit;

@@ -59,7 +59,7 @@ async fn round(store: &Inner) -> Option<u64> {
             ReadIndex::NotLeader => None,
         };
     }
-    let body = wire::json(leader.id, &()).ok()?;
+    let body = wire::json(leader.id, &store.me.id.0).ok()?;
     let answer = store.network.transport.call(&leader, Rpc::ReadIndex, body, ROUND).await.ok()?;
     match wire::read(&answer).ok()? {
         ReadIndex::After(index) => Some(index),

@@ -1,5 +1,6 @@
 //! Submits commands to the leader, from any member.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use super::raft::codec;
 use super::raft::transport::{Rpc, TransportError};
 use super::raft::types::Proposal;
 use super::raft::wire::{self, ProposalOutcome};
+use super::read_index;
 use seedbed_model::{Command, Reply, millis};
 
 /// The most commands in one call to the leader.
@@ -29,7 +31,7 @@ const EXCLUSIVE_MIN: usize = 4;
 /// The pause before a retry.
 const PAUSE: Duration = Duration::from_millis(20);
 /// The time limit of one attempt: a dead leader must not use up the whole deadline.
-const ATTEMPT: Duration = Duration::from_millis(2500);
+pub(super) const ATTEMPT: Duration = Duration::from_millis(2500);
 
 /// Submits a command and waits until this member has applied it. An error after the command was sent becomes
 /// [`StoreError::Unknown`], because the command may still be applied.
@@ -58,7 +60,11 @@ async fn send(store: &Inner, proposal: Proposal, is_sent: &mut bool) -> Result<R
         };
         match outcome {
             Ok(Ok(ProposalOutcome::Done { index, reply })) => {
-                store.wait_applied(index, started, deadline).await?;
+                tokio::select! {
+                    biased;
+                    applied = store.wait_applied(index, started, deadline) => applied?,
+                    never = ask_for_entries(store, &proposal) => match never {},
+                };
                 return Ok(reply);
             }
             Ok(Ok(ProposalOutcome::Unreadable(detail))) => return Err(StoreError::Message { detail }),
@@ -73,6 +79,14 @@ async fn send(store: &Inner, proposal: Proposal, is_sent: &mut bool) -> Result<R
         true => StoreError::Timeout { waited_ms: millis(started.elapsed()) },
         false => no_leader(store),
     })
+}
+
+/// Has the leader send this member its entries without the pause of a learner, as for a reader. Reports can wait.
+async fn ask_for_entries(store: &Inner, proposal: &Proposal) -> Infallible {
+    if store.network.pacing.applies_to(store.me.id.0) && proposal.report().is_none() {
+        let _only_later = read_index::catch_up(store).await;
+    }
+    std::future::pending().await
 }
 
 async fn attempt(store: &Inner, leader: Peer, proposal: Proposal) -> Result<ProposalOutcome, TransportError> {

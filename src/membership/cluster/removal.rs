@@ -1,6 +1,5 @@
 //! The removal of a member by the leader. One log entry commits it; the steps after that are idempotent.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -183,18 +182,12 @@ pub async fn hand_over(replica: &Replica) -> Result<(), ApiError> {
     let Some(first) = others.first() else {
         return Err(ApiError::bad_request("no other member can lead: add one, or remove the others from this one"));
     };
-    if first.role != Role::Voter {
-        let mut voters: BTreeSet<MemberId> =
-            node.store.peers().iter().filter(|peer| peer.role == Role::Voter).map(|peer| peer.peer.id).collect();
-        voters.extend([node.id, first.peer.id]);
-        node.store.set_voters(voters).await.map_err(store_failed)?;
-    }
     let first = first.peer.id;
     let able = others.iter().filter(|peer| peer.role == Role::Voter || peer.peer.id == first);
     let mut outcome = Ok(());
     // A member may receive requests although its responses are lost: then the next one is tried.
     for next in able {
-        outcome = node.store.transfer_leadership(next.peer.id).await.map_err(store_failed);
+        outcome = node.store.hand_over(next.peer.id).await.map_err(store_failed);
         if outcome.is_ok() {
             break;
         }

@@ -5,6 +5,7 @@
 
 pub mod offline;
 mod recent;
+mod sizes;
 mod writer;
 
 use std::fmt::Debug;
@@ -17,9 +18,10 @@ use bytes::Bytes;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use rusqlite::{Connection, OptionalExtension};
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::{Notify, oneshot, watch};
 
 use self::recent::Recent;
+use self::sizes::EntrySizes;
 use self::writer::{LogWriter, Op};
 use super::blocking::{BlockingIo, WorkerHandle};
 use super::disk::{self, DatabaseFormat};
@@ -61,6 +63,7 @@ pub(super) struct LogStore {
 struct Shared {
     path: PathBuf,
     recent: Arc<Mutex<Recent>>,
+    sizes: Mutex<EntrySizes>,
     writer: WorkerHandle<Op>,
     /// Idle connections; `None` once the log is closed.
     readers: Mutex<Option<Vec<Connection>>>,
@@ -80,6 +83,7 @@ impl LogStore {
         let connection = disk::open_writer(&path, &FORMAT)?;
         claim(&connection, dir, &path, member)?;
         let recent = Arc::new(Mutex::new(load(&connection, &path)?));
+        let sizes = Mutex::new(EntrySizes::load(&connection).map_err(|error| disk::refused("read", &path, error))?);
         let flushed = {
             let recent = Arc::clone(&recent);
             move |index: u64| recent.lock().flushed(index)
@@ -87,7 +91,7 @@ impl LogStore {
         let writer = LogWriter::new(connection, path.clone(), failure, Box::new(flushed));
         let writer = WorkerHandle::start(&io, "raft-log", writer).map_err(disk::disk("start the writer of", &path))?;
         let readers = Mutex::new(Some(Vec::new()));
-        Ok(Self { shared: Arc::new(Shared { path, recent, writer, readers, io, superseded: Notify::new() }) })
+        Ok(Self { shared: Arc::new(Shared { path, recent, sizes, writer, readers, io, superseded: Notify::new() }) })
     }
 
     /// The index of the last entry; 0 in an empty log.
@@ -98,6 +102,16 @@ impl LogStore {
     /// The term of that entry.
     pub(super) fn last_term(&self) -> Term {
         Term(self.shared.recent.lock().last().map_or(0, |id| id.leader_id.term))
+    }
+
+    /// A watch on the size of the log in bytes, which changes with each append beyond `limit`.
+    pub(super) fn grown_beyond(&self, limit: u64) -> watch::Receiver<u64> {
+        self.shared.sizes.lock().watch(limit)
+    }
+
+    /// The last entry that is followed by at least so many bytes.
+    pub(super) fn last_before_newest(&self, bytes: u64) -> Option<u64> {
+        self.shared.sizes.lock().last_before_newest(bytes)
     }
 
     /// The last vote of this member.
@@ -260,6 +274,7 @@ impl RaftLogStorage<Config> for LogStore {
         for entry in entries {
             let mut bytes = Vec::new();
             codec::write_entry(&entry, &mut bytes)?;
+            self.shared.sizes.lock().push(entry.log_id.index, u32::try_from(bytes.len()).unwrap_or(u32::MAX));
             rows.push((entry.log_id.index, bytes));
             recent.push(entry);
         }
@@ -269,11 +284,13 @@ impl RaftLogStorage<Config> for LogStore {
     async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
         self.shared.recent.lock().truncate_after(last);
         let from = last.map_or(0, |id| id.index + 1);
+        self.shared.sizes.lock().truncate(from);
         self.wait(|done| Op::Truncate { from, done }).await
     }
 
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
         self.shared.recent.lock().purge(upto);
+        self.shared.sizes.lock().purge(upto.index);
         let mut value = Vec::new();
         codec::write_log_id(&upto, &mut value);
         self.wait(|done| Op::Purge { upto: upto.index, name: PURGED, value, done }).await

@@ -14,7 +14,7 @@ use crate::failure::FatalFailure;
 use crate::raft::types::Config;
 use crate::reserve::{self, SpaceNeed};
 
-/// How long the commit index waits for another change to be written with it.
+/// How long the commit index may stay unwritten.
 const COMMITTED_LAG_MAX: Duration = Duration::from_millis(50);
 
 /// One change of the file.
@@ -38,7 +38,7 @@ pub(super) enum Op {
         value: Vec<u8>,
         done: oneshot::Sender<io::Result<()>>,
     },
-    /// The new commit index. No caller waits for it: it is written together with the next change, or soon by itself.
+    /// The new commit index. No caller waits for it: it is written within [`COMMITTED_LAG_MAX`].
     Committed {
         name: &'static str,
         value: Vec<u8>,
@@ -86,7 +86,9 @@ impl LogWriter {
     }
 
     fn commit(&mut self, batch: &[Op]) -> Result<(), String> {
-        let committed = self.committed.take();
+        // It would add a page to each append.
+        let may_wait = batch.iter().all(|op| matches!(op, Op::Append { .. }));
+        let committed = self.committed.take_if(|committed| !may_wait || committed.due <= Instant::now());
         // After a failed sync the content of the disk is unknown: a retry could acknowledge entries that are not there.
         if self.is_broken {
             return Err("the log has failed before".to_owned());

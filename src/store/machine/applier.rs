@@ -314,12 +314,13 @@ impl<'a> Tables<'a> {
     }
 
     fn flush(&self) -> rusqlite::Result<()> {
+        let loaded = self.loaded.borrow();
         for (key, new) in &self.changed {
-            let old = match self.loaded.borrow().get(key) {
-                Some(old) => old.clone(),
-                None => rows::get(self.connection, key)?,
-            };
-            rows::put(self.connection, key, old.as_ref(), new.as_ref())?;
+            let put = |old: &Option<Object>| rows::put(self.connection, key, old.as_ref(), new.as_ref());
+            match loaded.get(key) {
+                Some(old) => put(old)?,
+                None => put(&rows::get(self.connection, key)?)?,
+            }
         }
         Ok(())
     }

@@ -175,9 +175,9 @@ impl WriteSet<'_> {
             action: action.clone(),
             object: self.view.object(key),
         };
-        let objects: Vec<PriorObject> = objects.iter().map(was).collect();
         // This cannot fail: the structures consist of texts and numbers.
-        let spec = Spec::of(&BTreeMap::from([("objects", objects)])).unwrap_or_default();
+        let objects = objects.iter().map(|it| serde_json::to_value(was(it)).unwrap_or_default()).collect();
+        let spec = Spec([("objects".to_owned(), objects)].into_iter().collect());
         let key = key.clone();
         let (placement_policy, stage) = (PlacementPolicy::Record, Stage::Live);
         let (references, placements) = Default::default();
@@ -220,14 +220,14 @@ impl WriteSet<'_> {
     }
 
     fn report(&mut self, entry: &PlacementReport) {
-        let Some(mut object) = self.object(&entry.key) else { return };
-        // A slow member may report on an object, or on a generation, that no longer exists.
-        if object.uid != entry.uid || object.generation != entry.generation {
-            return;
-        }
-        let placement = object.placements.get_mut(&entry.member);
-        // A new member with the name of one that has left does not have what was lost with it.
-        let Some(placement) = placement.filter(|placement| placement.assignment != Assignment::Lost) else { return };
+        let is_about = |object: &mut Object| is_about(entry, object);
+        // One entry has the reports of all members on an object, which is not copied for each of them.
+        let found = match self.objects.get_mut(&entry.key) {
+            Some(changed) => changed.take_if(is_about),
+            None => self.view.object(&entry.key).take_if(is_about),
+        };
+        let Some(mut object) = found else { return };
+        let Some(placement) = object.placements.get_mut(&entry.member) else { return };
         match entry.phase {
             None => {
                 object.placements.remove(&entry.member);
@@ -248,6 +248,13 @@ impl WriteSet<'_> {
         }
         self.settle(object);
     }
+}
+
+/// Whether a report is about the object as it is. A slow member may report on an object, or on a generation, that no longer
+/// exists. A new member with the name of one that has left does not have what was lost with it.
+fn is_about(entry: &PlacementReport, object: &Object) -> bool {
+    (object.uid, object.generation) == (entry.uid, entry.generation)
+        && object.placements.get(&entry.member).is_some_and(|placement| placement.assignment != Assignment::Lost)
 }
 
 /// The management of an object after a put. New waves begin; running ones continue, whatever the put says about them.

@@ -101,12 +101,12 @@ where
 }
 
 fn reported(before: &dyn StateView, report: &Report, changed: &Changed) -> AuditEntry {
+    let old: BTreeMap<&Key, Object> = changed.keys().filter_map(|key| Some((key, before.object(key)?))).collect();
     let change = |entry: &PlacementReport| {
-        let condition = |object: &Object| object.placements.get(&entry.member).map(|it| it.condition.clone());
-        let was = before.object(&entry.key).as_ref().and_then(condition)?;
-        let is = changed.get(&entry.key)?.as_ref().and_then(condition)?;
-        let (key, member) = (entry.key.to_string(), entry.member.0.clone());
-        Some(AuditedChange { did: turned(&was, &is)?, key, member, names: Vec::new() })
+        let was = old.get(&entry.key)?.placements.get(&entry.member)?;
+        let is = changed.get(&entry.key)?.as_ref()?.placements.get(&entry.member)?;
+        let did = turned(&was.condition, &is.condition)?;
+        Some(AuditedChange { did, key: entry.key.to_string(), member: entry.member.0.clone(), names: Vec::new() })
     };
     let what = report.entries.iter().filter_map(change).collect();
     AuditEntry { at: report.at, by: "reconciler".to_owned(), from: None, what }

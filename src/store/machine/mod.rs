@@ -184,6 +184,11 @@ impl StateMachine {
         &self.shared.reads
     }
 
+    /// The size of the state's file.
+    pub(super) fn file_bytes(&self) -> u64 {
+        self.shared.dir.join(FILE).metadata().map_or(0, |file| file.len())
+    }
+
     /// Makes openraft's next request for a snapshot succeed, however busy the member is.
     pub(super) fn want_snapshot(&self) {
         self.shared.snapshot_wanted.store(true, Ordering::Relaxed);

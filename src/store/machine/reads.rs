@@ -107,6 +107,10 @@ impl Reads {
         self.query(|connection| rows::due_on(connection, member.as_str()))
     }
 
+    pub(crate) fn members_at_work(&self) -> Result<u32, StoreError> {
+        self.query(rows::members_at_work)
+    }
+
     pub(crate) fn last_audited(&self) -> Result<Option<LogId>, StoreError> {
         self.query(rows::last_audited)
     }

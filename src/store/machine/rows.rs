@@ -161,6 +161,12 @@ pub(super) fn due_on(connection: &Connection, member: &str) -> rusqlite::Result<
     objects(connection, "WHERE id IN (SELECT object FROM placements WHERE member = ?1 AND due = 1)", [member])
 }
 
+/// How many members have a placement that needs action.
+pub(super) fn members_at_work(connection: &Connection) -> rusqlite::Result<u32> {
+    let sql = "SELECT count(DISTINCT member) FROM placements WHERE due = 1";
+    connection.prepare_cached(sql)?.query_row([], |row| row.get(0))
+}
+
 /// One object.
 pub(super) fn get(connection: &Connection, key: &Key) -> rusqlite::Result<Option<Object>> {
     let sql = "SELECT record, id FROM objects WHERE kind = ?1 AND project = ?2 AND name = ?3 AND location = ?4";

@@ -27,6 +27,8 @@ enum Refusal {
     Level(String),
     /// This member is not in the group.
     Removed,
+    /// The successor has not taken over.
+    Transfer(StoreError),
 }
 
 /// Adds a learner, and waits until it has all entries that were in the log when it was added. A member that does not
@@ -143,6 +145,18 @@ pub async fn transfer(store: &Inner, to: MemberId) -> Result<(), StoreError> {
     Err(StoreError::Membership { doing, detail: detail.to_owned() })
 }
 
+/// Transfers the leadership to a member, which gets a vote first if it has none. No other change comes in between: the
+/// leader's loop would take the second vote of a cluster of two back.
+pub async fn hand_over(store: &Inner, to: MemberId) -> Result<(), StoreError> {
+    let hand_over = || async {
+        if !settled(store).await?.membership_config.membership().voter_ids().any(|id| id == to.0) {
+            commit(store, &Change::AddVoterIds(BTreeSet::from([to.0])), OldVoters::Demote).await?;
+        }
+        transfer(store, to).await.map_err(Refusal::Transfer)
+    };
+    one_at_a_time(store, &format!("transfer the leadership to member {to}"), hand_over).await
+}
+
 /// What happens to voters that are not in the new set.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum OldVoters {
@@ -178,23 +192,24 @@ async fn settled(store: &Inner) -> Result<RaftMetrics<Config>, Refusal> {
     }
 }
 
-/// Changes the current membership. The change is refused if the membership has changed since it was read.
 async fn change(store: &Inner, doing: &str, what: Change, old_voters: OldVoters) -> Result<(), StoreError> {
-    let change = || async {
-        let metrics = settled(store).await?;
-        let group = &metrics.membership_config;
-        if let Some(detail) = lowers_level(&what, common_level(group.membership().nodes().map(|(_, node)| node))) {
-            return Err(Refusal::Level(detail));
-        }
-        let unchanged = Precondition::LastMembershipLogId { last_membership_log_id: *group.log_id() };
-        let changed = store.raft.change_membership_if(what.clone(), old_voters == OldVoters::Demote, [unchanged]);
-        let entry = changed.await.map_err(Refusal::Raft)?.log_id;
-        // openraft answers before it updates its metrics, in which the caller reads the group next. The wait fails only
-        // when openraft ends, and the change is committed all the same.
-        let _ended = store.raft.metrics().wait_until(|now| *now.membership_config.log_id() >= Some(entry)).await;
-        Ok(())
-    };
-    one_at_a_time(store, doing, change).await
+    one_at_a_time(store, doing, || commit(store, &what, old_voters)).await
+}
+
+/// Changes the current membership. The change is refused if the membership has changed since it was read.
+async fn commit(store: &Inner, what: &Change, old_voters: OldVoters) -> Result<(), Refusal> {
+    let metrics = settled(store).await?;
+    let group = &metrics.membership_config;
+    if let Some(detail) = lowers_level(what, common_level(group.membership().nodes().map(|(_, node)| node))) {
+        return Err(Refusal::Level(detail));
+    }
+    let unchanged = Precondition::LastMembershipLogId { last_membership_log_id: *group.log_id() };
+    let changed = store.raft.change_membership_if(what.clone(), old_voters == OldVoters::Demote, [unchanged]);
+    let entry = changed.await.map_err(Refusal::Raft)?.log_id;
+    // openraft answers before it updates its metrics, in which the caller reads the group next. The wait fails only
+    // when openraft ends, and the change is committed all the same.
+    let _ended = store.raft.metrics().wait_until(|now| *now.membership_config.log_id() >= Some(entry)).await;
+    Ok(())
 }
 
 /// Why the group refuses a member that does not speak its level: the log has entries of that level, or will soon have
@@ -228,6 +243,7 @@ where
     match timeout(store.timing.wait(), turn).await {
         Ok(Ok(())) => Ok(()),
         Ok(Err(Refusal::Removed)) => Err(not_leader(store)),
+        Ok(Err(Refusal::Transfer(error))) => Err(error),
         Ok(Err(Refusal::Level(detail))) => Err(refused(detail)),
         Ok(Err(Refusal::Raft(RaftError::Fatal(fatal)))) => Err(store.fatal(&fatal)),
         Ok(Err(Refusal::Raft(RaftError::APIError(ClientWriteError::ForwardToLeader(_))))) => Err(not_leader(store)),

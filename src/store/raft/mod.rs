@@ -9,6 +9,7 @@ pub mod log_match;
 pub mod members;
 pub mod metrics;
 pub mod network;
+pub mod pacing;
 pub mod rpc_server;
 pub mod stopping;
 pub mod transport;

@@ -7,17 +7,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use futures_util::stream::{self, BoxStream, Stream, StreamExt as _};
 use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
-use openraft::network::RPCOption;
+use openraft::network::{RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{AnyError, OptionalSend, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::RwLock;
 use tokio::sync::watch;
 
 use super::log_match::Replicas;
+use super::pacing::Pacing;
 use super::transport::{Rpc, Transport, TransportError};
 use super::types::{Config, Node, RaftSnapshot, Vote};
 use super::wire::{self, SnapshotHead};
@@ -59,6 +62,7 @@ pub struct PeerClients {
     pub transport: Arc<dyn Transport>,
     pub addresses: Addresses,
     pub replicas: Replicas,
+    pub pacing: Pacing,
     /// The last member that could not be reached with a request to take over the leadership.
     pub unreachable_successor: Arc<watch::Sender<Option<u64>>>,
     pub io: BlockingIo,
@@ -68,13 +72,19 @@ pub struct PeerClients {
 pub struct PeerClient {
     network: PeerClients,
     peer: Peer,
+    /// openraft has one client for the entries of a member, and one for its heartbeats.
+    is_for_heartbeats: bool,
 }
 
 impl RaftNetworkFactory<Config> for PeerClients {
     type Network = PeerClient;
 
     async fn new_client(&mut self, target: u64, node: &Node) -> PeerClient {
-        PeerClient { network: self.clone(), peer: super::types::peer(target, node) }
+        PeerClient { network: self.clone(), peer: super::types::peer(target, node), is_for_heartbeats: false }
+    }
+
+    async fn new_heartbeat_client(&mut self, target: u64, node: &Node) -> PeerClient {
+        PeerClient { is_for_heartbeats: true, ..self.new_client(target, node).await }
     }
 }
 
@@ -129,6 +139,14 @@ impl RaftNetworkV2<Config> for PeerClient {
         request: AppendEntriesRequest<Config>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<Config>, RPCError<Config>> {
+        let is_current =
+            request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id) >= request.leader_commit;
+        match self.is_for_heartbeats {
+            true => self.network.pacing.before_heartbeat(self.peer.id.0).await,
+            false if is_current => self.network.pacing.appended(self.peer.id.0),
+            // A member that is catching up gets the rest without a pause.
+            false => {}
+        }
         let body = wire::append(self.peer.id, &request);
         let limit = match (&body, request.entries.is_empty()) {
             (Ok(body), false) => option.hard_ttl() + append_limit(body.len()),
@@ -140,6 +158,25 @@ impl RaftNetworkV2<Config> for PeerClient {
         let response = wire::read(&answer).map_err(network_error)?;
         replicas.answered(id, &request, &response);
         Ok(response)
+    }
+
+    /// The pause of a learner comes before its next request is built, which then has all entries since.
+    fn stream_append<'s, S>(
+        &'s mut self,
+        requests: S,
+        option: RPCOption,
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<Config>, RPCError<Config>>>, RPCError<Config>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<Config>> + OptionalSend + Unpin + 'static,
+    {
+        let (pacing, id) = ((!self.is_for_heartbeats).then(|| self.network.pacing.clone()), self.peer.id.0);
+        let paced = stream::unfold((requests, pacing), move |(mut requests, pacing)| async move {
+            if let Some(pacing) = &pacing {
+                pacing.before_append(id).await;
+            }
+            Some((requests.next().await?, (requests, pacing)))
+        });
+        stream_append_sequential(self, Box::pin(paced), option)
     }
 
     async fn vote(

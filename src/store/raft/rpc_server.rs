@@ -16,7 +16,7 @@ use crate::error::StoreError;
 use crate::inner::Inner;
 use crate::log::LogStore;
 use crate::machine::{self, Incoming};
-use crate::{freshness, read_index, submit};
+use crate::{freshness, read_index, report_batches};
 use seedbed_model::Term;
 
 /// Larger batches of commands are parsed while another thread takes over: heartbeats must not wait for that.
@@ -48,9 +48,15 @@ pub async fn answer(store: &Inner, rpc: Rpc, body: &Bytes) -> Result<Bytes, Stor
         }
         Rpc::Submit => {
             let proposals = block_in_place_if(rest.len() > LARGE_BYTES, || wire::read_submit(rest, store.level()))?;
-            wire::answer(&submit::propose(store, proposals).await)
+            wire::answer(&report_batches::propose(store, proposals).await)
         }
-        Rpc::ReadIndex => wire::answer(&read_index::lead(store).await),
+        Rpc::ReadIndex => {
+            // The members of earlier releases do not name themselves.
+            if let Some(reader) = wire::read(&rest)? {
+                store.network.pacing.expedite(reader);
+            }
+            wire::answer(&read_index::lead(store).await)
+        }
         Rpc::Snapshot => Err(wire::message("a snapshot comes with a file")),
     }
 }

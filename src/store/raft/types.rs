@@ -9,7 +9,7 @@ use openraft::type_config::alias;
 use serde::{Deserialize, Serialize};
 
 use crate::options::Peer;
-use seedbed_model::{Command, Level, MemberId, Reply};
+use seedbed_model::{Command, Level, MemberId, Reply, Report};
 
 openraft::declare_raft_types!(
     /// What openraft is instantiated with.
@@ -36,6 +36,16 @@ pub struct Proposal {
     pub bytes: Bytes,
     /// The parsed command, if it was known when the bytes were made. This saves the leader from parsing it again.
     pub command: Option<Arc<Command>>,
+}
+
+impl Proposal {
+    /// The command, if it is known to be a report.
+    pub fn report(&self) -> Option<&Report> {
+        match self.command.as_deref()? {
+            Command::Report(report) => Some(report),
+            Command::Write(_) => None,
+        }
+    }
 }
 
 impl From<Vec<u8>> for Proposal {

@@ -33,7 +33,7 @@ pub struct SnapshotHead {
 }
 
 /// The answer of the leader to one proposed command.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ProposalOutcome {
     /// It was applied as the entry `index`, with this reply.

@@ -8,6 +8,7 @@ mod cluster;
 mod disk;
 mod golden;
 mod joint;
+mod large;
 mod levels;
 mod log_match;
 mod placements;
