@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::cluster::certificate_follower::CertificateFollower;
 use crate::cluster::shutdown::StartAnnouncement;
+use crate::form::missed_calls::MissedCallSampler;
 use crate::health::monitor::HealthMonitor;
 use crate::liveness::LivenessLoop;
 use crate::maintenance::evacuator::Evacuator;
@@ -20,6 +21,7 @@ pub fn start_loops(membership: &Arc<Membership>, context: &LoopContext, driver: 
     driver.start(HealthMonitor(Arc::clone(membership)));
     driver.start(CertificateFollower::new(Arc::clone(membership), context.clone()));
     driver.start(RecordRenewal::new(context.clone()));
+    driver.start(MissedCallSampler(Arc::clone(membership)));
     driver.start(Evacuator::new(context.clone()));
     driver.start(OwnSettings::new(Arc::clone(membership), context.clone()));
 }

@@ -17,7 +17,7 @@ LXD = {
 SEEDBED = {
     "start_cmd": "exec ip netns exec {ns} {bin} daemon --state-dir {dir} >>{log} 2>&1",
     "ready_cmd": "SEEDBED_DIR={dir} {bin} waitready --timeout 60",
-    "preseed_cmd": "SEEDBED_DIR={dir} {bin} init --preseed --new-cluster",
+    "preseed_cmd": "SEEDBED_DIR={dir} {bin} init --preseed",
     "list_cmd": "SEEDBED_DIR={dir} {bin} cluster list",
     "import_cmd": "SEEDBED_DIR={dir} {bin} image import {image} --alias bb",
     "launch_cmd": "SEEDBED_DIR={dir} {bin} launch bb {c} --target {target} --storage {pool}",

@@ -9,6 +9,7 @@ mod join_client;
 pub mod join_journal;
 mod leave;
 mod leftovers;
+pub mod missed_calls;
 mod part;
 mod preconfigured;
 mod preflight;
@@ -58,7 +59,7 @@ pub async fn init(membership: &Arc<Membership>, request: InitRequest, by: &str) 
         formation @ (FormationRequest::Bootstrap | FormationRequest::Join(_)) => formation,
     };
     if !new_cluster && !matches!(formation, FormationRequest::Join(_)) {
-        second_cluster::refuse(&membership.dir, server, &part).await?;
+        second_cluster::refuse(membership, &part).await?;
     }
     match formation {
         FormationRequest::Bootstrap | FormationRequest::Found(_) => {

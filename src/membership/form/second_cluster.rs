@@ -10,10 +10,9 @@ use tokio::time::timeout;
 
 use super::part::MemberFormation;
 use super::removal_notice;
-use crate::state_dir::StateDir;
+use crate::state::Membership;
 use seedbed_api::{ApiError, MEMBER_NAME};
 use seedbed_kinds::tables::value::is_loopback;
-use seedbed_service::ServerCore;
 
 /// A leader calls several times a second, and a member without one every second.
 const LISTEN_FOR: Duration = Duration::from_millis(1200);
@@ -22,13 +21,14 @@ const OVERRIDE: &str = "To form a cluster all the same: seedbed init --preseed -
 
 /// Refuses to form a cluster on a machine that was removed by force, or at an address at which another cluster misses
 /// a member.
-pub async fn refuse(dir: &StateDir, server: &ServerCore, part: &MemberFormation) -> Result<(), ApiError> {
+pub async fn refuse(membership: &Membership, part: &MemberFormation) -> Result<(), ApiError> {
+    let Membership { dir, server, missed_calls, .. } = membership;
     if let Some(notice) = removal_notice::read(dir)? {
         return Err(ApiError::conflict(format!("no second cluster is formed: {notice}\n{OVERRIDE}")));
     }
     let caller = match server.strangers.misdirected.recent_caller() {
         // Also the first member of a list: those that it has asked may be stopped, while later ones run.
-        None => listen(&part.address).await,
+        None => listen(&part.address, LISTEN_FOR.saturating_sub(missed_calls.none_for())).await,
         known => known,
     };
     let Some(caller) = caller else { return Ok(()) };
@@ -40,15 +40,15 @@ pub async fn refuse(dir: &StateDir, server: &ServerCore, part: &MemberFormation)
     )))
 }
 
-/// Opens a port that is still closed for a moment, and returns a member that calls there.
-async fn listen(address: &str) -> Option<IpAddr> {
-    // No other machine can call there.
-    if is_loopback(address) {
+/// Opens a port that is still closed for this long, and returns a member that calls there.
+async fn listen(address: &str, limit: Duration) -> Option<IpAddr> {
+    // No other machine can call a loopback address.
+    if is_loopback(address) || limit.is_zero() {
         return None;
     }
     // The bootstrap itself reports a port that cannot be opened.
     let listener = TcpListener::bind(address).await.ok()?;
-    timeout(LISTEN_FOR, calling_member(&listener)).await.ok()?
+    timeout(limit, calling_member(&listener)).await.ok()?
 }
 
 /// The first caller whose TLS client hello asks for a member. That proves nothing, and only ever leads to a refusal.
