@@ -25,17 +25,33 @@ use seedbed_store::Epoch;
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(500);
+/// How many silent members one round asks, in turn. If all asked all, a large cluster that has lost its leader would be busy
+/// with TLS handshakes instead of the election.
+const POLLED_MAX: usize = 4;
 
 /// The loop.
 pub struct EpochFollower {
     membership: Arc<Membership>,
     /// Whether a member of a later epoch has called.
     was_called: bool,
+    /// Where the next round continues among the silent members.
+    next_polled: usize,
 }
 
 impl EpochFollower {
     pub fn new(membership: Arc<Membership>) -> Self {
-        Self { membership, was_called: false }
+        let next_polled = usize::try_from(membership.server.replica.node().id.0).unwrap_or_default();
+        Self { membership, was_called: false, next_polled }
+    }
+
+    /// The silent members whose turn it is.
+    fn polled(&mut self) -> Vec<(MemberName, Client)> {
+        let mut missed = missed(&self.membership.server);
+        let first = self.next_polled.checked_rem(missed.len()).unwrap_or_default();
+        self.next_polled = first + POLLED_MAX;
+        missed.rotate_left(first);
+        missed.truncate(POLLED_MAX);
+        missed
     }
 }
 
@@ -49,8 +65,8 @@ impl BackgroundLoop for EpochFollower {
     };
 
     async fn round(&mut self) -> Result<NextRound, ApiError> {
-        let server = &self.membership.server;
-        let candidates = if std::mem::take(&mut self.was_called) { others(server) } else { missed(server) };
+        let candidates =
+            if std::mem::take(&mut self.was_called) { others(&self.membership.server) } else { self.polled() };
         if !candidates.is_empty() {
             let note = |error: &ApiError| tracing::error!(error = %error.message, "cannot follow the recovered cluster; trying again");
             follow_newer_epoch(&self.membership, candidates).await.inspect_err(note)?;

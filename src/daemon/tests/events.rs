@@ -233,3 +233,17 @@ async fn concurrent_changes_are_told_once_each() {
     client.delete::<Value>("/1.0/profiles/p0-0").await.expect("deleted");
     assert_eq!(until(&mut socket, "profile-deleted").await.len(), 8 * 25 + 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_first_client_of_a_member_in_a_large_cluster_misses_nothing() {
+    let mut machines = Vec::from(three().await);
+    for number in 4..=10 {
+        let next = Machine::start().await;
+        let section = next.join_section(&format!("node{number}"), &machines[0], "sekret");
+        next.init(next.join_desired(), section).await.expect("a join");
+        machines.push(next);
+    }
+    // It has never had a reason to subscribe to the others.
+    let mut sockets = [listen(&machines[9]).await];
+    assert_heard_once(&mut sockets, &machines[1]).await;
+}

@@ -13,6 +13,7 @@ use seedbed_kinds::records::maintenance::{Evacuation, RollingRestart, TurnStage}
 use seedbed_model::Key;
 use seedbed_plan::maintenance::{RestartStep, Situation, next_restart_step};
 use seedbed_service::cluster::release::Release;
+use seedbed_service::error::store_failed;
 use seedbed_service::{ServerCore, commit_once};
 
 /// How often the member checks whether the others can do without it.
@@ -53,6 +54,10 @@ pub async fn until_restart(server: &ServerCore) {
 }
 
 async fn advance(server: &ServerCore, incarnation: &str) -> Result<Next, ApiError> {
+    // Every join wakes every member: the records of all members are read only for a restart.
+    if server.replica.store().get(&RollingRestart::key()).map_err(store_failed)?.is_none() {
+        return Ok(Next::Idle);
+    }
     let me = server.replica.node().id;
     let now = situation::read(&server.replica, Situation::of_members, "")?;
     let Some(restart) = RollingRestart::of(&now.state) else { return Ok(Next::Idle) };

@@ -1,4 +1,6 @@
 //! Subscribes to the events of every other member, for the clients of this one.
+//!
+//! In a large cluster only members with such clients subscribe: the connections would grow with the square of its size.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,16 +14,25 @@ use tokio::time::{Instant, sleep};
 use crate::loop_context::LoopContext;
 use crate::{Channel, ServerCore, unreachable};
 use seedbed_api::{ApiError, EventPosition, MemberEvent, Socket, SocketMessage, internal};
-use seedbed_model::millis;
+use seedbed_model::{Revision, millis};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 
 /// The pause before a new connection to a member that has closed it, or could not be reached.
 const PAUSE: Duration = Duration::from_secs(1);
+/// With at most so many other members, the subscriptions are always open.
+const ALWAYS_FOLLOWED_MAX: usize = 8;
+/// How long they stay open after the last client.
+const LINGER: Duration = Duration::from_secs(600);
+/// How far back subscriptions begin that a client has caused: it has been listening since a moment ago.
+const HEAD_START: Duration = Duration::from_secs(5);
 
 /// Follows the list of members, and each of them.
 pub struct MemberEvents {
     context: LoopContext,
     members: watch::Receiver<()>,
+    first_clients: watch::Receiver<Revision>,
+    /// When this member was last known to have a client.
+    last_client: Option<Instant>,
     tasks: JoinSet<()>,
     /// The tasks by the address that they follow.
     followed: BTreeMap<String, AbortHandle>,
@@ -29,7 +40,8 @@ pub struct MemberEvents {
 
 impl MemberEvents {
     pub fn new(context: LoopContext) -> Self {
-        Self { members: context.server.trust.changes(), context, tasks: JoinSet::new(), followed: BTreeMap::new() }
+        let (members, first_clients) = (context.server.trust.changes(), context.server.events.first_subscriptions());
+        Self { context, members, first_clients, last_client: None, tasks: JoinSet::new(), followed: BTreeMap::new() }
     }
 }
 
@@ -41,7 +53,15 @@ impl BackgroundLoop for MemberEvents {
         self.members.mark_unchanged();
         let members = server.replica.members()?;
         let others = members.iter().filter(|member| member.key.name != node.name.as_str());
-        let addresses: Vec<String> = others.map(|member| member.spec.text("address").to_owned()).collect();
+        let mut addresses: Vec<String> = others.map(|member| member.spec.text("address").to_owned()).collect();
+        if server.events.has_subscribers() {
+            self.last_client = Some(Instant::now());
+        }
+        let is_on_demand = addresses.len() > ALWAYS_FOLLOWED_MAX;
+        if is_on_demand && self.last_client.is_none_or(|at| at.elapsed() >= LINGER) {
+            addresses.clear();
+        }
+        let head_start = if is_on_demand { HEAD_START } else { Duration::ZERO };
         self.followed.retain(|address, task| {
             let is_member = addresses.contains(address);
             if !is_member {
@@ -50,24 +70,30 @@ impl BackgroundLoop for MemberEvents {
             is_member
         });
         for address in addresses {
-            let begun = || self.tasks.spawn(follow(Arc::clone(server), address.clone()));
+            let begun = || self.tasks.spawn(follow(Arc::clone(server), address.clone(), head_start));
             self.followed.entry(address.clone()).or_insert_with(begun);
         }
-        Ok(NextRound::OnChange)
+        Ok(if is_on_demand && !self.followed.is_empty() { NextRound::After(LINGER) } else { NextRound::OnChange })
     }
 
     async fn woken(&mut self) {
-        tokio::select! {
-            _ = self.members.changed() => {}
-            Some(_) = self.tasks.join_next() => {}
+        loop {
+            tokio::select! {
+                _ = self.members.changed() => return,
+                Some(_) = self.tasks.join_next() => return,
+                Ok(()) = self.first_clients.changed() => self.last_client = Some(Instant::now()),
+            }
+            if self.followed.is_empty() {
+                return;
+            }
         }
     }
 }
 
-async fn follow(server: Arc<ServerCore>, address: String) {
+async fn follow(server: Arc<ServerCore>, address: String, head_start: Duration) {
     let (begun, mut received) = (Instant::now(), None);
     loop {
-        match listen(&server, &address, received, begun.elapsed()).await {
+        match listen(&server, &address, received, head_start + begun.elapsed()).await {
             Ok(socket) => pass_on(&server, socket, &mut received).await,
             Err(error) => {
                 tracing::debug!(%address, error = %error.message, "cannot subscribe to the events of a member")
