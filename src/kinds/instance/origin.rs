@@ -1,12 +1,13 @@
 //! Instances that begin with the root of another one on the same member: copies, and those that had another name. Pure.
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use super::InstanceSpec;
 use super::names::machine_name;
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
-use seedbed_model::{Object, Revision};
+use seedbed_model::{Object, Revision, Spec};
 
 /// Where the root of an instance comes from, when it is neither an image nor empty. It matters until the root is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,7 +43,7 @@ pub struct OtherInstance {
 }
 
 /// Who an instance is across its names, pools and projects. Its hardware addresses and its backups follow from that. Only an
-/// instance that has taken the place of another one stores it.
+/// instance that has taken the place of another one, or has moved or was renamed before its first start, stores it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstanceIdentity {
     /// The uid that it had at first.
@@ -66,6 +67,16 @@ impl InstanceIdentity {
         let name = spec.first_name(&machine_name(&stored.key)).to_owned();
         let trigger = spec.pending_trigger().map(str::to_owned);
         Self { uid: spec.first_uid(stored.uid), name, trigger, is_waiting: false }
+    }
+
+    /// Lets the `next` spec of an instance that was never started keep its [pending trigger](InstanceSpec::pending_trigger),
+    /// which a move or a rename would hide.
+    #[doc(hidden)]
+    pub fn keep_trigger(stored: &Object, next: &mut Spec) {
+        let identity = stored.spec.read().ok().map(|spec| Self::of(stored, &spec));
+        if let Some(identity) = identity.filter(|identity| identity.trigger.is_some()) {
+            next.0.entry(Self::FIELD).or_insert_with(|| json!(identity));
+        }
     }
 }
 

@@ -4,6 +4,7 @@ use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
 use crate::scheduler::{self, Load, SchedulerInput};
 use seedbed_kinds::Requirements;
+use seedbed_kinds::instance::InstanceIdentity;
 use seedbed_kinds::instance::power::is_switched_off;
 use seedbed_model::{Command, Config, MemberName, Phase, Stage};
 
@@ -26,7 +27,8 @@ pub fn move_instance(request: &ApiRequest<'_>, target: &MemberName) -> Result<Co
     if stored.is_converged() && !stored.assigned().all(|(_, placement)| is_switched_off(&placement.config)) {
         return Err(cannot("it is running: stop it first"));
     }
-    let spec = kind.relocate(stored, &stored.spec).map_err(cannot)?;
+    let mut spec = kind.relocate(stored, &stored.spec).map_err(cannot)?;
+    InstanceIdentity::keep_trigger(stored, &mut spec);
     let group = target.as_str().strip_prefix('@').map(str::to_owned);
     let placing = scheduler::Request {
         policy: kind.placement_policy(),

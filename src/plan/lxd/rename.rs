@@ -5,7 +5,7 @@ use super::snapshots::{stored_form, typed};
 use super::{ApiRequest, Refusal, guard};
 use crate::impact::consequence::has_data;
 use crate::rules::references;
-use seedbed_kinds::instance::RootOrigin;
+use seedbed_kinds::instance::{InstanceIdentity, RootOrigin};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::{self as kinds, Rename};
 use seedbed_model::{Change, Command, Key, Object, Phase, ProjectName, Put, Stage};
@@ -70,8 +70,9 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     let mut spec = typed(stored)?;
     spec.origin = Some(RootOrigin::renamed(stored, &spec));
     spec.transfer = None;
-    let spec = stored_form(&spec)?;
+    let mut spec = stored_form(&spec)?;
     guard::validate_as(request, kind, &to, &spec, &stored.member_configs())?;
+    InstanceIdentity::keep_trigger(stored, &mut spec);
     let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
     Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))
 }

@@ -1,17 +1,25 @@
 //! Moves of instances, as clients ask for them. The loops of both members do the work, also when nobody waits for it.
 
+use std::time::Duration;
+
+use super::backups::{self, BackupRecord};
 use crate::instances::place::member_of;
 use crate::instances::progress::follow_existing;
 use crate::instances::rename;
-use seedbed_api::ApiError;
+use crate::state::Workloads;
+use seedbed_api::{ApiError, Backup, paths};
 use seedbed_model::{Generation, Key, MemberName, Object, PartialState, PlacementPhase};
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::operations::handle::OperationHandle;
+use seedbed_service::peers::fanout;
 use seedbed_service::peers::forward::until_offline;
 use seedbed_service::server::ServerCore;
+
+/// How long a member may take to list the backups of an instance.
+const LIST_LIMIT: Duration = Duration::from_secs(5);
 
 /// A move that is committed.
 pub struct Move {
@@ -89,6 +97,39 @@ impl Move {
             ))),
         }
     }
+}
+
+/// Refuses to move an instance away from its stored backups, which only its present member has. A member that does not answer
+/// refuses nothing here.
+///
+/// # Errors
+/// 400 with the backups.
+pub async fn refuse_with_backups(
+    workloads: &Workloads,
+    path: &ObjectPath,
+    target: &MemberName,
+) -> Result<(), ApiError> {
+    let server = &workloads.server;
+    let Ok(instance) = path.object(&server.replica.store()) else { return Ok(()) };
+    let Some(member) = member_of(&instance).filter(|member| *member != target && !instance.is_moving()) else {
+        return Ok(());
+    };
+    let Key { name, project, .. } = &instance.key;
+    let list = format!("{}/{}/backups", paths::INSTANCES, paths::escape(name));
+    let query = format!("?project={}", paths::escape(project.as_str()));
+    let here = async { Ok(backups::list(workloads, &instance).await?.iter().map(BackupRecord::show).collect()) };
+    let (asked, path) = ([member.to_string()], format!("{list}{query}&recursion=1"));
+    let answers = fanout::get_of::<Vec<Backup>>(server, &asked, &path, LIST_LIMIT, here).await?;
+    let found = answers.into_iter().filter(|(of, _)| of == member).flat_map(|(_, found)| found.unwrap_or_default());
+    let names: Vec<String> = found.map(|backup| backup.name).collect();
+    let Some(first) = names.first() else { return Ok(()) };
+    Err(ApiError::bad_request(format!(
+        "{} cannot move: its backups would stay on {member} ({}); download what you need, then delete each: \
+         lxc query -X DELETE '{list}/{}{query}'",
+        instance.key,
+        names.join(", "),
+        paths::escape(first)
+    )))
 }
 
 /// Whether the new member has said that it cannot make the instance.

@@ -51,10 +51,24 @@ fn an_instance_moves_and_is_copied_with_all_of_its_files_and_snapshots() {
         assert_eq!(run(lab, &["restore c5 early", "exec c5 -- sh -c 'test ! -e /notes && cat /odd/plain'"]), "one");
         assert_eq!(stored(three), "containers/c3", "c5 is in the other pool");
 
+        backups_hold_an_instance_and_its_first_start_stays_pending(lab);
         a_move_that_fails_goes_back(lab);
         a_manifest_moves_an_instance(lab);
         shifted_owners_arrive_as_the_container_sees_them(lab);
     });
+}
+
+fn backups_hold_an_instance_and_its_first_start_stays_pending(lab: &Lab) {
+    let backups = "/1.0/instances/new/backups";
+    run(
+        lab,
+        &["init busybox new --target node2", &format!(r#"query --wait -X POST -d '{{"name": "kept"}}' {backups}"#)],
+    );
+    refused(lab, "move new --target node3", "its backups would stay on node2 (kept)");
+    run(lab, &[&format!("query --wait -X DELETE {backups}/kept"), "move new --target node3", "rename new newer"]);
+    let trigger = "config get newer volatile.apply_template";
+    assert_eq!([run(lab, &[trigger]), run(lab, &["start newer", trigger])], ["create", ""]);
+    run(lab, &["delete newer --force"]);
 }
 
 fn a_move_that_fails_goes_back(lab: &Lab) {

@@ -7,12 +7,12 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use serde_json::Map;
 
+use super::InstanceRequest;
 use crate::instances::replace::Replacement;
 use crate::instances::view::View;
 use crate::instances::{place, subject};
-use crate::transfer::moving::Move;
+use crate::transfer::moving::{Move, refuse_with_backups};
 use seedbed_api::{ApiError, InstancePost};
-use seedbed_http::server::requests::ObjectRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_model::Object;
 use seedbed_service::access::caller::Caller;
@@ -21,11 +21,15 @@ use seedbed_service::server::ServerCore;
 
 /// `POST /1.0/instances/NAME` with `migration`, and with a pool, a project or `?target=MEMBER`.
 pub async fn migrate(
-    (State(server), Extension(caller), Path(name), query): ObjectRequest,
+    (State(workloads), Extension(caller), Path(name), query): InstanceRequest,
     post: &InstancePost,
 ) -> ApiResult {
     caller.trusted()?;
     let (path, target) = (place::path(query.project(), &name), query.target());
+    if let Some(target) = &target {
+        refuse_with_backups(&workloads, &path, target).await?;
+    }
+    let server = Arc::clone(&workloads.server);
     let new_name = Some(post.name.as_str()).filter(|new| !new.is_empty() && *new != name);
     if !post.pool.is_empty() || !post.project.is_empty() || (post.instance_only && target.is_some()) {
         server.replica.store().read_index().await.map_err(store_failed)?;

@@ -81,9 +81,7 @@ pub async fn rename(parts: InstanceRequest, request: Request) -> Result<Response
     let (head, body) = forwarding::read(request).await?;
     let post: InstancePost = parse(&body)?;
     if post.migration {
-        return Ok(moving::migrate((State(Arc::clone(&parts.0.server)), parts.1, parts.2, parts.3), &post)
-            .await?
-            .into_response());
+        return Ok(moving::migrate(parts, &post).await?.into_response());
     }
     on_its_member(parts, Request::from_parts(head, body.into()), |here, _| rename_here(here, post.name)).await
 }
