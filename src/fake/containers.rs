@@ -23,7 +23,7 @@ const IDS: IdRange = IdRange { first: 1_000_000, count: 1_000_000_000 };
 /// The containers of a fake machine.
 pub struct FakeContainers {
     faults: Faults,
-    containers: Persisted<BTreeMap<String, FakeContainer>>,
+    containers: Persisted<String, FakeContainer>,
     disturbance: Notify,
     has_booted: AtomicBool,
 }
@@ -91,7 +91,7 @@ impl FakeContainers {
 
     fn act_now(&self, desired: &DesiredContainer, step: &ContainerStep) -> Result<(), HostError> {
         let doing = format!("{step} (container `{}`)", desired.name);
-        self.containers.change(|all| {
+        self.containers.change(std::slice::from_ref(&desired.name), |all| {
             let there = all.get(&desired.name);
             if let Some(container) = there {
                 container.medium(desired).refuse(&doing)?;
@@ -130,7 +130,7 @@ impl FakeContainers {
     ) -> Result<R, HostError> {
         self.faults.check(&format!("containers.{operation}"), name)?;
         let doing = format!("{operation} `{path}` of the container `{name}`");
-        self.containers.change(|all| {
+        self.containers.change(&[name.to_owned()], |all| {
             let missing = || HostError::lasting(&doing, "ContainerMissing", format!("there is no container `{name}`"));
             let container = all.get_mut(name).ok_or_else(missing)?;
             work(&mut container.files).map_err(|(reason, cause)| HostError::lasting(&doing, reason, cause))
@@ -317,7 +317,7 @@ impl Containers for FakeContainers {
 
     fn clear_log<'a>(&'a self, name: &'a str, log: ContainerLog) -> HostFuture<'a, ()> {
         Box::pin(async move {
-            self.containers.change(|all| {
+            self.containers.change(&[name.to_owned()], |all| {
                 if let Some(container) = all.get_mut(name).filter(|_| log == ContainerLog::Console) {
                     container.console.clear();
                 }

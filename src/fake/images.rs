@@ -1,6 +1,5 @@
 //! Image files in memory. What they say of themselves is read as on a real machine.
 
-use std::collections::BTreeMap;
 use std::io::Cursor;
 use std::path::Path;
 use std::sync::Arc;
@@ -19,7 +18,7 @@ use seedbed_host::{
 /// The image files of a fake machine.
 pub struct FakeImages {
     faults: Faults,
-    images: Arc<Persisted<BTreeMap<Fingerprint, FakeImage>>>,
+    images: Arc<Persisted<Fingerprint, FakeImage>>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -62,7 +61,7 @@ impl FakeImages {
 /// An image on its way to a fake machine.
 struct FakeUpload {
     faults: Faults,
-    images: Arc<Persisted<BTreeMap<Fingerprint, FakeImage>>>,
+    images: Arc<Persisted<Fingerprint, FakeImage>>,
     metadata: Vec<u8>,
     root: Option<Vec<u8>>,
 }
@@ -78,7 +77,9 @@ impl FakeUpload {
         let image_metadata =
             image_metadata(&metadata).map_err(|cause| HostError::lasting("take in the image", "BadImage", cause))?;
         let image = FakeImage { files: files.clone(), image_metadata, metadata, root: root.unwrap_or_default() };
-        images.change(|images| Ok(images.insert(files.fingerprint.clone(), image)))?;
+        images.change(std::slice::from_ref(&files.fingerprint), |images| {
+            Ok(images.insert(files.fingerprint.clone(), image))
+        })?;
         Ok(files)
     }
 }
@@ -176,7 +177,7 @@ impl Images for FakeImages {
     fn remove<'a>(&'a self, image: &'a Fingerprint) -> HostFuture<'a, ()> {
         Box::pin(async {
             self.faults.meet("images.remove", image.as_str()).await?;
-            self.images.change(|images| Ok(images.remove(image))).map(|_| ())
+            self.images.change(std::slice::from_ref(image), |images| Ok(images.remove(image))).map(|_| ())
         })
     }
 }

@@ -13,7 +13,7 @@ use seedbed_host::{HostError, HostFuture, MetadataFile, MetadataFiles, VolumeId,
 type Files = BTreeMap<String, Vec<u8>>;
 
 /// The files beside the roots of a fake machine.
-pub struct FakeMetadata(Persisted<BTreeMap<String, Files>>);
+pub struct FakeMetadata(Persisted<String, Files>);
 
 impl FakeMetadata {
     /// None, or those that are kept below `persisted`.
@@ -23,7 +23,7 @@ impl FakeMetadata {
 
     /// Lets the files go along with a step of their volume.
     pub(super) fn follow(&self, volume: &VolumeId, step: &VolumeStep, images: &FakeImages) -> Result<(), HostError> {
-        self.0.change(|all| {
+        self.0.change(&changed_by(volume, step), |all| {
             let files = match step {
                 VolumeStep::Make(VolumeSource::Image(image)) | VolumeStep::Rebuild { image: Some(image), .. } => {
                     of_image(images.first_file(image)).ok()
@@ -42,6 +42,15 @@ impl FakeMetadata {
             Ok(())
         })
     }
+}
+
+/// The volumes that a step changes, in their text form.
+pub(super) fn changed_by(volume: &VolumeId, step: &VolumeStep) -> Vec<String> {
+    let mut changed = vec![volume.to_string()];
+    if let VolumeStep::Rename { from } = step {
+        changed.push(VolumeId { name: from.clone(), ..volume.clone() }.to_string());
+    }
+    changed
 }
 
 fn of_image(first_file: Vec<u8>) -> Result<Files, ArchiveError> {
@@ -65,7 +74,7 @@ impl MetadataFiles for FakeMetadata {
 
     fn write<'a>(&'a self, root: &'a VolumeId, file: &'a MetadataFile, bytes: Option<&'a [u8]>) -> HostFuture<'a, ()> {
         Box::pin(async move {
-            self.0.change(|all| {
+            self.0.change(&[root.to_string()], |all| {
                 let files = all.entry(root.to_string()).or_default();
                 files.remove(&file.to_string());
                 files.extend(bytes.map(|bytes| (file.to_string(), bytes.to_vec())));

@@ -65,11 +65,12 @@ impl FakeStorage {
     /// Has a volume stand in its pool, or not any more.
     pub(super) fn hold(&self, volume: &VolumeId, is_there: bool) -> Result<(), HostError> {
         let mut pools = self.pools();
-        if let Some(pool) = pools.get_mut(&volume.pool) {
-            let name = format!("{}/{}", volume.kind.folder(), volume.name);
-            pool.observed.volumes.retain(|other| *other != name);
-            pool.observed.volumes.extend(is_there.then_some(name));
-            pool.observed.volumes.sort();
+        let Some(FakePool { observed, .. }) = pools.get_mut(&volume.pool) else { return Ok(()) };
+        let name = format!("{}/{}", volume.kind.folder(), volume.name);
+        match (observed.volumes.binary_search(&name), is_there) {
+            (Ok(at), false) => drop(observed.volumes.remove(at)),
+            (Err(at), true) => observed.volumes.insert(at, name),
+            _ => return Ok(()),
         }
         self.keep(&pools)
     }
@@ -132,7 +133,7 @@ impl FakeStorage {
     fn keep(&self, pools: &Pools) -> Result<(), HostError> {
         let Some(file) = &self.file else { return Ok(()) };
         let failed = |cause: String| HostError::passing(format!("write `{}`", file.display()), "Unwritable", cause);
-        let text = serde_json::to_string_pretty(pools).map_err(|cause| failed(cause.to_string()))?;
+        let text = serde_json::to_string(pools).map_err(|cause| failed(cause.to_string()))?;
         std::fs::write(file, text).map_err(|cause| failed(cause.to_string()))
     }
 }

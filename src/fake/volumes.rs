@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::metadata::FakeMetadata;
+use super::metadata::{FakeMetadata, changed_by};
 use super::persisted::Persisted;
 use super::{FakeImages, FakeStorage, Faults, archives};
 use seedbed_host::transfer::{VolumeExport, VolumeImport, bad_archive};
@@ -21,7 +21,7 @@ pub struct FakeVolumes {
     faults: Faults,
     storage: Arc<FakeStorage>,
     images: Arc<FakeImages>,
-    volumes: Persisted<Table>,
+    volumes: Persisted<String, FakeVolume>,
     pub(super) metadata: Arc<FakeMetadata>,
 }
 
@@ -92,7 +92,7 @@ impl FakeVolumes {
             snapshots,
             fulfilled: import.fulfilled,
         };
-        self.volumes.change(|volumes| Ok(volumes.insert(desired.id.to_string(), volume)))?;
+        self.volumes.change(&[desired.id.to_string()], |volumes| Ok(volumes.insert(desired.id.to_string(), volume)))?;
         self.storage.hold(&desired.id, true)
     }
 
@@ -104,7 +104,7 @@ impl FakeVolumes {
         {
             return Err(no_quota(doing, "dir", size));
         }
-        self.volumes.change(|volumes| {
+        self.volumes.change(&changed_by(&desired.id, step), |volumes| {
             if let Some(there) = volumes.get(&desired.id.to_string()).filter(|volume| volume.uid != desired.uid) {
                 foreign(&there.id).refuse(&doing)?;
             }

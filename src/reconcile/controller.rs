@@ -167,7 +167,7 @@ impl Controller {
 
     /// The kinds of all objects that are inputs of others here.
     pub fn input_kinds(&self) -> BTreeSet<KindName> {
-        &self.inputs.kinds() | &self.kinds_in_waves
+        self.inputs.kinds() | &self.kinds_in_waves
     }
 
     /// Whether an attempt is running.
