@@ -39,7 +39,7 @@ pub use key::Key;
 pub use liveness::{LastSeen, Liveness, LivenessReport, MemberLiveness};
 pub use log_fault::LogFault;
 pub use management::{ApplyMode, Heal, Management, Policy, SyncPolicy};
-pub use name::{KindName, MemberName, ProjectName};
+pub use name::{KindName, MemberName, ProjectName, natural_order, some_members};
 pub use number::{Generation, Level, MemberId, Revision, Term, Timestamp, Version};
 pub use object::{Assignment, Object, Phase, Placement, PlacementPhase, PlacementPolicy, PriorObject};
 pub use read_set::{PartialState, ReadSet};
@@ -51,5 +51,5 @@ pub use text::{
     plural, printable, printable_json, read_bool, read_duration, split_address, with_causes, written_out,
 };
 #[doc(hidden)]
-pub use text::{with_article, with_default_port, with_port};
+pub use text::{json_len, with_article, with_default_port, with_port};
 pub use waves::{Canary, KeptContent, Waves};

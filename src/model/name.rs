@@ -85,6 +85,31 @@ impl ProjectName {
     }
 }
 
+/// What names are sorted by on screens, so that `node2` comes before `node10`: runs of letters, with the number after each.
+#[doc(hidden)]
+pub fn natural_order(mut rest: &str) -> Vec<(String, Option<u128>)> {
+    let mut runs = Vec::new();
+    while !rest.is_empty() {
+        let (letters, after) = rest.split_at(rest.find(|c: char| c.is_ascii_digit()).unwrap_or(rest.len()));
+        let (digits, after) = after.split_at(after.find(|c: char| !c.is_ascii_digit()).unwrap_or(after.len()));
+        runs.push((letters.to_lowercase(), digits.parse().ok()));
+        rest = after;
+    }
+    runs
+}
+
+/// Names members in a line: all of a few, and otherwise the first ones with the number of the others.
+#[doc(hidden)]
+pub fn some_members<'a>(members: impl IntoIterator<Item = &'a MemberName>) -> String {
+    const NAMED_MAX: usize = 8;
+    let mut names: Vec<&str> = members.into_iter().map(MemberName::as_str).collect();
+    names.sort_by_cached_key(|name| natural_order(name));
+    match names.len() {
+        ..=NAMED_MAX => names.join(", "),
+        all => format!("{} and {} more", names[..NAMED_MAX / 2].join(", "), all - NAMED_MAX / 2),
+    }
+}
+
 /// The empty name, for a member without a name yet.
 impl Default for MemberName {
     fn default() -> Self {

@@ -102,7 +102,9 @@ impl PartialState {
             if new.is_empty() {
                 return Ok(known);
             }
-            known.state.objects.extend(read(&new)?.into_iter().map(|object| (object.key.clone(), object)));
+            let mut unread = new.clone();
+            unread.keys.retain(|key| known.state.get(key).is_none() && !new.kinds.contains(&key.kind));
+            known.state.objects.extend(read(&unread)?.into_iter().map(|object| (object.key.clone(), object)));
             known.read_set.extend(new);
         }
     }

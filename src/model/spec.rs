@@ -20,7 +20,10 @@ impl Spec {
     /// # Errors
     /// When the type does not serialise as a map with text keys.
     pub fn of(typed: &impl Serialize) -> Result<Self, serde_json::Error> {
-        serde_json::from_value(serde_json::to_value(typed)?)
+        match serde_json::to_value(typed)? {
+            Value::Object(map) => Ok(Self(map)),
+            other => serde_json::from_value(other),
+        }
     }
 
     /// Reads the spec as the kind's own type.

@@ -22,7 +22,7 @@ use seedbed_kinds::records::confirmation::{
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
 use seedbed_model::{Change, Command, Expect, Key, Liveness, MemberName, Object, Reply, Timestamp, Write};
 use seedbed_plan::lxd::Stamp;
-use seedbed_plan::{Context, Mode, PriorState, Rollback, of_revert, read_set, roll_back};
+use seedbed_plan::{Context, Mode, PriorState, Rollback, roll_back};
 use seedbed_store::{Leadership, Store, StoreError};
 
 /// How often the leader checks after a failure, and when no apply waits.
@@ -114,10 +114,8 @@ fn decide(
     let written: AppliedObjects = read(store, &AppliedObjects::key())?;
     let past = PriorState::before([before.clone()]);
     let state = store.part(&|known| {
-        let desired = past.desired(&known.state);
-        let mut extent = read_set::of_plan(&desired, Mode::Declarative, &Default::default(), known);
+        let mut extent = past.read_set(known);
         extent.keys.extend(before.objects.iter().map(|was| was.key.clone()));
-        extent.extend(of_revert(known));
         extent
     })?;
     let context = Context { here: me, liveness, mode: Mode::Declarative, sync_policy: None };

@@ -4,8 +4,7 @@ use seedbed::kinds::records::history::{ApplyRecord, PriorObjects, RECORDS_MAX};
 use seedbed::model::{Command, Desired, Finding, Key, Object, Revision, Timestamp};
 use seedbed::plan::lxd::Stamp;
 use seedbed::plan::{
-    Action, Context, Mode, Occasion, Plan, PriorState, RenderOptions, applied_changes, applies_since, of_revert,
-    read_set, revert,
+    Action, Context, Mode, Occasion, Plan, PriorState, RenderOptions, applied_changes, applies_since, revert,
 };
 
 use crate::applies::{FIRST, SECOND, content, records, stamp, typed};
@@ -41,16 +40,7 @@ fn past(world: &World, revision: Revision) -> PriorState {
 fn rollback_plan(world: &World, revision: Revision) -> Result<Plan, Vec<Finding>> {
     let past = past(world, revision);
     let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, sync_policy: None };
-    let part = world.state().part(&|known| {
-        let mut extent = read_set::of_plan(
-            &past.desired(&known.state),
-            Mode::Declarative,
-            &seedbed::model::SyncPolicy::default(),
-            known,
-        );
-        extent.extend(of_revert(known));
-        extent
-    });
+    let part = world.state().part(&|known| past.read_set(known));
     let on_part = revert(&past, &part, &context, &mut Lcg(5));
     assert_eq!(on_part, revert(&past, world.state(), &context, &mut Lcg(5)));
     on_part

@@ -2,11 +2,9 @@
 
 use seedbed::kinds::records::confirmation::{AppliedObjects, IncompleteRollback, PendingConfirmation};
 use seedbed::kinds::records::history::{ApplyRecord, PriorObjects};
-use seedbed::model::{Command, Desired, Key, Reply, Revision, SyncPolicy, Timestamp};
+use seedbed::model::{Command, Desired, Key, Reply, Revision, Timestamp};
 use seedbed::plan::lxd::Stamp;
-use seedbed::plan::{
-    Action, Confirm, Context, Mode, Occasion, PriorState, Rollback, expect_no_pending, of_revert, read_set, roll_back,
-};
+use seedbed::plan::{Action, Confirm, Context, Mode, Occasion, PriorState, Rollback, expect_no_pending, roll_back};
 
 use crate::applies::{FIRST, SECOND, content, records, stamp, typed};
 use crate::world::{Lcg, World, manifest};
@@ -41,10 +39,8 @@ fn go_back(world: &mut World) -> Rollback {
     let written: AppliedObjects = typed(&world.state().objects[&AppliedObjects::key()]);
     let past = PriorState::before([before.clone()]);
     let part = world.state().part(&|known| {
-        let desired = past.desired(&known.state);
-        let mut extent = read_set::of_plan(&desired, Mode::Declarative, &SyncPolicy::default(), known);
+        let mut extent = past.read_set(known);
         extent.keys.extend(before.objects.iter().map(|was| was.key.clone()));
-        extent.extend(of_revert(known));
         extent
     });
     let context = Context { here: &world.here, liveness: &world.liveness, mode: Mode::Declarative, sync_policy: None };

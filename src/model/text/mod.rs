@@ -4,6 +4,7 @@ mod address;
 mod boolean;
 mod causes;
 mod duration;
+mod json;
 mod plural;
 mod printable;
 mod reference;
@@ -15,6 +16,8 @@ pub use address::{address_covers, is_wildcard, split_address, with_default_port,
 pub use boolean::read_bool;
 pub use causes::with_causes;
 pub use duration::{millis, read_duration};
+#[doc(hidden)]
+pub use json::json_len;
 pub use plural::plural;
 #[doc(hidden)]
 pub use plural::with_article;

@@ -26,7 +26,7 @@ impl Plan {
     ) -> Self {
         let planned: BTreeSet<Key> = self.changes.iter().map(|change| change.key.clone()).collect();
         let is_planned = |key: &Key| planned.contains(key);
-        let declared = state.objects.values().filter(|object| object.applied.is_some());
+        let declared = state.objects.values().filter(|object| object.applied.is_some() && !is_planned(&object.key));
         let changed = drift(declared, state, context, rng).into_iter().map(|change| change.key);
         let changed: BTreeSet<Key> = changed.filter(|key| !is_planned(key) && state.get(key).is_some()).collect();
         let deleted = deleted(applies, past, state).into_iter().filter(|key| !is_planned(key)).collect();

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use crate::change::PlannedChange;
 use crate::lxd::Stamp;
 use crate::report::Plan;
-use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObject, PriorObjects, outdated};
-use seedbed_model::{Change, ClusterState, Key, Object, PlacementPolicy, Put, Spec, Stage, Write};
+use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects, outdated};
+use seedbed_model::{Change, ClusterState, Key, Object, PlacementPolicy, Put, Spec, Stage, Write, json_len};
 
 /// The action that the history has for the earlier key of an object that was renamed or moved.
 pub const RENAMED: &str = "rename";
@@ -18,6 +18,14 @@ pub struct Occasion<'a> {
     pub why: &'a str,
     /// The reason that the user gave, if any.
     pub reason: &'a str,
+}
+
+/// A [`PriorObject`](seedbed_model::PriorObject) that borrows its object, which is only measured here.
+#[derive(serde::Serialize)]
+struct PriorView<'a> {
+    key: Key,
+    action: String,
+    object: Option<&'a Object>,
 }
 
 impl Plan {
@@ -45,18 +53,18 @@ impl Plan {
         state: &ClusterState,
         records: &[Object],
     ) -> Vec<Change> {
-        let was = |change: &PlannedChange| PriorObject {
+        let was = |change: &PlannedChange| PriorView {
             key: change.key.clone(),
             action: change.action.word(),
-            object: state.get(&change.key).cloned(),
+            object: state.get(&change.key),
         };
-        let mut before = PriorObjects { objects: self.changes.iter().map(was).collect() };
+        let mut before: Vec<PriorView<'_>> = self.changes.iter().map(was).collect();
         let mut counts = BTreeMap::new();
-        before.objects.iter().for_each(|was| *counts.entry(was.action.clone()).or_default() += 1);
-        let named = before.objects.iter().take(NAMED_MAX).map(|was| was.key.clone()).collect();
-        let renamed = |key: Key| PriorObject { object: state.get(&key).cloned(), key, action: RENAMED.to_owned() };
-        before.objects.extend(self.changes.iter().filter_map(PlannedChange::earlier_key).map(renamed));
-        let bytes = serde_json::to_string(&before).map_or(0, |text| text.len());
+        before.iter().for_each(|was| *counts.entry(was.action.clone()).or_default() += 1);
+        let named = before.iter().take(NAMED_MAX).map(|was| was.key.clone()).collect();
+        let renamed = |key: Key| PriorView { object: state.get(&key), key, action: RENAMED.to_owned() };
+        before.extend(self.changes.iter().filter_map(PlannedChange::earlier_key).map(renamed));
+        let bytes = json_len(&BTreeMap::from([("objects", &before)]));
         let (why, reason) = (occasion.why.to_owned(), occasion.reason.to_owned());
         let applied = ApplyRecord { at: stamp.at, by: stamp.by.clone(), why, reason, counts, named, bytes };
         let known: Vec<_> =
@@ -69,7 +77,7 @@ impl Plan {
         let name = ApplyRecord::name(stamp.at, &stamp.request);
         changes.push(record(ApplyRecord::key(&name), spec_of(&applied)));
         // Every member has the previous objects already, so the entry contains only their keys.
-        let objects = before.objects.into_iter().map(|was| (was.key, was.action)).collect();
+        let objects = before.into_iter().map(|was| (was.key, was.action)).collect();
         changes.push(Change::Remember { key: PriorObjects::key(&name), objects });
         changes
     }

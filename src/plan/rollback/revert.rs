@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{Action, MemberRow, PlannedChange};
 use crate::compute::plan;
-use crate::context::Context;
+use crate::context::{Context, Mode};
 use crate::export::declare;
 use crate::lxd::{self, ApiRequest, Stamp};
+use crate::read_set::of_plan;
 use crate::report::{Plan, Summary};
 use crate::rules::order::order;
 use crate::rules::{ownership, references};
@@ -16,7 +17,7 @@ use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune, Rng};
 use seedbed_model::{
     Change, ClusterState, Command, Declared, Desired, Expect, Finding, Key, Management, MemberName, Object,
-    PartialState, Phase, ReadSet, Revision, Spec, Timestamp, Write,
+    PartialState, Phase, ReadSet, Revision, Spec, SyncPolicy, Timestamp, Write,
 };
 
 /// The objects as they were before the first of some applies.
@@ -89,6 +90,21 @@ impl PriorState {
         Desired { objects: declared.collect() }
     }
 
+    /// The read set of [`revert`] to this state.
+    #[doc(hidden)]
+    pub fn read_set(&self, known: &PartialState) -> ReadSet {
+        let mut reads = of_revert(known);
+        if known.read_set.is_empty() {
+            // What every plan reads. The rest is most of the work, and depends on what is stored.
+            reads.extend(of_plan(&Desired::default(), Mode::Declarative, &SyncPolicy::default(), known));
+        } else {
+            let of_plan = of_plan(&self.desired(&known.state), Mode::Declarative, &SyncPolicy::default(), known);
+            // All objects that can refer to another one are read.
+            reads.extend(ReadSet { referring: BTreeSet::new(), ..of_plan });
+        }
+        reads
+    }
+
     /// The objects that exist now but did not exist before, in the order of deletion.
     fn created_since(&self, state: &ClusterState) -> Vec<Key> {
         let exists = |key: &&Key| state.get(key).is_some_and(|object| object.phase != Phase::Deleting);
@@ -112,7 +128,9 @@ pub fn of_revert(known: &PartialState) -> ReadSet {
     let all = kinds::all().iter().map(|kind| kind.words().kind.into());
     let mut reads = ReadSet { kinds: all.collect(), placed: true, ..ReadSet::default() };
     reads.keys.insert(Key::membership());
-    reads.projects.extend(known.state.objects.keys().filter_map(kinds::project_of));
+    // The default project is never deleted, and it has the records of the cluster, which may be large.
+    let projects = known.state.objects.keys().filter_map(kinds::project_of);
+    reads.projects.extend(projects.filter(|project| !project.is_default()));
     reads
 }
 
@@ -131,10 +149,11 @@ pub fn revert(
     plan.restore_declarations(past, state);
     // A revert affects all members at once.
     plan.waves = None;
-    let mut after = state.clone();
+    let mut created = past.created_since(state);
+    // Only removals look at the state after the other changes.
+    let mut after = if created.is_empty() { ClusterState::default() } else { state.clone() };
     plan.imagine(&mut after);
     let mut findings = Vec::new();
-    let mut created = past.created_since(state);
     for earlier in plan.changes.iter().filter_map(PlannedChange::earlier_key) {
         created.retain(|key| *key != earlier);
         after.objects.remove(&earlier);

@@ -42,7 +42,7 @@ impl Plan {
         }
         let (mut starts, mut filled) = (vec![0], 0);
         for (index, (planned, change)) in self.changes.iter().zip(changes).enumerate() {
-            let bytes = serde_json::to_vec(change).ok()?.len() + 2 * planned.key.to_string().len() + OVERHEAD_BYTES;
+            let bytes = seedbed_model::json_len(change) + 2 * planned.key.to_string().len() + OVERHEAD_BYTES;
             if bytes > bytes_max || planned.earlier_key().is_some() {
                 return None;
             }

@@ -84,7 +84,14 @@ pub fn spec_of(typed: &impl serde::Serialize) -> Result<Spec, ApiError> {
 
 /// A stored spec as its type.
 pub fn typed<T: serde::de::DeserializeOwned>(object: &Object) -> Result<T, ApiError> {
-    object.spec.read().map_err(|cause| {
-        ApiError::failed(format!("{} cannot be read ({cause}): a newer version may have written it", object.key))
-    })
+    object.spec.read().map_err(|cause| unreadable(&object.key, &cause))
+}
+
+/// The same without a copy, for a record that may be large.
+pub fn into_typed<T: serde::de::DeserializeOwned>(object: Object) -> Result<T, ApiError> {
+    serde_json::from_value(object.spec.0.into()).map_err(|cause| unreadable(&object.key, &cause))
+}
+
+fn unreadable(key: &Key, cause: &serde_json::Error) -> ApiError {
+    ApiError::failed(format!("{key} cannot be read ({cause}): a newer version may have written it"))
 }

@@ -11,22 +11,16 @@ use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
-use seedbed_model::{ClusterState, Object, Revision, SyncPolicy};
-use seedbed_plan::{Context, Mode, Plan, PriorState, applies_since, of_revert, read_set, revert};
+use seedbed_model::{ClusterState, Object, Revision};
+use seedbed_plan::{Context, Mode, Plan, PriorState, applies_since, revert};
 
 /// The plan that reverts to a revision, and the state that it was made on. Random choices are those of the plan with
 /// the digest `seen`.
 pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Result<(Plan, ClusterState), ApiError> {
-    let records = records(replica)?;
+    let (records, node) = (records(replica)?, replica.node());
+    let applies = actions(replica, &records)?;
     let past = past(replica, &records, revision)?;
-    let node = replica.node();
-    let state = node.store.part(&|known| {
-        let desired = past.desired(&known.state);
-        let mut extent = read_set::of_plan(&desired, Mode::Declarative, &SyncPolicy::default(), known);
-        extent.extend(of_revert(known));
-        extent
-    });
-    let state = state.map_err(store_failed)?;
+    let state = node.store.part(&|known| past.read_set(known)).map_err(store_failed)?;
     let liveness = replica.liveness();
     let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
     let rng = &mut rng_of(seen);
@@ -34,7 +28,6 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
         ApiError::bad_request(format!("cannot revert to revision {revision}: nothing was changed"))
             .with_findings(findings)
     })?;
-    let applies = remembered(replica, &records)?;
     Ok((plan.with_changes_by_hand((&past, &applies), &state, &context, rng), state))
 }
 
@@ -60,22 +53,26 @@ pub fn past(replica: &Replica, records: &[Object], revision: Revision) -> Result
     Ok(PriorState::before(applies))
 }
 
-/// The objects as they were before each apply, in order, as far as they are kept.
-fn remembered(replica: &Replica, records: &[Object]) -> Result<Vec<PriorObjects>, ApiError> {
+/// What each apply did to which objects, in order, as far as that is kept. The objects themselves are left out.
+fn actions(replica: &Replica, records: &[Object]) -> Result<Vec<PriorObjects>, ApiError> {
     let mut records: Vec<&Object> = records.iter().collect();
     records.sort_by_key(|record| record.uid);
-    let found = records
-        .into_iter()
-        .map(|record| replica.store().get(&PriorObjects::key(&record.key.name)).map_err(store_failed));
-    let found: Vec<Option<Object>> = found.collect::<Result<_, _>>()?;
-    found.iter().flatten().map(records::typed).collect()
+    let mut applies = Vec::new();
+    for record in records {
+        let found = replica.store().get(&PriorObjects::key(&record.key.name)).map_err(store_failed)?;
+        let Some(mut found) = found else { continue };
+        let all = found.spec.0.get_mut("objects").and_then(Value::as_array_mut);
+        all.into_iter().flatten().filter_map(Value::as_object_mut).for_each(|was| drop(was.remove("object")));
+        applies.push(records::into_typed(found)?);
+    }
+    Ok(applies)
 }
 
 pub fn before(replica: &Replica, record: &Object) -> Result<PriorObjects, ApiError> {
     let found = replica.store().get(&PriorObjects::key(&record.key.name)).map_err(store_failed)?;
     // Only the newest ones are kept.
     let object = found.ok_or_else(|| not_remembered(record.uid))?;
-    records::typed(&object)
+    records::into_typed(object)
 }
 
 pub fn not_remembered(revision: Revision) -> ApiError {

@@ -1,6 +1,6 @@
 //! Applies that do not fit into one log entry.
 
-use seedbed_model::{ClusterState, Finding, Write};
+use seedbed_model::{ClusterState, Finding, Write, json_len};
 use seedbed_plan::{Plan, PlanPart};
 use seedbed_store::COMMAND_BYTES_MAX;
 
@@ -17,7 +17,7 @@ pub fn split(
     write: &Write,
     is_confirmed_later: bool,
 ) -> Result<Option<Vec<PlanPart>>, Box<Finding>> {
-    let bytes = serde_json::to_vec(write).map_or(0, |json| json.len());
+    let bytes = json_len(write);
     if bytes <= COMMAND_BYTES_MAX {
         return Ok(None);
     }
