@@ -5,13 +5,15 @@ use std::collections::BTreeSet;
 
 use seedbed_model::{Key, Object, Revision};
 use seedbed_plan::Impact;
-use seedbed_service::{ServerCore, SinceSource, last_of_source, since_source};
+use seedbed_service::{ServerCore, SinceSource, keys_of_source, since_source, since_source_among};
 
 /// The result of the last check.
 #[derive(Default)]
 pub struct Healing {
     revision: Revision,
     owned: BTreeSet<Key>,
+    /// Whether it found drift. The next check then looks at all objects, not only at those that have changed.
+    has_drift: bool,
 }
 
 /// The result of a check.
@@ -30,10 +32,15 @@ impl Healing {
     pub fn check(&mut self, server: &ServerCore, name: &str) -> DriftCheck {
         let revision = *server.replica.store().applied().borrow();
         let before = std::mem::replace(&mut self.revision, revision);
-        if before == revision || !self.may_concern(server, name, before) {
+        if before == revision {
             return DriftCheck::AsApplied;
         }
-        match since_source(server, name, &self.owned) {
+        let since = match self.changed(server, name, before) {
+            Some(changed) if changed.is_empty() => return DriftCheck::AsApplied,
+            Some(changed) if !self.has_drift => since_source_among(server, name, (&self.owned, &changed)),
+            _ => since_source(server, name, &self.owned),
+        };
+        match since {
             Ok(since) => self.evaluate(since),
             Err(error) => {
                 tracing::warn!(source = name, %error, "cannot look for drift");
@@ -44,9 +51,10 @@ impl Healing {
     }
 
     /// Notes which objects the source has after an apply, so that the next check misses none that is deleted before it.
-    pub fn remember(&mut self, server: &ServerCore, name: &str) {
-        self.owned = last_of_source(server, name).map(|it| it.objects.into_keys().collect()).unwrap_or_default();
-        self.check_again();
+    /// That check looks at what has changed since the apply began, at the revision `begun`.
+    pub fn remember(&mut self, server: &ServerCore, name: &str, begun: Revision) {
+        self.owned = keys_of_source(server, name).unwrap_or_default();
+        self.revision = if self.has_drift { Revision::default() } else { begun };
     }
 
     /// Makes the next check run even if nothing has changed.
@@ -54,14 +62,16 @@ impl Healing {
         self.revision = Revision::default();
     }
 
-    /// Whether an object of the source has changed since. If that is unknown, the source is checked.
-    fn may_concern(&self, server: &ServerCore, name: &str, before: Revision) -> bool {
+    /// The objects of the source that have changed since; `None` if that is unknown.
+    fn changed(&self, server: &ServerCore, name: &str, before: Revision) -> Option<BTreeSet<Key>> {
         if before == Revision::default() {
-            return true;
+            return None;
         }
-        let Ok(Some(since)) = server.replica.store().changes_since(before) else { return true };
+        let since = server.replica.store().changes_since(before).ok()??;
         let is_its = |object: &Object| object.management.source.as_deref() == Some(name);
-        since.objects.iter().any(|(key, object)| self.owned.contains(key) || object.as_ref().is_some_and(is_its))
+        let its =
+            since.objects.into_iter().filter(|(key, it)| self.owned.contains(key) || it.as_ref().is_some_and(is_its));
+        Some(its.map(|(key, _)| key).collect())
     }
 
     fn evaluate(&mut self, since: SinceSource) -> DriftCheck {
@@ -71,7 +81,8 @@ impl Healing {
         // An instance is only restarted where its declaration allows that.
         let severe = changes.iter().filter(|change| change.impact == Impact::Restart && !change.stops().is_empty());
         let severe: Vec<String> = severe.map(|change| format!("{} ({})", change.key, change.restarts)).collect();
-        match (severe.is_empty(), is_one_gone || !changes.is_empty()) {
+        self.has_drift = is_one_gone || !changes.is_empty();
+        match (severe.is_empty(), self.has_drift) {
             (false, _) => DriftCheck::Severe(severe.join(", ")),
             (true, true) => DriftCheck::Drifted,
             (true, false) => DriftCheck::AsApplied,

@@ -243,10 +243,11 @@ impl Reader {
     async fn evaluate(&mut self, tree: Tree, commit: &str, top: &Path) -> Verdict {
         let requests = *self.requests.borrow();
         let digest = tree.digest.short().to_owned();
+        let begun = *self.server.replica.store().applied().borrow();
         let (verdict, status, applied) = self.round(top).take(tree, commit, self.status.clone()).await;
         if applied.is_some() && self.spec.heal() == Heal::On {
             self.last_good = applied;
-            self.healing.remember(&self.server, &self.name);
+            self.healing.remember(&self.server, &self.name, begun);
         } else {
             // The drift that this round was to repair is still there.
             self.healing.check_again();
@@ -282,8 +283,9 @@ impl Reader {
         let Some(desired) = self.last_good.clone().or_else(|| last_of_source(&self.server, &self.name).ok()) else {
             return;
         };
+        let begun = *self.server.replica.store().applied().borrow();
         match self.round(&self.home).repair(desired, &self.status).await {
-            Ok(_) => self.healing.remember(&self.server, &self.name),
+            Ok(_) => self.healing.remember(&self.server, &self.name, begun),
             Err(error) => {
                 tracing::warn!(source = %self.name, error = %error.message, "cannot repair from the last good set");
                 if error.verdict() == Verdict::Later {

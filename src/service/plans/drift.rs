@@ -13,7 +13,7 @@ use seedbed_api::{ApiError, DriftItem, DriftReport, DriftRequest, HostFinding, P
 use seedbed_kinds::{self as kinds, Intent, Work};
 use seedbed_model::{
     AuditedAction, ChainedEntry, ClusterState, ConditionState, Key, MemberName, Object, PartialState, Phase, Placement,
-    PlacementPhase, PlacementPolicy,
+    PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy,
 };
 use seedbed_plan::{self as plan, Context, FieldChange, Mode, PlannedChange, read_set};
 use seedbed_store::{Store, StoreError};
@@ -112,12 +112,48 @@ pub fn since_source(server: &ServerCore, source: &str, known: &BTreeSet<Key>) ->
         extent
     };
     let state = blocking::block_in_place(|| server.replica.store().part(&extent))?;
-    let owned = |object: &&Object| object.management.source.as_deref() == Some(source);
-    let objects = state.objects.values().filter(owned).filter(|object| object.phase != Phase::Deleting);
+    Ok(since(server, &state, state.objects.values().filter(|object| is_owned(object, source)), known))
+}
+
+/// The same for the objects with the `changed` keys alone. The cost follows their number.
+pub fn since_source_among(
+    server: &ServerCore,
+    source: &str,
+    (known, changed): (&BTreeSet<Key>, &BTreeSet<Key>),
+) -> Result<SinceSource, StoreError> {
+    let is_changed = |object: &&Object| changed.contains(&object.key) && is_owned(object, source);
+    let extent = |read: &PartialState| {
+        let declared = plan::last_desired(read.state.objects.values().filter(is_changed), &read.state);
+        let mut extent = read_set::of_plan(&declared, Mode::Declarative, &SyncPolicy::default(), read);
+        extent.keys.extend(changed.iter().cloned());
+        extent
+    };
+    let state = blocking::block_in_place(|| server.replica.store().part(&extent))?;
+    let known = changed.iter().filter(|key| known.contains(*key)).cloned().collect();
+    Ok(since(server, &state, state.objects.values().filter(is_changed), &known))
+}
+
+/// The keys of the objects of a source.
+pub fn keys_of_source(server: &ServerCore, source: &str) -> Result<BTreeSet<Key>, StoreError> {
+    let extent = |_: &PartialState| ReadSet { owned: [source.to_owned()].into(), ..ReadSet::default() };
+    let state = blocking::block_in_place(|| server.replica.store().part(&extent))?;
+    Ok(state.objects.into_values().filter(|object| is_owned(object, source)).map(|object| object.key).collect())
+}
+
+fn is_owned(object: &Object, source: &str) -> bool {
+    object.management.source.as_deref() == Some(source) && object.phase != Phase::Deleting
+}
+
+fn since<'a>(
+    server: &ServerCore,
+    state: &ClusterState,
+    objects: impl Iterator<Item = &'a Object> + Clone,
+    known: &BTreeSet<Key>,
+) -> SinceSource {
     let owned = objects.clone().map(|object| object.key.clone()).collect();
     // Released objects, and those of another owner now, still exist and do not count as gone.
     let is_gone = |key: &Key| state.get(key).is_none_or(|object| object.phase == Phase::Deleting);
-    Ok(SinceSource { changes: edited(server, &state, objects), owned, is_one_gone: known.iter().any(is_gone) })
+    SinceSource { changes: edited(server, state, objects), owned, is_one_gone: known.iter().any(is_gone) }
 }
 
 /// The last applied declarations of the objects of a source.
