@@ -204,7 +204,9 @@ pub fn inner_path<'a>(name: &str, disk: &'a Disk) -> Result<&'a Path, HostError>
 
 fn nics(lines: &mut Lines, desired: &DesiredContainer) -> Result<(), HostError> {
     if desired.nics().next().is_none() {
-        return lines.set("lxc.net.0.type", "empty");
+        lines.set("lxc.net.0.type", "empty")?;
+        // This brings the loopback interface up.
+        return lines.set("lxc.net.0.flags", "up");
     }
     for (number, nic) in desired.nics().enumerate() {
         let Nic { name, bridge, host_name, hwaddr, mtu } = nic;

@@ -19,6 +19,7 @@ fn a_macvlan_interface_is_on_the_network_of_its_member() {
             serve(init_of(lab, "c3"), "10.93.0.103:80");
             assert_eq!(call(init_of(lab, "c2"), "10.93.0.103:80", "hi").expect("an answer"), "10.93.0.102 hi");
             assert_eq!(sh(lab, "c3", "cat /sys/class/net/eth0/address"), "02:00:00:00:00:03");
+            assert_eq!(sh(lab, "c2", "cat /sys/class/net/lo/flags"), "0x9", "the loopback interface is up");
             run(lab, "restart --force c2 c3");
         }
         let mtu = || sh(lab, "c2", "cat /sys/class/net/eth0/mtu; true");
