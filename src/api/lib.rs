@@ -56,8 +56,8 @@ pub use peer::{
 pub use project::{ProjectResource, ProjectState};
 pub use seedbed::{
     ApplyReply, ApplyRequest, ClusterSection, ClusterTime, ConfirmState, DeclaredMember, InitOutcome, InitReply,
-    InitRequest, LeftApply, LeftObject, ManageRequest, ObjectsReply, PendingApply, PlanRequest, RunningStep,
-    SavePlanRequest, UiLink, UndeleteRequest,
+    InitRequest, LeftApply, LeftObject, ManageRequest, ObjectsReply, PendingApply, PlanRequest, ProblemsReply,
+    RunningStep, SavePlanRequest, UiLink, UndeleteRequest,
 };
 pub use server::{Environment, ServerInfo, ServerPut, VERSION, extensions_digest};
 pub use snapshot::{InstanceSnapshotPost, InstanceSnapshotPut, InstanceSnapshotsPost};

@@ -58,6 +58,9 @@ pub const CLOCK: &str = "/1.0/seedbed/clock";
 pub const MANAGE: &str = "/1.0/seedbed/manage";
 /// The stored objects.
 pub const OBJECTS: &str = "/1.0/seedbed/objects";
+/// The objects that need attention.
+#[doc(hidden)]
+pub const PROBLEMS: &str = "/1.0/seedbed/problems";
 /// The logs of the daemons.
 pub const LOGS: &str = "/1.0/seedbed/logs";
 /// The database as a backup.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::session::{Session, failure};
-use super::status_view::{Row, StatusView};
+use super::status_view::{COLUMNS_MAX, Row, StatusView, share};
 use super::time_left::StepTimer;
 use seedbed_model::{Key, Revision};
 use seedbed_terminal::failure::Failure;
@@ -237,6 +237,9 @@ fn bar(width: usize) -> ProgressBar {
 }
 
 fn line(row: &Row) -> String {
+    if row.cells.len() > COLUMNS_MAX {
+        return format!("{}  {}  {}", row.key, row.status(), share(row));
+    }
     let members = row.cells.iter().map(|(member, cell)| format!("{member} {}", cell.state.word()));
     format!("{}  {}  {}", row.key, row.status(), members.collect::<Vec<_>>().join(" · ")).trim_end().to_owned()
 }

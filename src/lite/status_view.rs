@@ -2,7 +2,7 @@
 
 mod render;
 
-pub use render::RenderStatus;
+pub use render::{COLUMNS_MAX, RenderStatus, share};
 pub use seedbed_status::{DisplayTime, Row, Skew, State, StatusNotice, StatusView, rfc3339, spoken};
 
 #[cfg(test)]

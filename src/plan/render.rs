@@ -14,7 +14,7 @@ use super::text_diff::{self, value};
 use seedbed_kinds::instance::IMAGE_KEYS;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, directives};
-use seedbed_model::{Key, PlacementPolicy};
+use seedbed_model::{Key, PlacementPolicy, natural_order, some_members};
 
 /// Options of the rendering.
 pub struct RenderOptions<'a> {
@@ -206,8 +206,7 @@ fn details(change: &PlannedChange) -> Vec<Detail> {
     let placed = change.members.iter().filter(|row| is_new && is_on_one && row.fields.is_empty());
     details.extend(placed.map(|row| Detail { symbol: " ", style: Style::Dim, text: format!("on {}", row.member) }));
     // A member that only gets the object, like all others, needs no line of its own.
-    let rows = change.members.iter().filter(|row| !row.fields.is_empty());
-    details.extend(rows.map(|row| member(row, is_new)));
+    details.extend(members(change.members.iter().filter(|row| !row.fields.is_empty()).collect(), is_new));
     let words = match change.action {
         Action::Resume if details.is_empty() => "defined already: create it",
         Action::Retry => "failed before: try again",
@@ -256,12 +255,24 @@ fn detail(field: &FieldChange, is_new: bool) -> Detail {
     Detail { symbol, style, text: if is_new { new_value(field) } else { transition(field) } }
 }
 
-fn member(row: &MemberRow, is_new: bool) -> Detail {
+/// A line for each member, or one for many members with the same change.
+fn members(mut rows: Vec<&MemberRow>, is_new: bool) -> Vec<Detail> {
+    const ALIKE_MAX: usize = 5;
+    rows.sort_by_cached_key(|row| natural_order(row.member.as_str()));
     let each =
         |field: &FieldChange| if is_new || field.before.is_none() { new_value(field) } else { transition(field) };
-    let fields: Vec<String> = row.fields.iter().map(each).collect();
-    let (symbol, style) = if row.offline { ("?", Style::Unknown) } else { (" ", Style::Dim) };
-    Detail { symbol, style, text: format!("{} {}", row.member, fields.join(" ")) }
+    let line = |row: &&MemberRow| {
+        let is_alike = |other: &&&MemberRow| other.offline == row.offline && other.fields == row.fields;
+        let alike: Vec<_> = rows.iter().filter(is_alike).map(|other| &other.member).collect();
+        let who = match alike.len() {
+            ..=ALIKE_MAX => row.member.to_string(),
+            _ => (*alike[0] == row.member).then(|| format!("{}:", some_members(alike)))?,
+        };
+        let fields: Vec<String> = row.fields.iter().map(each).collect();
+        let (symbol, style) = if row.offline { ("?", Style::Unknown) } else { (" ", Style::Dim) };
+        Some(Detail { symbol, style, text: format!("{who} {}", fields.join(" ")) })
+    };
+    rows.iter().filter_map(line).collect()
 }
 
 fn new_value(field: &FieldChange) -> String {

@@ -3,18 +3,27 @@
 use std::collections::BTreeSet;
 
 use super::{Cell, DisplayTime, Row, State, StatusView};
-use seedbed_model::{Condition, MemberName, Phase, Revision, plural};
+use seedbed_model::{Condition, MemberName, Phase, Revision, natural_order, plural, some_members};
+
+/// When more members than this report one reason for an object, only the message of the first is shown.
+const ALIKE_MAX: usize = 5;
 
 impl StatusView {
     /// `5 objects: 4 converged, 1 waits · 3 members, 1 offline · revision 12`.
     pub fn summary(&self) -> String {
+        self.summary_of(self.rows.len())
+    }
+
+    /// The same for a view that lacks converged objects: `total` counts these, too.
+    #[doc(hidden)]
+    pub fn summary_of(&self, total: usize) -> String {
         if let Some(outdated) = &self.outdated {
-            let objects = plural(self.rows.len(), "object");
-            let them = if self.rows.len() == 1 { "it" } else { "them" };
+            let objects = plural(total, "object");
+            let them = if total == 1 { "it" } else { "them" };
             return format!("{objects}, as {} last knew {them} · revision {}", outdated.member, self.revision);
         }
         let open = self.rows.len() - self.converged();
-        let mut objects = format!("{}: {} converged", plural(self.rows.len(), "object"), self.converged());
+        let mut objects = format!("{}: {} converged", plural(total, "object"), total.saturating_sub(open));
         match open {
             0 => {}
             1 => objects.push_str(", 1 waits"),
@@ -69,8 +78,24 @@ impl StatusView {
         if row.phase == Phase::Pending && !row.is_record {
             return self.only_defined(row).into_iter().collect();
         }
-        let reporting = row.cells.iter().filter(|(_, cell)| cell.state != State::Offline && counts(cell));
-        reporting.flat_map(|(member, cell)| complaint(row, member, cell)).collect()
+        let is_reporting = |cell: &Cell| !cell.message.is_empty() && cell.state != State::Offline && counts(cell);
+        let mut reporting: Vec<_> = row.cells.iter().filter(|(_, cell)| is_reporting(cell)).collect();
+        reporting.sort_by_cached_key(|(member, _)| natural_order(member.as_str()));
+        let mut lines = Vec::new();
+        for (at, (member, cell)) in reporting.iter().enumerate() {
+            let is_alike = |(_, other): &&(&MemberName, &Cell)| other.reason == cell.reason;
+            let alike: Vec<&MemberName> = reporting.iter().filter(is_alike).map(|(member, _)| *member).collect();
+            if alike.len() <= ALIKE_MAX {
+                lines.extend(complaint(row, member, cell));
+            } else if !reporting[..at].iter().any(|it| is_alike(&it)) {
+                lines.extend(complaint(row, member, cell));
+                let (others, key) = (some_members(alike[1..].iter().copied()), &row.key);
+                lines.push(format!(
+                    "  For the same reason on {others}. To see each: seedbed status {key} --format yaml"
+                ));
+            }
+        }
+        lines
     }
 
     // `silence` explains a definition that waits for a member without an answer.
@@ -78,12 +103,11 @@ impl StatusView {
         if row.cells.values().any(|cell| cell.state == State::Offline) {
             return None;
         }
-        let missing: Vec<&str> =
-            self.members.iter().filter(|member| !row.cells.contains_key(*member)).map(MemberName::as_str).collect();
+        let missing = some_members(self.members.iter().filter(|member| !row.cells.contains_key(*member)));
         Some(if missing.is_empty() {
             format!("{} is defined on every member: create it, without --target", row.key)
         } else {
-            format!("{} is not defined on {}: define it there, then create it", row.key, missing.join(", "))
+            format!("{} is not defined on {missing}: define it there, then create it", row.key)
         })
     }
 
@@ -101,10 +125,10 @@ impl StatusView {
                 let has_stopped = |row: &Row| row.cells.get(*member).is_some_and(|cell| cell.state == State::Stopped);
                 self.rows.iter().filter(of_it).any(has_stopped)
             };
-            let kept: Vec<&str> = self.members.iter().filter(is_kept).map(MemberName::as_str).collect();
-            let (failures, failed) = (plural(waves.failed.len(), "failure"), names(&waves.failed));
+            let kept: Vec<&MemberName> = self.members.iter().filter(is_kept).collect();
+            let (failures, failed) = (plural(waves.failed.len(), "failure"), some_members(&waves.failed));
             let keep = if kept.len() == 1 { "keeps what it has" } else { "keep what they have" };
-            let kept = if kept.is_empty() { String::new() } else { format!("; {} {keep}", kept.join(", ")) };
+            let kept = if kept.is_empty() { String::new() } else { format!("; {} {keep}", some_members(kept)) };
             lines.push(format!("{} stopped after {failures} on {failed}{kept}.", keys.join(", ")));
             lines.push(format!("  It continues once {failed} can do it: apply a fixed manifest, or fix the host."));
             lines.push(
@@ -141,9 +165,6 @@ impl StatusView {
 }
 
 fn complaint(row: &Row, member: &MemberName, cell: &Cell) -> Vec<String> {
-    if cell.message.is_empty() {
-        return Vec::new();
-    }
     let (message, commands) = cell.firewall().unwrap_or((&cell.message, Vec::new()));
     let mut lines = vec![format!("{} on {member}: {message} ({})", row.key, cell.reason)];
     lines.extend((!commands.is_empty()).then(|| format!("  To open it, on {member}:")));
@@ -158,8 +179,4 @@ impl Cell {
         let parts = self.message.split_once("; to open it: ").filter(|_| self.reason == Condition::FIREWALL_DROPS);
         parts.map(|(message, commands)| (message, commands.split(" && ").collect()))
     }
-}
-
-fn names(members: &[MemberName]) -> String {
-    members.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ")
 }

@@ -2,6 +2,8 @@
 
 mod cell;
 mod notice;
+#[doc(hidden)]
+pub mod problems;
 pub mod upgrade;
 mod wire;
 
@@ -12,7 +14,7 @@ use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::{self as kinds, Export};
 use seedbed_model::{
     Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase, PlacementPolicy,
-    Revision, Timestamp,
+    Revision, Timestamp, natural_order,
 };
 use seedbed_plan::RolloutProgress;
 
@@ -25,7 +27,7 @@ pub use time::{DisplayTime, Skew, rfc3339, spoken};
 pub struct StatusView {
     /// The revision of the state.
     pub revision: Revision,
-    /// The members, in the order of their names.
+    /// The members, in the order of their names: `node2` before `node10`.
     pub members: Vec<MemberName>,
     /// Members that do not answer, with the time of their last sign of life.
     pub silent: BTreeMap<MemberName, Timestamp>,
@@ -87,9 +89,13 @@ pub struct WaveProgress {
 /// not listed. An object of unknown kind is listed if members hold it.
 fn is_listed(object: &Object) -> bool {
     match kinds::of(&object.key) {
-        Some(known) => !known.words().section.is_empty() && known.handling().export == Export::Always,
+        Some(known) => is_listed_kind(known),
         None => object.placement_policy != PlacementPolicy::Record,
     }
+}
+
+fn is_listed_kind(kind: &dyn kinds::Kind) -> bool {
+    !kind.words().section.is_empty() && kind.handling().export == Export::Always
 }
 
 impl StatusView {
@@ -114,6 +120,7 @@ impl StatusView {
         members.extend(rows.iter().flat_map(|row| row.cells.keys().cloned()));
         members.sort();
         members.dedup();
+        members.sort_by_cached_key(|member| natural_order(member.as_str()));
         let notices = if keys.is_empty() { StatusNotice::of(&reply.objects, &reply.liveness) } else { Vec::new() };
         let log_faults = reply.log_faults.clone();
         let conditions = if keys.is_empty() { reply.conditions.clone() } else { MemberConditions::new() };

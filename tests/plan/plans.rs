@@ -430,3 +430,14 @@ fn a_member_takes_over_what_people_choose_but_keeps_its_address() {
     let findings = world.plan(&manifest(&moved), Mode::Declarative).expect_err("addresses stay");
     assert_eq!(codes(&findings)[0].0, "SB061");
 }
+
+#[test]
+fn many_members_with_the_same_change_share_a_line() {
+    let source = |number: u32| if number == 10 { "/srv/other" } else { "/srv/data" };
+    let members: String = (1..=12).map(|number| format!("node{number}: {{source: {}}}, ", source(number))).collect();
+    let desired = manifest(&format!("storage_pools: [{{name: data, driver: dir, members: {{{members}}}}}]"));
+    let plan = World::with_members(12).plan(&desired, Mode::Declarative).expect("a plan");
+    let shown = plan.render(&seedbed::plan::RenderOptions::plain("site.yaml"));
+    let lines: Vec<&str> = shown.lines().map(str::trim).filter(|line| line.contains("source=")).collect();
+    assert_eq!(lines, ["node1, node2, node3, node4 and 7 more: source=/srv/data", "node10 source=/srv/other"]);
+}

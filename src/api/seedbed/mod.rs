@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::MemberConfigKey;
 use seedbed_model::{
-    Config, Desired, Finding, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Revision,
-    Secret, Selection, SyncPolicy, Timestamp,
+    Config, Desired, Finding, Key, KindName, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated,
+    Revision, Secret, Selection, SyncPolicy, Timestamp,
 };
 
 /// The body of `POST /1.0/seedbed/plan`. The metadata of the response is the plan.
@@ -227,6 +227,16 @@ pub struct ObjectsReply {
     /// The configuration keys that are left out because their values are secrets, by object (`KIND/NAME`).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub hidden: BTreeMap<String, Vec<String>>,
+}
+
+/// The response of `GET /1.0/seedbed/problems`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[doc(hidden)]
+pub struct ProblemsReply {
+    /// How many objects there are of each kind.
+    pub counts: BTreeMap<KindName, u64>,
+    /// The objects that have not converged or have a message of a member, and the records about the cluster's state.
+    pub excerpt: ObjectsReply,
 }
 
 impl ObjectsReply {

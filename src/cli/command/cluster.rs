@@ -123,7 +123,8 @@ pub async fn run(args: &ClusterArgs, session: &Session) -> Result<Exit, Failure>
 /// An error of the daemon, or that it is not in a cluster.
 pub async fn list(session: &Session) -> Result<(), Failure> {
     clustered(session).await?;
-    let members: Vec<ClusterMember> = session.client.members().await.map_err(failure)?;
+    let mut members: Vec<ClusterMember> = session.client.members().await.map_err(failure)?;
+    members.sort_by_cached_key(|member| seedbed_model::natural_order(&member.server_name));
     let mut table =
         Table::new(["NAME", "URL", "ROLES", "ARCHITECTURE", "FAILURE DOMAIN", "DESCRIPTION", "STATE", "MESSAGE"]);
     for member in &members {

@@ -102,6 +102,7 @@ fn observations() -> Vec<Endpoint> {
             .query(&[("key", "string", "Only this one.")])
             .returns::<api::ObjectsReply>(),
         objects.post("Show many named objects").query(&wait).takes::<Vec<Key>>().returns::<api::ObjectsReply>(),
+        at("/seedbed/problems").get("Show the objects that need attention").returns::<api::ProblemsReply>(),
         at("/seedbed/drift").post("Look for drift").takes::<api::DriftRequest>().returns::<api::DriftReport>(),
         at("/seedbed/logs").get("Show the logs of all members").query(&records).returns::<Vec<api::MemberLog>>(),
         at("/seedbed/steps").get("List the long steps under way").returns::<Vec<api::RunningStep>>(),

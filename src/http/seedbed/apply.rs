@@ -10,14 +10,17 @@ use axum::extract::State;
 use crate::server::query::RequestQuery;
 use crate::server::requests::CollectionRequest;
 use crate::server::response::{ApiResponse, ApiResult};
-use seedbed_api::{ApiError, ClusterTime};
+use seedbed_api::{ApiError, ClusterTime, ProblemsReply};
 use seedbed_model::{Key, Revision};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::blocking;
+use seedbed_service::error::store_failed;
+use seedbed_service::objects::listing;
 use seedbed_service::plans::requests;
 use seedbed_service::server::ServerCore;
 use seedbed_service::target::StoreTarget;
 use seedbed_service::wire::parse;
+use seedbed_status::problems;
 use seedbed_sync::target::Target as _;
 
 /// The longest time that a request may wait.
@@ -53,6 +56,16 @@ async fn objects_reply(server: &ServerCore, query: &RequestQuery, keys: Vec<Key>
         None => target.read(&keys).await?,
     };
     blocking::block_in_place(|| ApiResponse::of(&reply))
+}
+
+/// `GET /1.0/seedbed/problems`.
+pub async fn problems(State(server): State<Arc<ServerCore>>, Extension(caller): Extension<Caller>) -> ApiResult {
+    caller.trusted()?;
+    blocking::block_in_place(|| {
+        let mut excerpt = listing::part(&server, &problems::read_set())?;
+        problems::remove_healthy(&mut excerpt);
+        ApiResponse::of(&ProblemsReply { counts: server.replica.store().counts().map_err(store_failed)?, excerpt })
+    })
 }
 
 /// `GET /1.0/seedbed/clock`: the shared clock, which decides about all deadlines.

@@ -96,6 +96,7 @@ fn own_routes() -> Router<Arc<ServerCore>> {
     Router::new()
         .route(paths::OPENAPI, get(openapi::show))
         .route(paths::OBJECTS, get(apply::objects).post(apply::named_objects))
+        .route(paths::PROBLEMS, get(apply::problems))
         .merge(audit::routes())
         .merge(confirm::routes())
         .merge(drift::routes())

@@ -7,9 +7,10 @@ use clap::Args;
 
 use crate::session::{Session, failure};
 use crate::status_view::RenderStatus as _;
-use crate::status_view::{DisplayTime, StatusView};
-use seedbed_api::ObjectsReply;
+use crate::status_view::{DisplayTime, Row, StatusView};
+use seedbed_api::{ObjectsReply, ProblemsReply, paths};
 use seedbed_model::Key;
+use seedbed_status::problems;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Format, Screen};
@@ -23,6 +24,9 @@ pub struct StatusArgs {
     /// Keep showing changes until Ctrl-C
     #[arg(short, long)]
     watch: bool,
+    /// Show only the summary and the objects that need attention; fast with any number of objects
+    #[arg(long, conflicts_with_all = ["keys", "watch"])]
+    problems: bool,
 }
 
 /// Time limit of one long poll. The daemon answers earlier if there is a change.
@@ -37,6 +41,9 @@ const PROGRESS_LIMIT: Duration = Duration::from_secs(1);
 pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> {
     if let Some(notice) = session.client.cluster().await.ok().and_then(|cluster| cluster.removal) {
         session.screen.say(&session.screen.talk.warning(&format!("! {}", notice.replace('\n', "\n  "))));
+    }
+    if args.problems {
+        return only_problems(session).await;
     }
     if !args.watch {
         return once(&args.keys, session).await;
@@ -61,9 +68,39 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
             );
         }
     }
-    show(&view, &session.skew().await.display_time(), session)?;
+    report(&view, view.rows.len(), session).await
+}
+
+async fn only_problems(session: &Session) -> Result<Exit, Failure> {
+    // LXD, Incus and the daemons of earlier releases can only list everything.
+    let counted = match session.lxd() {
+        None => session.client.get::<ProblemsReply>(paths::PROBLEMS).await.ok(),
+        Some(_) => None,
+    };
+    let (reply, total) = match counted {
+        Some(ProblemsReply { counts, excerpt }) => (excerpt, problems::total(&counts)),
+        None => (session.target().read(&[]).await.map_err(failure)?, 0),
+    };
+    let mut view = with_steps(&reply, &[], session).await;
+    let total = total.max(view.rows.len());
+    view.rows.retain(Row::has_problem);
+    if view.rows.is_empty() && session.screen.list.is_none() && session.screen.format == Format::Table {
+        let lines = view.problems(&session.skew().await.display_time());
+        session.screen.write(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())?;
+        return Ok(conclude(&view, total, session));
+    }
+    report(&view, total, session).await
+}
+
+async fn report(view: &StatusView, total: usize, session: &Session) -> Result<Exit, Failure> {
+    show(view, &session.skew().await.display_time(), session)?;
+    Ok(conclude(view, total, session))
+}
+
+/// Prints the summary of `total` objects, and returns the exit code.
+fn conclude(view: &StatusView, total: usize, session: &Session) -> Exit {
     if !session.screen.format.is_for_programs() {
-        session.screen.say(&view.summary());
+        session.screen.say(&view.summary_of(total));
     }
     let unknown = view.offline.iter().filter(|_| session.lxd().is_some());
     unknown.clone().for_each(|member| {
@@ -73,7 +110,7 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
         && unknown.count() == 0
         && view.log_faults.is_empty()
         && !view.notices.iter().any(|notice| notice.is_stalled_source());
-    Ok(if is_well { Exit::Done } else { Exit::NotConverged })
+    if is_well { Exit::Done } else { Exit::NotConverged }
 }
 
 /// Prints the status in the chosen format.

@@ -1,12 +1,14 @@
 //! Renders the status for people.
 
+use std::collections::BTreeMap;
+
 use seedbed_api::RunningStep;
-use seedbed_model::{MemberName, Phase};
+use seedbed_model::{MemberName, Phase, some_members};
 use seedbed_status::{Cell, DEGRADED, DisplayTime, Row, State, StatusView};
 use seedbed_terminal::screen::{Palette, Table};
 
 /// With more members than this, one column has their number: a row of a hundred words would help nobody.
-const COLUMNS_MAX: usize = 8;
+pub const COLUMNS_MAX: usize = 8;
 
 /// The status as text and tables.
 pub trait RenderStatus {
@@ -80,12 +82,20 @@ fn word(row: &Row, member: &MemberName, palette: Palette) -> String {
     }
 }
 
-fn share(row: &Row) -> String {
+/// The members of a row in one cell: `43/50 ready; 6 waiting; stalled on node7`. Only a few are named.
+pub fn share(row: &Row) -> String {
+    const NAMED_MAX: usize = 3;
     if row.is_record {
         return String::new();
     }
-    let ready = row.cells.values().filter(|cell| cell.state == State::Ready).count();
-    format!("{ready}/{} ready", row.cells.len())
+    let mut by_state: BTreeMap<State, Vec<&MemberName>> = BTreeMap::new();
+    row.cells.iter().for_each(|(member, cell)| by_state.entry(cell.state).or_default().push(member));
+    let ready = by_state.remove(&State::Ready).unwrap_or_default().len();
+    let exceptions = by_state.into_iter().map(|(state, members)| match members.len() {
+        ..=NAMED_MAX => format!("; {} on {}", state.word(), some_members(members)),
+        count => format!("; {count} {}", state.word()),
+    });
+    format!("{ready}/{} ready{}", row.cells.len(), exceptions.collect::<String>())
 }
 
 fn paint_state(state: State, palette: Palette) -> String {

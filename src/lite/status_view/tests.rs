@@ -353,3 +353,41 @@ fn outdated_data_is_shown_as_outdated() {
       If the others are lost for good: seedbed cluster recover-from-quorum-loss
     ");
 }
+
+#[test]
+fn fifty_members_are_counts_and_exceptions() {
+    let names: Vec<String> = (1..=50).map(|number| format!("node{number}")).collect();
+    let failed = |reason: &str| {
+        let stalled = Condition::plain(ConditionState::Stalled, reason, NOW);
+        placement(2, PlacementPhase::Errored, Condition { message: "it cannot".to_owned(), ..stalled })
+    };
+    let network = |name: &str, of: &dyn Fn(usize) -> Placement| {
+        let placements = names.iter().zip(1..).map(|(name, number)| (name.as_str(), of(number)));
+        object(Key::new("network", name), Phase::Created, placements.collect())
+    };
+    let few = network("few", &|number| if [2, 10].contains(&number) { failed("Busy") } else { ready() });
+    let many = network("many", &|number| if number > 7 { failed("Missing") } else { ready() });
+    let seen = LastSeen { heard: NOW, reachable: true };
+    let liveness = names.iter().map(|name| (name.as_str().into(), seen)).collect();
+    let view = StatusView::of(&ObjectsReply { liveness, ..reply(vec![few, many], &[]) }, &[]);
+    let shown = view.render(Palette::plain(), &DisplayTime::utc(NOW));
+    for expected in [
+        "48/50 ready; stalled on node2, node10\n",
+        "7/50 ready; 43 stalled\n",
+        "network/many on node8: it cannot (Missing)\n  For the same reason on node9, node10, node11, node12 and 38 more.",
+    ] {
+        assert!(shown.contains(expected), "{expected}\n{shown}");
+    }
+    assert!(shown.lines().count() < 10, "{shown}");
+}
+
+#[test]
+fn an_offline_member_is_a_problem_only_of_the_objects_that_need_it() {
+    let pool = |name, phase, second| {
+        object(Key::new("storage-pool", name), phase, vec![("node1", ready()), ("node2", second)])
+    };
+    let only_there = object(Key::new("storage-pool", "there"), Phase::Created, vec![("node2", ready())]);
+    let objects = vec![pool("done", Phase::Created, ready()), pool("open", Phase::Creating, waiting()), only_there];
+    let view = StatusView::of(&reply(objects, &["node2"]), &[]);
+    assert_eq!(view.rows.iter().map(Row::has_problem).collect::<Vec<_>>(), [false, true, true]);
+}

@@ -63,6 +63,13 @@ pub fn stored_objects(server: &ServerCore, keys: &BTreeSet<Key>) -> Result<Objec
     completed(server, all_objects(&server.replica.store(), keys)?)
 }
 
+/// The objects of a read set, as the API shows them.
+pub fn part(server: &ServerCore, read_set: &ReadSet) -> Result<ObjectsReply, ApiError> {
+    let state = server.replica.store().part(&|_| read_set.clone()).map_err(store_failed)?;
+    let objects = state.objects.into_values().collect();
+    completed(server, ObjectsReply { revision: state.revision, objects, ..ObjectsReply::default() })
+}
+
 /// The objects without secrets, and with the liveness of the members.
 fn completed(server: &ServerCore, reply: ObjectsReply) -> Result<ObjectsReply, ApiError> {
     // The liveness report is up to 500 ms old: a member may have been removed since.

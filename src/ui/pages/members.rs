@@ -21,7 +21,7 @@ pub async fn all(visit: &Visit, view: &StatusView) -> Result<Vec<ClusterMember>,
     for member in &mut members {
         member.status = status(visit, view, member);
     }
-    members.sort_by_key(|member| Tone::of(&member.status));
+    members.sort_by_cached_key(|member| (Tone::of(&member.status), seedbed_model::natural_order(&member.server_name)));
     Ok(members)
 }
 

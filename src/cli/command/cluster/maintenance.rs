@@ -32,6 +32,7 @@ pub enum MaintenanceVerb {
         force: bool,
     },
     /// Bring the instances of an evacuated member back; cancels an evacuation that is under way
+    #[command(visible_alias = "uncordon")]
     Restore {
         /// The member
         member: String,

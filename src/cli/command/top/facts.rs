@@ -69,7 +69,8 @@ impl Poller {
         view.rows.sort_by_cached_key(|row| Reverse(urgency(row)));
         let steps = if view.is_in_progress() { self.client.steps().await.unwrap_or_default() } else { Vec::new() };
         self.steps.observe(steps, Instant::now());
-        let members = self.client.members().await.map_err(failure)?;
+        let mut members = self.client.members().await.map_err(failure)?;
+        members.sort_by_cached_key(|member| seedbed_model::natural_order(&member.server_name));
         let instances = if with_instances { Some(self.instances().await?) } else { None };
         let time: ClusterTime = self.client.get(paths::CLOCK).await.map_err(failure)?;
         // Only after a success: a daemon that was away may have another database.

@@ -65,7 +65,7 @@ pub fn object(row: &Row, facts: &Facts, palette: Palette, width: usize) -> Strin
     }
     let (mut table, display_time) =
         (Table::new(["MEMBER", "STATE", "SINCE", "REASON", "MESSAGE"]), facts.skew.display_time());
-    for (member, cell) in &row.cells {
+    for (member, cell) in facts.view.members.iter().filter_map(|member| row.cells.get_key_value(member)) {
         let message = facts.steps.of(&row.key, member).map_or_else(|| cell.message.clone(), TimedStep::progress);
         let [since, reason, message] = match cell.state {
             State::Unknown => [String::new(), String::new(), String::new()],

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::mem::discriminant;
 
-use seedbed_model::ByteSize;
+use seedbed_model::{ByteSize, natural_order};
 
 /// What a cell is sorted by.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,7 +25,7 @@ impl SortKey {
             return Self::Empty;
         }
         let known = quantity(cell).map(Self::Quantity).or_else(|| time(cell).map(Self::Time));
-        known.unwrap_or_else(|| Self::Text(runs(cell)))
+        known.unwrap_or_else(|| Self::Text(natural_order(cell)))
     }
 
     /// The order of two keys of one type. A word is neither more nor less than a size.
@@ -56,17 +56,6 @@ fn time(cell: &str) -> Option<jiff::Timestamp> {
         let local = cell.parse::<jiff::civil::DateTime>().ok().or_else(|| today().filter(|_| cell.contains(':')))?;
         jiff::tz::TimeZone::system().to_timestamp(local).ok()
     })
-}
-
-fn runs(mut rest: &str) -> Vec<(String, Option<u128>)> {
-    let mut runs = Vec::new();
-    while !rest.is_empty() {
-        let (letters, after) = rest.split_at(rest.find(|c: char| c.is_ascii_digit()).unwrap_or(rest.len()));
-        let (digits, after) = after.split_at(after.find(|c: char| !c.is_ascii_digit()).unwrap_or(after.len()));
-        runs.push((letters.to_lowercase(), digits.parse().ok()));
-        rest = after;
-    }
-    runs
 }
 
 #[cfg(test)]
