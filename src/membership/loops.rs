@@ -21,7 +21,10 @@ pub fn start_loops(membership: &Arc<Membership>, context: &LoopContext, driver: 
     driver.start(HealthMonitor(Arc::clone(membership)));
     driver.start(CertificateFollower::new(Arc::clone(membership), context.clone()));
     driver.start(RecordRenewal::new(context.clone()));
-    driver.start(MissedCallSampler(Arc::clone(membership)));
+    driver.start(MissedCallSampler {
+        server: Arc::clone(&membership.server),
+        calls: Arc::clone(&membership.missed_calls),
+    });
     driver.start(Evacuator::new(context.clone()));
     driver.start(OwnSettings::new(Arc::clone(membership), context.clone()));
 }

@@ -36,7 +36,7 @@ pub struct Membership {
     pub shutdown_requested: Arc<Notify>,
     /// Whether the last scheduled backup of the database has failed, which is part of this member's health.
     pub backup_has_failed: Arc<AtomicBool>,
-    pub(crate) missed_calls: MissedCalls,
+    pub(crate) missed_calls: Arc<MissedCalls>,
     start_loops: StartLoops,
     /// The loops of the current store, with the name that they work under.
     pub(crate) loops: Mutex<Option<(LoopDriver, watch::Sender<MemberName>)>>,
@@ -54,7 +54,7 @@ impl Membership {
             members_changed: Arc::default(),
             shutdown_requested: Arc::default(),
             backup_has_failed: Arc::default(),
-            missed_calls: MissedCalls::default(),
+            missed_calls: Arc::default(),
             start_loops,
             loops: Mutex::default(),
         }

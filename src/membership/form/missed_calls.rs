@@ -8,9 +8,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::state::Membership;
 use seedbed_api::ApiError;
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
+use seedbed_service::ServerCore;
 
 const SAMPLE_EVERY: Duration = Duration::from_secs(2);
 /// A machine that has been up for less may have had no address until now.
@@ -55,16 +55,19 @@ impl TcpCounts {
 }
 
 /// The loop that samples the count until this machine is in a cluster.
-pub struct MissedCallSampler(pub Arc<Membership>);
+pub struct MissedCallSampler {
+    pub(crate) server: Arc<ServerCore>,
+    pub(crate) calls: Arc<MissedCalls>,
+}
 
 impl BackgroundLoop for MissedCallSampler {
     const SCHEDULE: Schedule = Schedule::named("missed-calls");
 
     async fn round(&mut self) -> Result<NextRound, ApiError> {
-        if self.0.server.replica.is_clustered().unwrap_or(false) {
+        if self.server.replica.is_clustered().unwrap_or(false) {
             return Ok(NextRound::Never);
         }
-        self.0.missed_calls.none_for();
+        self.calls.none_for();
         Ok(NextRound::After(SAMPLE_EVERY))
     }
 }
