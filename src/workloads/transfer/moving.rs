@@ -118,8 +118,8 @@ pub async fn refuse_with_backups(
     let list = format!("{}/{}/backups", paths::INSTANCES, paths::escape(name));
     let query = format!("?project={}", paths::escape(project.as_str()));
     let here = async { Ok(backups::list(workloads, &instance).await?.iter().map(BackupRecord::show).collect()) };
-    let (asked, path) = ([member.to_string()], format!("{list}{query}&recursion=1"));
-    let answers = fanout::get_of::<Vec<Backup>>(server, &asked, &path, LIST_LIMIT, here).await?;
+    let (members, path) = ([member.to_string()], format!("{list}{query}&recursion=1"));
+    let answers = fanout::get_of::<Vec<Backup>>(server, &members, &path, LIST_LIMIT, here).await?;
     let found = answers.into_iter().filter(|(of, _)| of == member).flat_map(|(_, found)| found.unwrap_or_default());
     let names: Vec<String> = found.map(|backup| backup.name).collect();
     let Some(first) = names.first() else { return Ok(()) };

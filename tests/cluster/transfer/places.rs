@@ -46,7 +46,7 @@ fn an_instance_changes_pools_and_stays_itself() {
         );
         assert_eq!(described(root(one, "c2")), files);
 
-        run(lab, &["init busybox taken --target node1"]);
+        run(lab, &["init busybox taken --target node1", "query --wait -X DELETE /1.0/instances/c2/backups/b"]);
         refused(lab, "move c2 taken --target node2", "already in use");
         assert_eq!(run(lab, &["delete taken", "move c2 c3 --target node2", LIST]), "default,c3,data,node2,0");
         assert_eq!(inside(lab, "c3"), before);
