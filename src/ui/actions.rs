@@ -21,7 +21,7 @@ const STOP_MAX_S: u32 = 30;
 const OUTCOMES: [(&str, &str, &str); 14] = [
     ("apply", "", "The plan is committed. The members are carrying it out."),
     ("drop", "plans", "The plan is dropped."),
-    ("back", "", "The way back is committed. The members are carrying it out."),
+    ("back", "", "The rollback is committed. The members are carrying it out."),
     ("keep", "", "Confirmed: it stays."),
     ("roll-back", "", "The apply is being rolled back."),
     ("adopt", "drift", "Adopted. Write it into the manifest too, or its next apply puts the old values back."),

@@ -32,7 +32,7 @@ const PRIVILEGES: &[Privilege] = &[
     privilege("config", "authorization.*", "controls permissions"),
     privilege("config", "openfga.*", "controls permissions"),
     privilege("config", "backups.database.*", "decides which backups of the database are kept"),
-    privilege("config", "cluster.upgrade", "can close the way back from an upgrade"),
+    privilege("config", "cluster.upgrade", "can prevent the rollback of an upgrade"),
     privilege("network", "raw.*", "is passed to a program that runs as root"),
     privilege("network-forward", "", "redirects traffic of the host"),
     privilege("profile", "raw.*", "is passed to the program that starts instances as root"),

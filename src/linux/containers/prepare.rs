@@ -197,8 +197,11 @@ fn must_spare_other_containers(map: &IdMap, doing: &str) -> Result<(), HostError
     let Some(mapping) = map.users.iter().chain(&map.groups).find(|it| it.on_machine().overlaps(shared)) else {
         return Ok(());
     };
-    let cause = format!("`raw.idmap` maps {}, and {shared} are the numbers for containers", mapping.on_machine());
-    Err(HostError::lasting(doing, "InvalidConfig", cause).hinting("map numbers outside of that range"))
+    let cause = format!(
+        "`raw.idmap` uses the host's IDs from {}, but {shared} are reserved for containers",
+        mapping.on_machine()
+    );
+    Err(HostError::lasting(doing, "InvalidConfig", cause).hinting("map IDs outside of that range"))
 }
 
 async fn load_modules(runner: &dyn Runner, modules: &[String], doing: &str) -> Result<(), HostError> {

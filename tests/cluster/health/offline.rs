@@ -96,7 +96,7 @@ fn a_diverged_log_is_kept_named_and_healed_by_one_command() {
         assert!(lab.nodes[0].log().contains("seedbed cluster resync"));
         let node = &lab.nodes[2];
         wait_for("the condition", TIMEOUT, || shown(node, "node1")["conditions"][0]["reason"] == "LogMismatch");
-        Page::section("docs/operating/health.md", "A log that does not fit").run_rest(lab);
+        Page::section("docs/operating/health.md", "Log mismatch").run_rest(lab);
 
         lab.nodes[0].start_with(FAKE);
         catch_up(&lab.nodes[0]);

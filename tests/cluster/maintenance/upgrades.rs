@@ -81,7 +81,7 @@ fn roll_both_ways(lab: &Lab) {
     assert!(lab.nodes[1].log().contains("root: get it from its last member"), "c1 has been there");
     refused(one, "cluster upgrade --finalize", 5, "upgrade node3 first");
 
-    let mut page = Page::section("docs/operating/upgrading.md", "Keeping the way back open");
+    let mut page = Page::section("docs/operating/upgrading.md", "Rolling back an upgrade");
     page.run_until(lab, "seedbed cluster upgrade --all");
     wait_levels(lab, OLD, [NEW; 3]);
     install(lab, Program::Current);

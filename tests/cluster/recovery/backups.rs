@@ -10,7 +10,7 @@ use crate::lab::{Node, exists, wait_for};
 fn backups_are_private_checked_and_made_by_schedule() {
     with_cluster(|lab| {
         let node = &lab.nodes[0];
-        Page::section("docs/operating/backup.md", "Making one").run_rest(lab);
+        Page::section("docs/operating/backup.md", "Creating a backup").run_rest(lab);
         says(node, "stat -c %a cluster.tar", 0, "600");
         says(node, "grep -c 'PRIVATE KEY' cluster.tar", 1, "0");
         says(node, "seedbed backup database cluster.tar", 1, "exists");
@@ -49,7 +49,7 @@ fn a_copy_to_look_at_acts_on_nothing() {
         says(&lab.nodes[0], "seedbed restore --database cluster.tar --inspect", 5, "is not empty");
         // It runs where node1 ran, beside the other two, and is even told to use the real host.
         lab.nodes[0].kill9();
-        let mut page = Page::section("docs/operating/backup.md", "A copy to look at");
+        let mut page = Page::section("docs/operating/backup.md", "Inspecting a backup");
         page.run(&lab.nodes[0], "seedbed restore");
         page.take("seedbed daemon");
         lab.nodes[0].state_dir = lab.dir.path().join("copy");
