@@ -165,12 +165,13 @@ interop: PACKAGES += lxd xz-utils
 interop: packages toolchain
 	cargo test --test cluster real_lxd -- --ignored
 
-# Other people's clients: pylxd, Ansible, schemathesis on /1.0/openapi.json, and `lxc` side by side with a real LXD. Needs root and
+# Other people's clients: pylxd, Ansible, `incus`, schemathesis on /1.0/openapi.json, and `lxc` side by side with a real LXD. Needs root and
 # some minutes. ONLY=pylxd runs one of them; EXAMPLES and SEED are the knobs of schemathesis. With PROGRAM=FILE, nothing is built.
 # The daemon of LXD is installed only for the tests that compare with it.
 clients: PACKAGES += $(if $(filter ansible pylxd,$(ONLY)),,lxd)
 clients: packages toolchain
 	[ -n "$(PROGRAM)" ] || cargo build
+	$(if $(filter-out incus,$(ONLY)),,tests/remote/install-incus)
 	[ -d target/clients ] || python3 -m venv target/clients
 	target/clients/bin/pip install --quiet --no-compile --requirement tests/clients/requirements.txt
 	target/clients/bin/python -W ignore::ResourceWarning -m unittest discover --verbose --start-directory tests/clients --pattern 'test_*$(ONLY)*.py'
@@ -187,6 +188,16 @@ bench-validate: packages toolchain
 # knobs: see tests/bench/objects.py.
 bench-objects: release
 	tests/bench/objects.py
+
+# How the cost of one member follows the size of a job: some minutes. ONLY names parts of tests/bench/growth.py.
+.PHONY: bench-growth bench-members
+bench-growth: release
+	tests/bench/growth.py $(ONLY)
+
+# Joins, an apply and the loss of the leader, with up to 50 members on real hosts and 100 on simulated ones. Needs root.
+bench-members: packages release
+	tests/bench/members.py linux 5 20 50
+	tests/bench/members.py fake 100
 
 # Build times beside release a5b9871b: more than an hour. ONLY is one of edit, small, release and test.
 .PHONY: bench-build

@@ -44,6 +44,12 @@ ROWS = [  # what, LXD's metrics (added up), Seedbed's metrics, target, unit
     ("the same, last tenth", ["rate.last_per_s"], ["rate.last_per_s"], "first tenth less 15 % noise", "/s"),
     ("resident memory of a member with 20 containers", ["memory.rss_MiB"], ["memory.rss_MiB"], "half of LXD", "MiB"),
 ]
+ETCD_ROWS = [  # what, etcd's metric, Seedbed's metric, the target of their ratio, unit
+    ("writes a second, 64 clients", "grpc_put_leader_64c.rate_per_s", "load.create_64c_per_s", 1.0, "/s"),
+    ("writes a second, 8 clients", "grpc_put_leader_8c.rate_per_s", "load.create_8c_per_s", 1.2, "/s"),
+    ("one write, p50", "grpc_put_leader_1c.p50_ms", "profile.create_leader.p50_ms", 1.0, "ms"),
+    ("written per commit, leader", "write_KiB_leader_per_write", "res.write_leader_KiB_per_commit", 1.0, "KiB"),
+]
 
 
 def series(vals, metrics):
@@ -81,6 +87,13 @@ def main():
             verdict = "reached" if (m >= goal if unit == "/s" else m <= goal) else "**short**"
         ratio = f"{statistics.median(b) / statistics.median(a):.3g}" if a and b and statistics.median(a) else ""
         print(f"| {what}, {unit} | {cell(a)} | {cell(b)} | {ratio} | {shown} | {verdict} |")
+    print("\n| 3 members | etcd: put | Seedbed: create a profile | ratio | target | |\n|---|---|---|---|---|---|")
+    for what, theirs, mine, target, unit in ETCD_ROWS:
+        a, b = series(etcd, [theirs]), series(ours, [mine])
+        if a and b:
+            ratio = statistics.median(b) / statistics.median(a)
+            verdict = "reached" if (ratio >= target if unit == "/s" else ratio <= target) else "**short**"
+            print(f"| {what}, {unit} | {cell(a)} | {cell(b)} | {ratio:.2f} | {target} | {verdict} |")
 
 
 if __name__ == "__main__":
