@@ -24,8 +24,8 @@ const JOIN: [&str; 5] =
 
 /// How long a joiner that has shown a password or a token may take to send its join request.
 const PROVEN: Duration = Duration::from_secs(120);
-/// The largest number of such joiners at a time.
-const PROVEN_MAX: usize = 64;
+/// How many such joiners are remembered. A further one replaces the oldest, which has most likely joined.
+const PROVEN_MAX: usize = 1024;
 
 const REQUESTS_OF_ADDRESS: Rate = Rate { burst: 100.0, per_second: 20.0 };
 const REQUESTS_OF_ALL: Rate = Rate { burst: 1000.0, per_second: 200.0 };
@@ -140,9 +140,12 @@ impl Strangers {
     pub fn mark_proven(&self, fingerprint: &str) {
         let (mut proven, now) = (self.proven.lock(), Instant::now());
         proven.retain(|_, until| *until > now);
-        if proven.len() < PROVEN_MAX {
-            proven.insert(fingerprint.to_owned(), now + PROVEN);
+        if proven.len() >= PROVEN_MAX
+            && let Some(oldest) = proven.iter().min_by_key(|(_, until)| **until).map(|(key, _)| key.clone())
+        {
+            proven.remove(&oldest);
         }
+        proven.insert(fingerprint.to_owned(), now + PROVEN);
     }
 
     /// Whether the joiner with this certificate has proven that it may join.
@@ -156,4 +159,20 @@ impl Strangers {
 fn address() -> Option<IpAddr> {
     let from: SocketAddr = request_origin::now()?.address.parse().ok()?;
     Some(from.ip())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_joiner_of_a_long_series_may_send_its_request() {
+        let strangers = Strangers::default();
+        for joiner in (0..PROVEN_MAX + 10).map(|number| number.to_string()) {
+            assert!(!strangers.is_proven(&joiner));
+            strangers.mark_proven(&joiner);
+            assert!(strangers.is_proven(&joiner), "joiner {joiner}");
+        }
+        assert_eq!(strangers.proven.lock().len(), PROVEN_MAX);
+    }
 }
