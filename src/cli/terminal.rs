@@ -101,9 +101,10 @@ fn leaves(keys: &[u8], was_first: &mut bool) -> bool {
 /// # Errors
 /// When the daemon does not let it connect.
 pub async fn pipe(session: &Session, operation: &Operation) -> Result<(), Failure> {
-    let mut control = connect(session, operation, "control").await?;
-    let mut input = connect(session, operation, "0").await?;
-    let (mut output, mut errors) = (connect(session, operation, "1").await?, connect(session, operation, "2").await?);
+    let stream = |name| connect(session, operation, name);
+    // This one comes first: the program begins with the other three, and may end at once.
+    let mut control = stream("control").await?;
+    let (mut input, mut output, mut errors) = tokio::try_join!(stream("0"), stream("1"), stream("2"))?;
     let feeding = async {
         let mut typed = typed();
         while let Some(bytes) = typed.recv().await {

@@ -58,6 +58,12 @@ pub trait Containers: Send + Sync {
     /// What the container uses and where it can be reached. One that does not run uses nothing.
     fn state<'a>(&'a self, name: &'a str) -> HostFuture<'a, ContainerState>;
 
+    /// The power state alone. A machine may know it without measuring the container.
+    #[doc(hidden)]
+    fn power_of<'a>(&'a self, name: &'a str) -> HostFuture<'a, Power> {
+        Box::pin(async { Ok(self.state(name).await?.power) })
+    }
+
     /// Runs a program in a running container.
     fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution>;
 

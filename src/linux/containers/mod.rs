@@ -46,7 +46,7 @@ use seedbed_host::Locks;
 use seedbed_host::{
     ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers, DesiredContainer, Disturbance,
     Engine, ExecRequest, Execution, FoundContent, FoundFile, GuestSocket, HostError, HostFuture, IdRange, LiveSettings,
-    NewContent, NewFile, ObservedContainer, TerminalSize,
+    NewContent, NewFile, ObservedContainer, Power, TerminalSize,
 };
 
 pub use pause::Pause;
@@ -272,6 +272,10 @@ impl Containers for LinuxContainers {
 
     fn state<'a>(&'a self, name: &'a str) -> HostFuture<'a, ContainerState> {
         Box::pin(self.state_now(name))
+    }
+
+    fn power_of<'a>(&'a self, name: &'a str) -> HostFuture<'a, Power> {
+        Box::pin(async { Ok(self.power(Folder::of(&self.state, name)?.running().filter(|it| it.init.runs()))) })
     }
 
     fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution> {

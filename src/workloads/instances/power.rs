@@ -88,7 +88,7 @@ impl PowerAction {
 /// # Errors
 /// When the machine cannot be asked.
 pub async fn now(server: &ServerCore, instance: &Key) -> Result<Power, ApiError> {
-    Ok(server.host.containers.state(&machine_name(instance)).await.map_err(failed)?.power)
+    server.host.containers.power_of(&machine_name(instance)).await.map_err(failed)
 }
 
 /// Does it with an instance of this member, and waits until it is done. An ephemeral instance is gone once it has
