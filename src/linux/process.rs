@@ -46,8 +46,21 @@ impl Process {
 
     /// Whether it was started with this argument.
     pub fn was_given(self, argument: &str) -> bool {
-        let line = fs::read(format!("/proc/{}/cmdline", self.pid)).unwrap_or_default();
-        line.split(|byte| *byte == 0).any(|part| part == argument.as_bytes())
+        has_argument(&command_line(self.pid), argument)
+    }
+
+    /// All processes that were started with this argument.
+    pub fn all_given(argument: &str) -> Vec<Self> {
+        Self::all_with(|line| has_argument(line, argument))
+    }
+
+    /// All processes whose command line matches. A NUL byte ends each argument.
+    pub fn all_with(matches: impl Fn(&str) -> bool) -> Vec<Self> {
+        let entries = fs::read_dir("/proc").into_iter().flatten();
+        let pids = entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
+        let is_match = |pid: &i32| matches(&command_line(*pid));
+        // The first test spares a read for each other process. The second one notices an ID that was reused in between.
+        pids.filter(is_match).filter_map(Self::find).filter(|process| is_match(&process.pid)).collect()
     }
 
     /// Ends it with SIGTERM, and with SIGKILL when it does not end in time.
@@ -116,6 +129,14 @@ pub fn registered(handle: OwnedFd, interest: Interest) -> std::io::Result<AsyncF
     Ok(unsafe { AsyncFd::register_with_interest(handle, interest) }?)
 }
 
+fn command_line(pid: i32) -> String {
+    String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default()).into_owned()
+}
+
+fn has_argument(line: &str, argument: &str) -> bool {
+    line.split('\0').any(|part| part == argument)
+}
+
 #[cfg(test)]
 mod tests {
     use std::io::{Read, Write};
@@ -136,6 +157,7 @@ mod tests {
         child.stdout.as_mut().expect("a pipe").read_exact(&mut [0]).expect("it writes");
         let process = Process::find(i32::try_from(child.id()).expect("a number")).expect("it runs");
         assert!(process.was_given("-") && !process.was_given("x"));
+        assert!(Process::all_given("-").contains(&process) && !Process::all_given("x").contains(&process));
         assert!(!Process { started: process.started + 1, ..process }.runs());
         Process { started: process.started + 1, ..process }.stop("nobody").await.expect("it is not there");
         assert!(process.runs(), "another process with the same ID is left alone");

@@ -325,13 +325,7 @@ impl Folder {
         let home = self.home.display();
         let title = format!("[lxc monitor] {home} {}\0", self.name);
         let start = format!("lxc-start\0-P\0{home}\0-n\0{}\0", self.name);
-        let numbers = fs::read_dir("/proc").into_iter().flatten();
-        let numbers = numbers.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse::<i32>().ok());
-        let is_it = |pid: &i32| {
-            let line = fs::read_to_string(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-            line.starts_with(&title) || line.contains(&start)
-        };
-        numbers.filter(is_it).filter_map(Process::find).collect()
+        Process::all_with(|line| line.starts_with(&title) || line.contains(&start))
     }
 
     /// What the engine has complained about, the cause first.

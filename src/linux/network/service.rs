@@ -138,10 +138,7 @@ fn unrecorded(files: &Files) -> Option<Process> {
 
 /// Servers of this directory without a record: it was emptied while they ran.
 fn leftovers(files: &Files) -> Vec<Process> {
-    let own = identifying_argument(files);
-    let numbers = fs::read_dir("/proc").into_iter().flatten();
-    let numbers = numbers.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
-    numbers.filter_map(Process::find).filter(|process| process.was_given(&own)).collect()
+    Process::all_given(&identifying_argument(files))
 }
 
 /// The argument that identifies the server, because no other one has it.
