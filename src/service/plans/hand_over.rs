@@ -8,7 +8,6 @@ use serde_json::Value;
 use super::requests;
 use crate::peers::forward;
 use crate::server::ServerCore;
-use crate::wire::parse;
 use seedbed_api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, paths};
 
 /// Applies manifests in the name of `by`. The leader plans and commits, as for any client.
@@ -16,11 +15,13 @@ use seedbed_api::{ApiError, ApplyReply, ApplyRequest, Envelope, ResponseKind, pa
 /// # Errors
 /// Those of the apply, and when the leader is unreachable.
 pub async fn hand_over(server: &ServerCore, by: &str, request: &ApplyRequest) -> Result<ApplyReply, ApiError> {
+    if server.replica.store().leadership().borrow().is_me {
+        return requests::apply(server, request.clone(), by, None).await;
+    }
     let body = serde_json::to_vec(request)
         .map_err(|cause| ApiError::failed(format!("cannot write the desired state as JSON: {cause}")))?;
-    let body = Bytes::from(body);
-    let Some(response) = forward::to_leader(server, Method::POST, paths::APPLY, by, body.clone()).await? else {
-        return requests::apply(server, parse(&body)?, by, None).await;
+    let Some(response) = forward::to_leader(server, Method::POST, paths::APPLY, by, Bytes::from(body)).await? else {
+        return requests::apply(server, request.clone(), by, None).await;
     };
     let unread = |cause| ApiError::unavailable(format!("the leader's answer broke off: {cause}"));
     let answer = response.into_body().collect().await.map_err(unread)?.to_bytes();
