@@ -111,11 +111,13 @@ def status() -> None:
 
 
 def history() -> None:
+    # The last two are beyond the 32,768 entries of the audit log.
+    counts = (2000, 36_000, 48_000)
     with member() as (daemon, _):
-        for number in range(1, 8001):
+        for number in range(1, counts[-1] + 1):
             lines = (f"- {{name: p{n}, config: {{user.n: n{number}, user.data: {'x' * 1000}}}}}\n" for n in range(10))
             daemon.ask("POST", "/1.0/seedbed/apply", {"yaml": "profiles:\n" + "".join(lines)})
-            if number in (2000, 4000, 8000):
+            if number in counts:
                 files = [file for file in daemon.state.rglob("*") if file.is_file() and file.name != "reserve"]
                 size = sum(file.stat().st_size for file in files)
                 row(f"state directory after {number:,} applies of 10 kB", f"{size >> 20} MiB")
