@@ -1,4 +1,7 @@
-"""Both tutorials, typed as they are printed, on guests that have only the package."""
+"""Both tutorials, typed as they are printed, on fresh guests with the package.
+
+The three guests of the first cluster also get partitions for their pools, and the tuning that emulation needs.
+"""
 
 import re
 import unittest
