@@ -11,7 +11,7 @@ use openraft::storage::EntryResponder;
 use rusqlite::{Connection, TransactionBehavior};
 use tokio::sync::oneshot;
 
-use super::apply::{Transition, needs_action, transition};
+use super::apply::{Transition, due_members, transition};
 use super::audit::{self, Changed};
 use super::chain::{self, ChainEntry, Hash};
 use super::changes;
@@ -331,12 +331,9 @@ impl<'a> Tables<'a> {
         let mut concerned = BTreeSet::new();
         for (key, new) in &self.changed {
             let old = loaded.get(key).and_then(Option::as_ref);
-            let holders = old.into_iter().chain(new).flat_map(|object| object.placements.keys());
-            let is_concerned = |member: &&MemberName| {
-                let is_gone = !new.as_ref().is_some_and(|object| object.placements.contains_key(*member));
-                is_gone || new.as_ref().is_some_and(|object| needs_action(object, member))
-            };
-            concerned.extend(holders.filter(is_concerned).cloned());
+            let is_gone = |member: &&MemberName| !new.as_ref().is_some_and(|it| it.placements.contains_key(*member));
+            let gone = old.into_iter().flat_map(|object| object.placements.keys()).filter(is_gone);
+            concerned.extend(gone.chain(new.iter().flat_map(due_members)).cloned());
         }
         concerned
     }

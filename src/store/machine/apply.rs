@@ -3,7 +3,7 @@
 //! The database, the simulator and the tests all use this one. It depends only on the command and the state, so that
 //! members that apply the same entries have the same rows.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::placements::{forget, may_be_created, phase_after, placed, rolled_up};
 use super::state_view::StateView;
@@ -209,7 +209,7 @@ impl WriteSet<'_> {
     fn each_placed_on(&mut self, member: &MemberName, mut change: impl FnMut(&mut Object)) {
         let stored = self.view.objects_placed_on(member).into_iter().map(|object| object.key);
         let changed = self.objects.keys().cloned();
-        let keys: std::collections::BTreeSet<Key> = stored.chain(changed).collect();
+        let keys: BTreeSet<Key> = stored.chain(changed).collect();
         for key in keys {
             let Some(mut object) = self.object(&key) else { continue };
             if object.placements.contains_key(member) {
@@ -287,14 +287,24 @@ fn held(
 
 /// Whether the placement on `member` needs action.
 pub fn needs_action(object: &Object, member: &MemberName) -> bool {
-    let Some(placement) = object.placements.get(member) else { return false };
+    object.placements.get(member).is_some_and(|placement| is_due(object, placement, || object.awaits_takeover()))
+}
+
+/// The members whose placements need action. Asking [`needs_action`] for each would take quadratic time.
+pub(super) fn due_members(object: &Object) -> BTreeSet<&MemberName> {
+    let awaits_takeover = object.awaits_takeover();
+    let due = object.placements.iter().filter(|(_, placement)| is_due(object, placement, || awaits_takeover));
+    due.map(|(member, _)| member).collect()
+}
+
+fn is_due(object: &Object, placement: &Placement, awaits_takeover: impl FnOnce() -> bool) -> bool {
     match (object.phase, placement.assignment) {
         (Phase::Pending, _) | (_, Assignment::Lost) => false,
         (Phase::Deleting, Assignment::Assigned | Assignment::Withdrawn) => true,
         (Phase::Creating | Phase::Created | Phase::Errored, Assignment::Withdrawn) => object.has_arrived(),
         (Phase::Creating | Phase::Created | Phase::Errored, Assignment::Assigned) => {
             object.placement_policy != PlacementPolicy::Record
-                && (!placement.has_made(object.generation) || object.awaits_takeover())
+                && (!placement.has_made(object.generation) || awaits_takeover())
         }
     }
 }

@@ -6,7 +6,7 @@ use rusqlite::types::Type;
 use rusqlite::{Connection, OptionalExtension, Params, Row};
 use serde::{Deserialize, Serialize};
 
-use super::apply::needs_action;
+use super::apply::due_members;
 use super::record::{Record, RecordRef};
 use crate::block_in_place::{FEW, block_in_place_if};
 use crate::raft::codec;
@@ -260,10 +260,11 @@ fn put_placements(connection: &Connection, id: i64, old: Option<&Object>, new: &
         let sql = "DELETE FROM placements WHERE object = ?1 AND member = ?2";
         connection.prepare_cached(sql)?.execute((id, member.as_str()))?;
     }
+    let (due_before, due) = (old.map(due_members).unwrap_or_default(), due_members(new));
     for (member, placement) in &new.placements {
-        let is_due = needs_action(new, member);
-        let is_same =
-            old.is_some_and(|old| old.placements.get(member) == Some(placement) && needs_action(old, member) == is_due);
+        let is_due = due.contains(member);
+        let is_same = old
+            .is_some_and(|old| old.placements.get(member) == Some(placement) && due_before.contains(member) == is_due);
         if !is_same {
             let sql = "INSERT INTO placements (object, member, due, record) VALUES (?1, ?2, ?3, ?4)
                  ON CONFLICT (object, member) DO UPDATE SET due = excluded.due, record = excluded.record";
