@@ -23,6 +23,7 @@ use super::log::LogStore;
 use super::machine::{AuditQuery, ChangesSince, Incoming, StateMachine, TopicSubscription};
 use super::options::{Peer, StoreOptions};
 use super::raft::leadership::{Leadership, PeerStatus};
+use super::raft::learner_link::LearnerLinks;
 use super::raft::log_match::Replicas;
 use super::raft::network::{Addresses, PeerClients};
 use super::raft::pacing::Pacing;
@@ -61,9 +62,17 @@ impl Store {
         let (lock, log, machine) = opened.map_err(|panic| failure.error(panic))??;
         let (addresses, replicas) = (Addresses::default(), Replicas::default());
         let (unreachable_successor, workers) = (Arc::default(), io.clone());
-        let pacing = Pacing::new(&timing);
-        let network =
-            PeerClients { me: me.id, transport, addresses, replicas, pacing, unreachable_successor, io: workers };
+        let (pacing, links) = (Pacing::new(&timing), LearnerLinks::default());
+        let network = PeerClients {
+            me: me.id,
+            transport,
+            addresses,
+            replicas,
+            pacing,
+            links,
+            unreachable_successor,
+            io: workers,
+        };
         let config = Arc::new(config::of(&timing)?);
         let raft = Raft::new(me.id.0, config, network.clone(), log.clone(), machine.clone()).await;
         let raft = raft.map_err(|fatal| failure.error(fatal))?;

@@ -14,7 +14,6 @@ use super::raft::transport::Rpc;
 use super::raft::wire::{self, ReadIndex};
 use seedbed_model::Revision;
 
-const PAUSE: Duration = Duration::from_millis(20);
 /// How long one round waits for the leader.
 const ROUND: Duration = Duration::from_millis(1000);
 
@@ -31,7 +30,7 @@ pub(super) async fn catch_up(store: &Inner) -> Result<Revision, StoreError> {
         if let Ok(Ok(Some(index))) = timeout_at(deadline, index).await {
             return Ok(store.wait_applied(index, started, deadline).await?.revision);
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(store.network.pacing.retry_pause(store.me.id.0)).await;
     }
     store.check()?;
     Err(no_leader(store))

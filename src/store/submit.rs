@@ -28,8 +28,6 @@ const LOCAL_WEIGHT: u32 = 2;
 /// A batch of the leader with so many commands runs alone. Each batch costs every member a message, a sync and a
 /// transaction: under load, fewer and larger ones commit more. Smaller ones overlap, so that few clients do not wait in turn.
 const EXCLUSIVE_MIN: usize = 4;
-/// The pause before a retry.
-const PAUSE: Duration = Duration::from_millis(20);
 /// The time limit of one attempt: a dead leader must not use up the whole deadline.
 pub(super) const ATTEMPT: Duration = Duration::from_millis(2500);
 
@@ -70,7 +68,7 @@ async fn send(store: &Inner, proposal: Proposal, is_sent: &mut bool) -> Result<R
             Ok(Ok(ProposalOutcome::Unreadable(detail))) => return Err(StoreError::Message { detail }),
             // A retry is safe even if the first attempt succeeded: a request id is applied once.
             Ok(Ok(ProposalOutcome::NotLeader | ProposalOutcome::Stopped(_)) | Err(_)) | Err(_) => {
-                tokio::time::sleep(PAUSE).await
+                tokio::time::sleep(store.network.pacing.retry_pause(store.me.id.0)).await
             }
         }
     }

@@ -39,7 +39,15 @@ pub async fn add_learner(store: &Inner, peer: Peer, level: Level) -> Result<(), 
     let was_there = is_member(store, peer.id);
     let goal = store.log.last_index();
     let nodes = BTreeMap::from([(peer.id.0, node(&peer, level))]);
-    change(store, &doing, ChangeMembers::AddNodes(nodes), OldVoters::Demote).await?;
+    let deadline = Instant::now() + store.timing.wait();
+    while let Err(error) = change(store, &doing, ChangeMembers::AddNodes(nodes.clone()), OldVoters::Demote).await {
+        // A leader takes no entries while its voters are late, as when they apply the first entry of this join.
+        let still_leads = matches!(error, StoreError::NotLeader { .. }) && store.leadership.borrow().is_me;
+        if !still_leads || Instant::now() >= deadline {
+            return Err(error);
+        }
+        sleep(RETRY_PAUSE).await;
+    }
     if timeout(store.timing.wait(), caught_up(store, peer.id, goal)).await.is_ok() {
         return Ok(());
     }

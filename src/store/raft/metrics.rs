@@ -47,13 +47,16 @@ pub fn peers(store: &Inner) -> Vec<PeerStatus> {
     let leads = metrics.state == ServerState::Leader;
     let membership = metrics.membership_config.membership();
     let voters: Vec<u64> = membership.voter_ids().collect();
+    let since = store.leadership.borrow().since;
     let silent_ms = |id: &u64| {
         let heard = metrics.heartbeat.as_ref()?;
         if *id == metrics.id {
             return Some(0);
         }
-        let at = (*heard.get(id)?)?;
-        Some(millis(at.into_inner().elapsed()))
+        let in_time = heard.get(id)?.map(|at| at.into_inner().elapsed());
+        // A slow learner is not offline. Its answers from an earlier term of this member say nothing about now.
+        let late = store.network.pacing.heard(*id).filter(|at| *at >= since).map(|at| at.elapsed());
+        in_time.into_iter().chain(late).min().map(millis)
     };
     let applied = metrics.last_applied.map_or(0, |id| id.index);
     let confirmed = |id: &u64| match *id == metrics.id {

@@ -5,6 +5,7 @@ pub mod config;
 pub mod epoch;
 pub mod heartbeat;
 pub mod leadership;
+pub mod learner_link;
 pub mod log_match;
 pub mod members;
 pub mod metrics;

@@ -18,7 +18,9 @@ use openraft::raft::{
 use openraft::{AnyError, OptionalSend, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::RwLock;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
+use super::learner_link::{CALL_LIMIT_MIN, LearnerLink, LearnerLinks};
 use super::log_match::Replicas;
 use super::pacing::Pacing;
 use super::transport::{Rpc, Transport, TransportError};
@@ -63,6 +65,7 @@ pub struct PeerClients {
     pub addresses: Addresses,
     pub replicas: Replicas,
     pub pacing: Pacing,
+    pub links: LearnerLinks,
     /// The last member that could not be reached with a request to take over the leadership.
     pub unreachable_successor: Arc<watch::Sender<Option<u64>>>,
     pub io: BlockingIo,
@@ -74,13 +77,16 @@ pub struct PeerClient {
     peer: Peer,
     /// openraft has one client for the entries of a member, and one for its heartbeats.
     is_for_heartbeats: bool,
+    /// Used while the member is a paced learner.
+    link: LearnerLink,
 }
 
 impl RaftNetworkFactory<Config> for PeerClients {
     type Network = PeerClient;
 
     async fn new_client(&mut self, target: u64, node: &Node) -> PeerClient {
-        PeerClient { network: self.clone(), peer: super::types::peer(target, node), is_for_heartbeats: false }
+        let (peer, link) = (super::types::peer(target, node), self.links.create());
+        PeerClient { network: self.clone(), peer, is_for_heartbeats: false, link }
     }
 
     async fn new_heartbeat_client(&mut self, target: u64, node: &Node) -> PeerClient {
@@ -101,18 +107,25 @@ impl PeerClient {
         limit: Duration,
     ) -> Result<Bytes, RPCError<Config>> {
         let body = body.map_err(network_error)?;
-        let peer = self.peer();
-        // The transport should enforce the limit itself; if it does not, replication must not hang.
-        let call = tokio::time::timeout(limit, self.network.transport.call(&peer, rpc, body, limit));
-        match call.await {
-            Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(TransportError::Timeout)) | Err(_) => Err(self.timeout(rpc, limit).into()),
-            Ok(Err(TransportError::Failed(reason))) if rpc == Rpc::Append => {
+        let (peer, transport, pacing) = (self.peer(), Arc::clone(&self.network.transport), self.network.pacing.clone());
+        let is_paced = rpc == Rpc::Append && pacing.applies_to(peer.id.0);
+        let limit = if is_paced { limit.max(CALL_LIMIT_MIN) } else { limit };
+        let call = async move {
+            let sent = Instant::now();
+            // The transport should enforce the limit itself; if it does not, replication must not hang.
+            let answer = tokio::time::timeout(limit, transport.call(&peer, rpc, body, limit)).await;
+            answer.unwrap_or(Err(TransportError::Timeout)).inspect(|_| pacing.answered(peer.id.0, sent))
+        };
+        let answer = if is_paced { self.link.run(call).await } else { call.await };
+        match answer {
+            Ok(answer) => Ok(answer),
+            Err(TransportError::Timeout) => Err(self.timeout(rpc, limit).into()),
+            Err(TransportError::Failed(reason)) if rpc == Rpc::Append => {
                 self.network.replicas.refused(self.peer.id.0, &reason);
                 Err(Unreachable::new(&AnyError::error(reason)).into())
             }
             // Unreachable makes openraft wait a moment before it tries again, so that the log is not flooded.
-            Ok(Err(error)) => Err(Unreachable::new(&AnyError::new(&error)).into()),
+            Err(error) => Err(Unreachable::new(&AnyError::new(&error)).into()),
         }
     }
 

@@ -21,6 +21,8 @@ const PAUSE_PER_LEARNER: Duration = Duration::from_millis(5);
 const URGENT_FOR: Duration = Duration::from_millis(250);
 /// How long the heartbeats to learners wait, so that those to voters are sent and answered first.
 const VOTERS_FIRST: Duration = Duration::from_millis(2);
+/// The least pause before a member repeats a call to the leader.
+const RETRY_PAUSE_MIN: Duration = Duration::from_millis(20);
 
 /// The learners, and when each may get its next message. Clones share them.
 #[derive(Clone)]
@@ -34,6 +36,8 @@ struct Learner {
     /// When the pauses of all appends so far are over.
     rested_at: Instant,
     last_heartbeat: Instant,
+    /// When the newest call that it has answered was sent.
+    heard: Option<Instant>,
 }
 
 impl Pacing {
@@ -44,8 +48,12 @@ impl Pacing {
     /// Replaces the list of learners. A message that waits for one that has become a voter goes at once.
     pub fn set_learners(&self, ids: impl Iterator<Item = u64>) {
         let (mut learners, now) = (self.learners.lock(), Instant::now());
-        let new =
-            || Learner { urgent_until: watch::Sender::new(now + URGENT_FOR), rested_at: now, last_heartbeat: now };
+        let new = || Learner {
+            urgent_until: watch::Sender::new(now + URGENT_FOR),
+            rested_at: now,
+            last_heartbeat: now,
+            heard: None,
+        };
         *learners = ids.map(|id| (id, learners.remove(&id).unwrap_or_else(new))).collect();
     }
 
@@ -81,6 +89,21 @@ impl Pacing {
         let due = |learner: &Learner, pause: Duration| learner.last_heartbeat + pause.min(self.heartbeat * 2 / 5);
         self.wait(id, |learner, pause| due(learner, pause).max(Instant::now() + VOTERS_FIRST)).await;
         self.with_learner(id, |learner, _| learner.last_heartbeat = Instant::now());
+    }
+
+    /// Records the answer to a call that was sent at this time.
+    pub fn answered(&self, id: u64, sent: Instant) {
+        self.with_learner(id, |learner, _| learner.heard = learner.heard.max(Some(sent)));
+    }
+
+    /// When a paced learner was last heard. Unlike openraft's record, this includes late answers.
+    pub fn heard(&self, id: u64) -> Option<Instant> {
+        self.with_learner(id, |learner, _| learner.heard).flatten()
+    }
+
+    /// The pause before a member repeats a call to the leader. All learners retry at once when the leader is in trouble.
+    pub fn retry_pause(&self, id: u64) -> Duration {
+        self.with_learner(id, |_, pause| pause).unwrap_or_default().max(RETRY_PAUSE_MIN)
     }
 
     async fn wait(&self, id: u64, due: impl FnOnce(&Learner, Duration) -> Instant) {
@@ -131,6 +154,14 @@ mod tests {
         assert_eq!(appends(&pacing, 1, 100).await, 0, "a voter");
         pacing.set_learners(10..12);
         assert_eq!(appends(&pacing, 10, 100).await, 0, "a small cluster");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_more_learners_there_are_the_less_often_each_retries() {
+        let pacing = twenty().await;
+        assert_eq!([1, 10].map(|id| pacing.retry_pause(id).as_millis()), [20, 100]);
+        pacing.set_learners(10..110);
+        assert_eq!([1, 10].map(|id| pacing.retry_pause(id).as_millis()), [20, 250]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -22,6 +22,8 @@ pub(super) struct Net(Arc<Mutex<NetState>>);
 struct NetState {
     stores: BTreeMap<u64, Store>,
     cut: BTreeSet<u64>,
+    /// How long the answers of a member take.
+    delays: BTreeMap<u64, Duration>,
 }
 
 impl Net {
@@ -39,6 +41,11 @@ impl Net {
             Some(store) => state.stores.insert(id, store),
             None => state.stores.remove(&id),
         };
+    }
+
+    /// Delays the answers of a member from now on.
+    pub(super) fn delay(&self, id: u64, delay: Duration) {
+        self.0.lock().expect("the net").delays.insert(id, delay);
     }
 
     /// Cuts a member off from all others, or joins it to them again.
@@ -63,6 +70,10 @@ impl Transport for Line {
         Box::pin(async move {
             let store = self.net.find(self.from, to)?;
             let answer = tokio::time::timeout(limit, store.answer(rpc, body)).await;
+            let delay = self.net.0.lock().expect("the net").delays.get(&to).copied();
+            if let Some(delay) = delay {
+                tokio::time::sleep(delay).await;
+            }
             // An answer does not come back over a line that was cut meanwhile.
             self.net.find(self.from, to)?;
             answer.map_err(|_| TransportError::Timeout)?.map_err(|error| TransportError::Failed(error.to_string()))

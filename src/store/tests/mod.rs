@@ -9,6 +9,7 @@ mod disk;
 mod golden;
 mod joint;
 mod large;
+mod learners;
 mod levels;
 mod log_match;
 mod placements;
