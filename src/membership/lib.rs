@@ -26,6 +26,7 @@ mod stores;
 mod transport;
 
 pub use cluster::agreement::check as check_agreement;
+pub use cluster::poll_schedule::PollSchedule;
 pub use cluster::removal::{forget as forget_member, step_down};
 pub use cluster::shared_certificate;
 pub use cluster::shutdown::announce_stop;

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
 use tokio::time::timeout;
 
 use super::removal_check;
+use crate::cluster::poll_schedule::PollSchedule;
 use crate::leader_report::fetch_report;
 use crate::state::Membership;
 use seedbed_api::{ApiError, internal};
@@ -26,8 +27,12 @@ use seedbed_store::{Freshness, Leadership, PeerStatus, StoreError};
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The time limit of a report to one member, which must not delay the next check for long.
 const NOTIFY_TIMEOUT: Duration = Duration::from_millis(400);
+/// How many reports are sent at once. A new leader has to connect to every member first.
+const NOTIFIED_MAX: usize = 8;
 /// How often a follower checks whether it hears its leader.
 const FOLLOWER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How long after its start a member without a report asks for one in every round.
+const STARTING_FOR: Duration = Duration::from_secs(3);
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Keeps the table of this member current.
@@ -38,11 +43,13 @@ pub struct LivenessLoop {
     sent: BTreeMap<MemberName, LivenessReport>,
     /// The address of the leader whose report this member has.
     heard: Option<String>,
+    polls: PollSchedule,
 }
 
 impl LivenessLoop {
     pub fn new(membership: Arc<Membership>, context: LoopContext) -> Self {
-        Self { membership, context, sent: BTreeMap::new(), heard: None }
+        let polls = PollSchedule::of(context.node.id);
+        Self { membership, context, sent: BTreeMap::new(), heard: None, polls }
     }
 }
 
@@ -58,7 +65,13 @@ impl BackgroundLoop for LivenessLoop {
             return Ok(NextRound::After(POLL_INTERVAL));
         }
         self.sent.clear();
-        Ok(match follow(&self.membership, node, &now, &mut self.heard).await {
+        // The leader sends each change by itself, so only a member without any report is in a hurry.
+        let has_report = !server.replica.liveness_report.borrow().report.members.is_empty();
+        let is_starting = !has_report && node.store.freshness().open_for < STARTING_FOR;
+        if !self.polls.begin_round(node) && !is_starting {
+            return Ok(NextRound::After(FOLLOWER_CHECK_INTERVAL));
+        }
+        Ok(match follow(&self.membership, node, &now, &mut self.heard, &mut self.polls).await {
             removal_check::RemovalStatus::Removed => NextRound::Never,
             removal_check::RemovalStatus::Nothing => NextRound::After(FOLLOWER_CHECK_INTERVAL),
         })
@@ -77,6 +90,7 @@ async fn follow(
     node: &Arc<LocalMember>,
     leadership: &Leadership,
     heard: &mut Option<String>,
+    polls: &mut PollSchedule,
 ) -> removal_check::RemovalStatus {
     let server = &membership.server;
     let leader = leadership.leader.as_ref().map(|leader| &leader.address);
@@ -88,7 +102,7 @@ async fn follow(
     match node.store.freshness() {
         Freshness { lack: Some(StaleReason::Leader), age, open_for } => {
             *heard = None;
-            removal_check::check(membership, node, age.unwrap_or(open_for)).await
+            removal_check::check(membership, node, age.unwrap_or(open_for), polls).await
         }
         Freshness { .. } => removal_check::RemovalStatus::Nothing,
     }
@@ -121,9 +135,8 @@ async fn lead(
     let late = others.filter(|(name, _)| {
         *name != node.name && is_reachable(name) && sent.get(name).is_none_or(|old| !is_same_report(old, &table))
     });
-    for (name, has_taken) in
-        join_all(late.map(|(name, address)| send_report(server, name, address.to_owned(), &table))).await
-    {
+    let calls: Vec<_> = late.map(|(name, address)| send_report(server, name, address.to_owned(), &table)).collect();
+    for (name, has_taken) in stream::iter(calls).buffer_unordered(NOTIFIED_MAX).collect::<Vec<_>>().await {
         match has_taken {
             true => sent.insert(name, table.clone()),
             // The member may have asked meanwhile and have got an older report. It gets the next one in any case.

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::cluster::poll_schedule::PollSchedule;
 use crate::form;
 use crate::form::LeaveReason;
 use crate::state::Membership;
@@ -26,12 +27,17 @@ pub enum RemovalStatus {
 }
 
 /// Checks whether this member was removed, when it has heard no leader for some time.
-pub async fn check(membership: &Arc<Membership>, node: &Arc<LocalMember>, silent: Duration) -> RemovalStatus {
+pub async fn check(
+    membership: &Arc<Membership>,
+    node: &Arc<LocalMember>,
+    silent: Duration,
+    polls: &mut PollSchedule,
+) -> RemovalStatus {
     let server = &membership.server;
     if silent < LEADER_SILENCE_MIN {
         return RemovalStatus::Nothing;
     }
-    if !server.replica.is_clustered().unwrap_or(false) || !was_removed(server, node).await {
+    if !server.replica.is_clustered().unwrap_or(false) || !was_removed(server, node, polls).await {
         return RemovalStatus::Nothing;
     }
     tracing::error!(member = %node.name, "this member was removed from its cluster while it was away: it leaves");
@@ -46,10 +52,11 @@ pub async fn check(membership: &Arc<Membership>, node: &Arc<LocalMember>, silent
 }
 
 /// Whether a member that knows the leader says so. It answers with its own certificate, which no other server has.
-async fn was_removed(server: &ServerCore, node: &LocalMember) -> bool {
-    let Ok(members) = node.store.list(Key::MEMBER) else { return false };
+async fn was_removed(server: &ServerCore, node: &LocalMember, polls: &mut PollSchedule) -> bool {
+    let Ok(mut others) = node.store.list(Key::MEMBER) else { return false };
+    others.retain(|member| id_of(member) != node.id);
     let path = format!("{}{}", internal::MEMBERSHIP, node.id);
-    for member in members.iter().filter(|member| id_of(member) != node.id) {
+    for member in polls.select(others) {
         let Ok(client) = server.peers.client(member.spec.text("address"), Channel::Liveness) else { continue };
         match client.with_timeout(QUERY_TIMEOUT).get::<MembershipStatus>(&path).await {
             Ok(status) if status.is_certain => return !status.is_member,

@@ -13,6 +13,7 @@ use crate::rewrite::name_of;
 use seedbed_api::ApiError;
 use seedbed_client::Client;
 use seedbed_kinds::member::id_of;
+use seedbed_membership::PollSchedule;
 use seedbed_membership::form;
 use seedbed_membership::form::LeaveReason;
 use seedbed_membership::state::Membership;
@@ -25,33 +26,28 @@ use seedbed_store::Epoch;
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(500);
-/// How many silent members one round asks, in turn. If all asked all, a large cluster that has lost its leader would be busy
-/// with TLS handshakes instead of the election.
-const POLLED_MAX: usize = 4;
 
 /// The loop.
 pub struct EpochFollower {
     membership: Arc<Membership>,
     /// Whether a member of a later epoch has called.
     was_called: bool,
-    /// Where the next round continues among the silent members.
-    next_polled: usize,
+    polls: PollSchedule,
 }
 
 impl EpochFollower {
     pub fn new(membership: Arc<Membership>) -> Self {
-        let next_polled = usize::try_from(membership.server.replica.node().id.0).unwrap_or_default();
-        Self { membership, was_called: false, next_polled }
+        let polls = PollSchedule::of(membership.server.replica.node().id);
+        Self { membership, was_called: false, polls }
     }
 
     /// The silent members whose turn it is.
     fn polled(&mut self) -> Vec<(MemberName, Client)> {
-        let mut missed = missed(&self.membership.server);
-        let first = self.next_polled.checked_rem(missed.len()).unwrap_or_default();
-        self.next_polled = first + POLLED_MAX;
-        missed.rotate_left(first);
-        missed.truncate(POLLED_MAX);
-        missed
+        let server = &self.membership.server;
+        if !is_paused(server) && !self.polls.begin_round(&server.replica.node()) {
+            return Vec::new();
+        }
+        clients(server, &self.polls.select(missed(server)))
     }
 }
 
@@ -80,16 +76,20 @@ impl BackgroundLoop for EpochFollower {
     }
 }
 
+fn is_paused(server: &ServerCore) -> bool {
+    server.undecided.borrow().is_some()
+}
+
 /// The members that may be in another epoch. Those that answer this member's leader are not.
-fn missed(server: &ServerCore) -> Vec<(MemberName, Client)> {
-    let (is_paused, liveness) = (server.undecided.borrow().is_some(), server.replica.liveness());
-    if is_paused || server.replica.outdated().is_some() {
-        return others(server);
+fn missed(server: &ServerCore) -> Vec<Object> {
+    if is_paused(server) || server.replica.outdated().is_some() {
+        return other_records(server);
     }
+    let liveness = server.replica.liveness();
     if liveness.members.values().all(|seen| seen.reachable) {
         return Vec::new();
     }
-    others(server).into_iter().filter(|(name, _)| !liveness.is_reachable(name)).collect()
+    other_records(server).into_iter().filter(|member| !liveness.is_reachable(&name_of(member))).collect()
 }
 
 /// Follows the latest epoch, if one of the `candidates` members is in a later one.
@@ -125,7 +125,16 @@ pub async fn follow_newer_epoch(
 
 /// The other members.
 pub fn others(server: &ServerCore) -> Vec<(MemberName, Client)> {
+    clients(server, &other_records(server))
+}
+
+fn other_records(server: &ServerCore) -> Vec<Object> {
     let (me, all) = (server.replica.node().id, server.replica.members().unwrap_or_default());
+    all.into_iter().filter(|member| id_of(member) != me).collect()
+}
+
+/// A new client loads the private key, which costs about as much as a signature.
+fn clients(server: &ServerCore, members: &[Object]) -> Vec<(MemberName, Client)> {
     let client = |it: &Object| Some((name_of(it), server.peers.client(it.spec.text("address"), Channel::Calls).ok()?));
-    all.iter().filter(|member| id_of(member) != me).filter_map(client).collect()
+    members.iter().filter_map(client).collect()
 }

@@ -27,6 +27,7 @@ mod leftovers;
 mod lessons;
 mod lxc;
 mod maintenance;
+mod many_members;
 mod monitoring;
 mod objects;
 mod outages;

@@ -10,6 +10,7 @@ pub mod join;
 pub mod joining;
 pub mod member_changes;
 pub mod member_list;
+pub mod poll_schedule;
 pub mod quorum;
 pub mod removal;
 pub mod shared_certificate;

@@ -4,8 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt as _;
-use futures_util::stream::FuturesUnordered;
+use futures_util::{StreamExt as _, stream};
 
 use super::member_list;
 use crate::error::failed;
@@ -16,6 +15,7 @@ use seedbed_client::{der_of, fingerprint};
 use seedbed_http::connection::tls;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::certificate::Certificate;
+use seedbed_kinds::member::id_of;
 use seedbed_kinds::token::Token;
 use seedbed_model::{Change, Key, Object, Spec};
 use seedbed_service::access::caller::Validity;
@@ -29,6 +29,8 @@ use seedbed_service::server::ServerCore;
 use seedbed_store::Store;
 
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
+/// How many members are asked at once, beginning with the leader. Each costs a TLS handshake, and one answer is enough.
+const QUERIES_MAX: usize = 4;
 
 /// Fetches the pair of the certificate in the log from another member, and uses it. Returns whether this member uses it
 /// now.
@@ -129,8 +131,12 @@ pub(crate) fn requested_pair(server: &ServerCore, request: ClusterCertificatePut
 
 async fn fetch_from_members(server: &ServerCore, wanted: &str) -> Result<Option<Pair>, ApiError> {
     let me = server.replica.node().name.clone();
-    let others = server.replica.members()?.into_iter().filter(|member| member.key.name != me.as_str());
-    let mut requests: FuturesUnordered<_> = others.map(|member| fetch_from(server, member)).collect();
+    let (mut others, liveness) = (server.replica.members()?, server.replica.liveness());
+    others.retain(|member| member.key.name != me.as_str());
+    let leader = server.replica.store().leadership().borrow().leader.as_ref().map(|leader| leader.id);
+    others.sort_by_key(|it| (Some(id_of(it)) != leader, !liveness.is_reachable(&it.key.name.as_str().into())));
+    let requests: Vec<_> = others.into_iter().map(|member| fetch_from(server, member)).collect();
+    let mut requests = stream::iter(requests).buffer_unordered(QUERIES_MAX);
     while let Some(answer) = requests.next().await {
         if let Some(SharedPair { certificate, key }) = answer.filter(|pair| pair.certificate == wanted) {
             let pair = Pair { certificate, key };

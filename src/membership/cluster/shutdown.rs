@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use crate::cluster::poll_schedule::takes_turns;
 use crate::cluster::removal::step_down;
 use seedbed_api::{ApiError, internal};
 use seedbed_kinds::member::id_of;
@@ -15,7 +16,7 @@ use seedbed_service::error::store_failed;
 use seedbed_service::loop_context::LoopContext;
 use seedbed_service::peers::connections::Channel;
 use seedbed_service::server::ServerCore;
-use seedbed_store::Peer;
+use seedbed_store::{Peer, Role};
 
 /// How long a member may take to answer before it does not count for the quorum.
 const ANSWER_LIMIT: Duration = Duration::from_secs(3);
@@ -91,12 +92,16 @@ fn is_needed(me: MemberId, voters: &BTreeSet<MemberId>, answers: &Answers) -> bo
     voters.contains(&me) && !answers.is_empty() && stops.len() >= half && n_staying <= half
 }
 
-/// Tells all others whether this member stops.
+/// Tells the others whether this member stops.
 async fn announce(server: &ServerCore, is_stopping: bool, limit: Duration) -> Answers {
     let node = server.replica.node();
     node.store.stopping().set(node.id, is_stopping);
     let mut others = node.store.peers();
     others.retain(|it| it.peer.id != node.id);
+    // A start must not cost a handshake with each of many members. Only a voter assigns roles, and an announced stop expires.
+    if !is_stopping && takes_turns(&node) {
+        others.retain(|it| it.role == Role::Voter);
+    }
     let calls: Vec<_> = others.into_iter().map(|it| announce_to(server, it.peer, is_stopping, limit)).collect();
     join_all(calls).await.into_iter().flatten().collect()
 }

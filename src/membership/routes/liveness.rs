@@ -15,7 +15,7 @@ use crate::state::Membership;
 use seedbed_api::{ApiError, MembershipStatus, Reset};
 use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_kinds::member::id_of;
-use seedbed_model::{Key, LivenessReport, MemberId};
+use seedbed_model::{Key, LivenessReport, MemberId, StaleReason};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
 use seedbed_service::server::ServerCore;
@@ -85,8 +85,11 @@ pub async fn membership(
     Path(id): Path<u64>,
 ) -> ApiResult {
     let node = server.replica.node();
+    // A silent leader is not asked: all members come here while it is overloaded.
+    let hears_leader = node.store.freshness().lack != Some(StaleReason::Leader);
     // The read must be linearizable: this member may have missed a join, and would make a member leave.
-    let is_current = timeout(CURRENT_LIMIT, node.store.read_index()).await.is_ok_and(|current| current.is_ok());
+    let is_current =
+        hears_leader && timeout(CURRENT_LIMIT, node.store.read_index()).await.is_ok_and(|current| current.is_ok());
     // The caller may have joined since the request was authenticated.
     let caller = match caller {
         Caller::Stranger { certificate: Some(used) } => server.trust.caller(&used, &node.store, server.replica.now()),
