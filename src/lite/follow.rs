@@ -21,10 +21,17 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// The wait ends when the rest has been blocked for this long, because it needs a member or a person.
 const BLOCKED_MAX: Duration = Duration::from_secs(2);
 
+/// The same once a large cluster has lost touch with its leader. The load of the apply itself can cause that, and the next
+/// leader has to connect to every member.
+const DISRUPTED_MAX: Duration = Duration::from_secs(30);
+
+/// A cluster of so many members is large.
+const MANY_MEMBERS: usize = 10;
+
 /// More objects than this are counted instead of named.
 const NAMED_MAX: usize = 50;
 
-/// The time between two questions for the long steps of the members.
+/// The time between two questions for the long steps, for each [`MANY_MEMBERS`]: every member gets the question.
 const STEPS_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Without a terminal, the time between two lines about a long step.
@@ -77,6 +84,7 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
     let mut reply = session.target().read(goal.keys).await.map_err(failure)?;
     let mut progress = Progress::new(session.screen, goal.keys.len());
     let mut blocked_since: Option<Instant> = None;
+    let mut blocked_max = BLOCKED_MAX;
     let mut interrupt = std::pin::pin!(tokio::signal::ctrl_c());
     let ended = loop {
         let view = StatusView::of(&reply, goal.keys);
@@ -85,10 +93,13 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
             progress.show(&view);
         }
         blocked_since = if is_current && view.is_blocked() { blocked_since.or(Some(Instant::now())) } else { None };
+        if is_disrupted(view.members.len(), view.silent.len(), view.outdated.is_some()) {
+            blocked_max = DISRUPTED_MAX;
+        }
         let left = goal.limit.saturating_sub(start.elapsed());
         if is_current && view.is_converged() {
             break Ended::Converged;
-        } else if blocked_since.is_some_and(|since| since.elapsed() >= BLOCKED_MAX) {
+        } else if blocked_since.is_some_and(|since| since.elapsed() >= blocked_max) {
             break Ended::Blocked;
         } else if left.is_zero() {
             break if blocked_since.is_some() { Ended::Blocked } else { Ended::TimedOut };
@@ -106,6 +117,15 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
     };
     progress.finish(ended);
     Ok(Followed { ended, view: StatusView::of(&reply, goal.keys), elapsed: start.elapsed() })
+}
+
+/// Whether a large cluster lacks its leader, or more members than usually fail together.
+fn is_disrupted(members: usize, silent: usize, is_outdated: bool) -> bool {
+    members >= MANY_MEMBERS && (is_outdated || silent > members / 4)
+}
+
+fn steps_interval(members: usize) -> Duration {
+    STEPS_INTERVAL * u32::try_from(members.div_ceil(MANY_MEMBERS).max(1)).unwrap_or(u32::MAX)
 }
 
 /// The progress on the screen.
@@ -136,7 +156,10 @@ impl Progress {
 
     /// Asks for the long steps when that is due. The wait is right without them, so a failure is none.
     async fn read_steps(&mut self, view: &StatusView, session: &Session) {
-        if self.screen.is_quiet || self.steps_read.elapsed() < STEPS_INTERVAL || !view.is_in_progress() {
+        if self.screen.is_quiet
+            || self.steps_read.elapsed() < steps_interval(view.members.len())
+            || !view.is_in_progress()
+        {
             return;
         }
         let mut steps = session.client.steps().await.unwrap_or_default();
@@ -242,4 +265,22 @@ fn line(row: &Row) -> String {
     }
     let members = row.cells.iter().map(|(member, cell)| format!("{member} {}", cell.state.word()));
     format!("{}  {}  {}", row.key, row.status(), members.collect::<Vec<_>>().join(" · ")).trim_end().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_wide_outage_of_a_large_cluster_extends_the_wait() {
+        assert!(is_disrupted(50, 0, true), "no leader");
+        assert!(is_disrupted(50, 30, false), "a new leader");
+        assert!(!is_disrupted(50, 2, false), "dead members");
+        assert!(!is_disrupted(3, 2, true), "a small cluster");
+    }
+
+    #[test]
+    fn more_members_are_polled_for_their_steps_less_often() {
+        assert_eq!([0, 3, 10, 50].map(|members| steps_interval(members).as_millis()), [500, 500, 500, 2500]);
+    }
 }
