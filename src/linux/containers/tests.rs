@@ -106,6 +106,21 @@ async fn one_that_does_not_end_in_time_goes_on_and_a_frozen_one_ends_too() {
     }
 }
 
+#[tokio::test]
+async fn the_power_state_alone_agrees_with_the_full_state() {
+    let Some(lab) = Lab::with_engine() else { return };
+    let (desired, containers) = (lab.launch("c1").await, &lab.host.containers);
+    for (step, power) in [
+        (ContainerStep::Freeze, Power::Frozen),
+        (ContainerStep::Unfreeze, Power::Running),
+        (ContainerStep::Kill, Power::Stopped),
+    ] {
+        lab.act(&desired, step).await;
+        assert_eq!(containers.power_of("c1").await.expect("asked"), power);
+        assert_eq!(containers.state("c1").await.expect("asked").power, power);
+    }
+}
+
 /// lxd#13147, incus#759: limits of memory that were not kept, or froze the container.
 #[tokio::test]
 async fn limits_hold_from_the_start_and_change_while_it_runs() {
