@@ -26,6 +26,12 @@ fn a_frozen_non_voter_is_not_flooded_and_learns_of_its_removal() {
         first.run_ok(&["init", "--preseed", "--new-cluster", &file]);
         lab.nodes[1..].iter().for_each(|node| drop(node.run_ok(&["init", "--preseed", &file])));
         first.wait_members(MEMBERS, "Online");
+        for command in [&["doctor"][..], &["audit", "verify"]] {
+            wait_for(&format!("node9 before node10 in {command:?}"), TIMEOUT, || {
+                let shown = String::from_utf8_lossy(&first.run(command).stdout).into_owned();
+                shown.find("node9").zip(shown.find("node10")).is_some_and(|(ninth, tenth)| ninth < tenth)
+            });
+        }
 
         let begun = Instant::now();
         last.signal("STOP");

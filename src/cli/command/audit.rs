@@ -122,7 +122,8 @@ fn line(change: &AuditedChange) -> String {
 }
 
 async fn verify(session: &Session) -> Result<Exit, Failure> {
-    let verdict: AuditVerdict = session.client.get(paths::AUDIT_VERIFY).await.map_err(failure)?;
+    let mut verdict: AuditVerdict = session.client.get(paths::AUDIT_VERIFY).await.map_err(failure)?;
+    verdict.members.sort_by_cached_key(|it| seedbed_model::natural_order(it.member.as_str()));
     let screen = session.screen;
     let mut table = Table::new(["MEMBER", "ENTRIES", "FIRST", "LAST", "HEAD", "VERDICT"]);
     for member in &verdict.members {

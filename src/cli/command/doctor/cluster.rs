@@ -27,7 +27,8 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
         return Ok(vec![of_outdated(outdated)]);
     }
     let display_time = Skew::of(client.get::<ClusterTime>(paths::CLOCK).await?.now).display_time();
-    let members = client.members().await?;
+    let mut members = client.members().await?;
+    members.sort_by_cached_key(|member| seedbed_model::natural_order(&member.server_name));
     let answers = |member: &&ClusterMember| !view.silent.contains_key(&MemberName(member.server_name.clone()));
     let voters = members.iter().filter(|member| member.roles.iter().any(|role| role == "database"));
     let cluster = client.cluster().await?;
