@@ -1,11 +1,12 @@
 //! What the manifests of the workspace's crates may name.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
 use std::process::Command;
 
 use serde_json::Value;
 
-use super::root;
+use super::{files_under, root};
 
 /// Libraries that few crates keep to themselves, so that they can be exchanged.
 const CONFINED: &[(&str, &[&str])] = &[
@@ -64,4 +65,16 @@ fn only_recovery_uses_another_feature() {
     let pairs = FEATURES.into_iter().flat_map(|user| FEATURES.map(|used| (user, used)));
     let found: Vec<_> = pairs.filter(|(user, used)| crates[*user].contains(&format!("seedbed-{used}"))).collect();
     assert_eq!(found, [("recovery", "membership")]);
+}
+
+/// A build of the whole workspace enables the feature for all crates, which hides that `cargo test -p` does not compile.
+#[test]
+fn the_crates_that_pause_the_clock_enable_that_feature_themselves() {
+    for name in dependencies().keys() {
+        let folder = root().join("src").join(name);
+        let mut texts = files_under(&folder).into_iter().map(|file| fs::read_to_string(file).expect("a source file"));
+        let pauses = texts.any(|text| text.contains("start_paused") || text.contains("time::pause"));
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).expect("a manifest");
+        assert_eq!(manifest.contains("test-util"), pauses, "tokio's `test-util` in the manifest of `{name}`");
+    }
 }
