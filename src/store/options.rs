@@ -44,7 +44,8 @@ pub struct Timing {
     pub snapshot_after_entries: u64,
     /// The number of entries that stay in the log after a snapshot, for members that were briefly away.
     pub keep_entries: u64,
-    /// How long a call of a client waits, in milliseconds, before its outcome counts as unknown.
+    /// How long a call of a client waits, in milliseconds, before its outcome counts as unknown. A write waits 5 s
+    /// more for each MiB.
     pub wait_ms_max: u64,
 }
 

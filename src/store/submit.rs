@@ -28,8 +28,15 @@ const LOCAL_WEIGHT: u32 = 2;
 /// A batch of the leader with so many commands runs alone. Each batch costs every member a message, a sync and a
 /// transaction: under load, fewer and larger ones commit more. Smaller ones overlap, so that few clients do not wait in turn.
 const EXCLUSIVE_MIN: usize = 4;
-/// The time limit of one attempt: a dead leader must not use up the whole deadline.
+/// The time limit of one attempt: a broken connection must not use up the whole deadline.
 pub(super) const ATTEMPT: Duration = Duration::from_millis(2500);
+/// What each MiB of commands adds to the time limits. It is sent twice, written to the log and applied.
+const TIME_PER_MIB: Duration = Duration::from_secs(5);
+
+/// The additional time for commands of this size. A retry appends them again, and so takes no less time.
+fn time_for(bytes: usize) -> Duration {
+    TIME_PER_MIB * u32::try_from(bytes >> 10).unwrap_or(u32::MAX) / 1024
+}
 
 /// Submits a command and waits until this member has applied it. An error after the command was sent becomes
 /// [`StoreError::Unknown`], because the command may still be applied.
@@ -44,15 +51,15 @@ pub(super) async fn submit(store: &Inner, command: Command) -> Result<Reply, Sto
 
 async fn send(store: &Inner, proposal: Proposal, is_sent: &mut bool) -> Result<Reply, StoreError> {
     let started = Instant::now();
-    let deadline = started + store.timing.wait();
+    let deadline = started + store.timing.wait() + time_for(proposal.bytes.len());
     while Instant::now() < deadline {
         store.check()?;
-        let Some(leader) = store.wait_for_leader(deadline).await else { break };
-        let until = deadline.min(Instant::now() + ATTEMPT);
+        let elected_by = deadline.min(Instant::now() + store.timing.wait());
+        let Some(leader) = store.wait_for_leader(elected_by).await else { break };
         let deposed = store.wait_for_other_leader(leader.clone());
         *is_sent = true;
         let outcome = tokio::select! {
-            outcome = timeout_at(until, attempt(store, leader, proposal.clone())) => outcome,
+            outcome = timeout_at(deadline, attempt(store, leader, proposal.clone())) => outcome,
             // A call to a leader behind a broken connection would hang until its time limit.
             () = deposed => continue,
         };
@@ -149,7 +156,7 @@ fn add_waiting(batch: &mut Vec<PendingProposal>, queue: &mut mpsc::UnboundedRece
 }
 
 async fn deliver(store: &Inner, mut batch: Vec<PendingProposal>) {
-    // A caller that has given up has queued its command again, or has reported a failure.
+    // A caller that has given up has queued its command for another leader, or has reported a failure.
     batch.retain(|pending| !pending.outcome.is_closed());
     while let Some(leader) = batch.first().map(|pending| pending.leader.clone()) {
         let (mine, others): (Vec<_>, Vec<_>) = batch.into_iter().partition(|pending| pending.leader == leader);
@@ -177,12 +184,16 @@ async fn deliver(store: &Inner, mut batch: Vec<PendingProposal>) {
 }
 
 async fn call(store: &Inner, leader: &Peer, batch: &[PendingProposal]) -> Result<Vec<ProposalOutcome>, TransportError> {
+    let extra = time_for(batch.iter().map(|pending| pending.proposal.bytes.len()).sum());
     if leader.id == store.me.id {
         let proposals = batch.iter().map(|pending| Ok(pending.proposal.clone())).collect();
-        return timeout(ATTEMPT, propose(store, proposals)).await.map_err(|_| TransportError::Timeout);
+        // No connection can lose these commands, so they get the whole deadline.
+        let outcomes = timeout(store.timing.wait() + extra, propose(store, proposals)).await;
+        return outcomes.map_err(|_| TransportError::Timeout);
     }
     let failed = |error: StoreError| TransportError::Failed(error.to_string());
     let body = wire::submit(leader.id, batch.iter().map(|pending| &pending.proposal)).map_err(failed)?;
-    let answer = store.network.transport.call(leader, Rpc::Submit, body, ATTEMPT).await?;
-    wire::read(&answer).map_err(failed)
+    let limit = ATTEMPT + extra;
+    let answer = timeout(limit, store.network.transport.call(leader, Rpc::Submit, body, limit)).await;
+    wire::read(&answer.unwrap_or(Err(TransportError::Timeout))?).map_err(failed)
 }

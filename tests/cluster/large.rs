@@ -1,8 +1,9 @@
 //! A manifest that is larger than an entry of the log.
 
 use std::fmt::Write as _;
+use std::time::Duration;
 
-use crate::lab::with_three;
+use crate::lab::{wait_for, with_three};
 
 #[test]
 fn a_manifest_of_32_mib_is_applied_in_parts() {
@@ -19,8 +20,11 @@ fn a_manifest_of_32_mib_is_applied_in_parts() {
         assert!(text.len() > 32 << 20);
         let (node, file) = (&lab.nodes[lab.leader()], lab.write("large.yaml", &text));
         assert!(node.run_ok(&["apply", &file, "--timeout", "5m"]).contains("parts, because one log entry holds 8 MiB"));
-        let last = lab.nodes[2].get("/1.0/profiles/p99").expect("the last profile");
-        assert_eq!(last["config"]["user.note"].as_str().map(str::len), Some(256 << 10));
+        // A read waits half a second for a member to catch up, and the last part may take longer.
+        wait_for("the last profile on node3", Duration::from_secs(90), || {
+            let last = lab.nodes[2].get("/1.0/profiles/p99");
+            last.is_some_and(|last| last["config"]["user.note"].as_str().map(str::len) == Some(256 << 10))
+        });
         let one = format!("profiles: [{{name: big, description: {}}}]", "x".repeat(5 << 20));
         assert!(node.run_exit(&["plan", &lab.write("one.yaml", &one)], 1).contains("SB082"));
     });

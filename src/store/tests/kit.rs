@@ -24,6 +24,8 @@ struct NetState {
     cut: BTreeSet<u64>,
     /// How long the answers of a member take.
     delays: BTreeMap<u64, Duration>,
+    /// The size above which appends are lost.
+    append_bytes_max: Option<usize>,
 }
 
 impl Net {
@@ -48,6 +50,11 @@ impl Net {
         self.0.lock().expect("the net").delays.insert(id, delay);
     }
 
+    /// Loses the appends above a size from now on. Heartbeats still arrive.
+    pub(super) fn limit_appends(&self, bytes_max: Option<usize>) {
+        self.0.lock().expect("the net").append_bytes_max = bytes_max;
+    }
+
     /// Cuts a member off from all others, or joins it to them again.
     pub(super) fn cut(&self, id: u64, is_cut: bool) {
         let mut state = self.0.lock().expect("the net");
@@ -69,6 +76,10 @@ impl Transport for Line {
         let to = to.id.0;
         Box::pin(async move {
             let store = self.net.find(self.from, to)?;
+            let bytes_max = self.net.0.lock().expect("the net").append_bytes_max;
+            if rpc == Rpc::Append && bytes_max.is_some_and(|max| body.len() > max) {
+                return Err(TransportError::Unreachable("the append is lost".to_owned()));
+            }
             let answer = tokio::time::timeout(limit, store.answer(rpc, body)).await;
             let delay = self.net.0.lock().expect("the net").delays.get(&to).copied();
             if let Some(delay) = delay {

@@ -14,6 +14,7 @@ mod levels;
 mod log_match;
 mod placements;
 mod random;
+mod slow_commits;
 mod suite;
 mod transition;
 mod waves;
