@@ -13,7 +13,7 @@ use crate::cluster::freshness::outdated_error;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_client as client;
-use seedbed_model::MemberName;
+use seedbed_model::{MemberName, StaleReason};
 use seedbed_store::{Peer, Store};
 
 /// The pause before an unreachable leader is tried again.
@@ -75,7 +75,7 @@ pub async fn to_leader(
             let forwarding = server.peers.forward(&leader.address, by, request);
             let result = tokio::select! {
                 answer = forwarding => answer,
-                () = lost(server, &store, leader) => Err(ForwardError::Lost),
+                () = lost(&store, leader) => Err(ForwardError::Lost),
             };
             match result {
                 Ok(answer) => return Ok(Some(answer)),
@@ -112,9 +112,10 @@ async fn changed(store: &Store, leader: Option<&Peer>) {
 }
 
 /// Waits until the leader changes or goes offline: then it may never respond.
-async fn lost(server: &ServerCore, store: &Store, leader: &Peer) {
+async fn lost(store: &Store, leader: &Peer) {
     let silent = async {
-        while server.replica.outdated().is_none() {
+        // A member that lags still hears its leader. The entries of the request itself can cause the lag.
+        while matches!(store.freshness().lack, None | Some(StaleReason::Entries)) {
             sleep(POLL_INTERVAL).await;
         }
     };
