@@ -20,7 +20,7 @@ use seedbed_membership::state::Membership;
 use seedbed_model::{MemberName, Object};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::{Channel, ServerCore};
-use seedbed_store::Epoch;
+use seedbed_store::{Epoch, Role};
 
 /// A member that is switched off delays the start of the others by this time.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -41,13 +41,16 @@ impl EpochFollower {
         Self { membership, was_called: false, polls }
     }
 
-    /// The silent members whose turn it is.
+    /// The silent members whose turn it is. Voters are always among them: a recovery most likely runs on one of those.
     fn polled(&mut self) -> Vec<(MemberName, Client)> {
         let server = &self.membership.server;
         if !is_paused(server) && !self.polls.begin_round(&server.replica.node()) {
             return Vec::new();
         }
-        clients(server, &self.polls.select(missed(server)))
+        let mut voters = server.replica.store().peers();
+        voters.retain(|it| it.role == Role::Voter);
+        let is_voter = |member: &Object| voters.iter().any(|it| it.peer.id == id_of(member));
+        clients(server, &self.polls.select_with(missed(server), is_voter))
     }
 }
 

@@ -45,6 +45,13 @@ impl PollSchedule {
         }
         candidates
     }
+
+    /// All `preferred` candidates, and a selection of the others.
+    pub fn select_with<T>(&mut self, candidates: Vec<T>, preferred: impl Fn(&T) -> bool) -> Vec<T> {
+        let (mut selected, others): (Vec<T>, Vec<T>) = candidates.into_iter().partition(preferred);
+        selected.extend(self.select(others));
+        selected
+    }
 }
 
 /// Whether this member is one of so many non-voters that they take turns.
@@ -75,6 +82,17 @@ mod tests {
             have_polled.extend(polling);
         }
         assert_eq!(have_polled.len(), 100);
+    }
+
+    #[test]
+    fn preferred_candidates_are_polled_in_every_round_and_displace_no_others() {
+        let (mut schedule, voters, mut polled) = (PollSchedule::of(MemberId(7)), [3, 40, 98], BTreeSet::new());
+        for _ in 0..24 {
+            let selected = schedule.select_with((0..99).collect(), |it| voters.contains(it));
+            assert_eq!((&selected[..3], selected.len()), (&voters[..], 3 + POLLED_MAX));
+            polled.extend(selected);
+        }
+        assert_eq!(polled.len(), 99);
     }
 
     #[test]
