@@ -85,7 +85,7 @@ pub async fn remove(
     }
     drop(one_at_a_time);
     if is_reachable && let Err(error) = reset(client, id_of(&record), held).await {
-        tracing::warn!(member = %name, error = %error.message, "the removed member must be reset by hand");
+        tracing::warn!(member = %name, error = %error.message, "the removed member has not confirmed its reset: it leaves by itself when it next reaches a member; check with `seedbed cluster list` there");
     }
     server.peers.close_address(&address);
     Ok(())
