@@ -363,7 +363,9 @@ impl Node {
 
     fn must(&self, arguments: &[&str], code: i32, out: Output) -> String {
         let (data, talk) = (String::from_utf8_lossy(&out.stdout), String::from_utf8_lossy(&out.stderr));
-        assert_eq!(out.status.code(), Some(code), "{}: seedbed {arguments:?}\n{data}\n{talk}", self.name);
+        // The cause comes first, because the summary of `tests/run` shows only the first lines.
+        let (name, status) = (&self.name, out.status);
+        assert_eq!(status.code(), Some(code), "{name}: seedbed {arguments:?}: {status}\n{talk}\n{data}");
         data.into_owned()
     }
 
