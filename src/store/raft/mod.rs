@@ -1,5 +1,6 @@
 //! openraft and what it needs: the network between members, heartbeats, leadership and membership.
 
+pub mod append_limit;
 pub mod codec;
 pub mod config;
 pub mod epoch;

@@ -20,6 +20,7 @@ use parking_lot::RwLock;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::append_limit::AppendLimit;
 use super::learner_link::{CALL_LIMIT_MIN, LearnerLink, LearnerLinks};
 use super::log_match::Replicas;
 use super::pacing::Pacing;
@@ -34,13 +35,6 @@ use seedbed_model::MemberId;
 
 /// The time limit for sending a snapshot: a large state takes long on a slow connection.
 const SNAPSHOT_LIMIT: Duration = Duration::from_secs(600);
-
-/// How long a follower may take to store entries. openraft would allow only one heartbeat: with a slow disk or a large
-/// entry, the leader would send the same entries for ever.
-fn append_limit(bytes: usize) -> Duration {
-    let transfer = Duration::from_micros(u64::try_from(bytes).unwrap_or(u64::MAX));
-    Duration::from_secs(1).saturating_add(transfer)
-}
 
 /// The addresses of the members in the newest membership. Each call looks them up, so that a new address is used at
 /// once.
@@ -79,6 +73,7 @@ pub struct PeerClient {
     is_for_heartbeats: bool,
     /// Used while the member is a paced learner.
     link: LearnerLink,
+    append_limit: AppendLimit,
 }
 
 impl RaftNetworkFactory<Config> for PeerClients {
@@ -86,7 +81,7 @@ impl RaftNetworkFactory<Config> for PeerClients {
 
     async fn new_client(&mut self, target: u64, node: &Node) -> PeerClient {
         let (peer, link) = (super::types::peer(target, node), self.links.create());
-        PeerClient { network: self.clone(), peer, is_for_heartbeats: false, link }
+        PeerClient { network: self.clone(), peer, is_for_heartbeats: false, link, append_limit: AppendLimit::default() }
     }
 
     async fn new_heartbeat_client(&mut self, target: u64, node: &Node) -> PeerClient {
@@ -161,14 +156,17 @@ impl RaftNetworkV2<Config> for PeerClient {
             false => {}
         }
         let body = wire::append(self.peer.id, &request);
-        let limit = match (&body, request.entries.is_empty()) {
-            (Ok(body), false) => option.hard_ttl() + append_limit(body.len()),
-            _ => option.hard_ttl(),
+        let bytes = body.as_ref().map_or(0, |body| u32::try_from(body.len()).unwrap_or(u32::MAX));
+        let limit = match request.entries.is_empty() {
+            true => option.hard_ttl(),
+            false => option.hard_ttl() + self.append_limit.of(bytes),
         };
         let (replicas, id) = (self.network.replicas.clone(), self.peer.id.0);
         replicas.sending(id, &request);
-        let answer = self.call(Rpc::Append, body, limit).await?;
-        let response = wire::read(&answer).map_err(network_error)?;
+        let begun = Instant::now();
+        let answer = self.call(Rpc::Append, body, limit).await;
+        self.append_limit.record(bytes, begun.elapsed());
+        let response = wire::read(&answer?).map_err(network_error)?;
         replicas.answered(id, &request, &response);
         Ok(response)
     }

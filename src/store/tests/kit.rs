@@ -26,6 +26,8 @@ struct NetState {
     delays: BTreeMap<u64, Duration>,
     /// The size above which appends are lost.
     append_bytes_max: Option<usize>,
+    /// How long each byte of a call takes.
+    per_byte: Duration,
 }
 
 impl Net {
@@ -55,6 +57,11 @@ impl Net {
         self.0.lock().expect("the net").append_bytes_max = bytes_max;
     }
 
+    /// Slows all links down from now on.
+    pub(super) fn throttle(&self, bytes_per_s: u32) {
+        self.0.lock().expect("the net").per_byte = Duration::from_secs(1) / bytes_per_s;
+    }
+
     /// Cuts a member off from all others, or joins it to them again.
     pub(super) fn cut(&self, id: u64, is_cut: bool) {
         let mut state = self.0.lock().expect("the net");
@@ -79,6 +86,10 @@ impl Transport for Line {
             let bytes_max = self.net.0.lock().expect("the net").append_bytes_max;
             if rpc == Rpc::Append && bytes_max.is_some_and(|max| body.len() > max) {
                 return Err(TransportError::Unreachable("the append is lost".to_owned()));
+            }
+            let transfer = self.net.0.lock().expect("the net").per_byte * u32::try_from(body.len()).expect("a size");
+            if !transfer.is_zero() {
+                tokio::time::sleep(transfer).await;
             }
             let answer = tokio::time::timeout(limit, store.answer(rpc, body)).await;
             let delay = self.net.0.lock().expect("the net").delays.get(&to).copied();
