@@ -84,7 +84,7 @@ where
         let committed = commit_entry(server, plan, why, ApplyOptions { expect: None, ..options }).await;
         let (ApplyOutcome { revision, keys, .. }, _) = committed.map_err(|error| ApiError {
             message: format!(
-                "{done} of {} parts are committed; apply again for the rest: {}",
+                "{done} of {} parts are known to be committed; apply again for the rest: {}",
                 parts.len(),
                 error.message
             ),

@@ -36,7 +36,7 @@ pub fn split(
 /// The note of a plan that is split.
 pub fn note(parts: usize) -> Finding {
     let text = format!(
-        "this apply is committed in {parts} parts, because one log entry holds {} MiB",
+        "this apply is committed in {parts} parts, because one log entry holds {} MiB and a new value counts twice",
         COMMAND_BYTES_MAX >> 20
     );
     Finding::warning("SB082", text).helping("if it is interrupted, the earlier parts stay: apply again")
