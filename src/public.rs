@@ -100,6 +100,13 @@ pub mod plan {
 
     old_names!(plan);
 
+    /// The code of the warning that a change may cut members off.
+    pub const CUT_OFF: &str = seedbed_model::Code::Lockout.as_str();
+    /// The code of the note on a held object.
+    pub const HELD: &str = seedbed_model::Code::Held.as_str();
+    /// The code of the note on an undeclared object that is not deleted.
+    pub const NOT_PRUNED: &str = seedbed_model::Code::NotPruned.as_str();
+
     /// Decisions on the requests of LXD's API.
     pub mod lxd {
         pub use seedbed_plan::lxd::*;

@@ -32,6 +32,8 @@ mod test_runner;
 mod tour;
 #[path = "architecture/type_names.rs"]
 mod type_names;
+#[path = "architecture/typed_codes.rs"]
+mod typed_codes;
 
 const FUNCTION_LINES_MAX: usize = 70;
 const FILE_LINES_MAX: usize = 400;
@@ -483,7 +485,12 @@ const OF_SOURCES: &[Rule] =
     &[commits::http_commits_nothing, kinds_refer_to_each_other_by_key_only, unsafe_code_stays_in_the_linux_host];
 
 /// Rules for what is shipped: `src` without its tests.
-const OF_PRODUCT: &[Rule] = &[files_are_short, nothing_unwraps_outside_tests, private_words::names_are_standard_terms];
+const OF_PRODUCT: &[Rule] = &[
+    files_are_short,
+    nothing_unwraps_outside_tests,
+    private_words::names_are_standard_terms,
+    typed_codes::codes_and_reasons_are_typed,
+];
 
 /// Rules for all Rust code, tests included.
 const OF_ALL: &[Rule] =

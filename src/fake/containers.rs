@@ -16,6 +16,7 @@ use seedbed_host::{
     Disturbance, Ending, Engine, ExecRequest, Execution, FoundFile, HostError, HostFuture, IdRange, Link, Mac,
     MemoryUse, NewFile, ObservedContainer, Power, TerminalSize,
 };
+use seedbed_model::ReasonCode;
 
 /// The numbers that the users of containers may have.
 const IDS: IdRange = IdRange { first: 1_000_000, count: 1_000_000_000 };
@@ -100,7 +101,7 @@ impl FakeContainers {
             match step {
                 ContainerStep::Configure => configure(all, desired, &doing),
                 ContainerStep::Remove if all.get(&desired.name).is_some_and(|it| it.power != Power::Stopped) => {
-                    Err(HostError::lasting(doing, "StillRunning", "it runs").hinting("stop it first"))
+                    Err(HostError::permanent(doing, ReasonCode::StillRunning, "it runs").hinting("stop it first"))
                 }
                 ContainerStep::Remove => {
                     all.remove(&desired.name);
@@ -109,7 +110,7 @@ impl FakeContainers {
                 step => match all.get_mut(&desired.name) {
                     Some(container) => container.change(desired, step, &doing),
                     None if matches!(step, ContainerStep::Stop { .. } | ContainerStep::Kill) => Ok(()),
-                    None => Err(HostError::passing(doing, "OutOfOrder", "it is not configured")),
+                    None => Err(HostError::transient(doing, ReasonCode::OutOfOrder, "it is not configured")),
                 },
             }
         })
@@ -119,21 +120,25 @@ impl FakeContainers {
         self.faults.check(&format!("containers.{operation}"), name)?;
         let found = self.containers.get().get(name).filter(|container| container.power == Power::Running).cloned();
         let doing = format!("{operation} in the container `{name}`");
-        found.ok_or_else(|| HostError::lasting(doing, "NotRunning", "it does not run").hinting("start it first"))
+        found.ok_or_else(|| {
+            HostError::permanent(doing, ReasonCode::NotRunning, "it does not run").hinting("start it first")
+        })
     }
 
     fn with_files<R>(
         &self,
         operation: &str,
         (name, path): (&str, &str),
-        work: impl FnOnce(&mut FakeFiles) -> Result<R, (&'static str, &'static str)>,
+        work: impl FnOnce(&mut FakeFiles) -> Result<R, (ReasonCode, &'static str)>,
     ) -> Result<R, HostError> {
         self.faults.check(&format!("containers.{operation}"), name)?;
         let doing = format!("{operation} `{path}` of the container `{name}`");
         self.containers.change(&[name.to_owned()], |all| {
-            let missing = || HostError::lasting(&doing, "ContainerMissing", format!("there is no container `{name}`"));
+            let missing = || {
+                HostError::permanent(&doing, ReasonCode::ContainerMissing, format!("there is no container `{name}`"))
+            };
             let container = all.get_mut(name).ok_or_else(missing)?;
-            work(&mut container.files).map_err(|(reason, cause)| HostError::lasting(&doing, reason, cause))
+            work(&mut container.files).map_err(|(reason, cause)| HostError::permanent(&doing, reason, cause))
         })
     }
 }
@@ -149,7 +154,7 @@ fn configure(
     let Some(ids) = desired.ids.chosen(IDS, &taken) else { return Err(IdRange::exhausted(doing)) };
     if let Some(other) = others.iter().find(|other| other.ids.collides(ids)) {
         let cause = format!("the container `{}` has the numbers {} for its users", other.name, other.ids);
-        return Err(HostError::lasting(doing, "IdsInUse", cause).hinting("give it other numbers"));
+        return Err(HostError::permanent(doing, ReasonCode::IdsInUse, cause).hinting("give it other numbers"));
     }
     let created_from = DesiredContainer { ids, ..desired.clone() };
     let new = || FakeContainer {
@@ -185,7 +190,7 @@ impl FakeContainer {
         match (step, self.power) {
             (ContainerStep::Start, Power::Stopped) if self.created_from != *desired => {
                 let cause = "it is not configured as it is to be started";
-                return Err(HostError::passing(doing, "OutOfOrder", cause));
+                return Err(HostError::transient(doing, ReasonCode::OutOfOrder, cause));
             }
             (ContainerStep::Start, Power::Stopped) => {
                 (self.power, self.started, self.ended) = (Power::Running, Some(desired.clone()), None);
@@ -193,7 +198,9 @@ impl FakeContainer {
             }
             (ContainerStep::Stop { .. } | ContainerStep::Kill, _) => self.stop(Some(Ending::Halt)),
             (ContainerStep::Freeze, Power::Stopped) => {
-                return Err(HostError::lasting(doing, "NotRunning", "it does not run").hinting("start it first"));
+                return Err(
+                    HostError::permanent(doing, ReasonCode::NotRunning, "it does not run").hinting("start it first")
+                );
             }
             (ContainerStep::Freeze, _) => self.power = Power::Frozen,
             (ContainerStep::Unfreeze, Power::Frozen) => self.power = Power::Running,

@@ -8,6 +8,7 @@ use tokio::io::AsyncReadExt;
 
 use super::persisted::bytes;
 use seedbed_host::{FileAttributes, FoundContent, FoundFile, HostError, NewContent, NewFile};
+use seedbed_model::ReasonCode;
 
 /// The files of one container, by their absolute paths.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -43,9 +44,9 @@ pub struct Collected {
 }
 
 /// Why something cannot be done: a word, and a sentence.
-type Refusal = (&'static str, &'static str);
+type Refusal = (ReasonCode, &'static str);
 
-const MISSING: Refusal = ("FileMissing", "there is no such file or directory");
+const MISSING: Refusal = (ReasonCode::FileMissing, "there is no such file or directory");
 
 /// Reads a new file to its end.
 pub async fn collected(file: NewFile) -> Result<Collected, HostError> {
@@ -56,7 +57,7 @@ pub async fn collected(file: NewFile) -> Result<Collected, HostError> {
         NewContent::File { bytes: mut stream, append } => {
             let mut bytes = Vec::new();
             let read = stream.read_to_end(&mut bytes).await;
-            read.map_err(|cause| HostError::passing("read what is to be written", "IoFailed", cause))?;
+            read.map_err(|cause| HostError::transient("read what is to be written", ReasonCode::IoFailed, cause))?;
             Content::File { bytes, append }
         }
     };
@@ -83,7 +84,7 @@ impl FakeFiles {
     /// Makes or overwrites what is at a path.
     pub fn write(&mut self, path: &str, file: Collected) -> Result<(), Refusal> {
         let path = normal(path);
-        let Some((parent, _)) = path.rsplit_once('/') else { return Err(("InvalidPath", "it is the root")) };
+        let Some((parent, _)) = path.rsplit_once('/') else { return Err((ReasonCode::InvalidPath, "it is the root")) };
         let is_directory = |file: &FakeFile| matches!(file.content, Content::Directory);
         if !parent.is_empty() && !self.0.get(parent).is_some_and(is_directory) {
             return Err(MISSING);
@@ -106,7 +107,7 @@ impl FakeFiles {
     pub fn remove(&mut self, path: &str) -> Result<(), Refusal> {
         let path = normal(path);
         if !self.names(&path).is_empty() {
-            return Err(("DirectoryNotEmpty", "the directory is not empty"));
+            return Err((ReasonCode::DirectoryNotEmpty, "the directory is not empty"));
         }
         self.0.remove(&path).map(drop).ok_or(MISSING)
     }

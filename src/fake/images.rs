@@ -14,6 +14,7 @@ use seedbed_host::{
     ByteStream, ExpectedImage, Fingerprint, HostError, HostFuture, ImageFile, ImageFiles, ImageMetadata, ImagePart,
     ImageSource, ImageUpload, Images,
 };
+use seedbed_model::ReasonCode;
 
 /// The image files of a fake machine.
 pub struct FakeImages {
@@ -53,7 +54,8 @@ impl FakeImages {
 
     fn find(&self, operation: &str, image: &Fingerprint) -> Result<FakeImage, HostError> {
         self.faults.check(&format!("images.{operation}"), image.as_str())?;
-        let missing = || HostError::lasting(format!("{operation} the image {image}"), "Missing", "it does not exist");
+        let missing =
+            || HostError::permanent(format!("{operation} the image {image}"), ReasonCode::Missing, "it does not exist");
         self.images.get().get(image).cloned().ok_or_else(missing)
     }
 }
@@ -72,10 +74,10 @@ impl FakeUpload {
         let files = files_of(&metadata, root.as_deref());
         faults.check("images.finish", files.fingerprint.as_str())?;
         if let Some(difference) = expected.differs_from(&files) {
-            return Err(HostError::lasting("take in the image", "WrongFingerprint", difference));
+            return Err(HostError::permanent("take in the image", ReasonCode::WrongFingerprint, difference));
         }
-        let image_metadata =
-            image_metadata(&metadata).map_err(|cause| HostError::lasting("take in the image", "BadImage", cause))?;
+        let image_metadata = image_metadata(&metadata)
+            .map_err(|cause| HostError::permanent("take in the image", ReasonCode::BadImage, cause))?;
         let image = FakeImage { files: files.clone(), image_metadata, metadata, root: root.unwrap_or_default() };
         images.change(std::slice::from_ref(&files.fingerprint), |images| {
             Ok(images.insert(files.fingerprint.clone(), image))

@@ -13,7 +13,7 @@ use seedbed_host::{
     HostFuture, HostNetwork, Lease, Link, LinkAddress, Mac, ObservedBridge, Reach, RejectedSetting, Reservation, Rules,
     Service, ServiceState,
 };
-use seedbed_model::Revision;
+use seedbed_model::{ReasonCode, Revision};
 
 /// The networks of a fake machine.
 pub struct FakeNetwork {
@@ -165,7 +165,8 @@ impl FakeNetwork {
 
     fn keep(&self, machine: &Machine) -> Result<(), HostError> {
         let Some(file) = &self.file else { return Ok(()) };
-        let failed = |cause: String| HostError::passing(format!("write `{}`", file.display()), "Unwritable", cause);
+        let failed =
+            |cause: String| HostError::transient(format!("write `{}`", file.display()), ReasonCode::Unwritable, cause);
         let text = serde_json::to_string_pretty(machine).map_err(|cause| failed(cause.to_string()))?;
         std::fs::write(file, text).map_err(|cause| failed(cause.to_string()))
     }
@@ -212,9 +213,11 @@ fn compare<T: PartialEq>(have: Option<&T>, want: Option<&T>) -> ServiceState {
 fn attachable(machine: &Machine, desired: &DesiredBridge, port: &str) -> Result<(), HostError> {
     let doing = format!("attach the interface `{port}` to the bridge `{}`", desired.name);
     match machine.links.get(port) {
-        None => Err(HostError::lasting(doing, "InterfaceMissing", format!("there is no interface `{port}`"))),
+        None => {
+            Err(HostError::permanent(doing, ReasonCode::InterfaceMissing, format!("there is no interface `{port}`")))
+        }
         Some(link) if link.addresses.iter().any(|address| address.scope == Reach::Global) => {
-            Err(HostError::lasting(doing, "InterfaceInUse", format!("`{port}` has addresses of its own")))
+            Err(HostError::permanent(doing, ReasonCode::InterfaceInUse, format!("`{port}` has addresses of its own")))
         }
         Some(_) => Ok(()),
     }

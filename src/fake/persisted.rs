@@ -13,6 +13,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use seedbed_host::HostError;
+use seedbed_model::ReasonCode;
 
 /// A table of at most so many entries is always written whole.
 const SMALL: usize = 16;
@@ -56,7 +57,8 @@ impl<K: Ord + Serialize + DeserializeOwned, V: Serialize + DeserializeOwned> Per
         let mut table = self.table.lock();
         let result = change(&mut table.entries)?;
         if let Some(file) = &self.file {
-            let failed = |cause| HostError::passing(format!("write `{}`", file.display()), "Unwritable", cause);
+            let failed =
+                |cause| HostError::transient(format!("write `{}`", file.display()), ReasonCode::Unwritable, cause);
             table.write(file, keys).map_err(failed)?;
         }
         Ok(result)

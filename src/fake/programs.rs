@@ -7,6 +7,7 @@ use tokio::io::{AsyncWriteExt, DuplexStream, duplex};
 use tokio::sync::watch;
 
 use seedbed_host::{ByteStream, ExecRequest, Execution, ExecutionControl, HostError, HostFuture, TerminalSize};
+use seedbed_model::ReasonCode;
 
 /// What a program finds around it.
 pub struct ProgramContext {
@@ -84,7 +85,7 @@ impl ExecutionControl for Control {
         let mut observed = self.observed.clone();
         Box::pin(async move {
             let code = observed.wait_for(Option::is_some).await.map(|code| code.unwrap_or_default());
-            code.map_err(|cause| HostError::passing("run a program", "Unknown", cause))
+            code.map_err(|cause| HostError::transient("run a program", ReasonCode::Unknown, cause))
         })
     }
 

@@ -12,7 +12,7 @@ use seedbed_host::{
     BTRFS_MOUNT_OPTIONS, DesiredPool, Disturbance, DriverState, HostError, HostFuture, ObservedPool, PoolMedium,
     PoolStep, PoolUsage, Storage, VolumeId,
 };
-use seedbed_model::{ByteSize, Config, Revision};
+use seedbed_model::{ByteSize, Config, ReasonCode, Revision};
 
 /// The pools of a fake machine.
 pub struct FakeStorage {
@@ -113,7 +113,11 @@ impl FakeStorage {
                 let volumes = pools.get(&desired.name).map(|pool| pool.observed.volumes.clone()).unwrap_or_default();
                 if let Some(first) = volumes.first() {
                     let doing = format!("remove storage pool `{}`", desired.name);
-                    return Err(HostError::lasting(doing, "PoolInUse", format!("it still holds `{first}`")));
+                    return Err(HostError::permanent(
+                        doing,
+                        ReasonCode::PoolInUse,
+                        format!("it still holds `{first}`"),
+                    ));
                 }
                 if *step == PoolStep::Remove {
                     pools.remove(&desired.name);
@@ -132,7 +136,8 @@ impl FakeStorage {
 
     fn keep(&self, pools: &Pools) -> Result<(), HostError> {
         let Some(file) = &self.file else { return Ok(()) };
-        let failed = |cause: String| HostError::passing(format!("write `{}`", file.display()), "Unwritable", cause);
+        let failed =
+            |cause: String| HostError::transient(format!("write `{}`", file.display()), ReasonCode::Unwritable, cause);
         let text = serde_json::to_string(pools).map_err(|cause| failed(cause.to_string()))?;
         std::fs::write(file, text).map_err(|cause| failed(cause.to_string()))
     }
@@ -146,14 +151,15 @@ fn free_source(pools: &Pools, desired: &DesiredPool) -> Result<(), HostError> {
         None => Ok(()),
         Some((other, _)) => {
             let cause = format!("`{source}` is the storage pool `{other}`");
-            Err(HostError::lasting(format!("make storage pool `{}`", desired.name), "SourceInUse", cause)
+            Err(HostError::permanent(format!("make storage pool `{}`", desired.name), ReasonCode::SourceInUse, cause)
                 .hinting("choose another source"))
         }
     }
 }
 
 fn made(desired: &DesiredPool) -> Result<ObservedPool, HostError> {
-    let failed = |cause| HostError::lasting(format!("make storage pool `{}`", desired.name), "InvalidSize", cause);
+    let failed =
+        |cause| HostError::permanent(format!("make storage pool `{}`", desired.name), ReasonCode::InvalidSize, cause);
     let size = desired.config.value("size").map(str::parse::<ByteSize>).transpose().map_err(failed)?;
     let given = desired.config.value("source");
     let mut keys = Config::default();

@@ -14,7 +14,7 @@ use seedbed_host::{
     ByteStream, DesiredVolume, HostError, HostFuture, Images, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
     VolumeKind, VolumeMedium, VolumeSource, VolumeStep, Volumes, no_quota, no_volumes,
 };
-use seedbed_model::Revision;
+use seedbed_model::{ReasonCode, Revision};
 
 /// The volumes of a fake machine.
 pub struct FakeVolumes {
@@ -52,7 +52,7 @@ impl FakeVolumes {
     fn abilities_now(&self, pool: &str) -> Result<VolumeAbilities, HostError> {
         let doing = || format!("use storage pool `{pool}`");
         match self.storage.driver(pool).as_deref() {
-            None => Err(HostError::passing(doing(), "PoolMissing", "it is not there (yet)")),
+            None => Err(HostError::transient(doing(), ReasonCode::PoolMissing, "it is not there (yet)")),
             Some("btrfs" | "zfs" | "lvm") => Ok(VolumeAbilities { is_copy_on_write: true, has_quotas: true }),
             Some("dir") => Ok(VolumeAbilities::default()),
             Some(other) => Err(no_volumes(pool, other)),
@@ -136,7 +136,7 @@ fn foreign(id: &VolumeId) -> VolumeMedium {
 
 fn change(volumes: &mut Table, desired: &DesiredVolume, step: &VolumeStep, doing: &str) -> Result<(), HostError> {
     let place = desired.id.to_string();
-    let missing = |what: &str| HostError::lasting(doing, "VolumeMissing", format!("there is no {what}"));
+    let missing = |what: &str| HostError::permanent(doing, ReasonCode::VolumeMissing, format!("there is no {what}"));
     match step {
         VolumeStep::Make(_) if volumes.contains_key(&place) => {}
         VolumeStep::Make(source) => {
@@ -257,10 +257,11 @@ impl Volumes for FakeVolumes {
             let mut snapshots = export.sections.iter().filter_map(|section| section.snapshot.as_ref());
             let observed =
                 self.observe_now(volume)?.filter(|observed| snapshots.all(|name| observed.snapshots.contains(name)));
-            let observed =
-                observed.ok_or_else(|| HostError::lasting(&doing, "VolumeMissing", "not all of it is there"))?;
+            let observed = observed
+                .ok_or_else(|| HostError::permanent(&doing, ReasonCode::VolumeMissing, "not all of it is there"))?;
             observed.medium.refuse(&doing)?;
-            archives::write(&export, volume.id.kind).map_err(|cause| HostError::passing(doing, "IoFailed", cause))
+            archives::write(&export, volume.id.kind)
+                .map_err(|cause| HostError::transient(doing, ReasonCode::IoFailed, cause))
         })
     }
 

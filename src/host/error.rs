@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use seedbed_model::ReasonCode;
+
 /// A failed operation of a machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HostError {
@@ -28,11 +30,23 @@ pub enum Lasting {
 
 impl HostError {
     /// An error that a retry may solve.
+    #[doc(hidden)]
+    pub fn transient(doing: impl Into<String>, reason: ReasonCode, cause: impl fmt::Display) -> Self {
+        Self::passing(doing, reason.as_str(), cause)
+    }
+
+    /// An error that needs an operator.
+    #[doc(hidden)]
+    pub fn permanent(doing: impl Into<String>, reason: ReasonCode, cause: impl fmt::Display) -> Self {
+        Self::lasting(doing, reason.as_str(), cause)
+    }
+
+    /// An error that a retry may solve, with any reason.
     pub fn passing(doing: impl Into<String>, reason: &'static str, cause: impl fmt::Display) -> Self {
         Self { doing: doing.into(), reason, cause: cause.to_string(), hint: None, lasting: Lasting::Passing }
     }
 
-    /// An error that needs an operator.
+    /// An error that needs an operator, with any reason.
     pub fn lasting(doing: impl Into<String>, reason: &'static str, cause: impl fmt::Display) -> Self {
         Self { lasting: Lasting::UntilMended, ..Self::passing(doing, reason, cause) }
     }

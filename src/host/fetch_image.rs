@@ -6,6 +6,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::time::timeout;
 
 use super::{ExpectedImage, Fingerprint, Host, HostError, ImageFiles, ImagePart, ImageUpload, StepContext};
+use seedbed_model::ReasonCode;
 
 const TEXT: &str = "fetching the image";
 const CHUNK_BYTES: usize = 256 << 10;
@@ -25,7 +26,7 @@ pub async fn fetch_image(
     context: &StepContext,
 ) -> Result<ImageFiles, HostError> {
     let Some(image) = &expected.fingerprint else {
-        return Err(HostError::lasting("fetch an image", "NoFingerprint", "nobody has said which one"));
+        return Err(HostError::permanent("fetch an image", ReasonCode::NoFingerprint, "nobody has said which one"));
     };
     if let Some(files) = here(host, image, expected).await? {
         return Ok(files);
@@ -36,7 +37,7 @@ pub async fn fetch_image(
     }
     let Some(files) = host.image_source.find(image).await? else {
         let cause = "no other member that answers has its files";
-        return Err(HostError::passing(doing(image), "ImageMissing", cause)
+        return Err(HostError::transient(doing(image), ReasonCode::ImageMissing, cause)
             .hinting("start the members that have it, or import it again"));
     };
     must_be(expected, &files, image)?;
@@ -62,7 +63,7 @@ async fn here(host: &Host, image: &Fingerprint, expected: &ExpectedImage) -> Res
 fn must_be(expected: &ExpectedImage, files: &ImageFiles, image: &Fingerprint) -> Result<(), HostError> {
     match expected.differs_from(files) {
         None => Ok(()),
-        Some(difference) => Err(HostError::lasting(doing(image), "WrongFingerprint", difference)
+        Some(difference) => Err(HostError::permanent(doing(image), ReasonCode::WrongFingerprint, difference)
             .hinting("delete the image, and import it again")),
     }
 }
@@ -85,7 +86,7 @@ impl Transfer<'_> {
             let why = self.stream(part, &mut at, size, upload).await?;
             empty = if at == begun { empty + 1 } else { 0 };
             if empty == EMPTY_MAX {
-                return Err(HostError::passing(doing(self.image), "TransferBroken", why));
+                return Err(HostError::transient(doing(self.image), ReasonCode::TransferBroken, why));
             }
         }
         Ok(())

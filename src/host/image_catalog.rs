@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{HostError, HostFuture, NoSource, StepContext};
-use seedbed_model::Key;
+use seedbed_model::{Key, ReasonCode};
 
 /// The servers that have a name, as in LXD's client.
 const REMOTES: [(&str, &str); 5] = [
@@ -163,7 +163,7 @@ impl ImageCatalog for NoSource {
 }
 
 fn no_image(name: &str) -> HostError {
-    HostError::lasting("get the image", "ImageMissing", format!("there is no image `{name}` (yet)"))
+    HostError::permanent("get the image", ReasonCode::ImageMissing, format!("there is no image `{name}` (yet)"))
 }
 
 #[cfg(test)]

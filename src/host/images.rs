@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{ByteStream, HostError, HostFuture};
+use seedbed_model::ReasonCode;
 
 /// The image files of one machine.
 pub trait Images: Send + Sync {
@@ -68,7 +69,7 @@ impl ImageSource for NoSource {
 
     fn read<'a>(&'a self, image: &'a Fingerprint, _: ImagePart, _: u64) -> HostFuture<'a, ByteStream> {
         let doing = format!("read the image {image:.12} of another member");
-        Box::pin(async move { Err(HostError::passing(doing, "ImageMissing", "there is no other member")) })
+        Box::pin(async move { Err(HostError::transient(doing, ReasonCode::ImageMissing, "there is no other member")) })
     }
 }
 

@@ -4,6 +4,7 @@ use std::fmt;
 
 use super::archive::{parse_metadata, shown};
 use super::{HostError, HostFuture, ImageMetadata, VolumeId};
+use seedbed_model::ReasonCode;
 
 /// The files beside the roots of one machine. They go wherever their volume goes.
 pub trait MetadataFiles: Send + Sync {
@@ -47,7 +48,7 @@ impl MetadataFile {
     pub fn template(name: &str) -> Result<Self, HostError> {
         if name.is_empty() || name.len() > 255 || name.starts_with('.') || name.contains(['/', '\0']) {
             let cause = format!("`{}` is not the plain name of a file", shown(name.as_bytes()));
-            return Err(HostError::lasting("find a template", "InvalidName", cause));
+            return Err(HostError::permanent("find a template", ReasonCode::InvalidName, cause));
         }
         Ok(Self { is_template: true, name: name.to_owned() })
     }
@@ -76,5 +77,7 @@ impl fmt::Display for MetadataFile {
 pub async fn metadata_of(files: &dyn MetadataFiles, root: &VolumeId) -> Result<Option<ImageMetadata>, HostError> {
     let Some(bytes) = files.read(root, &MetadataFile::metadata()).await? else { return Ok(None) };
     let parsed = parse_metadata(&String::from_utf8_lossy(&bytes));
-    parsed.map(Some).map_err(|cause| HostError::lasting(format!("read the metadata of `{root}`"), "BadImage", cause))
+    parsed
+        .map(Some)
+        .map_err(|cause| HostError::permanent(format!("read the metadata of `{root}`"), ReasonCode::BadImage, cause))
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::cidr::{Cidr, Family};
 use super::link::{Lease, Link, Mac, Reservation};
 use super::{BridgePart, Disturbance, HostError, HostFuture, RejectedSetting};
-use seedbed_model::Revision;
+use seedbed_model::{ReasonCode, Revision};
 
 /// The networks of one machine.
 pub trait HostNetwork: Send + Sync {
@@ -40,8 +40,11 @@ pub trait HostNetwork: Send + Sync {
     /// Replaces a part of a bridge. Doing it twice is harmless.
     #[doc(hidden)]
     fn set_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, ()> {
-        let error =
-            HostError::lasting(format!("{part} (bridge `{bridge}`)"), "Unsupported", "this host cannot do that");
+        let error = HostError::permanent(
+            format!("{part} (bridge `{bridge}`)"),
+            ReasonCode::Unsupported,
+            "this host cannot do that",
+        );
         Box::pin(std::future::ready(Err(error)))
     }
 

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::HostError;
+use seedbed_model::ReasonCode;
 
 /// A setting that cannot work on a machine, found without changing anything.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,6 +44,7 @@ impl From<RejectedSetting> for HostError {
     fn from(rejected: RejectedSetting) -> Self {
         let RejectedSetting { doing, setting, program, why, hint } = rejected;
         let cause = program.map_or_else(|| why.clone(), |program| format!("{program}: {why}"));
-        Self::lasting(doing, "SettingRefused", cause).hinting(hint.unwrap_or_else(|| format!("change {setting}")))
+        Self::permanent(doing, ReasonCode::SettingRefused, cause)
+            .hinting(hint.unwrap_or_else(|| format!("change {setting}")))
     }
 }

@@ -6,7 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::{Disturbance, HostError, HostFuture};
-use seedbed_model::{ByteSize, Config, Revision, read_bool};
+use seedbed_model::{ByteSize, Config, ReasonCode, Revision, read_bool};
 
 /// The storage pools of one machine.
 pub trait Storage: Send + Sync {
@@ -192,8 +192,10 @@ impl PoolMedium {
     /// The owner or what is missing, and what to do.
     pub fn refuse(&self, doing: impl Into<String>) -> Result<(), HostError> {
         match self {
-            Self::Foreign { what, hint } => Err(HostError::lasting(doing, "SourceNotEmpty", what).hinting(hint)),
-            Self::Lost { what, hint } => Err(HostError::lasting(doing, "SourceLost", what).hinting(hint)),
+            Self::Foreign { what, hint } => {
+                Err(HostError::permanent(doing, ReasonCode::SourceNotEmpty, what).hinting(hint))
+            }
+            Self::Lost { what, hint } => Err(HostError::permanent(doing, ReasonCode::SourceLost, what).hinting(hint)),
             Self::Unmade | Self::Ours | Self::Leftover => Ok(()),
         }
     }

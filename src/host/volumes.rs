@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::transfer::{StreamFormat, VolumeExport, VolumeImport};
 use super::{ByteStream, Fingerprint, HostError, HostFuture, StepContext};
-use seedbed_model::{ByteSize, Revision};
+use seedbed_model::{ByteSize, ReasonCode, Revision};
 
 /// The volumes of one machine.
 pub trait Volumes: Send + Sync {
@@ -267,7 +267,9 @@ impl VolumeMedium {
     pub fn refuse(&self, doing: impl Into<String>) -> Result<(), HostError> {
         match self {
             Self::Ours => Ok(()),
-            Self::Foreign { what, hint } => Err(HostError::lasting(doing, "VolumeTaken", what).hinting(hint)),
+            Self::Foreign { what, hint } => {
+                Err(HostError::permanent(doing, ReasonCode::VolumeTaken, what).hinting(hint))
+            }
         }
     }
 }
@@ -296,13 +298,13 @@ impl fmt::Display for VolumeStep {
 /// The refusal to use a pool whose driver keeps no volumes.
 pub fn no_volumes(pool: &str, driver: &str) -> HostError {
     let cause = format!("storage pools of the driver `{driver}` keep no containers, images and volumes yet");
-    HostError::lasting(format!("use storage pool `{pool}`"), "VolumesUnsupported", cause)
+    HostError::permanent(format!("use storage pool `{pool}`"), ReasonCode::VolumesUnsupported, cause)
         .hinting("use a pool of the driver dir, btrfs, zfs or lvm")
 }
 
 /// The refusal to limit a volume in a pool that cannot.
 pub fn no_quota(doing: impl Into<String>, driver: &str, size: u64) -> HostError {
     let cause = format!("a storage pool of the driver `{driver}` cannot limit a volume to {}", ByteSize(size));
-    HostError::lasting(doing, "QuotaUnsupported", cause)
+    HostError::permanent(doing, ReasonCode::QuotaUnsupported, cause)
         .hinting("leave `size` out, or keep the volume in a pool of the driver btrfs, zfs or lvm")
 }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::ranges::{addresses, merged, ports};
 use crate::registry::lenient;
 use seedbed_host::{AclEntry, AclVerdict, Family, IpProtocol, IpRange};
+use seedbed_model::Code;
 
 /// One rule. A field that is left out matches every packet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -55,13 +56,13 @@ fn enabled() -> String {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RuleFault {
     /// `SB047` for what only Seedbed's bridges lack.
-    pub code: &'static str,
+    pub code: Code,
     pub field: &'static str,
     pub message: String,
 }
 
 fn invalid(field: &'static str, message: impl Into<String>) -> RuleFault {
-    RuleFault { code: "SB052", field, message: message.into() }
+    RuleFault { code: Code::InvalidAclRule, field, message: message.into() }
 }
 
 /// The verdict for an `action`.
@@ -108,7 +109,9 @@ impl AclRule {
 
     fn wrong_action(&self) -> RuleFault {
         match self.action.as_str() {
-            "allow-stateless" => RuleFault { code: "SB047", ..invalid("action", "bridges keep state: use allow") },
+            "allow-stateless" => {
+                RuleFault { code: Code::UnsupportedInNetwork, ..invalid("action", "bridges keep state: use allow") }
+            }
             other => invalid("action", format!("`{other}` is none of allow, reject, drop")),
         }
     }
@@ -145,7 +148,7 @@ fn subjects(field: &'static str, text: &str, protocol: Option<IpProtocol>) -> Re
         Some(range) => Ok(range),
         // OVN knows the names of ACLs, `@internal` and peers; Incus also knows `$sets`.
         None if subject.starts_with(|it: char| it.is_ascii_alphabetic() || "@$#".contains(it)) => Err(RuleFault {
-            code: "SB047",
+            code: Code::UnsupportedInNetwork,
             ..invalid(field, format!("`{subject}`: the rules of bridges take addresses, ranges and subnets, no names"))
         }),
         None => Err(invalid(field, format!("`{subject}` is no address, range or subnet"))),

@@ -11,7 +11,7 @@ use super::registry::{UnknownFields, lenient};
 use seedbed_host::{
     ExpectedImage, Fingerprint, FingerprintError, HostError, ImageDeclaration, ImageFile, RemoteImage, RemoteImageError,
 };
-use seedbed_model::{Key, Object, Phase, ProjectName, Timestamp};
+use seedbed_model::{Key, Object, Phase, ProjectName, ReasonCode, Timestamp};
 
 /// So many digits of a fingerprint may stand for an image where its alias may stand, too. Fewer may be a misspelt alias.
 pub const PREFIX_MIN: usize = 12;
@@ -166,7 +166,8 @@ pub fn alias_fault(alias: &str) -> Option<&'static str> {
 /// # Errors
 /// When the name is no fingerprint.
 pub fn expected(spec: &ImageSpec, name: &str) -> Result<ExpectedImage, HostError> {
-    let wrong = |cause: FingerprintError| HostError::lasting("read the name of an image", "InvalidName", cause);
+    let wrong =
+        |cause: FingerprintError| HostError::permanent("read the name of an image", ReasonCode::InvalidName, cause);
     Ok(ExpectedImage {
         fingerprint: Some(name.parse().map_err(wrong)?),
         metadata: Some(spec.metadata.sha256.clone()),

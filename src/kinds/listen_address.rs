@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::registry::{Parent, Problem};
-use seedbed_model::Key;
+use seedbed_model::{Code, Key};
 
 /// The name for an address.
 pub fn name_of(address: &str) -> String {
@@ -23,7 +23,7 @@ pub(crate) fn problem(parent: &Parent, key: &Key) -> Option<Problem> {
         Ok(shortest) => format!("write the listen address `{name}` as `{shortest}`"),
         Err(_) => format!("`{name}` is no listen address, such as `192.0.2.1` or `2001-db8--1`"),
     };
-    Some(Problem::at_value("SB018", &["name"], text))
+    Some(Problem::in_value(Code::InvalidName, &["name"], text))
 }
 
 #[cfg(test)]

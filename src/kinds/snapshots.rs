@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::Notice;
 use seedbed_host::{HostError, ObservedVolume, VolumeStep};
-use seedbed_model::{Condition, Revision, Spec, Timestamp};
+use seedbed_model::{ReasonCode, Revision, Spec, Timestamp};
 
 /// A spec of any kind that has snapshots.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,7 +55,7 @@ impl RestoreRequest {
     /// Stands for the image of an instance, which comes before all snapshots: to bring it back is to rebuild the instance.
     pub const IMAGE: Revision = Revision(0);
     /// The reason of a condition when that has failed, and the root is as it was.
-    pub const REBUILD_FAILED: &'static str = "RebuildFailed";
+    pub const REBUILD_FAILED: &'static str = ReasonCode::RebuildFailed.as_str();
 }
 
 /// What is to be done with the snapshots of a volume that is made. `wanted` has their requests; `doing` is for errors.
@@ -76,8 +76,12 @@ pub fn steps(
     let mut requested: BTreeMap<Revision, VolumeStep> = wanted.iter().copied().filter(is_open).map(make).collect();
     if let Some(RestoreRequest { snapshot, request }) = restore.filter(|it| it.request > volume.fulfilled) {
         if is_lost(snapshot, volume) {
-            return Err(HostError::lasting(doing, "SnapshotLost", "the files of the snapshot to restore are gone")
-                .hinting("delete that snapshot: the files then stay as they are"));
+            return Err(HostError::permanent(
+                doing,
+                ReasonCode::SnapshotLost,
+                "the files of the snapshot to restore are gone",
+            )
+            .hinting("delete that snapshot: the files then stay as they are"));
         }
         requested.insert(request, VolumeStep::Restore { snapshot: snapshot.to_string(), request });
     }
@@ -96,5 +100,5 @@ pub fn is_lost(request: Revision, volume: &ObservedVolume) -> bool {
 /// What a member reports of snapshots with these names, whose files are gone; `None` without any.
 pub fn lost_notice(names: &[&str]) -> Option<Notice> {
     let message = format!("the files of its snapshots are gone: {}; delete these snapshots", names.join(", "));
-    (!names.is_empty()).then_some(Notice { reason: Condition::SNAPSHOT_LOST, message })
+    (!names.is_empty()).then_some(Notice { reason: ReasonCode::SnapshotLost.as_str(), message })
 }

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use seedbed_host::{HostError, StepContext};
+use seedbed_model::ReasonCode;
 
 const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -24,7 +25,7 @@ impl TaskContext {
     pub fn did(&self, count: u64) -> Result<(), HostError> {
         self.done.fetch_add(count, Ordering::Relaxed);
         match self.is_dropped.load(Ordering::Relaxed) {
-            true => Err(HostError::passing("go on", "Cancelled", "nobody waits for it any more")),
+            true => Err(HostError::transient("go on", ReasonCode::Cancelled, "nobody waits for it any more")),
             false => Ok(()),
         }
     }
@@ -53,7 +54,7 @@ pub async fn in_background<T: Send + 'static>(
     let mut running = tokio::task::spawn_blocking(move || work(&task));
     loop {
         match tokio::time::timeout(REPORT_INTERVAL, &mut running).await {
-            Ok(ended) => return ended.map_err(|cause| HostError::passing(text, "Panicked", cause))?,
+            Ok(ended) => return ended.map_err(|cause| HostError::transient(text, ReasonCode::Panicked, cause))?,
             Err(_) => context.report(text, waiting.0.done.load(Ordering::Relaxed), None),
         }
     }

@@ -4,25 +4,26 @@ use std::io;
 use std::path::Path;
 
 use seedbed_host::HostError;
+use seedbed_model::ReasonCode;
 
 /// A failed system call as a host error, with a reason for each common cause.
 pub fn io_failure(doing: impl Into<String>, cause: &io::Error) -> HostError {
     use io::ErrorKind as Kind;
     match cause.kind() {
         Kind::StorageFull | Kind::QuotaExceeded | Kind::FileTooLarge => disk_full(doing),
-        Kind::ReadOnlyFilesystem => HostError::lasting(doing, "ReadOnly", "the file system is read-only")
+        Kind::ReadOnlyFilesystem => HostError::permanent(doing, ReasonCode::ReadOnly, "the file system is read-only")
             .hinting("remount it read-write, or use a source on another file system"),
-        Kind::PermissionDenied => HostError::lasting(doing, "NotPermitted", "permission denied")
+        Kind::PermissionDenied => HostError::permanent(doing, ReasonCode::NotPermitted, "permission denied")
             .hinting("run the daemon as root, or with `--host fake` to try things out"),
-        Kind::NotFound => HostError::lasting(doing, "Missing", "it does not exist"),
-        Kind::ResourceBusy => HostError::passing(doing, "Busy", "it is in use"),
-        _ => HostError::passing(doing, "IoFailed", cause),
+        Kind::NotFound => HostError::permanent(doing, ReasonCode::Missing, "it does not exist"),
+        Kind::ResourceBusy => HostError::transient(doing, ReasonCode::Busy, "it is in use"),
+        _ => HostError::transient(doing, ReasonCode::IoFailed, cause),
     }
 }
 
 /// The error of a full disk.
 pub fn disk_full(doing: impl Into<String>) -> HostError {
-    HostError::passing(doing, "DiskFull", "no space is left on the disk")
+    HostError::transient(doing, ReasonCode::DiskFull, "no space is left on the disk")
         .hinting("free some space, or enlarge the disk or its quota")
 }
 
@@ -35,12 +36,12 @@ pub fn tool_failure(doing: impl Into<String>, message: &str) -> HostError {
         return io_failure(doing, &io::ErrorKind::ReadOnlyFilesystem.into());
     }
     if message.contains("target is busy") || message.contains("Device or resource busy") {
-        return HostError::passing(doing, "Busy", message);
+        return HostError::transient(doing, ReasonCode::Busy, message);
     }
     if message.contains("Operation not permitted") || message.contains("must be superuser") {
         return io_failure(doing, &io::ErrorKind::PermissionDenied.into());
     }
-    HostError::passing(doing, "ToolFailed", message)
+    HostError::transient(doing, ReasonCode::ToolFailed, message)
 }
 
 /// Adds the operation and the path to an error of the file system.

@@ -11,6 +11,7 @@ use rustix::mount::{UnmountFlags, unmount};
 
 use crate::Doing;
 use seedbed_host::HostError;
+use seedbed_model::ReasonCode;
 
 /// A program that is being started has copies of the daemon's open files for a moment.
 pub const BUSY_PAUSE: Duration = Duration::from_millis(50);
@@ -51,7 +52,8 @@ pub fn must_hold_none(tree: &Path) -> Result<(), HostError> {
         None => Ok(()),
         Some(at) => {
             let cause = format!("something is mounted at `{}`", at.display());
-            Err(HostError::lasting(format!("remove `{}`", tree.display()), "Busy", cause).hinting("unmount it first"))
+            Err(HostError::permanent(format!("remove `{}`", tree.display()), ReasonCode::Busy, cause)
+                .hinting("unmount it first"))
         }
     }
 }

@@ -10,6 +10,7 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
 use seedbed_host::HostError;
+use seedbed_model::ReasonCode;
 
 const STOP_STEP: Duration = Duration::from_millis(3);
 const STOP_STEPS: u32 = 700;
@@ -66,7 +67,8 @@ impl Process {
     /// Ends it with SIGTERM, and with SIGKILL when it does not end in time.
     pub async fn stop(self, what: &str) -> Result<(), HostError> {
         for signal in [Signal::TERM, Signal::KILL] {
-            self.signal(signal).map_err(|cause| HostError::passing(format!("stop {what}"), "StopFailed", cause))?;
+            self.signal(signal)
+                .map_err(|cause| HostError::transient(format!("stop {what}"), ReasonCode::StopFailed, cause))?;
             for _ in 0..STOP_STEPS {
                 if !self.runs() {
                     return Ok(());
@@ -74,7 +76,11 @@ impl Process {
                 tokio::time::sleep(STOP_STEP).await;
             }
         }
-        Err(HostError::passing(format!("stop {what}"), "StopFailed", format!("process {} does not end", self.pid)))
+        Err(HostError::transient(
+            format!("stop {what}"),
+            ReasonCode::StopFailed,
+            format!("process {} does not end", self.pid),
+        ))
     }
 
     /// Waits until it has ended.

@@ -14,6 +14,7 @@ use super::failure::tool_failure;
 use super::signals;
 use seedbed_host::HostError;
 use seedbed_host::tool_group;
+use seedbed_model::ReasonCode;
 
 /// A program to run.
 #[derive(Clone, PartialEq, Eq)]
@@ -147,9 +148,9 @@ impl Runner for Tools {
             match tokio::time::timeout(command.limit, spawn(&command)).await {
                 Ok(Ok(output)) => Ok(output),
                 Ok(Err(cause)) => Err(not_started(&command, &cause)),
-                Err(_) => Err(HostError::passing(
+                Err(_) => Err(HostError::transient(
                     format!("run `{command}`"),
-                    "ToolTimeout",
+                    ReasonCode::ToolTimeout,
                     format!("it did not end within {} s and was stopped", command.limit.as_secs()),
                 )),
             }
@@ -208,9 +209,10 @@ fn not_started(command: &ToolCommand, cause: &std::io::Error) -> HostError {
 /// Why a program could not be started: where it is not installed, with the package that has it.
 pub fn start_failure(doing: impl Into<String>, program: &str, cause: &std::io::Error) -> HostError {
     if cause.kind() != ErrorKind::NotFound {
-        return HostError::passing(doing, "ToolFailed", cause);
+        return HostError::transient(doing, ReasonCode::ToolFailed, cause);
     }
-    let error = HostError::lasting(doing, "MissingTool", format!("the program `{program}` is not installed"));
+    let error =
+        HostError::permanent(doing, ReasonCode::MissingTool, format!("the program `{program}` is not installed"));
     match debian_package(program) {
         Some(package) => error.hinting(format!("install it: apt install {package}")),
         None => error,

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use seedbed_manifest::{Counts, Loaded, Source, SuppressedFinding};
-use seedbed_model::{Desired, Finding, Severity};
+use seedbed_model::{Code, Desired, Finding, Severity};
 use seedbed_terminal::input::Input;
 
 /// Limit for the findings in reports, and for those that comments allow. One set has some thousand at most.
@@ -84,7 +84,7 @@ impl Total {
             let message = format!("there is more than the {KEPT_MAX} findings that reports hold");
             let LeftOut { errors, warnings, notes } = self.left_out;
             let help = format!("left out: {errors} errors, {warnings} warnings, {notes} notes; correct these first");
-            self.findings.push(Finding { severity, ..Finding::error("SB160", message) }.helping(help));
+            self.findings.push(Finding { severity, ..Code::TooManyFindings.error(message) }.helping(help));
         }
         self.left_out
     }

@@ -2,9 +2,7 @@
 
 use seedbed_kinds::tables::capability;
 use seedbed_kinds::tables::dialect::Product;
-
-/// The rule for sections that a Seedbed cluster does not apply.
-const NOT_APPLIED: &str = "SB112";
+use seedbed_model::Code;
 
 /// For whom a set of manifests is written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -27,6 +25,6 @@ impl Dialect {
     /// Whether a rule is about what Seedbed cannot host.
     #[doc(hidden)]
     pub fn is_about_seedbed(code: &str) -> bool {
-        code == NOT_APPLIED || capability::is_about_seedbed(code)
+        code == Code::UnsupportedSection || capability::is_about_seedbed(code)
     }
 }

@@ -13,7 +13,7 @@ use super::loaded::InputLimits;
 use super::regular::{open_regular, open_regular_below, stray};
 use super::source::Source;
 use super::yaml::encoding::decode;
-use seedbed_model::{Finding, Place};
+use seedbed_model::{Code, Finding, Place};
 
 /// The texts that were read, and the findings about the others.
 #[derive(Clone, Debug, Default)]
@@ -66,7 +66,7 @@ fn read_directory(path: &str, into: &mut Sources) {
     let root = match fs::canonicalize(path) {
         Ok(root) => root,
         Err(cause) => {
-            into.unreadable(path, Finding::error("SB002", format!("cannot read `{path}`: {cause}")));
+            into.unreadable(path, Code::UnreadableFile.error(format!("cannot read `{path}`: {cause}")));
             return;
         }
     };
@@ -93,16 +93,16 @@ fn read_directory(path: &str, into: &mut Sources) {
                 let is_link = entry.path_is_symlink() && entry.depth() > 0;
                 if let Some(why) = is_link.then(|| unread_link(entry.path(), &root)).flatten() {
                     let link = entry.path().to_string_lossy();
-                    into.unreadable(&link, Finding::error("SB002", format!("cannot read `{link}`: {why}")));
+                    into.unreadable(&link, Code::UnreadableFile.error(format!("cannot read `{link}`: {why}")));
                 }
                 files.extend(Some(entry.into_path()).filter(|path| is_manifest(path)));
             }
-            Err(cause) => into.unreadable(path, Finding::error("SB002", format!("cannot list `{path}`: {cause}"))),
+            Err(cause) => into.unreadable(path, Code::UnreadableFile.error(format!("cannot list `{path}`: {cause}"))),
         }
     }
     let refused = std::mem::take(&mut *refused.lock());
     if files.is_empty() && refused.is_empty() {
-        let finding = Finding::error("SB003", format!("the directory `{path}` contains no manifest"));
+        let finding = Code::NoManifest.error(format!("the directory `{path}` contains no manifest"));
         let help = match walk_all(path).any(|path| is_manifest(&path)) {
             true => "a .seedbedignore names all of its .yaml files",
             false => "a manifest is a file whose name ends in .yaml or .yml",
@@ -142,7 +142,7 @@ fn ignore_file_fault(dir: &Path, root: &Path) -> Option<Finding> {
         Ok(_) => format!("it is larger than {} MiB", IGNORE_FILE_BYTES_MAX >> 20),
         Err(cause) => cause.to_string(),
     };
-    Some(Finding::error("SB013", format!("the ignore file `{}` cannot be used: {why}", file.display())))
+    Some(Code::InvalidIgnoreFile.error(format!("the ignore file `{}` cannot be used: {why}", file.display())))
 }
 
 /// Resolves each `..` that follows a real directory: it is the user's own way out of a checkout, and no link.
@@ -166,7 +166,7 @@ fn leaves_checkout(path: &Path) -> Option<Finding> {
     let (root, real) = (fs::canonicalize(checkout).ok()?, fs::canonicalize(&absolute).ok()?);
     let why =
         stray(&root, &real).filter(|_| absolute.strip_prefix(checkout).is_ok_and(|below| root.join(below) != real))?;
-    let finding = Finding::error("SB002", format!("cannot read `{}`: {why}", path.display()));
+    let finding = Code::UnreadableFile.error(format!("cannot read `{}`: {why}", path.display()));
     Some(finding.helping("give the path of the file"))
 }
 
@@ -189,7 +189,7 @@ impl Sources {
         self.sources.push(source);
         if self.is_too_large() {
             let message = format!("these files contain more than {} MiB", InputLimits::default().set_bytes_max >> 20);
-            let finding = Finding::error("SB108", message);
+            let finding = Code::SetTooLarge.error(message);
             let help = "the rest was not read: split the set, or use --each when its files are sets of their own";
             self.findings.push(finding.helping(help));
         }
@@ -217,7 +217,7 @@ fn is_manifest(path: &Path) -> bool {
 
 // An ignored parse error would include files that should be excluded.
 fn unusable(cause: &ignore::Error) -> Finding {
-    let finding = Finding::error("SB013", format!("an ignore file cannot be used: {cause}"));
+    let finding = Code::InvalidIgnoreFile.error(format!("an ignore file cannot be used: {cause}"));
     finding.helping("its lines are patterns as in .gitignore")
 }
 
@@ -268,7 +268,7 @@ fn read_opened(path: &Path, opened: io::Result<File>, into: &mut Sources) {
     match opened.and_then(read) {
         Ok(bytes) => into.take(&shown, bytes),
         Err(cause) => {
-            let finding = Finding::error("SB002", format!("cannot read `{shown}`: {cause}"));
+            let finding = Code::UnreadableFile.error(format!("cannot read `{shown}`: {cause}"));
             match cause.kind() {
                 io::ErrorKind::NotFound => into.findings.push(finding.at(Place::of_file(shown))),
                 _ => into.unreadable(&shown, finding),

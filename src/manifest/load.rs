@@ -22,7 +22,7 @@ use super::source::{Layers, Source, batches};
 use super::yaml::dom::Document;
 use super::yaml::parse::{Parsed, parse};
 use super::yaml::substitute::{Variables, substitute, unsubstituted};
-use seedbed_model::Finding;
+use seedbed_model::{Code, Finding};
 
 /// Sections that affect the whole set. They are kept over all batches.
 const GLOBAL_SECTIONS: [&str; 2] = ["cluster", "config"];
@@ -285,7 +285,7 @@ impl<'s> Loader<'s> {
 
     fn too_large(&self) -> Option<Finding> {
         let message = format!("this set declares more than {} objects", self.options.limits.set_objects_max);
-        let finding = Finding::error("SB108", message);
+        let finding = Code::SetTooLarge.error(message);
         let help = "nothing was checked: split the set, or use --each when its files are sets of their own";
         self.is_too_large().then(|| finding.helping(help))
     }

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::lint::placeholder::is_placeholder;
 use super::set::cluster::ClusterNode;
 use seedbed_kinds::token::admits;
-use seedbed_model::{Finding, Secret, Timestamp};
+use seedbed_model::{Code, Finding, Secret, Timestamp};
 
 /// The content of a token, as LXD, Incus and Seedbed write it.
 #[derive(Deserialize)]
@@ -28,7 +28,7 @@ pub(super) fn check(section: &ClusterNode<'_>, now: Option<Timestamp>) -> Vec<Fi
     if text.is_empty() || is_placeholder(text) {
         return Vec::new();
     }
-    let at = |message: String| Finding::error("SB134", message).at(section.key_place(&["cluster_token"]));
+    let at = |message: String| Code::InvalidToken.error(message).at(section.key_place(&["cluster_token"]));
     let again = |name: &str| format!("ask a member for a new one: seedbed cluster add {name}");
     let Some(token) = read(text) else {
         let finding = at("this is no whole join token".to_owned());

@@ -5,6 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::codes::ReasonCode;
 use super::number::Timestamp;
 
 /// The state of a placement, with a reason for people and for programs.
@@ -40,16 +41,13 @@ pub enum ConditionState {
 
 impl Condition {
     /// The reason of a placement whose drift the member has repaired.
-    pub const RESTORED: &str = "Restored";
+    pub const RESTORED: &str = ReasonCode::Restored.as_str();
     /// The reason of a placement of which a part takes effect only after a restart.
-    pub const RESTART_NEEDED: &str = "RestartNeeded";
+    pub const RESTART_NEEDED: &str = ReasonCode::RestartNeeded.as_str();
     /// The reason of an instance with keys that do nothing.
-    pub const KEYS_IGNORED: &str = "KeysIgnored";
-    /// The reason of a network whose traffic the firewall of another program drops.
-    #[doc(hidden)]
-    pub const FIREWALL_DROPS: &str = "FirewallDrops";
+    pub const KEYS_IGNORED: &str = ReasonCode::KeysIgnored.as_str();
     /// The reason of an instance that has lost a snapshot.
-    pub const SNAPSHOT_LOST: &str = "SnapshotLost";
+    pub const SNAPSHOT_LOST: &str = ReasonCode::SnapshotLost.as_str();
 
     /// A condition with no message.
     pub fn plain(state: ConditionState, reason: &str, since: Timestamp) -> Self {
@@ -58,24 +56,24 @@ impl Condition {
 
     /// The placement is defined and waits for the global create.
     pub fn defined(since: Timestamp) -> Self {
-        Self::plain(ConditionState::Reconciling, "Defined", since)
+        Self::plain(ConditionState::Reconciling, ReasonCode::Defined.as_str(), since)
     }
 
     /// The member has not acted on the newest generation yet.
     pub fn waiting(since: Timestamp) -> Self {
-        Self::plain(ConditionState::Reconciling, "Waiting", since)
+        Self::plain(ConditionState::Reconciling, ReasonCode::Waiting.as_str(), since)
     }
 
     /// The member has left the cluster, and took it along.
     pub fn lost(since: Timestamp) -> Self {
         let message =
             "its member has left the cluster: what was there is lost; place it anew, restore it, or delete it";
-        Self { message: message.to_owned(), ..Self::plain(ConditionState::Stalled, "Lost", since) }
+        Self { message: message.to_owned(), ..Self::plain(ConditionState::Stalled, ReasonCode::Lost.as_str(), since) }
     }
 
     /// The placement is ready.
     pub fn ready(since: Timestamp) -> Self {
-        Self::plain(ConditionState::Ready, "Ready", since)
+        Self::plain(ConditionState::Ready, ReasonCode::Ready.as_str(), since)
     }
 }
 

@@ -2,6 +2,7 @@
 //! may import them.
 
 mod audit;
+mod codes;
 mod command;
 mod condition;
 mod config;
@@ -28,6 +29,7 @@ mod text;
 mod waves;
 
 pub use audit::{AuditCheck, AuditEntry, AuditedAction, AuditedChange, BrokenEntry, ChainedEntry, Origin};
+pub use codes::{Code, ReasonCode};
 pub use command::{Change, Command, Expect, FailedPrecondition, PlacementReport, Put, Reply, Report, Stage, Write};
 pub use condition::{Condition, ConditionState};
 pub use config::Config;

@@ -26,7 +26,7 @@ use super::succession::{Completed, Successions};
 use seedbed_kinds::hold::Hold;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _, Rng, variant};
-use seedbed_model::{Change, ClusterState, Declared, Desired, Expect, Finding, Key, PlacementPolicy, Severity};
+use seedbed_model::{Change, ClusterState, Code, Declared, Desired, Expect, Finding, Key, PlacementPolicy, Severity};
 
 /// Computes the changes that turn `state` into `desired`.
 ///
@@ -125,7 +125,7 @@ fn violations(
 ) -> Vec<Finding> {
     let all: Vec<&Change> = changes.iter().map(|(_, change)| change).collect();
     let whole: Vec<&Change> = all.iter().copied().chain(&completed.changes).collect();
-    let of_projects = projects::violations(&whole, state).into_iter().map(|text| Finding::error("SB073", text));
+    let of_projects = projects::violations(&whole, state).into_iter().map(|text| Code::ProjectRestriction.error(text));
     let of_instances = effective::violations(&all, assumed).into_iter().map(|violation| {
         let changed = || changes.iter().map(|(planned, _)| planned);
         let own = changed().find(|it| violation.instances.contains(&it.key));
@@ -160,7 +160,7 @@ fn input<'a>(
 
 fn unknown_source(input: &PlanInput<'_>) -> Option<Finding> {
     let source = input.context.source().filter(|source| !ownership::source_exists(source, input.state))?;
-    Some(Finding::error("SB062", format!("there is no source `{source}`")))
+    Some(Code::UnknownReference.error(format!("there is no source `{source}`")))
 }
 
 /// The comparison of the declared objects with the stored ones.

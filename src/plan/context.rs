@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::report::OfflineMember;
 use seedbed_kinds::hold::HoldSpec;
-use seedbed_model::{ClusterState, Declared, Key, Liveness, MemberName, Revision, SyncPolicy};
+use seedbed_model::{ClusterState, Code, Declared, Key, Liveness, MemberName, Revision, SyncPolicy};
 
 /// The input of a plan in addition to the desired and the stored state.
 #[derive(Clone, Copy, Debug)]
@@ -64,6 +64,7 @@ impl HostedBy {
     /// Whether a finding with this code counts.
     pub fn minds(self, code: &str) -> bool {
         // SB080 repeats the rules of the table for the instances that a change reaches.
-        self == Self::Seedbed || !(code == "SB080" || seedbed_kinds::tables::capability::is_about_seedbed(code))
+        self == Self::Seedbed
+            || !(code == Code::CannotStart || seedbed_kinds::tables::capability::is_about_seedbed(code))
     }
 }

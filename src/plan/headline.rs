@@ -2,8 +2,8 @@
 
 use super::impact::consequence::ConsequenceKind;
 use super::report::Plan;
-use super::rules::ownership::HELD;
 use seedbed_kinds::directives;
+use seedbed_model::Code;
 
 impl Plan {
     /// The changes in one sentence: `5 to create, 1 to change, nothing to delete`.
@@ -51,7 +51,7 @@ impl Plan {
     /// The message of an empty plan. Held objects are not compared, so the message does not claim that they are as
     /// declared.
     fn nothing(&self) -> String {
-        let held = self.notes.iter().filter(|note| note.code == HELD).count();
+        let held = self.notes.iter().filter(|note| note.code == Code::Held).count();
         let as_declared = count_of(self.unchanged.saturating_sub(held), "object", "objects");
         let text = format!("nothing to change, {as_declared} as declared");
         if held == 0 { text } else { format!("{text}, {held} held") }

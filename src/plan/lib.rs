@@ -74,7 +74,6 @@ pub use drift::last_desired;
 pub use drift::{drift, last_desired_of};
 pub use export::{ExportedManifest, export};
 pub use impact::consequence::{Consequence, ConsequenceKind};
-pub use impact::lockout::CUT_OFF;
 pub use render::{RenderOptions, Style};
 pub use report::{OfflineMember, Plan, Summary};
 pub use resume_pending::{PendingCreates, resume_pending};
@@ -92,7 +91,6 @@ pub use rollout::progress::{RolloutProgress, may_act};
 pub use rollout::turns;
 #[doc(hidden)]
 pub use rules::effective;
-pub use rules::ownership::{HELD, with_management};
-pub use rules::prune::NOT_PRUNED;
+pub use rules::ownership::with_management;
 pub use rules::references::{meant, users};
 pub use select::{Selected, of_selection, select};

@@ -5,16 +5,14 @@ use std::fmt::Write;
 use super::change::{Action, FieldChange, MemberRow, PlannedChange};
 use super::headline::count_of;
 use super::impact::effect::{restart_needed, used_by};
-use super::impact::lockout::{CUT_OFF, SAFE_APPLY_HINT};
+use super::impact::lockout::SAFE_APPLY_HINT;
 use super::report::{OfflineMember, Plan};
 use super::rollout::planned_waves::PlannedWaves;
-use super::rules::ownership::HELD;
-use super::rules::prune::NOT_PRUNED;
 use super::text_diff::{self, value};
 use seedbed_kinds::instance::IMAGE_KEYS;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, directives};
-use seedbed_model::{Key, PlacementPolicy, natural_order, some_members};
+use seedbed_model::{Code, Key, PlacementPolicy, natural_order, some_members};
 
 /// Options of the rendering.
 pub struct RenderOptions<'a> {
@@ -75,8 +73,8 @@ impl Plan {
             text.push_str(&cut_off(change, options));
         }
         // Warnings about lockouts are shown with their change.
-        for note in self.notes.iter().filter(|note| note.code != CUT_OFF) {
-            let (mark, style) = if [NOT_PRUNED, HELD].contains(&note.code.as_str()) {
+        for note in self.notes.iter().filter(|note| note.code != Code::Lockout) {
+            let (mark, style) = if Code::is_any(&note.code, &[Code::NotPruned, Code::Held]) {
                 ("!", Style::Blocked)
             } else {
                 ("?", Style::Unknown)

@@ -7,7 +7,7 @@ use super::change::{FieldChange, PlannedChange};
 use super::masked_text::MASK;
 use seedbed_kinds::directives::{self, SECRETS};
 use seedbed_kinds::secrets::{keep_stored, marked, paths, take};
-use seedbed_model::{ClusterState, Declared, Finding, Key, Object, Spec};
+use seedbed_model::{ClusterState, Code, Declared, Finding, Key, Object, Spec};
 
 /// A shorter value is only masked between quotes, because it may be part of any word.
 const UNQUOTED_BYTES_MIN: usize = 8;
@@ -39,7 +39,8 @@ pub fn without_value(wanted: &BTreeMap<Key, Declared>, state: &ClusterState) -> 
     {
         let mut spec = completed(declared, state.get(key)).spec.clone();
         findings.extend(marked(&declared.spec).filter(|name| take(&mut spec, name).is_none()).map(|name| {
-            Finding::warning("SB193", format!("{key} lists `{name}` under `secrets`, and has no value for it"))
+            Code::UnreadableSecret
+                .warning(format!("{key} lists `{name}` under `secrets`, and has no value for it"))
                 .at(declared.place(&[SECRETS]))
                 .helping("give it a value, or correct its name")
         }));

@@ -17,8 +17,8 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{Resource as _, Strength, effective_key};
 use seedbed_model::{
-    ApplyMode, ClusterState, Declared, Desired, Finding, Key, PartialState, Policy, ReadSet, Selection, SyncPolicy,
-    format_0,
+    ApplyMode, ClusterState, Code, Declared, Desired, Finding, Key, PartialState, Policy, ReadSet, Selection,
+    SyncPolicy, format_0,
 };
 
 /// The selected part of a desired state.
@@ -66,7 +66,7 @@ pub fn select(
         }
     }
     if chosen.keys.is_empty() && findings.is_empty() {
-        findings.push(Finding::error("SB181", "--exclude leaves out everything that these files declare"));
+        findings.push(Code::ExcludedReference.error("--exclude leaves out everything that these files declare"));
     }
     if findings.is_empty() { Ok(set.selected(chosen, untouched)) } else { Err(findings) }
 }
@@ -248,7 +248,7 @@ impl<'a> DeclaredSet<'a> {
             return None;
         }
         let text = format!("{option} {pattern} matches no object in these files");
-        let finding = Finding::error("SB180", text);
+        let finding = Code::UnknownTarget.error(text);
         let names: Vec<String> = expand(self.desired, self.state, self.mode).keys().map(Key::to_string).collect();
         Some(match key_table::nearest(pattern, names.iter().map(String::as_str)) {
             Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
@@ -258,7 +258,7 @@ impl<'a> DeclaredSet<'a> {
 
     fn missing_need(&self, key: &Key, need: &Key) -> Finding {
         let text = format!("{key} needs {need}, which --exclude leaves out and which does not exist yet");
-        let finding = Finding::error("SB181", text);
+        let finding = Code::ExcludedReference.error(text);
         match self.desired.objects.get(key) {
             Some(declared) => finding.at(declared.at.clone()),
             None => finding,

@@ -3,7 +3,7 @@
 use super::task::{Actor, Task};
 use seedbed_host::{Host, HostError, StepContext};
 use seedbed_kinds::{ActOutcome, Intent};
-use seedbed_model::Config;
+use seedbed_model::{Config, ReasonCode};
 
 /// A finished attempt.
 pub(super) struct FinishedAttempt {
@@ -33,6 +33,6 @@ pub(super) async fn attempt(host: Host, task: Task, context: StepContext) -> Fin
 
 fn unknown_kind(task: &Task) -> HostError {
     let cause = format!("this version does not know the kind `{}`", task.object.key.kind);
-    HostError::lasting(format!("bring about {}", task.object.key), "UnknownKind", cause)
+    HostError::permanent(format!("bring about {}", task.object.key), ReasonCode::UnknownKind, cause)
         .hinting("a newer version has written it: upgrade this member")
 }

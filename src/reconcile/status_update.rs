@@ -5,8 +5,13 @@ use super::task::{Left, Task};
 use seedbed_host::{HostError, Lasting};
 use seedbed_kinds::Notice;
 use seedbed_model::{
-    Condition, ConditionState, Config, MemberName, Object, Placement, PlacementPhase, PlacementReport, Timestamp,
+    Condition, ConditionState, Config, MemberName, Object, Placement, PlacementPhase, PlacementReport, ReasonCode,
+    Timestamp,
 };
+
+/// The reasons of ready placements that end when an attempt no longer reports them.
+const NOTICES: [ReasonCode; 4] =
+    [ReasonCode::RestartNeeded, ReasonCode::SnapshotLost, ReasonCode::KeysIgnored, ReasonCode::FirewallDrops];
 
 /// The result of one attempt as a report states it, without its time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,10 +34,10 @@ impl StatusUpdate {
         let (reason, message, restored) = match (steps, notice) {
             ([_, ..], _) if task.was_made => {
                 let message = format!("had drifted, and was restored by these steps: {}", steps.join(", "));
-                (Condition::RESTORED, message, Some(now))
+                (ReasonCode::Restored.as_str(), message, Some(now))
             }
             (_, Some(Notice { reason, message })) => (reason, message, None),
-            (_, None) => ("Ready", String::new(), None),
+            (_, None) => (ReasonCode::Ready.as_str(), String::new(), None),
         };
         let phase = Some(PlacementPhase::Created);
         let inputs = task.version.inputs.clone();
@@ -42,18 +47,18 @@ impl StatusUpdate {
     /// After drift that is not to be repaired.
     pub fn left_alone(task: &Task, steps: &[String]) -> Self {
         let (reason, why) = match task.left {
-            Some(Left::Held) => ("Held", "it is held"),
-            Some(Left::HealOff) | None => ("HealOff", "healing is off"),
+            Some(Left::Held) => (ReasonCode::Held, "it is held"),
+            Some(Left::HealOff) | None => (ReasonCode::HealOff, "healing is off"),
         };
         let message = format!("has drifted, and {why}; these steps would restore it: {}", steps.join(", "));
         let (phase, state) = (Some(PlacementPhase::Created), ConditionState::Drifted);
         let (computed, inputs) = (Config::default(), task.version.inputs.clone());
-        Self { phase, state, reason: reason.to_owned(), message, computed, inputs, restored: None }
+        Self { phase, state, reason: reason.to_string(), message, computed, inputs, restored: None }
     }
 
     /// After the object has been removed from the host.
     pub fn gone() -> Self {
-        let (state, reason) = (ConditionState::Ready, "Gone".to_owned());
+        let (state, reason) = (ConditionState::Ready, ReasonCode::Gone.to_string());
         let (message, computed, inputs) = Default::default();
         Self { phase: None, state, reason, message, computed, inputs, restored: None }
     }
@@ -75,9 +80,9 @@ impl StatusUpdate {
     /// The status after an earlier one. If nothing more was to be done since a repair, that repair may not be stored
     /// yet and is reported again.
     pub fn after(self, earlier: &Self) -> Self {
-        match (self.reason.as_str(), earlier.restored) {
-            ("Ready", Some(_)) => Self { computed: self.computed, inputs: self.inputs, ..earlier.clone() },
-            _ => self,
+        match self.reason == ReasonCode::Ready && earlier.restored.is_some() {
+            true => Self { computed: self.computed, inputs: self.inputs, ..earlier.clone() },
+            false => self,
         }
     }
 
@@ -86,11 +91,8 @@ impl StatusUpdate {
         let Condition { state, reason, message, since } = &placement.condition;
         let is_same_text = (*state, reason, message) == (self.state, &self.reason, &self.message)
             && self.restored.is_none_or(|at| at == *since);
-        // What needed a restart has had it, what was lost is back, what was ignored is unset, and a firewall is open.
-        let is_over =
-            [Condition::RESTART_NEEDED, Condition::SNAPSHOT_LOST, Condition::KEYS_IGNORED, Condition::FIREWALL_DROPS]
-                .contains(&reason.as_str());
-        let still_ready = self.reason == "Ready" && *state == ConditionState::Ready && !is_over;
+        let is_over = ReasonCode::is_any(reason, &NOTICES);
+        let still_ready = self.reason == ReasonCode::Ready && *state == ConditionState::Ready && !is_over;
         let has_computed = self.computed.iter().all(|(key, value)| placement.config.get(key) == Some(value));
         // The store keeps the inputs of successful attempts only.
         let has_inputs = self.phase != Some(PlacementPhase::Created) || placement.inputs == self.inputs;

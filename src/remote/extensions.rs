@@ -8,7 +8,7 @@ use seedbed_client::Client;
 use seedbed_kinds as kinds;
 use seedbed_kinds::project::FEATURES_BY_DEFAULT;
 use seedbed_kinds::tables::extension::{self, Required};
-use seedbed_model::{Declared, Desired, Finding, Key, Severity};
+use seedbed_model::{Code, Declared, Desired, Finding, Key, Severity};
 
 /// Limit for the findings. The rest is only counted.
 const FINDINGS_MAX: usize = 1_000;
@@ -60,7 +60,7 @@ pub fn lacking(desired: &Desired, servers: &[ServerExtensions], severity: Severi
     }
     if more > 0 {
         let message = format!("{more} more keys need extensions that are missing");
-        findings.push(Finding { severity, ..Finding::warning("SB142", message) });
+        findings.push(Finding { severity, ..Code::MissingExtension.warning(message) });
     }
     findings
 }
@@ -109,7 +109,7 @@ fn finding(key: &Key, declared: &Declared, required: &Required, without: &[&str]
 pub fn absent<S: AsRef<str>>(what: &str, extension: &str, without: &[S], severity: Severity) -> Finding {
     let verb = if without.len() == 1 { "does" } else { "do" };
     let message = format!("{what} needs the API extension `{extension}`, which {} {verb} not have", listed(without));
-    Finding { severity, ..Finding::warning("SB142", message) }.helping("leave it out, or upgrade the server first")
+    Finding { severity, ..Code::MissingExtension.warning(message) }.helping("leave it out, or upgrade the server first")
 }
 
 /// `a`, `a and b`, `a, b and c`.

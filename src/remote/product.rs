@@ -10,14 +10,22 @@ use crate::extensions::absent;
 use crate::info::Info;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::Dialect;
-use seedbed_model::{Finding, Place, Severity};
+use seedbed_model::{Code, Finding, Place, Severity};
 use seedbed_terminal::input::Input;
 
 /// What Seedbed ignores without harm, and its guesses at the product of the files.
-const SEEDBED_RULES: [&str; 2] = ["SB105", "SB175"];
+const SEEDBED_RULES: [Code; 2] = [Code::OutputField, Code::TwoProducts];
 
 /// Findings on what a product does not support.
-const PRODUCT_RULES: [&str; 7] = ["SB105", "SB170", "SB171", "SB172", "SB173", "SB174", "SB176"];
+const PRODUCT_RULES: [Code; 7] = [
+    Code::OutputField,
+    Code::ProductLacksSection,
+    Code::ProductLacksField,
+    Code::ProductLacksKey,
+    Code::RemovedFromProduct,
+    Code::SeedbedOnly,
+    Code::DeviceMergeConflict,
+];
 
 /// Sections and fields that were added after LXD 5.0: the section above, their name, and their extension.
 const PARTS: [(&str, &str, &str); 6] = [
@@ -81,16 +89,17 @@ pub fn apply_rules(input: &mut Input, info: &Info, product: Product) {
 fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, info: &Info, product: Product) {
     // Only for LXD and Incus are the entries of `certificates` checked whole.
     let is_of_certificate = |finding: &Finding| at(finding).is_some_and(|(_, it)| it.starts_with("/certificates/"));
-    let is_rule = |finding: &Finding| PRODUCT_RULES.contains(&finding.code.as_str()) || is_of_certificate(finding);
-    refusals
-        .retain(|finding| is_rule(finding) && !(finding.code == "SB173" && is_still_supported(finding, info, product)));
+    let is_rule = |finding: &Finding| Code::is_any(&finding.code, &PRODUCT_RULES) || is_of_certificate(finding);
+    refusals.retain(|finding| {
+        is_rule(finding) && !(finding.code == Code::RemovedFromProduct && is_still_supported(finding, info, product))
+    });
     let newer = input.written_for(Dialect::Of(Product::Lxd50)).findings;
     let known = refused(&refusals);
     let is_new = |finding: &&Finding| at(finding).is_some_and(|place| !known.contains(&place));
     let parts: Vec<Finding> = newer.iter().filter(is_new).filter_map(|finding| part(finding, info)).collect();
     refusals.extend(parts);
     let findings = &mut input.loaded.findings;
-    let is_own = |code: &str| SEEDBED_RULES.contains(&code) || Dialect::is_about_seedbed(code);
+    let is_own = |code: &str| Code::is_any(code, &SEEDBED_RULES) || Dialect::is_about_seedbed(code);
     findings.retain(|finding| !is_own(&finding.code) && !is_of_certificate(finding) && !refusals.contains(finding));
     for finding in findings.iter_mut().filter(|finding| is_size_of_dir(finding)) {
         finding.severity = Severity::Error;
@@ -109,18 +118,20 @@ pub fn apply_api_rules(input: &mut Input, info: &Info, product: Product) {
 
 fn is_about_preseed_files(finding: &Finding) -> bool {
     let is_field = |pointer: &str| pointer.matches('/').count() <= 3 && !pointer.starts_with("/config/");
-    ["SB142", "SB170", "SB171", "SB174"].contains(&finding.code.as_str())
-        && at(finding).is_some_and(|(_, pointer)| is_field(pointer))
+    Code::is_any(
+        &finding.code,
+        &[Code::MissingExtension, Code::ProductLacksSection, Code::ProductLacksField, Code::SeedbedOnly],
+    ) && at(finding).is_some_and(|(_, pointer)| is_field(pointer))
 }
 
 /// Whether a finding is a rule of the product, and not about the meaning of the file.
 pub fn is_product_rule(finding: &Finding) -> bool {
-    finding.code == "SB142" || is_size_of_dir(finding) || PRODUCT_RULES.contains(&finding.code.as_str())
+    finding.code == Code::MissingExtension || is_size_of_dir(finding) || Code::is_any(&finding.code, &PRODUCT_RULES)
 }
 
 /// The places, as file and pointer, that the product refuses whatever its extensions are.
 pub fn refused(findings: &[Finding]) -> BTreeSet<(&str, &str)> {
-    let is_there = |finding: &&Finding| finding.is_error() && PRODUCT_RULES.contains(&finding.code.as_str());
+    let is_there = |finding: &&Finding| finding.is_error() && Code::is_any(&finding.code, &PRODUCT_RULES);
     findings.iter().filter(is_there).filter_map(at).collect()
 }
 
@@ -149,7 +160,7 @@ pub fn valid(objects: usize, findings: &[Finding]) -> usize {
 
 // For other drivers, SB027 means that a size is too small, and its note has the minimum.
 fn is_size_of_dir(finding: &Finding) -> bool {
-    finding.code == "SB027" && finding.note.is_none()
+    finding.code == Code::InvalidSize && finding.note.is_none()
 }
 
 fn last_step(finding: &Finding) -> &str {
@@ -172,7 +183,7 @@ fn part(finding: &Finding, info: &Info) -> Option<Finding> {
     let name = last_step(finding);
     let above = place.pointer.trim_start_matches('/').split('/').next().filter(|top| *top != name).unwrap_or_default();
     let (_, _, extension) = PARTS.iter().find(|(section, part, _)| *section == above && *part == name)?;
-    let is_part = matches!(finding.code.as_str(), "SB170" | "SB171");
+    let is_part = Code::is_any(&finding.code, &[Code::ProductLacksSection, Code::ProductLacksField]);
     (is_part && !info.extensions.contains(*extension))
         .then(|| absent(&format!("`{name}`"), extension, &[info.display_name()], Severity::Error).at(place.clone()))
 }

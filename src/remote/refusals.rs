@@ -19,13 +19,8 @@ use seedbed_kinds::network_acl::NetworkAcl;
 use seedbed_kinds::network_zone::NetworkZone;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{ClusterState, Declared, Desired, Finding, Key, MemberName, Object, Severity};
+use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity};
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange};
-
-/// The code of what Seedbed does not apply to LXD or Incus.
-const NOT_APPLIED: &str = "SB085";
-/// The code of a member whose state is unknown.
-pub const UNKNOWN_MEMBER: &str = "SB087";
 
 /// Findings for what this server cannot do, where the table of extensions does not tell.
 pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> {
@@ -37,7 +32,7 @@ pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> 
         if key.kind.as_str() == StoragePool::KIND && !drivers.is_empty() && !info.drivers.contains(driver) {
             let text = format!("{key}: {} on {} cannot use the driver `{driver}`", info.display_name(), info.name);
             findings.push(
-                Finding { place: Some(declared.place(&["driver"])), ..Finding::error("SB143", text) }
+                Finding { place: Some(declared.place(&["driver"])), ..Code::ServerCannotCreate.error(text) }
                     .helping(format!("it has {}; others need their tools on the host", listed(&drivers))),
             );
         }
@@ -52,7 +47,7 @@ pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> 
                 info.display_name()
             );
             findings.push(
-                Finding { place: Some(declared.place(&["name"])), ..Finding::error("SB143", text) }
+                Finding { place: Some(declared.place(&["name"])), ..Code::ServerCannotCreate.error(text) }
                     .helping("choose another name, or remove the interface"),
             );
         }
@@ -70,7 +65,7 @@ fn needed_extensions(key: &Key, declared: &Declared) -> impl Iterator<Item = (&'
 /// The finding for a declaration that Seedbed does not apply to this server.
 pub(crate) fn not_applied(key: &Key, declared: &Declared, info: &Info) -> Option<Finding> {
     let (server, spoken) = (info.display_name(), kinds::of(key).map_or("object", |kind| kind.words().spoken));
-    let refusal = |text: String| Finding::error(NOT_APPLIED, format!("{key}: {text}"));
+    let refusal = |text: String| Code::NotAppliedToLxd.error(format!("{key}: {text}"));
     let finding = match mapping::of(key) {
         _ if records::is_record(key) => refusal("Seedbed keeps its records in profiles of such names".to_owned()),
         Some(api) if api.is(Certificate::KIND) && declared.spec.text("type") == mapping::certificate::OF_MEMBER => {
@@ -110,7 +105,7 @@ pub(crate) fn unknown_members(
 pub(crate) fn unknown_member(member: &MemberName, doing: &str, snapshot: &ServerSnapshot) -> ApiError {
     let why = snapshot.unknown.get(member).map_or("", String::as_str);
     let text = format!("cannot {doing}: the state of the member {member} is unknown, because {why}");
-    let finding = Finding::error(UNKNOWN_MEMBER, text.clone()).helping("run the command again when the member answers");
+    let finding = Code::MemberStateUnknown.error(text.clone()).helping("run the command again when the member answers");
     ApiError::unavailable(text).with_findings(vec![finding])
 }
 
@@ -129,7 +124,8 @@ pub(crate) fn retyped(desired: &Desired, state: &ClusterState) -> Vec<Finding> {
 }
 
 fn fixed(key: &Key, field: &str, old: &str, new: &str) -> Finding {
-    Finding::error("SB061", format!("{key}: `{field}` cannot be changed from {old} to {new}"))
+    Code::ImpossibleChange
+        .error(format!("{key}: `{field}` cannot be changed from {old} to {new}"))
         .helping("declare another object, or delete this one and apply again")
 }
 
@@ -161,7 +157,7 @@ pub(crate) fn used_deletions(plan: &Plan, snapshot: &ServerSnapshot) -> Vec<(Key
 fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Option<Finding> {
     let note = |user: &str| {
         let text = format!("{key} is no longer declared, but stays: {user} uses it");
-        Finding { severity: Severity::Note, ..Finding::warning("SB071", text) }
+        Finding { severity: Severity::Note, ..Code::NotPruned.warning(text) }
     };
     if snapshot.own_certificate.as_ref() == Some(key) {
         return Some(note("this client"));
@@ -214,7 +210,7 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
     } else {
         return None;
     };
-    Some(Finding::error(NOT_APPLIED, format!("{key}: {text}")))
+    Some(Code::NotAppliedToLxd.error(format!("{key}: {text}")))
 }
 
 fn resizes_pool(change: &PlannedChange) -> bool {
@@ -255,6 +251,6 @@ fn dangling(change: &PlannedChange, desired: &Desired, state: &ClusterState) -> 
             Key::new(kind, name),
             field.path
         );
-        Some(Finding::error("SB062", text))
+        Some(Code::UnknownReference.error(text))
     })
 }

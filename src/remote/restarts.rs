@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
-use crate::records::inventory::{Inventory, RESTART_FAILED};
+use crate::records::inventory::Inventory;
 use seedbed_kinds::instance::{is_read_at_start_on_lxd, needs_restart, power};
 use seedbed_kinds::profile::is_heritable;
-use seedbed_model::{ClusterState, Key, Object};
+use seedbed_model::{ClusterState, Key, Object, ReasonCode};
 use seedbed_plan::{Action, Impact, Plan, PlannedChange};
 
 /// Names for each change the running instances that take it up only with a restart, and get none from the plan.
@@ -26,7 +26,7 @@ pub fn name_needed(plan: &mut Plan, state: &ClusterState) {
 
 /// Whether a failed restart has left an instance stopped.
 pub fn is_left_stopped(instance: &Object) -> bool {
-    instance.placements.values().any(|placement| placement.condition.reason == RESTART_FAILED)
+    instance.placements.values().any(|placement| placement.condition.reason == ReasonCode::RestartFailed)
 }
 
 /// Adds the restarts that an earlier apply has not got to.

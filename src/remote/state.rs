@@ -11,7 +11,7 @@ use seedbed_kinds::instance::Instance;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
     Assignment, ClusterState, Condition, ConditionState, Config, Generation, Key, LastSeen, Liveness, MemberName,
-    Object, Phase, Placement, PlacementPhase, PlacementPolicy, Revision, Spec, Timestamp,
+    Object, Phase, Placement, PlacementPhase, PlacementPolicy, ReasonCode, Revision, Spec, Timestamp,
 };
 
 /// Stands for a value that the server reports only as set.
@@ -83,7 +83,8 @@ fn generation(content: &Value) -> Generation {
 fn placement(config: Config, status: &Value, generation: Generation) -> Placement {
     let (phase, applied_generation, condition) = match status.as_str() {
         Some("Pending" | "Errored") => {
-            let condition = Condition::plain(ConditionState::Stalled, "NotCreated", Timestamp::default());
+            let condition =
+                Condition::plain(ConditionState::Stalled, ReasonCode::NotCreated.as_str(), Timestamp::default());
             (PlacementPhase::Pending, Generation(0), condition)
         }
         _ => (PlacementPhase::Created, generation, Condition::ready(Timestamp::default())),

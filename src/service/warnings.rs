@@ -16,7 +16,7 @@ use super::server::ServerCore;
 use seedbed_api::{ApiError, Warning, WarningPut, WarningStatus};
 use seedbed_kinds::records::warning_marks::{WarningMark, WarningMarks};
 use seedbed_kinds::{self as kinds, Scope};
-use seedbed_model::{Condition, ConditionState, Expect, MemberName, Object, ReadSet, Timestamp};
+use seedbed_model::{Condition, ConditionState, Expect, MemberName, Object, ReadSet, ReasonCode, Timestamp};
 
 /// The warnings at one moment.
 pub struct Warnings {
@@ -94,7 +94,7 @@ impl Warnings {
         let severity = match condition.state {
             ConditionState::Stalled | ConditionState::Offline => "high",
             ConditionState::Drifted => "moderate",
-            _ if condition.reason == Condition::RESTART_NEEDED => "low",
+            _ if condition.reason == ReasonCode::RestartNeeded => "low",
             ConditionState::Ready | ConditionState::Reconciling => return,
         };
         let digest = Sha256::digest(format!("{} {member} {}", object.key, condition.reason));

@@ -7,10 +7,8 @@ use super::loader::Loader;
 use super::unread::Unread;
 use seedbed_api::{ApiError, ApplyReply, ApplyRequest};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{Desired, Finding, Generation, MemberName, Origin, SyncPolicy, Timestamp, plural};
-use seedbed_plan::{HELD, NOT_PRUNED};
+use seedbed_model::{Code, Desired, Finding, Generation, MemberName, Origin, SyncPolicy, Timestamp, plural};
 use seedbed_service::peers::request_origin;
-use seedbed_service::plans::adoption::NOT_ADOPTED;
 use seedbed_service::target::StoreTarget;
 use seedbed_service::{ServerCore, rfc3339};
 use seedbed_sync::round::{ReadySet, RoundError as _, Unfit, prepare, set_name};
@@ -67,11 +65,12 @@ impl Round<'_> {
                 return (verdict, status, None);
             }
         };
-        let count = |code: &str, words: &str| match reply.notes.iter().filter(|note| note.code == code).count() {
+        let count = |code: Code, words: &str| match reply.notes.iter().filter(|note| note.code == code).count() {
             0 => String::new(),
             count => format!("; {count} {words}"),
         };
-        let message = format!("{name} is in force{}{}", count(NOT_PRUNED, "not pruned"), count(HELD, "held"));
+        let message =
+            format!("{name} is in force{}{}", count(Code::NotPruned, "not pruned"), count(Code::Held, "held"));
         // A repeated round that has changed nothing is not a new success.
         let is_again = is_open(&status) && reply.revision.is_none() && status.message == message;
         let status = SourceStatus {
@@ -82,7 +81,7 @@ impl Round<'_> {
             ..status.state(SourceState::Ready, Reason::Applied, &message, now)
         };
         // The cluster has found every object that the files name without declaring it.
-        findings.retain(|finding| finding.code != "SB113");
+        findings.retain(|finding| finding.code != Code::UndeclaredReference);
         (Verdict::Good, with_findings(status, reply.notes.into_iter().chain(findings).collect()), Some(request.desired))
     }
 
@@ -157,7 +156,7 @@ impl Round<'_> {
             if is_movable {
                 let keys: Vec<&str> = declared.here.keys().map(String::as_str).collect();
                 let text = format!("{key} has member-specific keys without a member: {}", keys.join(", "));
-                let finding = Finding::error("SB015", text).at(declared.at.clone());
+                let finding = Code::MemberKeyShared.error(text).at(declared.at.clone());
                 findings
                     .push(finding.helping(
                         "the leader reads repositories, and any member may lead: write them under `members:`",
@@ -174,7 +173,7 @@ impl Round<'_> {
 
 /// Whether the last round has left objects that are on hold, not adopted or could not be pruned: a later round may finish them.
 pub fn is_open(status: &SourceStatus) -> bool {
-    status.findings.iter().any(|finding| [NOT_PRUNED, HELD, NOT_ADOPTED].contains(&finding.code.as_str()))
+    status.findings.iter().any(|finding| Code::is_any(&finding.code, &[Code::NotPruned, Code::Held, Code::NotAdopted]))
 }
 
 #[expect(

@@ -8,7 +8,7 @@ use std::time::Duration;
 use rustix::process::Signal;
 
 use seedbed_linux::Bounds;
-use seedbed_model::{Finding, Place};
+use seedbed_model::{Code, Finding, Place};
 
 /// The exit code of a program that has met a bug.
 const BUG: i32 = 70;
@@ -92,7 +92,7 @@ impl Unread {
 
     /// The same as a finding.
     pub fn finding(&self) -> Finding {
-        let finding = Finding::error("SB197", self.to_string());
+        let finding = Code::UnparsedSet.error(self.to_string());
         match &self.path {
             Some(path) => finding.at(Place::of_file(path)),
             None => finding,

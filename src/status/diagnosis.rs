@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Cell, DisplayTime, Row, State, StatusView};
-use seedbed_model::{Condition, MemberName, Phase, Revision, natural_order, plural, some_members};
+use seedbed_model::{MemberName, Phase, ReasonCode, Revision, natural_order, plural, some_members};
 
 /// When more members than this report one reason for an object, only the message of the first is shown.
 const ALIKE_MAX: usize = 5;
@@ -52,7 +52,7 @@ impl StatusView {
     /// The same without drift that members have repaired.
     #[doc(hidden)]
     pub fn open_faults(&self, display_time: &DisplayTime) -> Vec<String> {
-        self.faults_of(display_time, &|cell| cell.reason != Condition::RESTORED)
+        self.faults_of(display_time, &|cell| cell.reason != ReasonCode::Restored)
     }
 
     fn faults_of(&self, display_time: &DisplayTime, counts: &dyn Fn(&Cell) -> bool) -> Vec<String> {
@@ -176,7 +176,7 @@ impl Cell {
     /// What a firewall drops of a network's traffic, and the commands that open it.
     #[doc(hidden)]
     pub fn firewall(&self) -> Option<(&str, Vec<&str>)> {
-        let parts = self.message.split_once("; to open it: ").filter(|_| self.reason == Condition::FIREWALL_DROPS);
+        let parts = self.message.split_once("; to open it: ").filter(|_| self.reason == ReasonCode::FirewallDrops);
         parts.map(|(message, commands)| (message, commands.split(" && ").collect()))
     }
 }

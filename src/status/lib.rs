@@ -14,7 +14,7 @@ use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::{self as kinds, Export};
 use seedbed_model::{
     Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, Outdated, Phase, PlacementPolicy,
-    Revision, Timestamp, natural_order,
+    ReasonCode, Revision, Timestamp, natural_order,
 };
 use seedbed_plan::RolloutProgress;
 
@@ -229,7 +229,7 @@ impl Row {
         for cell in self.cells.values_mut().filter(|cell| cell.is_settled) {
             cell.is_settled = false;
             if cell.state != State::Offline {
-                (cell.state, cell.reason, cell.message) = (state, "FollowUp".to_owned(), message.to_owned());
+                (cell.state, cell.reason, cell.message) = (state, ReasonCode::FollowUp.to_string(), message.to_owned());
             }
         }
         Self { is_converged: false, ..self }

@@ -6,7 +6,7 @@ use super::tracker::Verdict;
 use super::tree::{Digest, Tree};
 use seedbed_api::ApiError;
 use seedbed_client::ClientError;
-use seedbed_model::{Desired, Finding};
+use seedbed_model::{Code, Desired, Finding};
 
 /// A set that may be applied.
 pub struct ReadySet {
@@ -71,7 +71,7 @@ impl RoundError for ClientError {
 fn verdict_of(status: u16, findings: &[Finding]) -> Verdict {
     // An object that is being removed can be created again when it is gone.
     let mut errors = findings.iter().filter(|finding| finding.is_error()).peekable();
-    let is_passing = errors.peek().is_some() && errors.all(|finding| finding.code == "SB066");
+    let is_passing = errors.peek().is_some() && errors.all(|finding| finding.code == Code::BeingRemoved);
     match status {
         400 if is_passing => Verdict::Later,
         401 | 403 if findings.is_empty() => Verdict::Later,

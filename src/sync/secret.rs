@@ -17,7 +17,7 @@ use seedbed_kinds::source::{SourceKind, access};
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{self as kinds, directives, secrets, server};
 use seedbed_manifest::{SecretReference, open_regular, open_regular_below, read_at_most};
-use seedbed_model::{Config, Declared, Desired, Finding, Key};
+use seedbed_model::{Code, Config, Declared, Desired, Finding, Key};
 
 /// Size limit of a secret. A longer file is a mistake.
 const SECRET_BYTES_MAX: u64 = 64 << 10;
@@ -93,7 +93,7 @@ pub async fn resolve(desired: &mut Desired, resolver: &Resolver<'_>) -> Vec<Find
             }
             Err(why) => {
                 let text = format!("cannot resolve the secret of `{}`: {why}", server::TRUST_PASSWORD);
-                findings.push(Finding::error("SB193", text).at(at));
+                findings.push(Code::UnreadableSecret.error(text).at(at));
             }
         }
     }
@@ -119,7 +119,8 @@ async fn resolve_values(
         match &known[value.as_str()] {
             Ok(secret) => secret.clone_into(value),
             Err(why) => findings.push(
-                Finding::error("SB193", format!("cannot resolve the secret of `{name}` of {key}: {why}"))
+                Code::UnreadableSecret
+                    .error(format!("cannot resolve the secret of `{name}` of {key}: {why}"))
                     .at(declared.at.clone())
                     .helping(format!("if the value is no reference, write: text:{value}")),
             ),
@@ -133,12 +134,12 @@ async fn resolve_values(
 fn refused_reference(key: &Key, name: &str, is_secret: bool) -> Finding {
     if is_secret || key_table::is_secret_key(name) {
         let text = format!("`{name}` of {key} cannot be a reference: the cluster would store the secret as plain text");
-        return Finding::error("SB192", text).helping(format!(
+        return Code::ReferenceNotAllowed.error(text).helping(format!(
             "references are for `{}` and for the values of instances and profiles",
             server::TRUST_PASSWORD
         ));
     }
-    Finding::warning("SB192", format!("`{name}` of {key} is not a secret: the reference is used as plain text"))
+    Code::ReferenceNotAllowed.warning(format!("`{name}` of {key} is not a secret: the reference is used as plain text"))
 }
 
 /// The secret of one reference. The error never contains it.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::tree::{RawSource, Tree};
 use seedbed_manifest::{self as manifest, Layers, Loaded, Options, Source, Variables};
-use seedbed_model::Finding;
+use seedbed_model::{Code, Finding};
 
 /// How the roots of a tree are combined into one set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,7 +34,7 @@ pub fn load_with_progress(roots: Vec<Vec<RawSource>>, recipe: &Recipe, on_progre
     let mut loaded = manifest::load_layers_with_progress(&layers, &Options::default(), on_progress);
     loaded.findings.splice(0..0, findings);
     if loaded.is_usable() && loaded.desired.objects.is_empty() {
-        let finding = Finding::error("SB003", "the manifests declare nothing at all");
+        let finding = Code::NoManifest.error("the manifests declare nothing at all");
         loaded.findings.push(finding.helping("an empty set never deletes everything"));
     }
     loaded

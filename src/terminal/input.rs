@@ -6,7 +6,7 @@ use super::layers::LayerArgs;
 use super::screen::{Palette, Screen};
 use seedbed_manifest::{self as manifest, Dialect, Layers, Loaded, Options, Source, Sources, Variables};
 pub use seedbed_model::plural;
-use seedbed_model::{Finding, Severity, Timestamp};
+use seedbed_model::{Code, Finding, Severity, Timestamp};
 
 /// Manifests that were read, and what they declare.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub struct Reading {
 
 /// Findings that only make sense without a cluster. A cluster knows whether a name exists, and its manifests are for
 /// Seedbed.
-const FOR_FILES_ALONE: [&str; 2] = ["SB113", "SB175"];
+const FOR_FILES_ALONE: [Code; 2] = [Code::UndeclaredReference, Code::TwoProducts];
 
 impl Input {
     /// Reads and validates, even if there is nothing to read.
@@ -132,7 +132,7 @@ impl Input {
     }
 
     fn valid(mut input: Self, paths: &[String], screen: Screen) -> Result<Self, Failure> {
-        input.loaded.findings.retain(|finding| !FOR_FILES_ALONE.contains(&finding.code.as_str()));
+        input.loaded.findings.retain(|finding| !Code::is_any(&finding.code, &FOR_FILES_ALONE));
         let findings = &input.loaded.findings;
         if !findings.is_empty() && (!screen.is_quiet || !input.loaded.is_usable()) {
             screen.print_talk(&input.render(screen.talk));

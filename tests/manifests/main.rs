@@ -161,19 +161,6 @@ fn invalid_manifests_give_the_findings_that_stand_beside_them() {
     }
 }
 
-#[test]
-fn every_code_that_the_source_uses_is_explained() {
-    let mut unexplained = Vec::new();
-    for file in rust_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
-        let text = fs::read_to_string(&file).expect("a source file");
-        let codes = text.match_indices("\"SB").map(|(at, _)| &text[at + 1..]);
-        let codes = codes.filter(|rest| rest.get(2..5).is_some_and(|digits| digits.parse::<u16>().is_ok()));
-        let unknown = codes.map(|rest| &rest[..5]).filter(|code| *code != "SB999" && find(code).is_none());
-        unexplained.extend(unknown.map(|code| format!("{code} in {}", file.display())));
-    }
-    assert!(unexplained.is_empty(), "add these to src/manifest/lint/codes.rs: {unexplained:#?}");
-}
-
 /// What no file shows by itself, and the text in the tests that holds it instead.
 const NOT_IN_FILES: [(&str, &str); 48] = [
     // Only the stored objects show these.
@@ -251,7 +238,11 @@ fn every_rule_has_a_case_or_is_known_to_need_the_stored_state() {
         );
         if let Some((code, folder)) = place {
             let files = rust_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder));
-            let names_it = |file: &PathBuf| fs::read_to_string(file).expect("a source file").contains(*code);
+            let variant = format!("Code::{:?}", seedbed_model::Code::parse(code).expect("a code"));
+            let names_it = |file: &PathBuf| {
+                let text = fs::read_to_string(file).expect("a source file");
+                text.contains(*code) || text.contains(&variant)
+            };
             assert!(files.iter().any(names_it), "{code} is not found in {folder}");
         }
     }

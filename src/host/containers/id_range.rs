@@ -6,6 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::HostError;
+use seedbed_model::ReasonCode;
 
 /// Numbers of users and, the same ones, of groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -72,7 +73,7 @@ impl IdRange {
 
     /// The refusal of one container more than the machine has numbers for.
     pub fn exhausted(doing: &str) -> HostError {
-        HostError::lasting(doing, "NoIds", "all numbers for the users of containers are taken").hinting(
+        HostError::permanent(doing, ReasonCode::NoIds, "all numbers for the users of containers are taken").hinting(
             "give root more of them in /etc/subuid and /etc/subgid (`seedbed doctor` shows how), or remove containers",
         )
     }

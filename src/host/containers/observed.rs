@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::id_range::IdRange;
 use crate::{HostError, Link, VolumeId};
-use seedbed_model::Revision;
+use seedbed_model::{ReasonCode, Revision};
 
 /// What runs containers on a machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -171,7 +171,9 @@ impl ContainerMedium {
     pub fn refuse(&self, doing: impl Into<String>) -> Result<(), HostError> {
         match self {
             Self::Ours => Ok(()),
-            Self::Foreign { what, hint } => Err(HostError::lasting(doing, "ContainerTaken", what).hinting(hint)),
+            Self::Foreign { what, hint } => {
+                Err(HostError::permanent(doing, ReasonCode::ContainerTaken, what).hinting(hint))
+            }
         }
     }
 }

@@ -11,6 +11,7 @@ use tokio::time::timeout;
 use super::bad_archive;
 use crate::archive::{self, ArchiveError, EntryKind};
 use crate::{ByteStream, Host, HostError};
+use seedbed_model::ReasonCode;
 
 const CHUNK_BYTES: usize = 256 << 10;
 /// After this pause whoever sends a file counts as gone.
@@ -124,7 +125,7 @@ impl BackupFiles {
     }
 
     fn failure(&self, verb: &str, cause: &io::Error) -> HostError {
-        HostError::passing(format!("{verb} a backup in `{}`", self.dir.display()), "IoFailed", cause)
+        HostError::transient(format!("{verb} a backup in `{}`", self.dir.display()), ReasonCode::IoFailed, cause)
     }
 }
 

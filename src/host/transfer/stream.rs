@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::{BackupFiles, RemoteVolume, StreamFormat, Transfer, VolumeExport, VolumeImport, VolumePart};
 use crate::archive::Section;
 use crate::{ByteStream, DesiredVolume, Host, HostError, StepContext};
-use seedbed_model::{Key, Revision};
+use seedbed_model::{Key, ReasonCode, Revision};
 
 const VOLUME: &str = "volume";
 const HEAD_BYTES_MAX: u64 = 1 << 20;
@@ -44,7 +44,7 @@ pub async fn send_to_member(
 ) -> Result<ByteStream, HostError> {
     let doing = format!("send the volume `{}`", volume.id);
     let Some(observed) = host.volumes.observe(volume).await?.filter(|observed| observed.is_made) else {
-        return Err(HostError::lasting(doing, "VolumeMissing", "it is not on this member"));
+        return Err(HostError::permanent(doing, ReasonCode::VolumeMissing, "it is not on this member"));
     };
     let snapshots = observed.snapshots.iter().filter(|_| part == VolumePart::WithSnapshots);
     let snapshots = snapshots.map(|name| Section::snapshot(format!("snapshots/{name}"), name));
@@ -59,7 +59,8 @@ pub async fn send_to_member(
     };
     let export = VolumeExport { sections, must_be_unused, ..VolumeExport::default() };
     let archive = host.volumes.send(volume, export, format).await?;
-    let line = serde_json::to_string(&head).map_err(|cause| HostError::lasting(doing, "InvalidName", cause))?;
+    let line =
+        serde_json::to_string(&head).map_err(|cause| HostError::permanent(doing, ReasonCode::InvalidName, cause))?;
     Ok(Box::pin(Cursor::new(line + "\n").chain(archive)))
 }
 
@@ -95,7 +96,9 @@ async fn from_member(
     volume: &RemoteVolume,
     accepts: StreamFormat,
 ) -> Result<(VolumeImport, (StreamFormat, ByteStream)), HostError> {
-    let broken = |cause: String| HostError::passing(format!("get the files of {}", volume.of), "TransferBroken", cause);
+    let broken = |cause: String| {
+        HostError::transient(format!("get the files of {}", volume.of), ReasonCode::TransferBroken, cause)
+    };
     let mut stream = BufReader::new(host.volume_peers.open_accepting(volume, accepts).await?);
     let mut line = String::new();
     let read = timeout(HEAD_TIME_MAX, (&mut stream).take(HEAD_BYTES_MAX).read_line(&mut line)).await;

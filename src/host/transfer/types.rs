@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::archive::{Compressor, Section};
 use crate::{ByteStream, HostError, HostFuture, ImageMetadata, NoSource};
-use seedbed_model::{Key, Revision};
+use seedbed_model::{Key, ReasonCode, Revision};
 
 /// Where the files of a volume come from when they are not on its machine. Such a volume is never made in another way.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,7 +88,7 @@ pub trait VolumePeers: Send + Sync {
 impl VolumePeers for NoSource {
     fn open<'a>(&'a self, volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream> {
         let doing = format!("get the files of {}", volume.of);
-        Box::pin(async move { Err(HostError::passing(doing, "SourceMissing", "there is no other member")) })
+        Box::pin(async move { Err(HostError::transient(doing, ReasonCode::SourceMissing, "there is no other member")) })
     }
 }
 
@@ -120,7 +120,8 @@ pub struct VolumeImport {
 
 /// The refusal of an archive.
 pub fn bad_archive(cause: impl fmt::Display) -> HostError {
-    HostError::lasting("unpack the archive", "BadArchive", cause).hinting("export it again where it came from")
+    HostError::permanent("unpack the archive", ReasonCode::BadArchive, cause)
+        .hinting("export it again where it came from")
 }
 
 impl fmt::Display for Transfer {

@@ -10,7 +10,7 @@ use super::registry::{
     Export, Handling, KindNames, MemberAddress, Need, ObjectChange, Problem, Prune, Resource, Routes, UnknownFields,
     lenient,
 };
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy, is_sha256_hex};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, is_sha256_hex};
 
 /// The kind.
 pub struct Certificate;
@@ -81,11 +81,11 @@ impl Resource for Certificate {
         let mut problems = Vec::new();
         if !is_sha256_hex(&key.name) {
             let text = format!("`{}` is no fingerprint: 64 hexadecimal digits name a certificate", key.name);
-            problems.push(Problem::at_value("SB018", &["name"], text));
+            problems.push(Problem::in_value(Code::InvalidName, &["name"], text));
         }
         if !spec.projects.is_empty() && !spec.restricted {
             let text = "`projects` has no effect without `restricted: true`";
-            problems.push(Problem::at_key("SB023", &["projects"], text).as_warning());
+            problems.push(Problem::in_key(Code::IdleRestriction, &["projects"], text).as_warning());
         }
         problems
     }

@@ -14,7 +14,7 @@ use super::registry::{
     CellFormat, Column, Handling, KindNames, Problem, Resource, Routes, Spot, Texts, UnknownFields, lenient,
 };
 use super::tables::value;
-use seedbed_model::{Config, Finding, Key, MemberName, Object, PlacementPolicy, Spec};
+use seedbed_model::{Code, Config, Finding, Key, MemberName, Object, PlacementPolicy, Spec};
 
 /// The kind.
 pub struct ClusterGroup;
@@ -87,11 +87,11 @@ impl Resource for ClusterGroup {
         };
         let name = |fault| {
             let text = format!("`{}` cannot name a cluster group: {fault}", key.name);
-            Problem::at_value("SB018", &["name"], text)
+            Problem::in_value(Code::InvalidName, &["name"], text)
         };
         let member = |(index, name): (usize, &String)| {
             let text = format!("`{name}` cannot name a member: {}", value::member_name_fault(name)?);
-            Some(Problem::at_value("SB018", &["members", &index.to_string()], text))
+            Some(Problem::in_value(Code::InvalidName, &["members", &index.to_string()], text))
         };
         fault.map(name).into_iter().chain(spec.members.iter().enumerate().filter_map(member)).collect()
     }
@@ -103,7 +103,7 @@ impl Resource for ClusterGroup {
         let is_unknown = |name: &str| object.has_kind(Key::MEMBER) && !object.has_other(&Key::new(Key::MEMBER, name));
         let finding = |(index, name): (usize, &str)| {
             let text = format!("`cluster.members` has no member `{name}`");
-            Finding::warning("SB062", text).at(object.place(&["members", &index.to_string()], Spot::Value))
+            Code::UnknownReference.warning(text).at(object.place(&["members", &index.to_string()], Spot::Value))
         };
         names.filter(|(_, name)| is_unknown(name)).map(finding).collect()
     }

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::declared_object::DeclaredObject;
 use crate::registry::Spot;
 use seedbed_host::Family;
-use seedbed_model::{Finding, Key};
+use seedbed_model::{Code, Finding, Key};
 
 /// Addresses of devices outside of the subnet of their network. LXD refuses them: `Device IP address "…" not within network
 /// "…" subnet`.
@@ -27,7 +27,7 @@ pub fn lint(object: &dyn DeclaredObject) -> Vec<Finding> {
                 let message =
                     format!("`{address}` of the device `{device}` is outside of the subnet of network/{name}");
                 let finding =
-                    Finding::error("SB115", message).at(object.place(&["devices", device, field], Spot::Value));
+                    Code::OutsideSubnet.error(message).at(object.place(&["devices", device, field], Spot::Value));
                 findings.push(finding.with(place, "the subnet"));
             }
         }

@@ -13,7 +13,7 @@ use crate::custom_volume::VolumeName;
 use crate::registry::check::wrong_value;
 use crate::registry::{Need, Problem};
 use crate::tables::key_table;
-use seedbed_model::{Config, Key, ProjectName};
+use seedbed_model::{Code, Config, Key, ProjectName};
 
 pub use lint::lint;
 
@@ -84,7 +84,7 @@ fn check_one(name: &str, config: &Config) -> Vec<Problem> {
     };
     if !TYPES.contains(&kind) {
         let text = format!("device `{name}` has the unknown type `{kind}`");
-        let problem = Problem::at_value("SB022", &["devices", name, "type"], text);
+        let problem = Problem::in_value(Code::InvalidDevice, &["devices", name, "type"], text);
         return vec![match key_table::nearest(kind, TYPES.into_iter()) {
             Some(meant) => problem.noting(format!("did you mean `{meant}`?")),
             None => problem.helping(format!("types are: {}", TYPES.join(", "))),
@@ -116,7 +116,7 @@ fn check_paths(devices: &BTreeMap<String, Config>) -> Vec<Problem> {
         };
         let two = if path == "/" { "two root disks" } else { "two disks in one place" };
         let text = format!("{two}: `{first}` and `{name}` both have the path `{path}`");
-        problems.push(Problem::at_value("SB022", &["devices", name, "path"], text));
+        problems.push(Problem::in_value(Code::InvalidDevice, &["devices", name, "path"], text));
     }
     problems
 }
@@ -170,8 +170,8 @@ fn key_problem(
     let Some(info) = key_table::lookup_any(entities, key) else {
         let variant = config.value("nictype").or_else(|| config.value("gputype"));
         let spoken = variant.map_or_else(|| kind.to_owned(), |variant| format!("{variant} {kind}"));
-        let problem = Problem::at_key(
-            "SB014",
+        let problem = Problem::in_key(
+            Code::UnknownKey,
             &path,
             format!("unknown key `{key}` for {} device", seedbed_model::with_article(&spoken)),
         );
@@ -216,7 +216,7 @@ fn nic(name: &str, config: &Config) -> Vec<Problem> {
     match config.value("nictype") {
         None => {
             let text = format!("device `{name}` needs `network`, the name of a managed network, or `nictype`");
-            vec![Problem::at_value("SB022", &["devices", name], text)]
+            vec![Problem::in_value(Code::InvalidDevice, &["devices", name], text)]
         }
         Some(variant) if !NIC_TYPES.contains(&variant) => vec![unknown_variant(name, "nictype", variant, &NIC_TYPES)],
         Some("bridged" | "macvlan" | "sriov" | "physical" | "ipvlan") => missing(name, config, &["parent"]),
@@ -236,7 +236,7 @@ fn conflict(name: &str, keys: &[&str]) -> Option<Problem> {
     let key = keys.first()?;
     let text = format!("device `{name}`: Cannot use \"{key}\" property in conjunction with \"network\" property");
     let all = keys.iter().map(|key| format!("`{key}`")).collect::<Vec<_>>().join(" and ");
-    let problem = Problem::at_key("SB022", &["devices", name, key], text);
+    let problem = Problem::in_key(Code::InvalidDevice, &["devices", name, key], text);
     Some(problem.helping(format!("the network decides: leave {all} out, or leave `network` out")))
 }
 
@@ -246,14 +246,14 @@ fn disk(name: &str, config: &Config) -> Vec<Problem> {
     let mut problems = rules::disk(name, config);
     if is_root && has("source") {
         let text = format!("device `{name}`: a root disk (path `/`) takes `pool`, but no `source`");
-        problems.push(Problem::at_key("SB022", &["devices", name, "source"], text));
+        problems.push(Problem::in_key(Code::InvalidDevice, &["devices", name, "source"], text));
     }
     if is_root && !has("pool") {
         problems.extend(missing(name, config, &["pool"]));
     }
     if !is_root && !has("source") && !has("pool") {
         let text = format!("device `{name}` needs `source` or `pool`");
-        problems.push(Problem::at_value("SB022", &["devices", name], text));
+        problems.push(Problem::in_value(Code::InvalidDevice, &["devices", name], text));
     }
     problems
 }
@@ -262,7 +262,7 @@ fn missing(name: &str, config: &Config, keys: &[&str]) -> Vec<Problem> {
     let absent = keys.iter().filter(|key| config.value(key).is_none());
     let problem = |key: &&str| {
         let text = format!("device `{name}` needs `{key}`");
-        let problem = Problem::at_value("SB022", &["devices", name], text);
+        let problem = Problem::in_value(Code::InvalidDevice, &["devices", name], text);
         // A template has left the value empty.
         if config.contains_key(*key) { problem.noting(format!("its `{key}` has no value")) } else { problem }
     };
@@ -271,7 +271,7 @@ fn missing(name: &str, config: &Config, keys: &[&str]) -> Vec<Problem> {
 
 fn unknown_variant(name: &str, key: &str, variant: &str, known: &[&'static str]) -> Problem {
     let text = format!("device `{name}` has the unknown {key} `{variant}`");
-    let problem = Problem::at_value("SB022", &["devices", name, key], text);
+    let problem = Problem::in_value(Code::InvalidDevice, &["devices", name, key], text);
     match key_table::nearest(variant, known.iter().copied()) {
         Some(meant) => problem.noting(format!("did you mean `{meant}`?")),
         None => problem.helping(format!("valid: {}", known.join(", "))),

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use crate::registry::Problem;
 use crate::tables::value::read_bool;
 use seedbed_host::{Protocol, ProxyAddress};
-use seedbed_model::Config;
+use seedbed_model::{Code, Config};
 
 struct Sides<'a> {
     name: &'a str,
@@ -33,7 +33,7 @@ impl Sides<'_> {
     }
 
     fn at(&self, key: &str, text: String) -> Problem {
-        Problem::at_value("SB022", &["devices", self.name, key], text)
+        Problem::in_value(Code::InvalidDevice, &["devices", self.name, key], text)
     }
 
     // Each port is forwarded to the one at the same position, or all ports to a single one.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::registry::Problem;
 use crate::tables::value::read_bool;
-use seedbed_model::Config;
+use seedbed_model::{Code, Config};
 
 /// The problem with the name of a device.
 pub fn name(name: &str) -> Option<Problem> {
@@ -17,14 +17,14 @@ pub fn name(name: &str) -> Option<Problem> {
         _ if !name.bytes().all(is_known) => "only letters, digits and / . - : _ are allowed",
         _ => return None,
     };
-    Some(Problem::at_key("SB018", &["devices", name], format!("`{name}` cannot name a device: {fault}")))
+    Some(Problem::in_key(Code::InvalidName, &["devices", name], format!("`{name}` cannot name a device: {fault}")))
 }
 
 /// Conflicts between the keys of a disk.
 pub fn disk(name: &str, config: &Config) -> Vec<Problem> {
     let has = |key: &str| config.value(key).is_some();
     let is_root = config.value("path") == Some("/");
-    let at = |key: &str, text: String| Problem::at_key("SB022", &["devices", name, key], text);
+    let at = |key: &str, text: String| Problem::in_key(Code::InvalidDevice, &["devices", name, key], text);
     let mut problems: Vec<Problem> = source(config).map(|text| at("source", text)).into_iter().collect();
     if !is_root {
         let of_root = config.keys().filter(|key| matches!(key.as_str(), "size" | "size.state"));
@@ -72,11 +72,11 @@ pub fn unix(name: &str, config: &Config) -> Option<Problem> {
     match (config.value("source"), config.value("path")) {
         (None, None) => {
             let text = format!("device `{name}` needs `source` or `path`");
-            Some(Problem::at_value("SB022", &["devices", name], text))
+            Some(Problem::in_value(Code::InvalidDevice, &["devices", name], text))
         }
         (Some(source), _) if !source.starts_with("/dev/") => {
             let text = format!("the source `{source}` is no device: it must be below /dev");
-            Some(Problem::at_value("SB022", &["devices", name, "source"], text))
+            Some(Problem::in_value(Code::InvalidDevice, &["devices", name, "source"], text))
         }
         _ => None,
     }
@@ -92,13 +92,13 @@ pub fn gpu(name: &str, config: &Config) -> Vec<Problem> {
     if by_place.len() > 1 || !by_place.is_empty() && !by_kind.is_empty() {
         let all = [by_place, by_kind].concat();
         let text = format!("device `{name}`: {} all select the GPU: keep one", all.join(" and "));
-        problems.push(Problem::at_key("SB022", &["devices", name, all[0]], text));
+        problems.push(Problem::in_key(Code::InvalidDevice, &["devices", name, all[0]], text));
     }
     if config.value("gputype") == Some("mig") {
         let by_number = given(&["mig.gi", "mig.ci"]);
         let fits = if config.value("mig.uuid").is_some() { by_number.is_empty() } else { by_number.len() == 2 };
         let text = format!("device `{name}` needs `mig.uuid`, or both `mig.gi` and `mig.ci`");
-        problems.extend((!fits).then(|| Problem::at_value("SB022", &["devices", name], text)));
+        problems.extend((!fits).then(|| Problem::in_value(Code::InvalidDevice, &["devices", name], text)));
     }
     problems
 }
@@ -110,7 +110,7 @@ pub fn routed(name: &str, config: &Config) -> Vec<Problem> {
         pairs.into_iter().filter(|(routes, address)| config.value(routes).is_some() && config.value(address).is_none());
     let problem = |(routes, address): (&str, &str)| {
         let text = format!("`{routes}` needs `{address}`: they lead to it");
-        Problem::at_key("SB022", &["devices", name, routes], text)
+        Problem::in_key(Code::InvalidDevice, &["devices", name, routes], text)
     };
     without_address.map(problem).collect()
 }
@@ -124,7 +124,7 @@ pub fn interface_names(devices: &BTreeMap<String, Config>) -> Vec<Problem> {
         match seen.get(name) {
             Some(first) => {
                 let text = format!("two interfaces with one name: `{first}` and `{device}` are both `{name}`");
-                problems.push(Problem::at_value("SB022", &["devices", device, "name"], text));
+                problems.push(Problem::in_value(Code::InvalidDevice, &["devices", device, "name"], text));
             }
             None => drop(seen.insert(name, device)),
         }

@@ -6,7 +6,7 @@ use super::low_level;
 use crate::registry::Problem;
 use crate::tables::capability;
 use crate::unsupported::{self as table, ConfigMap};
-use seedbed_model::Config;
+use seedbed_model::{Code, Config};
 
 /// What every variable of a container is called: `environment.LANG`.
 pub const ENVIRONMENT: &str = "environment.";
@@ -26,7 +26,7 @@ const DEVICE: ConfigMap<'_> = ("device", &[]);
 
 /// All that is refused. No message contains the value of a variable, which may be secret.
 pub fn unsupported(config: &Config, devices: &BTreeMap<String, Config>) -> Vec<Problem> {
-    let at = |name: &str, text: String| Problem::at_value("SB032", &["config", name], text);
+    let at = |name: &str, text: String| Problem::in_value(Code::UnsupportedInInstance, &["config", name], text);
     let mut problems = table::refused(INSTANCE, config, &["config"]);
     for (name, value) in config.iter() {
         problems
@@ -89,7 +89,7 @@ fn of_device(name: &str, device: &Config) -> Vec<Problem> {
     let maps = [DEVICE].into_iter().chain(map_of(device));
     let refused = maps.flat_map(|map| table::refused(map, device, &["devices", name]));
     let fault = Some(device).filter(|device| device.value("type") == Some("disk")).and_then(of_disk);
-    let fault = fault.map(|(key, text)| Problem::at_value("SB032", &["devices", name, key], text));
+    let fault = fault.map(|(key, text)| Problem::in_value(Code::UnsupportedInInstance, &["devices", name, key], text));
     refused.chain(fault).map(|it| Problem { message: format!("device `{name}`: {}", it.message), ..it }).collect()
 }
 

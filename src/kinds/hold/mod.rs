@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::registry::{Handling, KindNames, Problem, Resource, UnknownFields, lenient};
-use seedbed_model::{Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
+use seedbed_model::{Code, Config, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp};
 
 /// The kind.
 pub struct Hold;
@@ -94,10 +94,10 @@ impl Resource for Hold {
 
     fn check(&self, key: &Key, spec: &HoldSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
         match spec.key.parse::<Key>() {
-            Err(error) => vec![Problem::at_value("SB020", &["key"], error.to_string())],
+            Err(error) => vec![Problem::in_value(Code::InvalidServerValue, &["key"], error.to_string())],
             Ok(held) if name_of(&held) != key.name => {
                 let text = format!("the hold on {held} is named `{}`", name_of(&held));
-                vec![Problem::at_value("SB020", &["name"], text)]
+                vec![Problem::in_value(Code::InvalidServerValue, &["name"], text)]
             }
             Ok(_) => Vec::new(),
         }

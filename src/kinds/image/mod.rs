@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use super::image_spec::alias_fault;
 use super::registry::{AnyActuator, Export, Handling, KindNames, Problem, Prune, Resource, Routes, Scope};
 use seedbed_host::Fingerprint;
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
 
 pub use super::image_spec::{ImageSpec, NoImage, PREFIX_MIN, by_fingerprint, expected, find};
 
@@ -45,11 +45,11 @@ impl Resource for Image {
     fn check(&self, key: &Key, spec: &ImageSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
         let mut problems = Vec::new();
         if let Err(cause) = key.name.parse::<Fingerprint>() {
-            problems.push(Problem::at_value("SB018", &["name"], cause.to_string()));
+            problems.push(Problem::in_value(Code::InvalidName, &["name"], cause.to_string()));
         }
         let faulty = spec.aliases.keys().filter_map(|alias| Some((alias, alias_fault(alias)?)));
         problems.extend(faulty.map(|(alias, fault)| {
-            Problem::at_key("SB018", &["aliases", alias], format!("`{alias}` cannot name an image: {fault}"))
+            Problem::in_key(Code::InvalidName, &["aliases", alias], format!("`{alias}` cannot name an image: {fault}"))
         }));
         problems
     }

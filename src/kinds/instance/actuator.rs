@@ -16,13 +16,13 @@ use crate::device::unsupported::without_effect;
 use crate::never_created::observe_volume;
 use crate::registry::actuator::typed;
 use crate::registry::{Actuator, ContentInput, Inputs, Intent, Local, Notice, StartOrder};
-use crate::snapshots::{RestoreRequest, lost_notice};
+use crate::snapshots::lost_notice;
 use seedbed_host::transfer::{Transfer, receive_volume};
 use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
     ObservedContainer, Power, Reservation, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image, shut_down,
 };
-use seedbed_model::{Condition, Config, Key, MemberName, Object, Spec};
+use seedbed_model::{Config, Key, MemberName, Object, ReasonCode, Spec};
 
 /// Creates, changes and removes instances on one member.
 pub struct InstanceActuator;
@@ -122,7 +122,7 @@ impl Actuator for InstanceActuator {
             }
             Step::Fetch(image) => fetch(host, image, context).await,
             Step::Root(volume, step @ VolumeStep::Rebuild { image, .. }) => {
-                let failed = |error| HostError { reason: RestoreRequest::REBUILD_FAILED, ..error };
+                let failed = |error| HostError { reason: ReasonCode::RebuildFailed.as_str(), ..error };
                 if let Some(image) = image {
                     fetch(host, image, context).await.map_err(failed)?;
                 }
@@ -214,7 +214,7 @@ impl Actuator for InstanceActuator {
         let parts = have.container.as_ref().map(|container| container.needs_restart.join(", "));
         let Some(parts) = parts.filter(|parts| !parts.is_empty()) else { return ignored_keys(local, have) };
         let message = format!("it runs as it was started: a restart is needed for {parts}");
-        Some(Notice { reason: Condition::RESTART_NEEDED, message })
+        Some(Notice { reason: ReasonCode::RestartNeeded.as_str(), message })
     }
 }
 
@@ -227,7 +227,7 @@ fn ignored_keys(local: &Local<InstanceSpec>, have: &ObservedInstance) -> Option<
     let of_size = format!("`size` of its root has no effect: the pool `{}` has no quotas", have.volume.id.pool);
     let notes = [(!keys.is_empty(), of_keys), (have.volume.size.is_some() && !have.has_quotas, of_size)];
     let notes: Vec<String> = notes.into_iter().filter_map(|(holds, note)| holds.then_some(note)).collect();
-    (!notes.is_empty()).then(|| Notice { reason: Condition::KEYS_IGNORED, message: notes.join("; ") })
+    (!notes.is_empty()).then(|| Notice { reason: ReasonCode::KeysIgnored.as_str(), message: notes.join("; ") })
 }
 
 fn has_stale_settings(host: &Host, local: &Local<InstanceSpec>) -> bool {

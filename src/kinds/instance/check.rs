@@ -15,22 +15,23 @@ use crate::registry::Problem;
 use crate::tables::{key_table, value};
 use crate::unsupported::refused_field;
 use seedbed_host::{Cidr, RemoteImage};
-use seedbed_model::{ClusterState, Config, Key};
+use seedbed_model::{ClusterState, Code, Config, Key};
 
 /// All problems of an instance that are visible without the cluster.
 pub fn check(key: &Key, spec: &InstanceSpec) -> Vec<Problem> {
     let fault = value::hostname_fault(&key.name);
-    let name =
-        |fault| Problem::at_value("SB018", &["name"], format!("`{}` cannot name an instance: {fault}", key.name));
+    let name = |fault| {
+        Problem::in_value(Code::InvalidName, &["name"], format!("`{}` cannot name an instance: {fault}", key.name))
+    };
     let mut problems: Vec<Problem> = fault.map(name).into_iter().collect();
     if OciImage::is_meant_by(&spec.image) {
-        let malformed = Problem::at_value("SB018", &["image"], OciImage::SYNTAX.to_owned());
+        let malformed = Problem::in_value(Code::InvalidName, &["image"], OciImage::SYNTAX.to_owned());
         problems.extend(OciImage::parse(&spec.image).is_none().then_some(malformed));
         problems.extend(refused_field("instance-field", "image", &spec.image));
     } else if RemoteImage::is_meant_by(&spec.image)
         && let Err(cause) = spec.image.parse::<RemoteImage>()
     {
-        problems.push(Problem::at_value("SB018", &["image"], cause.to_string()));
+        problems.push(Problem::in_value(Code::InvalidName, &["image"], cause.to_string()));
     }
     problems.extend(refused_field("instance-field", TYPE, spec.instance_type()));
     problems.extend(device::check(&spec.devices));
@@ -57,7 +58,7 @@ pub fn check_with_others(key: &Key, spec: &InstanceSpec, state: &ClusterState) -
         && !is_to_be_pulled(key, &spec.image, state)
         && let Err(missing) = image_of(key, &spec.image, state)
     {
-        let problem = Problem::at_value("SB062", &["image"], missing.to_string()).as_warning();
+        let problem = Problem::in_value(Code::UnknownReference, &["image"], missing.to_string()).as_warning();
         problems.push(problem.helping(format!("import it first: lxc image import FILE --alias {}", spec.image)));
     }
     problems
@@ -107,13 +108,19 @@ fn of_interfaces(key: &Key, devices: &BTreeMap<String, Config>, state: &ClusterS
             let parsed: Option<IpAddr> = address.parse().ok();
             let is_within = subnet.zip(parsed).is_some_and(|(subnet, address)| subnet.contains(address));
             let (code, text) = if !is_within {
-                ("SB115", format!("Device IP address \"{address}\" not within network \"{network}\" subnet"))
+                (
+                    Code::OutsideSubnet,
+                    format!("Device IP address \"{address}\" not within network \"{network}\" subnet"),
+                )
             } else if !gives {
-                ("SB022", format!("Cannot specify \"{field}\" when DHCP is disabled on network \"{network}\""))
+                (
+                    Code::InvalidDevice,
+                    format!("Cannot specify \"{field}\" when DHCP is disabled on network \"{network}\""),
+                )
             } else {
                 continue;
             };
-            problems.push(Problem::at_value(code, &["devices", device, field], text));
+            problems.push(Problem::in_value(code, &["devices", device, field], text));
         }
     }
     problems
@@ -125,7 +132,7 @@ fn foreign_keys(name: &str, nic: &Config, kind: &str) -> Vec<Problem> {
     let own = nic.keys().filter(|key| !device::COMMON.contains(&key.as_str()) && !key.starts_with("user."));
     let problem = |key: &String| {
         let text = format!("device `{name}`: an interface on a {kind} network takes no `{key}`");
-        Problem::at_key("SB022", &["devices", name, key], text)
+        Problem::in_key(Code::InvalidDevice, &["devices", name, key], text)
     };
     own.filter(|key| key_table::lookup_any(&[&entity], key).is_none()).map(problem).collect()
 }
@@ -133,7 +140,7 @@ fn foreign_keys(name: &str, nic: &Config, kind: &str) -> Vec<Problem> {
 fn without_root(text: &str) -> Problem {
     let help =
         "one disk has the path /, in the profile `default` or in the instance: root: {type: disk, path: /, pool: POOL}";
-    Problem::at_value("SB076", &["devices"], text).helping(help)
+    Problem::in_value(Code::NoRootDisk, &["devices"], text).helping(help)
 }
 
 /// Why an existing instance cannot become another one.
@@ -150,7 +157,7 @@ pub fn edit(old: &InstanceSpec, new: &InstanceSpec) -> Vec<Problem> {
         fixed.push((TYPE, "a container and a virtual machine have different disks"));
     }
     let problem = |(field, why): (&str, &str)| {
-        Problem::at_value("SB061", &[field], format!("`{field}` cannot be changed: {why}"))
+        Problem::in_value(Code::ImpossibleChange, &[field], format!("`{field}` cannot be changed: {why}"))
             .helping("make another instance, or delete this one and create it again")
     };
     fixed.into_iter().map(problem).collect()

@@ -22,17 +22,23 @@ use seedbed_host::{
     Bandwidth, DesiredContainer, DesiredVolume, Device, DirectNic, Disk, DiskSource, HostError, IdRange, Limits, Mac,
     Nic, Reservation, VolumeId, VolumeKind,
 };
-use seedbed_model::{Condition, Config, Object};
+use seedbed_model::{Condition, Config, Object, ReasonCode};
 
 /// The reason of an instance whose root is in another storage pool than its root disk names.
-pub const ROOT_ELSEWHERE: &str = "CannotChange";
+pub const ROOT_ELSEWHERE: ReasonCode = ReasonCode::CannotChange;
 /// The reasons for which no start can succeed until the declaration changes.
-const OF_DECLARATIONS: [&str; 5] = [ROOT_ELSEWHERE, "InvalidConfig", "RootMissing", "Unsupported", "VolumeMissing"];
+const OF_DECLARATIONS: [ReasonCode; 5] = [
+    ROOT_ELSEWHERE,
+    ReasonCode::InvalidConfig,
+    ReasonCode::RootMissing,
+    ReasonCode::Unsupported,
+    ReasonCode::VolumeMissing,
+];
 
 /// The condition with which its member has reported that an instance cannot start as it is declared.
 pub fn start_obstacle(instance: &Object) -> Option<&Condition> {
     let mut conditions = instance.assigned().map(|(_, placement)| &placement.condition);
-    conditions.find(|condition| OF_DECLARATIONS.contains(&condition.reason.as_str()))
+    conditions.find(|condition| ReasonCode::is_any(&condition.reason, &OF_DECLARATIONS))
 }
 
 /// The container of an instance. The machine chooses the numbers of its users.
@@ -49,7 +55,7 @@ pub fn desired(local: &Local<InstanceSpec>) -> Result<DesiredContainer, HostErro
         let mut parts: Vec<&str> = problems.iter().filter_map(|problem| Some(problem.path.get(1)?.as_str())).collect();
         parts.dedup();
         let hint = format!("leave `{}` out, in the instance or in its profile", parts.join("`, `"));
-        return Err(HostError::lasting(doing(local), "Unsupported", causes.join("; ")).hinting(hint));
+        return Err(HostError::permanent(doing(local), ReasonCode::Unsupported, causes.join("; ")).hinting(hint));
     }
     direct_nics(local, &all)?;
     let architecture = match local.spec.architecture.as_str() {
@@ -127,7 +133,7 @@ pub fn doing(local: &Local<InstanceSpec>) -> String {
 fn root_in(local: &Local<InstanceSpec>, all: &Expanded) -> Result<DesiredVolume, HostError> {
     let root = all.roots().find_map(|root| Some((root.value("pool")?, root.value("size"))));
     let Some((pool, size)) = root else {
-        return Err(HostError::lasting(doing(local), "RootMissing", "No root device could be found")
+        return Err(HostError::permanent(doing(local), ReasonCode::RootMissing, "No root device could be found")
             .hinting("add one to its profile: root: {type: disk, path: /, pool: POOL}"));
     };
     let unreadable = |size: &str| invalid(local, "size", format!("`{size}` is no size"));
@@ -166,7 +172,8 @@ where
 }
 
 fn invalid(local: &Local<InstanceSpec>, name: &str, cause: impl Display) -> HostError {
-    HostError::lasting(doing(local), "InvalidConfig", format!("`{name}`: {cause}")).hinting(format!("change `{name}`"))
+    HostError::permanent(doing(local), ReasonCode::InvalidConfig, format!("`{name}`: {cause}"))
+        .hinting(format!("change `{name}`"))
 }
 
 fn devices(local: &Local<InstanceSpec>, all: &Expanded) -> Result<BTreeMap<String, Device>, HostError> {
@@ -240,7 +247,7 @@ fn volume_id(local: &Local<InstanceSpec>, volume: VolumeName<'_>, required: bool
     if required && input.is_none_or(|input| input.content.is_none()) {
         let (VolumeName { pool, name }, member) = (volume, &local.member);
         let cause = format!("{member} has no volume `{name}` in the storage pool `{pool}`");
-        return Err(HostError::lasting(doing(local), "VolumeMissing", cause).hinting(format!(
+        return Err(HostError::permanent(doing(local), ReasonCode::VolumeMissing, cause).hinting(format!(
             "make it: seedbed storage volume create {pool} {name} --target {member}{}",
             local.key.project.option()
         )));

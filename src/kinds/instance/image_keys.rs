@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use seedbed_host::HostError;
-use seedbed_model::{Config, Key, Object, Spec, read_bool};
+use seedbed_model::{Config, Key, Object, ReasonCode, Spec, read_bool};
 
 /// What stands before the name of a property.
 pub const IMAGE_KEYS: &str = "image.";
@@ -39,7 +39,8 @@ pub fn without_image_keys(instance: &Object) -> Config {
 /// The requirement that is not met.
 pub(super) fn check_requirements(instance: &Key, config: &Config, has_cgroup_v1: bool) -> Result<(), HostError> {
     let name = &instance.name;
-    let unmet = |cause: &str| HostError::lasting(format!("start the instance `{name}`"), "ImageRequirement", cause);
+    let unmet =
+        |cause: &str| HostError::permanent(format!("start the instance `{name}`"), ReasonCode::ImageRequirement, cause);
     let project =
         if instance.project.is_default() { String::new() } else { format!(" --project {}", instance.project) };
     let flags = ["image.requirements.nesting", "security.nesting"].map(|key| config.value(key).and_then(read_bool));

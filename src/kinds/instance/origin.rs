@@ -7,7 +7,7 @@ use super::InstanceSpec;
 use super::names::machine_name;
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
-use seedbed_model::{Object, Revision, Spec};
+use seedbed_model::{Object, ReasonCode, Revision, Spec};
 
 /// Where the root of an instance comes from, when it is neither an image nor empty. It matters until the root is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,14 +110,15 @@ impl RootOrigin {
     ) -> Result<VolumeStep, HostError> {
         let name = &self.other().name;
         let Some(root) = other.and_then(|other| other.root.clone()) else {
-            return Err(HostError::lasting(doing, "SourceGone", format!("the instance `{name}` is gone"))
+            return Err(HostError::permanent(doing, ReasonCode::SourceGone, format!("the instance `{name}` is gone"))
                 .hinting("delete this one, which has no root yet"));
         };
         let is_same_pool = root.pool == wanted.id.pool;
         match self {
             Self::Renamed { .. } if !is_same_pool => {
                 let cause = format!("its root is in the storage pool `{}`, and cannot move", root.pool);
-                Err(HostError::lasting(doing, "CannotChange", cause).hinting("set the pool of its root disk back"))
+                Err(HostError::permanent(doing, ReasonCode::CannotChange, cause)
+                    .hinting("set the pool of its root disk back"))
             }
             Self::Renamed { .. } => Ok(VolumeStep::Rename { from: root.name }),
             Self::Copy { snapshot: Some(snapshot), .. } => {

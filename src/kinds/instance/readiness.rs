@@ -7,6 +7,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::time::{Instant, sleep};
 
 use seedbed_host::{ContainerState, FoundContent, Host, HostError, Power, Reach};
+use seedbed_model::ReasonCode;
 
 /// After this time the attempt fails, which stops the rollout until a later attempt finds the instance ready.
 const READY_WITHIN: Duration = Duration::from_secs(300);
@@ -62,7 +63,7 @@ pub async fn wait(host: &Host, name: &str, needs_address: bool, doing: &str) -> 
             Some(Unready::Stopped) => "it has ended right after its start".to_owned(),
         };
         let hint = "later waves wait for it: correct the manifest, or stop the instance to go on without it";
-        return Err(HostError::lasting(doing, "NotReady", cause).hinting(hint));
+        return Err(HostError::permanent(doing, ReasonCode::NotReady, cause).hinting(hint));
     }
 }
 

@@ -20,6 +20,7 @@ use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredVolume, Ending, Fingerprint, HostError, ObservedContainer, ObservedVolume,
     Power, Reservation, ServiceState, VolumeMedium, VolumeSource, VolumeStep,
 };
+use seedbed_model::ReasonCode;
 
 /// The observed state of an instance.
 #[derive(Clone, Debug)]
@@ -170,7 +171,7 @@ fn to_declared(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     if let Some(have) = have.filter(has_root).filter(|have| have.volume.id != wanted.id) {
         let (from, to) = (&have.volume.id.pool, &wanted.id.pool);
         let cause = format!("its root is in the storage pool `{from}`, and cannot move to `{to}` yet");
-        return Err(HostError::lasting(doing(local), ROOT_ELSEWHERE, cause)
+        return Err(HostError::permanent(doing(local), ROOT_ELSEWHERE, cause)
             .hinting(format!("set the pool of its root disk back to `{from}`, in the instance or in its profile")));
     }
     if container.is_none_or(|container| !container.is_configured) {
@@ -276,7 +277,7 @@ fn root_steps(
     }
     if local.known {
         let cause = format!("its root `{}` was there, and is gone", wanted.id);
-        return Err(HostError::lasting(doing(local), "RootLost", cause)
+        return Err(HostError::permanent(doing(local), ReasonCode::RootLost, cause)
             .hinting("bring the volume back; or delete the instance, and create it again"));
     }
     // Whoever has changed the member, the other one removes its root once there is one here.
@@ -311,7 +312,7 @@ pub fn absent(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> R
         && is_on(&expand(&local.spec, &local.inputs).config, "security.protection.delete")
     {
         let doing = format!("remove the instance `{}`", local.key.name);
-        return Err(HostError::lasting(doing, "Protected", "Instance is protected")
+        return Err(HostError::permanent(doing, ReasonCode::Protected, "Instance is protected")
             .hinting("set security.protection.delete to false first"));
     }
     let mut steps = Vec::new();

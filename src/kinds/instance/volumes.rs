@@ -12,7 +12,7 @@ use super::expand::Expanded;
 use crate::custom_volume::{KIND, VolumeName};
 use crate::registry::{Inputs, Problem, lenient};
 use crate::tables::value::read_bool;
-use seedbed_model::{ClusterState, Config, Key, MemberName, Object, Phase, Spec};
+use seedbed_model::{ClusterState, Code, Config, Key, MemberName, Object, Phase, Spec};
 
 /// What users have noted at the volume of an instance's root. Snapshots, copies and backups have it, too.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,10 +103,11 @@ fn missing(instance: &Key, volume: &UsedVolume, here: Option<&MemberName>) -> Pr
         Some(_) | None => format!("there is no volume `{name}` in the storage pool `{pool}`"),
     };
     let target = here.map(|here| format!(" --target {here}")).unwrap_or_default();
-    Problem::at_value("SB062", &["devices", device, "source"], format!("device `{device}`: {text}")).helping(format!(
-        "make one there: seedbed storage volume create {pool} {name}{target}{}",
-        instance.project.option()
-    ))
+    Problem::in_value(Code::UnknownReference, &["devices", device, "source"], format!("device `{device}`: {text}"))
+        .helping(format!(
+            "make one there: seedbed storage volume create {pool} {name}{target}{}",
+            instance.project.option()
+        ))
 }
 
 /// The volumes that an instance and its profiles name, as inputs. `found` has the profiles. Devices are read as they are

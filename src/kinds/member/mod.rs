@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::{Export, Handling, KindNames, Problem, Prune, Resource, Routes, UnknownFields, lenient};
 use super::tables::value;
-use seedbed_model::{Config, Key, MemberId, MemberName, Object, PlacementPolicy};
+use seedbed_model::{Code, Config, Key, MemberId, MemberName, Object, PlacementPolicy};
 
 pub use roles::VotePreference;
 
@@ -140,18 +140,22 @@ impl Resource for Members {
         let mut problems = Vec::new();
         if let Some(fault) = value::member_name_fault(&key.name) {
             let text = format!("`{}` cannot name a member: {fault}", key.name);
-            problems.push(Problem::at_value("SB018", &["name"], text));
+            problems.push(Problem::in_value(Code::InvalidName, &["name"], text));
         }
         if let Some(fault) = value::address_fault(&spec.address).filter(|_| !spec.address.is_empty()) {
             let text = format!("`{}` is no address of a member: {fault}", spec.address);
-            problems.push(Problem::at_value("SB019", &["address"], text));
+            problems.push(Problem::in_value(Code::InvalidAddress, &["address"], text));
         }
         if let Some(word) = spec.config.value(SCHEDULER).filter(|word| Scheduling::of(word).is_none()) {
             let text = format!("`scheduler.instance` must be one of all, group, manual, not `{word}`");
-            problems.push(Problem::at_value("SB017", &["config", SCHEDULER], text));
+            problems.push(Problem::in_value(Code::WrongValueType, &["config", SCHEDULER], text));
         }
         problems.extend(spec.roles.iter().enumerate().filter_map(|(index, role)| {
-            Some(Problem::at_value("SB017", &["roles", &index.to_string()], roles::fault(role, &spec.roles)?))
+            Some(Problem::in_value(
+                Code::WrongValueType,
+                &["roles", &index.to_string()],
+                roles::fault(role, &spec.roles)?,
+            ))
         }));
         problems
     }
@@ -162,7 +166,7 @@ impl Resource for Members {
         }
         let text = format!("the address of a member cannot be changed from `{}` to `{}`", old.address, new.address);
         vec![
-            Problem::at_value("SB061", &["address"], text)
+            Problem::in_value(Code::ImpossibleChange, &["address"], text)
                 .helping("move the member first: seedbed cluster renumber NAME=ADDRESS"),
         ]
     }

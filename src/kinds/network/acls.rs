@@ -6,7 +6,7 @@ use super::settings::{Settings, Wrong};
 use crate::acl_rule::{AclRule, verdict};
 use crate::registry::{Inputs, lenient};
 use seedbed_host::AclEntry;
-use seedbed_model::Key;
+use seedbed_model::{Code, Key};
 
 /// The key that names them.
 pub const ACLS: &str = "security.acls";
@@ -29,8 +29,11 @@ pub fn named(network: &Key, settings: Settings<'_>) -> Vec<Key> {
 pub fn entries(network: &Key, settings: Settings<'_>, inputs: &Inputs) -> Result<Vec<AclEntry>, Wrong> {
     let (acls, mut entries) = (named(network, settings), Vec::new());
     for acl in &acls {
-        let wrong =
-            |message: String| Wrong { code: "SB052", key: ACLS.to_owned(), message: format!("{acl}: {message}") };
+        let wrong = |message: String| Wrong {
+            code: Code::InvalidAclRule,
+            key: ACLS.to_owned(),
+            message: format!("{acl}: {message}"),
+        };
         // A host checks a bridge before the ACLs of the same apply are stored, and before it has joined.
         let Some(content) = inputs.get(acl) else {
             return Ok([true, false].map(|is_ingress| AclEntry { is_ingress, ..AclEntry::default() }).to_vec());
@@ -56,7 +59,11 @@ pub fn entries(network: &Key, settings: Settings<'_>, inputs: &Inputs) -> Result
 pub fn default(bridge: &str, settings: Settings<'_>, direction: &str) -> Result<AclEntry, Wrong> {
     let key = |name: &str| format!("{ACLS}.default.{direction}.{name}");
     if settings.list(&key("action")).any(|action| action == "allow-stateless") {
-        return Err(Wrong { code: "SB047", key: key("action"), message: "bridges keep state: use allow".to_owned() });
+        return Err(Wrong {
+            code: Code::UnsupportedInNetwork,
+            key: key("action"),
+            message: "bridges keep state: use allow".to_owned(),
+        });
     }
     Ok(AclEntry {
         is_ingress: direction == "ingress",

@@ -14,7 +14,7 @@ use seedbed_host::{
     BridgeMedium, BridgePart, BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, ObservedBridge,
     RejectedSetting, StepContext,
 };
-use seedbed_model::{Condition, Config, Key};
+use seedbed_model::{Config, Key, ReasonCode};
 
 /// Creates, changes and removes networks on one member.
 pub struct NetworkActuator;
@@ -70,9 +70,9 @@ impl Actuator for NetworkActuator {
     ) -> Result<Vec<NetworkStep>, HostError> {
         match (local.spec.kind, intent, have) {
             (_, _, Some(ObservedNetwork::Bridge(have))) => bridge_steps(local, intent, have),
-            (NetworkType::Ovn, Intent::Present, _) => Err(HostError::lasting(
+            (NetworkType::Ovn, Intent::Present, _) => Err(HostError::permanent(
                 format!("make the network `{}`", local.key.name),
-                "Unsupported",
+                ReasonCode::Unsupported,
                 "networks of type ovn are not supported",
             )),
             (_, Intent::Present, None) => Err(without_parent(local)),
@@ -140,7 +140,7 @@ impl Actuator for NetworkActuator {
 
     fn notice(&self, _: &Local<NetworkSpec>, have: &ObservedNetwork) -> Option<Notice> {
         let ObservedNetwork::Bridge(have) = have else { return None };
-        Some(Notice { reason: Condition::FIREWALL_DROPS, message: have.blocked.clone()? })
+        Some(Notice { reason: ReasonCode::FirewallDrops.as_str(), message: have.blocked.clone()? })
     }
 
     fn occupies(&self, local: &Local<NetworkSpec>) -> Vec<String> {
@@ -223,20 +223,25 @@ async fn mtu_conflict(host: &Host, local: &Local<NetworkSpec>) -> Result<Option<
     };
     Ok(host.network.link(&name).await?.filter(|link| link.mtu < mtu).map(|link| {
         let cause = format!("`{name}` has an MTU of {}", link.mtu);
-        RejectedSetting::in_the_way("mtu", HostError::lasting(format!("change {}", local.key), "InvalidConfig", cause))
+        RejectedSetting::in_the_way(
+            "mtu",
+            HostError::permanent(format!("change {}", local.key), ReasonCode::InvalidConfig, cause),
+        )
     }))
 }
 
 fn without_parent(local: &Local<NetworkSpec>) -> HostError {
     let doing = format!("use the network `{}`", local.key.name);
     match parent(local) {
-        None => HostError::lasting(doing, "ParentMissing", "the member has no `parent` for it").hinting(format!(
-            "name the member's interface: seedbed network set {} parent=… --target {}{}",
-            local.key.name,
-            local.member,
-            local.key.project.option()
-        )),
-        Some(name) => HostError::lasting(doing, "ParentMissing", format!("there is no interface `{name}`"))
+        None => HostError::permanent(doing, ReasonCode::ParentMissing, "the member has no `parent` for it").hinting(
+            format!(
+                "name the member's interface: seedbed network set {} parent=… --target {}{}",
+                local.key.name,
+                local.member,
+                local.key.project.option()
+            ),
+        ),
+        Some(name) => HostError::permanent(doing, ReasonCode::ParentMissing, format!("there is no interface `{name}`"))
             .hinting("plug it in, or change `parent` of this member"),
     }
 }

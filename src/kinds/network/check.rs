@@ -7,7 +7,7 @@ use super::{NetworkSpec, NetworkType, acls, fan, raw, tunnels};
 use crate::registry::{OtherObjects, Problem};
 use crate::unsupported::{ConfigMap, all_without_effect, refused, refused_field};
 use seedbed_host::{Cidr, Family};
-use seedbed_model::{Config, Key, MemberName};
+use seedbed_model::{Code, Config, Key, MemberName};
 
 const BRIDGE: ConfigMap<'_> = ("bridge", &["network-bridge"]);
 
@@ -41,7 +41,7 @@ pub fn shared_overlay(key: &Key, config: &Config, others: &mut dyn OtherObjects)
     let other = networks.find(|other| fan::overlay(&other.spec.config()).is_some_and(|it| it.overlaps(overlay)))?;
     let text = format!("the overlay {overlay} overlaps that of {}", other.key);
     Some(
-        Problem::at_value("SB042", &["config", "bridge.mode"], text)
+        Problem::in_value(Code::InvalidSubnet, &["config", "bridge.mode"], text)
             .helping("set another fan.overlay_subnet, such as 241.0.0.0/8"),
     )
 }
@@ -52,16 +52,18 @@ fn named(key: &Key, spec: &NetworkSpec) -> Vec<Problem> {
     let is_reserved = |name: &str| name == key.name && (spec.kind == NetworkType::Bridge || name == "lo");
     if let Some(fault) = interface_fault(&key.name) {
         let message = format!("`{}` cannot be the name of a network: {fault}", key.name);
-        problems
-            .push(Problem::at_value("SB040", &["name"], message).noting("the interface is named after the network"));
+        problems.push(
+            Problem::in_value(Code::InvalidBridgeName, &["name"], message)
+                .noting("the interface is named after the network"),
+        );
     } else if let Some((_, what)) = RESERVED.iter().find(|(name, _)| is_reserved(name)) {
         let message = format!("`{}` cannot be the name of a network: {what}", key.name);
-        problems.push(Problem::at_value("SB040", &["name"], message));
+        problems.push(Problem::in_value(Code::InvalidBridgeName, &["name"], message));
     }
     if !key.project.is_default() && spec.kind != NetworkType::Ovn {
         let message = format!("a network of type {} cannot be in the project `{}`", spec.kind.as_str(), key.project);
         problems.push(
-            Problem::at_value("SB048", &["type"], message)
+            Problem::in_value(Code::HostNetworkInProject, &["type"], message)
                 .helping("put it into the project `default`; interfaces of a machine belong to no project"),
         );
     }
@@ -76,7 +78,7 @@ fn bridge(key: &Key, config: &Config, members: &BTreeMap<MemberName, Config>) ->
     problems.extend(of_parts.chain(fan::check(&key.name, config)).map(in_config));
     problems.extend(tunnels::half_unicast(settings).map(|key| {
         let text = format!("`{key}` has no effect without the `local` of its tunnel, which uses multicast");
-        Problem::at_key("SB117", &["config", key], text).as_warning()
+        Problem::in_key(Code::DisabledKey, &["config", key], text).as_warning()
     }));
     problems.extend(port_problems(key, settings, &["config"]));
     for (member, own) in members {
@@ -91,7 +93,7 @@ fn bridge(key: &Key, config: &Config, members: &BTreeMap<MemberName, Config>) ->
 
 fn raw_settings(config: &Config) -> Option<Problem> {
     let fault = raw::fault(config.value("raw.dnsmasq")?)?;
-    let problem = Problem::at_value("SB051", &["config", "raw.dnsmasq"], fault);
+    let problem = Problem::in_value(Code::RefusedDnsmasq, &["config", "raw.dnsmasq"], fault);
     Some(
         problem
             .helping("dnsmasq starts as root on every member: settings for names, addresses and options are accepted"),
@@ -99,7 +101,7 @@ fn raw_settings(config: &Config) -> Option<Problem> {
 }
 
 fn in_config(wrong: Wrong) -> Problem {
-    Problem::at_value(wrong.code, &["config", &wrong.key], wrong.message)
+    Problem::in_value(wrong.code, &["config", &wrong.key], wrong.message)
 }
 
 fn wrong_values(settings: Settings<'_>) -> Vec<Wrong> {
@@ -131,9 +133,13 @@ fn wrong_values(settings: Settings<'_>) -> Vec<Wrong> {
 fn port_problems(key: &Key, settings: Settings<'_>, at: &[&str]) -> Vec<Problem> {
     let path: Vec<&str> = at.iter().copied().chain(["bridge.external_interfaces"]).collect();
     match settings.ports() {
-        Err(wrong) => vec![Problem::at_value(wrong.code, &path, wrong.message)],
+        Err(wrong) => vec![Problem::in_value(wrong.code, &path, wrong.message)],
         Ok(ports) if ports.contains(&key.name) => {
-            vec![Problem::at_value("SB045", &path, format!("the bridge `{}` cannot be attached to itself", key.name))]
+            vec![Problem::in_value(
+                Code::InvalidInterface,
+                &path,
+                format!("the bridge `{}` cannot be attached to itself", key.name),
+            )]
         }
         Ok(_) => Vec::new(),
     }
@@ -150,7 +156,7 @@ fn subnets(settings: Settings<'_>, family: Family) -> Vec<Problem> {
     let pairs = ranges.iter().enumerate().flat_map(|(at, one)| ranges[..at].iter().map(move |other| (other, one)));
     for (one, other) in pairs.filter(|(one, other)| !apart(one, other)) {
         let message = format!("the ranges {}-{} and {}-{} overlap", one.0, one.1, other.0, other.1);
-        problems.push(Problem::at_value("SB043", &["config", &of(family, "dhcp.ranges")], message));
+        problems.push(Problem::in_value(Code::InvalidRanges, &["config", &of(family, "dhcp.ranges")], message));
     }
     problems.extend(address.and_then(|address| small(settings, address)));
     problems
@@ -162,7 +168,7 @@ fn overlapping(family: Family, address: Option<Cidr>, routes: &[Cidr]) -> Vec<Pr
         let others = routes[..position].iter().copied().chain(address);
         if let Some(other) = others.into_iter().find(|other| other.overlaps(*route)) {
             let message = format!("{route} overlaps {}, which the bridge has already", other.subnet());
-            problems.push(Problem::at_value("SB042", &["config", &of(family, "routes")], message));
+            problems.push(Problem::in_value(Code::InvalidSubnet, &["config", &of(family, "routes")], message));
         }
     }
     problems
@@ -182,7 +188,7 @@ fn small(settings: Settings<'_>, address: Cidr) -> Option<Problem> {
         Family::V4 | Family::V6 => return None,
     };
     let key = of(family, "address");
-    let problem = Problem::at_value("SB043", &["config", &key], note).as_warning();
+    let problem = Problem::in_value(Code::InvalidRanges, &["config", &key], note).as_warning();
     Some(match family {
         Family::V4 => problem.helping("set ipv4.dhcp: false if this is intended"),
         Family::V6 => problem.helping("set ipv6.dhcp.stateful: true to give addresses out by DHCP"),
@@ -200,20 +206,24 @@ fn parents(spec: &NetworkSpec, members: &BTreeMap<MemberName, Config>) -> Vec<Pr
     for (member, own) in members {
         let path = ["members", member.as_str(), "parent"];
         match own.value("parent").or(shared) {
-            None => problems.push(Problem::at_value(
-                "SB045",
+            None => problems.push(Problem::in_value(
+                Code::InvalidInterface,
                 &path[..2],
                 format!("a network of type {} needs the member's interface in `parent`", spec.kind.as_str()),
             )),
             Some(parent) => problems.extend(interface_fault(parent).map(|fault| {
-                Problem::at_value("SB045", &path, format!("`{parent}` is no name of an interface: {fault}"))
+                Problem::in_value(
+                    Code::InvalidInterface,
+                    &path,
+                    format!("`{parent}` is no name of an interface: {fault}"),
+                )
             })),
         }
     }
     let vlan = spec.config.value("vlan").filter(|text| !text.parse().is_ok_and(|id: u16| id < 4095));
     problems.extend(vlan.map(|text| {
-        Problem::at_value(
-            "SB044",
+        Problem::in_value(
+            Code::NumberOutOfRange,
             &["config", "vlan"],
             format!("`{text}` is not a VLAN: write a number from 0 to 4094"),
         )

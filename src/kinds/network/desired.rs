@@ -10,7 +10,7 @@ use seedbed_host::{
     Cidr, DesiredBridge, Dhcp4, Dns, Family, FamilyRules, Filter, HostError, Mac, Mode6, Nat, Rules, Serve4, Serve6,
     Service,
 };
-use seedbed_model::{Config, Revision};
+use seedbed_model::{Config, ReasonCode, Revision};
 
 const USUAL_MTU: u32 = 1500;
 const FAMILIES: [Family; 2] = [Family::V4, Family::V6];
@@ -23,7 +23,7 @@ pub fn desired(local: &Local<NetworkSpec>) -> Result<DesiredBridge, HostError> {
     let config = local.spec.config.overlaid(&local.config);
     let doing = || format!("make the bridge `{}`", local.key.name);
     if let Some(problem) = check::unsupported(&config).into_iter().next() {
-        return Err(HostError::lasting(doing(), "Unsupported", problem.message)
+        return Err(HostError::permanent(doing(), ReasonCode::Unsupported, problem.message)
             .hinting(format!("change `{}`", problem.path.last().map_or("config", String::as_str))));
     }
     read(local, &config).map_err(|wrong| invalid(local, wrong))
@@ -31,7 +31,7 @@ pub fn desired(local: &Local<NetworkSpec>) -> Result<DesiredBridge, HostError> {
 
 /// The error of a member for an unusable setting.
 pub fn invalid(local: &Local<NetworkSpec>, wrong: Wrong) -> HostError {
-    HostError::lasting(format!("make the bridge `{}`", local.key.name), "InvalidConfig", wrong.message)
+    HostError::permanent(format!("make the bridge `{}`", local.key.name), ReasonCode::InvalidConfig, wrong.message)
         .hinting(format!("change `{}`", wrong.key))
 }
 

@@ -9,7 +9,7 @@ use super::NetworkSpec;
 use super::settings::{Settings, Wrong};
 use crate::registry::Local;
 use seedbed_host::{Cidr, HostError, Link, Reach, Tunnel, TunnelEnds};
-use seedbed_model::{Config, MemberName, Object};
+use seedbed_model::{Code, Config, MemberName, Object, ReasonCode};
 
 /// The subnet that carries the overlay.
 pub const UNDERLAY: &str = "fan.underlay_subnet";
@@ -37,7 +37,7 @@ pub fn interface(bridge: &str) -> String {
 
 /// The keys that do not fit the mode of a bridge.
 pub fn check(name: &str, config: &Config) -> Vec<Wrong> {
-    let wrong = |key: &str, message: String| Wrong { code: "SB042", key: key.to_owned(), message };
+    let wrong = |key: &str, message: String| Wrong { code: Code::InvalidSubnet, key: key.to_owned(), message };
     let keys = config.keys().filter(|key| config.value(key).is_some());
     if !is_fan(config) {
         let of_fans = keys.filter(|key| key.starts_with("fan."));
@@ -62,7 +62,7 @@ fn subnets(config: &Config) -> Result<(Cidr, Option<Cidr>), Wrong> {
         let subnet =
             text.parse::<Cidr>().ok().filter(|it| it.address.is_ipv4() && *it == it.subnet() && fits(it.prefix));
         let message = format!("`{text}` is no IPv4 subnet of {sizes}");
-        subnet.map(Some).ok_or_else(|| Wrong { code: "SB042", key: key.to_owned(), message })
+        subnet.map(Some).ok_or_else(|| Wrong { code: Code::InvalidSubnet, key: key.to_owned(), message })
     };
     let overlay = read(OVERLAY, &|prefix| matches!(prefix, 8 | 16), "the size /8 or /16")?.unwrap_or(USUAL_OVERLAY);
     let least = overlay.prefix + 8;
@@ -70,7 +70,7 @@ fn subnets(config: &Config) -> Result<(Cidr, Option<Cidr>), Wrong> {
     match read(UNDERLAY, &|prefix| (least..=30).contains(&prefix), &sizes)? {
         Some(underlay) if underlay.overlaps(overlay) => {
             let message = format!("the overlay {overlay} contains the underlay {underlay}");
-            Err(Wrong { code: "SB042", key: UNDERLAY.to_owned(), message })
+            Err(Wrong { code: Code::InvalidSubnet, key: UNDERLAY.to_owned(), message })
         }
         underlay => Ok((overlay, underlay)),
     }
@@ -116,8 +116,8 @@ impl FanPlace {
     /// Finds the member's address among its interfaces.
     pub fn find(local: &Local<NetworkSpec>, links: &[Link]) -> Result<Self, HostError> {
         let (name, doing) = (&local.key.name, format!("make the bridge `{}`", local.key.name));
-        let (overlay, underlay) =
-            subnets(&local.spec.config).map_err(|wrong| HostError::lasting(&doing, "InvalidConfig", wrong.message))?;
+        let (overlay, underlay) = subnets(&local.spec.config)
+            .map_err(|wrong| HostError::permanent(&doing, ReasonCode::InvalidConfig, wrong.message))?;
         let is_candidate = |link: &&Link| link.kind != "loopback" && link.name != *name;
         let mut held =
             links.iter().filter(is_candidate).flat_map(|link| link.addresses.iter().map(move |it| (link, it)));
@@ -127,8 +127,12 @@ impl FanPlace {
         });
         let Some((link, found)) = found else {
             let within = underlay.map(|underlay| format!(" in the underlay {underlay}")).unwrap_or_default();
-            return Err(HostError::lasting(doing, "NoUnderlay", format!("the member has no IPv4 address{within}"))
-                .hinting(format!("name a subnet that all members are in: seedbed network set {name} {UNDERLAY}=…")));
+            return Err(HostError::permanent(
+                doing,
+                ReasonCode::NoUnderlay,
+                format!("the member has no IPv4 address{within}"),
+            )
+            .hinting(format!("name a subnet that all members are in: seedbed network set {name} {UNDERLAY}=…")));
         };
         let prefix = underlay.map_or(found.cidr.prefix.max(overlay.prefix + 8), |underlay| underlay.prefix);
         let most = link.mtu.saturating_sub(OVERHEAD_BYTES);

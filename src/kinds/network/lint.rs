@@ -4,7 +4,7 @@ use crate::declared_object::DeclaredObject;
 use crate::registry::Spot;
 use crate::tables::value::read_bool;
 use seedbed_host::Cidr;
-use seedbed_model::{Config, Finding, Place};
+use seedbed_model::{Code, Config, Finding, Place};
 
 /// Keys that have no effect without DHCP.
 const OF_DHCP: [&str; 4] = ["dhcp.ranges", "dhcp.expiry", "dhcp.gateway", "dhcp.routes"];
@@ -18,7 +18,7 @@ pub fn lint(network: &dyn DeclaredObject) -> Vec<Finding> {
     if let Some((gateway, address)) = gateway.filter(|(gateway, address)| is_within(gateway, address) == Some(false)) {
         let message =
             format!("clients in {address} cannot reach the gateway `{gateway}`: it is outside of their subnet");
-        findings.push(Finding::warning("SB115", message).at(at_key(network, "ipv4.dhcp.gateway")));
+        findings.push(Code::OutsideSubnet.warning(message).at(at_key(network, "ipv4.dhcp.gateway")));
     }
     findings
 }
@@ -38,7 +38,7 @@ fn ineffective_keys(network: &dyn DeclaredObject, config: &Config, family: &str)
         ineffective_keys.filter(|key| own(key).is_some_and(|rest| wanted(&rest))).cloned().collect();
     let (first, others) = ineffective_keys.split_first()?;
     let message = format!("`{first}` has no effect with `{family}.{switch}`");
-    let finding = Finding::warning("SB117", message).at(at_key(network, first));
+    let finding = Code::DisabledKey.warning(message).at(at_key(network, first));
     Some(others.iter().fold(finding, |finding, key| finding.with(at_key(network, key), "nor this")))
 }
 

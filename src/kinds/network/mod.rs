@@ -34,7 +34,7 @@ use super::tables::restricted;
 #[doc(hidden)]
 pub use fan::{UNDERLAY as FAN_UNDERLAY, foreign_names, is_fan};
 pub use seedbed_host::{Cidr, Family};
-use seedbed_model::{Config, Finding, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Code, Config, Finding, Key, MemberName, PlacementPolicy, Spec};
 
 /// The kind.
 pub struct Network;
@@ -186,7 +186,10 @@ impl Resource for Network {
         }
         let message =
             format!("the type of a network cannot be changed from {} to {}", old.kind.as_str(), new.kind.as_str());
-        vec![Problem::at_value("SB049", &["type"], message).helping("delete the network and create it anew")]
+        vec![
+            Problem::in_value(Code::ImmutableInNetwork, &["type"], message)
+                .helping("delete the network and create it anew"),
+        ]
     }
 
     // Addresses, firewall rules and ports change without an interruption; only the DHCP and DNS server is restarted.

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use crate::tables::value;
 use seedbed_host::{Cidr, Family, Mac, number};
-use seedbed_model::Config;
+use seedbed_model::{Code, Config};
 
 /// The configuration of a bridge.
 #[derive(Clone, Copy)]
@@ -14,7 +14,7 @@ pub struct Settings<'a>(pub &'a Config);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wrong {
     /// The rule, such as `SB042`.
-    pub code: &'static str,
+    pub code: Code,
     /// The configuration key.
     pub key: String,
     /// The problem as a sentence.
@@ -39,7 +39,7 @@ impl<'a> Settings<'a> {
     pub fn address(self, family: Family) -> Result<Option<Cidr>, Wrong> {
         let key = of(family, "address");
         let Some(text) = self.text(&key).filter(|text| !matches!(*text, "none" | "auto")) else { return Ok(None) };
-        let wrong = |message: String| Wrong { code: "SB042", key: key.clone(), message };
+        let wrong = |message: String| Wrong { code: Code::InvalidSubnet, key: key.clone(), message };
         let cidr = read_cidr(text, family).map_err(wrong)?;
         let has_room = cidr.prefix + 1 < family.bits();
         if has_room && cidr.address == cidr.subnet().address {
@@ -65,7 +65,11 @@ impl<'a> Settings<'a> {
                 Err(format!("`{text}` is no subnet: write {}", cidr.subnet()))
             }
         };
-        self.list(&key).map(read).collect::<Result<_, _>>().map_err(|message| Wrong { code: "SB042", key, message })
+        self.list(&key).map(read).collect::<Result<_, _>>().map_err(|message| Wrong {
+            code: Code::InvalidSubnet,
+            key,
+            message,
+        })
     }
 
     /// The DHCP ranges; empty when none are declared.
@@ -73,7 +77,7 @@ impl<'a> Settings<'a> {
         let key = of(family, "dhcp.ranges");
         let read = |text: &str| read_range(text, family);
         let ranges: Result<Vec<AddressRange>, String> = self.list(&key).map(read).collect();
-        let wrong = |message: String| Wrong { code: "SB043", key: key.clone(), message };
+        let wrong = |message: String| Wrong { code: Code::InvalidRanges, key: key.clone(), message };
         let ranges = ranges.map_err(wrong)?;
         let Some(subnet) = self.address(family).ok().flatten() else { return Ok(ranges) };
         match ranges.iter().find(|(first, last)| !subnet.contains(*first) || !subnet.contains(*last)) {
@@ -92,7 +96,7 @@ impl<'a> Settings<'a> {
             return Ok(text.to_owned());
         }
         let message = format!("`{text}` is no time: write a number with s, m, h, d or w after it, or infinite");
-        Err(Wrong { code: "SB043", key, message })
+        Err(Wrong { code: Code::InvalidRanges, key, message })
     }
 
     /// The gateway that DHCP announces, when it is not the host.
@@ -146,7 +150,7 @@ impl<'a> Settings<'a> {
         let read = |text: &str| text.parse().map_err(|_| format!("`{text}` is no IP address"));
         let key = "dns.nameservers";
         self.list(key).map(read).collect::<Result<_, _>>().map_err(|message| Wrong {
-            code: "SB042",
+            code: Code::InvalidSubnet,
             key: key.into(),
             message,
         })
@@ -164,7 +168,7 @@ impl<'a> Settings<'a> {
             return Ok(all.into_iter().map(str::to_owned).collect());
         }
         let message = "write subnet and gateway in turn: 192.0.2.0/24,10.1.2.254".to_owned();
-        Err(Wrong { code: "SB042", key: key.into(), message })
+        Err(Wrong { code: Code::InvalidSubnet, key: key.into(), message })
     }
 
     /// Whether the server answers DNS queries.
@@ -176,11 +180,11 @@ impl<'a> Settings<'a> {
     pub fn ports(self) -> Result<Vec<String>, Wrong> {
         let key = "bridge.external_interfaces";
         let names: Vec<String> = self.list(key).map(str::to_owned).collect();
-        let wrong = |message: String| Wrong { code: "SB045", key: key.to_owned(), message };
+        let wrong = |message: String| Wrong { code: Code::InvalidInterface, key: key.to_owned(), message };
         for (position, name) in names.iter().enumerate() {
             if is_new_interface(name) {
                 let message = format!("`{name}`: making VLAN interfaces is not supported; make it and name it here");
-                return Err(Wrong { code: "SB047", ..wrong(message) });
+                return Err(Wrong { code: Code::UnsupportedInNetwork, ..wrong(message) });
             }
             if let Some(fault) = interface_fault(name) {
                 return Err(wrong(format!("`{name}` is no name of an interface: {fault}")));
@@ -197,7 +201,7 @@ impl<'a> Settings<'a> {
         match self.text(key) {
             Some(text) if !words.contains(&text) => {
                 let message = format!("`{text}` is none of {}", words.join(", "));
-                Err(Wrong { code: "SB046", key: key.to_owned(), message })
+                Err(Wrong { code: Code::InvalidDomainOrMac, key: key.to_owned(), message })
             }
             text => Ok(text),
         }
@@ -206,7 +210,11 @@ impl<'a> Settings<'a> {
     /// A value that `read` understands; `wanted` describes it.
     pub fn one<T>(self, key: &str, wanted: &str, read: impl Fn(&str) -> Option<T>) -> Result<Option<T>, Wrong> {
         let Some(text) = self.text(key) else { return Ok(None) };
-        let wrong = || Wrong { code: "SB044", key: key.to_owned(), message: format!("`{text}` is not {wanted}") };
+        let wrong = || Wrong {
+            code: Code::NumberOutOfRange,
+            key: key.to_owned(),
+            message: format!("`{text}` is not {wanted}"),
+        };
         read(text).map(Some).ok_or_else(wrong)
     }
 
@@ -275,5 +283,5 @@ pub fn is_domain(name: &str) -> bool {
 }
 
 fn no_domain(key: &str, name: &str) -> Wrong {
-    Wrong { code: "SB046", key: key.to_owned(), message: format!("`{name}` is no domain name") }
+    Wrong { code: Code::InvalidDomainOrMac, key: key.to_owned(), message: format!("`{name}` is no domain name") }
 }

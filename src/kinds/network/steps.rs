@@ -6,6 +6,7 @@ use crate::registry::Intent;
 use seedbed_host::{
     BridgeFacts, BridgeMedium, BridgePart, BridgeStep, DesiredBridge, HostError, ObservedBridge, ServiceState,
 };
+use seedbed_model::ReasonCode;
 
 /// A step that changes a network.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,9 +57,9 @@ pub fn steps(
 
 fn taken(desired: &DesiredBridge, what: &str) -> HostError {
     let name = &desired.name;
-    HostError::lasting(
+    HostError::permanent(
         format!("make the bridge `{name}`"),
-        "InterfaceTaken",
+        ReasonCode::InterfaceTaken,
         format!("`{name}` exists already: {what}"),
     )
     .hinting(format!("choose another name, or remove the interface: ip link delete {name}"))

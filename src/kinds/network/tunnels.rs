@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use super::settings::{Settings, Wrong, interface_fault};
 use seedbed_host::{Tunnel, TunnelEnds};
+use seedbed_model::Code;
 
 /// The MTU of a bridge with tunnels, unless it names one.
 pub const MTU: u32 = 1400;
@@ -31,7 +32,7 @@ fn tunnel(bridge: &str, name: &str, settings: Settings<'_>) -> Result<Tunnel, Wr
     let interface = format!("{bridge}-{name}");
     if let Some(fault) = interface_fault(&interface) {
         let message = format!("the interface of this tunnel cannot be called `{interface}`: {fault}");
-        return Err(Wrong { code: "SB045", key: key("protocol"), message });
+        return Err(Wrong { code: Code::InvalidInterface, key: key("protocol"), message });
     }
     let address = |field: &str| settings.one(&key(field), "an IP address", |text| text.parse::<IpAddr>().ok());
     let ttl = settings.one(&key("ttl"), "a number from 0 to 255", |text| text.parse().ok())?.unwrap_or(1);

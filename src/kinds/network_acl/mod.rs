@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::registry::{Handling, KindNames, Problem, Rename, Resource, Scope, UnknownFields, lenient};
 use super::tables::value::hostname_fault;
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy};
 
 pub use crate::acl_rule::AclRule;
 
@@ -65,7 +65,7 @@ impl Resource for NetworkAcl {
 
     fn check(&self, key: &Key, spec: &NetworkAclSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
         let text = |fault| format!("`{}` cannot name a network ACL: {fault}", key.name);
-        let name = hostname_fault(&key.name).map(|fault| Problem::at_value("SB018", &["name"], text(fault)));
+        let name = hostname_fault(&key.name).map(|fault| Problem::in_value(Code::InvalidName, &["name"], text(fault)));
         name.into_iter()
             .chain(check_rules("ingress", &spec.ingress))
             .chain(check_rules("egress", &spec.egress))
@@ -86,11 +86,15 @@ fn check_rules(direction: &str, rules: &[AclRule]) -> Vec<Problem> {
     let problem = |(position, rule): (usize, &AclRule)| {
         let (at, which) = (position.to_string(), format!("{direction} rule {}", position + 1));
         if !seen.insert(json!(rule).to_string()) {
-            return Some(Problem::at_value("SB052", &[direction, &at], format!("{which} repeats an earlier one")));
+            return Some(Problem::in_value(
+                Code::InvalidAclRule,
+                &[direction, &at],
+                format!("{which} repeats an earlier one"),
+            ));
         }
         let fault = rule.entry().err()?;
         let text = format!("{which}: `{}`: {}", fault.field, fault.message);
-        Some(Problem::at_value(fault.code, &[direction, &at, fault.field], text))
+        Some(Problem::in_value(fault.code, &[direction, &at, fault.field], text))
     };
     rules.iter().enumerate().filter_map(problem).collect()
 }

@@ -3,7 +3,7 @@
 use super::{NetworkForward, NetworkForwardSpec, check};
 use crate::registry::{Actuator, Inputs, Intent, Local, Problem};
 use seedbed_host::{BridgePart, Host, HostError, StepContext};
-use seedbed_model::Key;
+use seedbed_model::{Key, ReasonCode};
 
 /// Loads and removes the rules of forwards on one member.
 pub struct ForwardActuator;
@@ -63,8 +63,9 @@ impl Actuator for ForwardActuator {
 
 /// The network may have got another subnet since the forward was checked.
 fn desired(local: &Local<NetworkForwardSpec>) -> Result<BridgePart, HostError> {
-    let invalid =
-        |problem: Problem| HostError::lasting(format!("make {}", local.key), "InvalidConfig", problem.message);
+    let invalid = |problem: Problem| {
+        HostError::permanent(format!("make {}", local.key), ReasonCode::InvalidConfig, problem.message)
+    };
     let (listen, rules) = check::rules(&local.key, &local.spec).map_err(invalid)?;
     let networks =
         local.inputs.iter().filter_map(|input| Some((input.key.name.as_str(), &input.content.as_ref()?.spec)));

@@ -7,38 +7,42 @@ use crate::ranges::{merged, ports};
 use crate::registry::{Problem, Resource as _};
 use crate::unsupported::refused_field;
 use seedbed_host::{Cidr, Family, ForwardRules, IpProtocol, PortRange, PortRule, Tunnel};
-use seedbed_model::{ClusterState, Key, Object, Spec, split_address};
+use seedbed_model::{ClusterState, Code, Key, Object, Spec, split_address};
 
-const CODE: &str = "SB053";
 const DEFAULT_TARGET: [&str; 2] = ["config", "target_address"];
 
 /// The listen address of a forward and its rules.
 pub fn rules(key: &Key, spec: &NetworkForwardSpec) -> Result<(IpAddr, ForwardRules), Problem> {
     let listen = NetworkForward::split(key).map(|(_, listen)| listen);
     let Some(listen) = listen.filter(|it| !it.is_unspecified() && !it.is_loopback() && !it.is_multicast()) else {
-        return Err(Problem::at_value(
-            CODE,
+        return Err(Problem::in_value(
+            Code::InvalidForward,
             &["name"],
             "a forward listens on one address that other machines can reach",
         ));
     };
     let default_target = spec.config.value("target_address").map(|text| target(text, listen));
-    let default_target = default_target.transpose().map_err(|text| Problem::at_value(CODE, &DEFAULT_TARGET, text))?;
+    let default_target =
+        default_target.transpose().map_err(|text| Problem::in_value(Code::InvalidForward, &DEFAULT_TARGET, text))?;
     let mut all: Vec<PortRule> = Vec::new();
     for (position, port) in spec.ports.iter().enumerate() {
         let problem = |code, field: &str, text: String| {
             let text = format!("port {}: `{field}`: {text}", position + 1);
-            Problem::at_value(code, &["ports", &position.to_string(), field], text)
+            Problem::in_value(code, &["ports", &position.to_string(), field], text)
         };
-        let rule = port_rule(port, listen).map_err(|(field, text)| problem(CODE, field, text))?;
+        let rule = port_rule(port, listen).map_err(|(field, text)| problem(Code::InvalidForward, field, text))?;
         all.push(rule);
         let same = all.iter().filter(|other| other.protocol == all[position].protocol);
         let taken: Vec<PortRange> = same.flat_map(|other| other.listen.iter().copied()).collect();
         if count(&taken) != count(&merged(taken.clone())) {
-            return Err(problem(CODE, "listen_port", "a port is forwarded twice".to_owned()));
+            return Err(problem(Code::InvalidForward, "listen_port", "a port is forwarded twice".to_owned()));
         }
         if port.snat {
-            return Err(problem("SB047", "snat", "forwards of Seedbed do not translate the source".to_owned()));
+            return Err(problem(
+                Code::UnsupportedInNetwork,
+                "snat",
+                "forwards of Seedbed do not translate the source".to_owned(),
+            ));
         }
     }
     Ok((listen, ForwardRules { ports: all, default_target }))
@@ -87,16 +91,17 @@ pub fn with_others(key: &Key, spec: &NetworkForwardSpec, state: &ClusterState) -
         let is_here = key.location.is_some() && other.key.location == key.location;
         is_here && NetworkForward::split(&other.key).is_some_and(|(of, address)| address == listen && of != name)
     };
-    problems.extend(
-        state
-            .of_kind(NetworkForward::KIND)
-            .find(is_rival)
-            .map(|other| Problem::at_value(CODE, &["name"], format!("{} listens on {listen} already", other.key))),
-    );
+    problems.extend(state.of_kind(NetworkForward::KIND).find(is_rival).map(|other| {
+        Problem::in_value(Code::InvalidForward, &["name"], format!("{} listens on {listen} already", other.key))
+    }));
     problems.extend(state.of_kind(Key::MEMBER).find(|member| captures(listen, &rules, member)).map(|member| {
         let (name, address) = (&member.key.name, member.spec.text("address"));
-        Problem::at_value(CODE, &["name"], format!("the forward would cut {name} off: it is reached at {address}"))
-            .helping("forward single other ports of this address, or listen on another address")
+        Problem::in_value(
+            Code::InvalidForward,
+            &["name"],
+            format!("the forward would cut {name} off: it is reached at {address}"),
+        )
+        .helping("forward single other ports of this address, or listen on another address")
     }));
     problems
 }
@@ -114,7 +119,7 @@ pub fn of_network((name, network): (&str, &Spec), listen: IpAddr, rules: &Forwar
     };
     let problem = |path: &[&str], target: IpAddr| {
         let text = format!("the target address {target} is not in the subnet of the network `{name}`");
-        is_outside(target).then(|| Problem::at_value(CODE, path, text))
+        is_outside(target).then(|| Problem::in_value(Code::InvalidForward, path, text))
     };
     let of_ports = rules.ports.iter().enumerate();
     let of_ports =

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use crate::declared_object::DeclaredObject;
 use crate::device;
 use crate::registry::Spot;
-use seedbed_model::{Finding, Key, ProjectName};
+use seedbed_model::{Code, Finding, Key, ProjectName};
 
 /// All findings of these rules.
 pub fn lint(profile: &dyn DeclaredObject) -> Vec<Finding> {
@@ -26,7 +26,7 @@ fn missing_root_disk(profile: &dyn DeclaredObject, devices: &Map<String, Value>)
         return None;
     }
     let message = "the profile `default` has no root disk: instances that use nothing else cannot be created";
-    let finding = Finding::warning("SB116", message).at(profile.place(&["devices"], Spot::Key));
+    let finding = Code::DefaultWithoutRoot.warning(message).at(profile.place(&["devices"], Spot::Key));
     Some(finding.helping("add a device: root: {type: disk, path: /, pool: POOL}"))
 }
 
@@ -41,7 +41,8 @@ fn merged_devices(profile: &dyn DeclaredObject, devices: &Map<String, Value>) ->
             continue;
         }
         let message = format!("`nictype` clashes where the profile `default` has `{name}` with `network` already");
-        let finding = Finding::warning("SB176", message).at(profile.place(&["devices", name, "nictype"], Spot::Key));
+        let finding =
+            Code::DeviceMergeConflict.warning(message).at(profile.place(&["devices", name, "nictype"], Spot::Key));
         let help = format!("{} merges devices: write `network: {parent}` for `nictype` and `parent`", product.spoken());
         findings.push(finding.helping(help));
     }

@@ -13,7 +13,7 @@ use super::registry::{
     Column, Handling, KindNames, Need, Problem, Rename, Resource, Scope, Texts, UnknownFields, lenient,
 };
 use super::tables::{restricted, value};
-use seedbed_model::{Config, Finding, Key, MemberName, PlacementPolicy, ProjectName};
+use seedbed_model::{Code, Config, Finding, Key, MemberName, PlacementPolicy, ProjectName};
 
 /// Problems beyond this number are not reported.
 const PROBLEMS_MAX: usize = 1_000;
@@ -70,14 +70,14 @@ impl Resource for Profile {
         let mut problems = Vec::new();
         if let Some(fault) = value::path_name_fault(&key.name) {
             let text = format!("`{}` cannot name a profile: {fault}", key.name);
-            problems.push(Problem::at_value("SB018", &["name"], text));
+            problems.push(Problem::in_value(Code::InvalidName, &["name"], text));
         }
         let of_instances = spec.config.keys().filter_map(|name| {
             Some((name, ["volatile.", "image."].into_iter().find(|family| name.starts_with(family))?))
         });
         problems.extend(of_instances.take(PROBLEMS_MAX).map(|(name, family)| {
             let text = format!("`{name}` belongs to one instance: `{family}*` keys cannot be set in profiles");
-            Problem::at_key("SB021", &["config", name], text)
+            Problem::in_key(Code::VolatileInProfile, &["config", name], text)
         }));
         problems.extend(device::check(&spec.devices));
         device::unsupported::add_profile_warnings(&mut problems, &spec.config, &spec.devices);

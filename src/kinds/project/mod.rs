@@ -12,7 +12,7 @@ use super::registry::{
 };
 use super::tables::value;
 use super::unsupported::without_effect;
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
 /// The field in which a declaration names its project.
 #[doc(hidden)]
@@ -122,7 +122,7 @@ impl Resource for Project {
         problems.extend(without_effect(("project", &["project"]), &spec.config, &["config"]));
         if spec.config.keys().any(|name| name.starts_with("restricted.")) && spec.config.value("restricted").is_none() {
             let text = "`restricted.*` keys have no effect without `restricted: true`";
-            problems.push(Problem::at_key("SB023", &["config"], text).as_warning());
+            problems.push(Problem::in_key(Code::IdleRestriction, &["config"], text).as_warning());
         }
         if key.name == ProjectName::DEFAULT {
             let fixed = spec
@@ -131,7 +131,7 @@ impl Resource for Project {
                 .filter(|(name, value)| name.starts_with("features.") && value::read_bool(value) == Some(false));
             problems.extend(fixed.map(|(name, _)| {
                 let text = "the features of the default project cannot be changed: all projects share them";
-                Problem::at_value("SB024", &["config", name], text)
+                Problem::in_value(Code::DefaultProjectFeature, &["config", name], text)
             }));
         }
         problems
@@ -192,7 +192,8 @@ fn name_problems(name: &str) -> Vec<Problem> {
         None if name.contains('_') => Some("underscores are not allowed in names of projects"),
         other => other,
     };
-    let problem = |fault| Problem::at_value("SB018", &["name"], format!("`{name}` cannot name a project: {fault}"));
+    let problem =
+        |fault| Problem::in_value(Code::InvalidName, &["name"], format!("`{name}` cannot name a project: {fault}"));
     fault.map(problem).into_iter().collect()
 }
 

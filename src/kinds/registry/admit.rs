@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::check::check;
 use super::problem::Problem;
 use super::unknown_fields::unless_held;
-use seedbed_model::{Config, Key, MemberName, Severity, Spec};
+use seedbed_model::{Code, Config, Key, MemberName, Severity, Spec};
 
 /// The stored form of a valid object. `held` is the stored spec, whose fields from a newer version are preserved.
 ///
@@ -14,7 +14,7 @@ use seedbed_model::{Config, Key, MemberName, Severity, Spec};
 pub fn admit(key: &Key, spec: &Spec, held: Option<&Spec>) -> Result<Spec, Vec<Problem>> {
     let Some(kind) = crate::of(key) else {
         let text = format!("there is no kind `{}`", key.kind);
-        return Err(vec![Problem::at_value("SB001", &[], text)]);
+        return Err(vec![Problem::in_value(Code::InvalidObject, &[], text)]);
     };
     let spec = kind.normalise(spec, held).map_err(|problem| vec![problem])?;
     let problems = check(kind, key, &spec, &BTreeMap::<MemberName, Config>::new(), &Config::default());

@@ -5,11 +5,10 @@ use std::collections::BTreeMap;
 use super::kind::{Kind, TypedSpec};
 use super::need::Need;
 use super::problem::Problem;
-use super::unknown_fields::UNKNOWN_KEY;
 use crate::tables::capability::is_about_seedbed;
 use crate::tables::key_table::{self, Edit, KeyInfo, KeyScope};
 use seedbed_model::program;
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec, with_article};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec, with_article};
 
 /// The number of reported problems per object. It is bounded because each unknown key is compared with the whole table.
 const PROBLEMS_MAX: usize = 1_000;
@@ -90,7 +89,7 @@ fn invalid_name(kind: &dyn Kind, key: &Key) -> Option<Problem> {
             key.name,
             with_article(kind.words().spoken)
         );
-        return Some(Problem::at_value("SB018", &["name"], text));
+        return Some(Problem::in_value(Code::InvalidName, &["name"], text));
     }
     if key.name.len() <= NAME_BYTES_MAX || kind.words().kind == "hold" {
         return None;
@@ -100,7 +99,7 @@ fn invalid_name(kind: &dyn Kind, key: &Key) -> Option<Problem> {
         "`{start}…` cannot name {}: it is longer than {NAME_BYTES_MAX} bytes",
         with_article(kind.words().spoken)
     );
-    Some(Problem::at_value("SB018", &["name"], text))
+    Some(Problem::in_value(Code::InvalidName, &["name"], text))
 }
 
 // The kind sees keys without a member's name as those of a member with an empty name.
@@ -140,7 +139,7 @@ pub fn edit_local(kind: &dyn Kind, spec: &Spec, old: &Config, new: &Config) -> V
     let moved = new.iter().filter(|(name, value)| old.get(*name) != Some(*value) && is_fixed(name));
     let fixed = moved.map(|(name, _)| {
         let text = format!("`{name}` cannot be changed once the member has created the {}", kind.words().spoken);
-        Problem::at_value("SB061", &[name], text)
+        Problem::in_value(Code::ImpossibleChange, &[name], text)
             .helping("delete the object and create it again, or keep the key as it was")
     });
     fixed.chain(kind.edit_local(spec, old, new)).collect()
@@ -169,12 +168,16 @@ fn check_key(
     };
     match (side, info.scope) {
         (Side::Shared, KeyScope::Member) if kind.placement_policy() != PlacementPolicy::Record => Some(
-            Problem::at_key("SB015", path, format!("config key \"{name}\" is cluster member specific"))
+            Problem::in_key(Code::MemberKeyShared, path, format!("config key \"{name}\" is cluster member specific"))
                 .helping(format!("write it under its member: members: {{NAME: {{{name}: {}}}}}", shown(name, value))),
         ),
         (Side::Member, KeyScope::Global) => Some(
-            Problem::at_key("SB016", path, format!("config key \"{name}\" may not be used as member-specific key"))
-                .helping("all members share it: write it under config"),
+            Problem::in_key(
+                Code::SharedKeyOnMember,
+                path,
+                format!("config key \"{name}\" may not be used as member-specific key"),
+            )
+            .helping("all members share it: write it under config"),
         ),
         _ => wrong_value(info, name, value, path),
     }
@@ -186,7 +189,7 @@ fn shown<'a>(name: &str, value: &'a str) -> &'a str {
 
 fn unknown(kind: &dyn Kind, entities: &[&str], name: &str, path: &[&str]) -> Problem {
     let about = about(kind, entities);
-    let problem = Problem::at_key(UNKNOWN_KEY, path, format!("unknown key `{name}` for {about}"));
+    let problem = Problem::in_key(Code::UnknownKey, path, format!("unknown key `{name}` for {about}"));
     match key_table::suggest(entities, name) {
         Some(meant) => {
             let place = entities.first().copied().unwrap_or_default();
@@ -219,7 +222,7 @@ pub fn wrong_value(info: &KeyInfo, name: &str, value: &str, path: &[&str]) -> Op
     if is_line && !key_table::is_secret_key(name) {
         message.push_str(&format!(", not `{value}`"));
     }
-    let problem = Problem::at_value("SB017", path, message);
+    let problem = Problem::in_value(Code::WrongValueType, path, message);
     Some(match key_table::nearest(value, info.words()) {
         Some(meant) => problem.noting(format!("did you mean `{meant}`?")),
         None => problem,

@@ -1,7 +1,7 @@
 //! Problems: errors and warnings about one object, independent of files and requests. `manifest` adds the place and
 //! `http` the status.
 
-use seedbed_model::{Severity, with_article};
+use seedbed_model::{Code, Severity, with_article};
 
 /// One error or warning about an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,10 +34,22 @@ pub enum Spot {
 impl Problem {
     /// A value that is no spec of the kind with this name.
     pub fn no_spec(spoken: &str, cause: impl std::fmt::Display) -> Self {
-        Self::at_value("SB001", &[], format!("not {}: {cause}", with_article(spoken)))
+        Self::in_value(Code::InvalidObject, &[], format!("not {}: {cause}", with_article(spoken)))
     }
 
     /// An error about the value at `path`.
+    #[doc(hidden)]
+    pub fn in_value(code: Code, path: &[&str], message: impl Into<String>) -> Self {
+        Self::at_value(code.as_str(), path, message)
+    }
+
+    /// An error about the key at `path`.
+    #[doc(hidden)]
+    pub fn in_key(code: Code, path: &[&str], message: impl Into<String>) -> Self {
+        Self::at_key(code.as_str(), path, message)
+    }
+
+    /// An error about the value at `path`, with any code.
     pub fn at_value(code: &'static str, path: &[&str], message: impl Into<String>) -> Self {
         Self {
             code,
@@ -50,7 +62,7 @@ impl Problem {
         }
     }
 
-    /// An error about the key at `path`.
+    /// An error about the key at `path`, with any code.
     pub fn at_key(code: &'static str, path: &[&str], message: impl Into<String>) -> Self {
         Self { spot: Spot::Key, ..Self::at_value(code, path, message) }
     }

@@ -10,10 +10,7 @@ use serde_json::{Map, Value};
 
 use super::names::KindNames;
 use super::problem::Problem;
-use seedbed_model::Spec;
-
-/// The code of the error about an unknown configuration key.
-pub const UNKNOWN_KEY: &str = "SB014";
+use seedbed_model::{Code, Spec};
 
 /// The fields of a stored spec that its type does not have.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,7 +73,7 @@ pub fn unless_held(mut problems: Vec<Problem>, spec: &Spec, held: Option<&Spec>)
         [config, name] => config == "config" && now.contains_key(name) && now.get(name) == before.get(name),
         _ => false,
     };
-    problems.retain(|problem| problem.code != UNKNOWN_KEY || !is_held(problem));
+    problems.retain(|problem| problem.code != Code::UnknownKey || !is_held(problem));
     problems
 }
 

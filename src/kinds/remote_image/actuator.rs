@@ -5,6 +5,7 @@ use std::fmt;
 use crate::image_spec::DeclaredImageSpec;
 use crate::registry::{Actuator, Intent, Local};
 use seedbed_host::{Host, HostError, ImageDeclaration, StepContext};
+use seedbed_model::ReasonCode;
 
 /// Pulls declared images.
 pub struct DeclaredImageActuator;
@@ -44,7 +45,7 @@ impl Actuator for DeclaredImageActuator {
         if intent == Intent::Absent {
             return Ok(have.map(|_| ImageStep::Release).into_iter().collect());
         }
-        let invalid = |cause| HostError::lasting(format!("pull {}", local.key), "InvalidConfig", cause);
+        let invalid = |cause| HostError::permanent(format!("pull {}", local.key), ReasonCode::InvalidConfig, cause);
         let wanted = local.spec.declaration().map_err(invalid)?;
         Ok(if have == Some(&wanted) { Vec::new() } else { vec![ImageStep::Pull(wanted)] })
     }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use super::image_spec::{DeclaredImageSpec, alias_fault};
 use super::registry::{AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Resource, Scope};
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
 
 /// The kind.
 pub struct DeclaredImage;
@@ -36,14 +36,19 @@ impl Resource for DeclaredImage {
     }
 
     fn check(&self, key: &Key, spec: &DeclaredImageSpec, _: &BTreeMap<MemberName, Config>) -> Vec<Problem> {
-        let name =
-            |fault| Problem::at_value("SB018", &["name"], format!("`{}` cannot name an image: {fault}", key.name));
+        let name = |fault| {
+            Problem::in_value(Code::InvalidName, &["name"], format!("`{}` cannot name an image: {fault}", key.name))
+        };
         let mut problems: Vec<Problem> = alias_fault(&key.name).map(name).into_iter().collect();
         if let Err(cause) = spec.declaration() {
-            problems.push(Problem::at_value("SB018", &["source"], cause.to_string()));
+            problems.push(Problem::in_value(Code::InvalidName, &["source"], cause.to_string()));
         }
         if !spec.certificate.is_empty() && !pem::parse(&spec.certificate).is_ok_and(|it| it.tag() == "CERTIFICATE") {
-            problems.push(Problem::at_value("SB017", &["certificate"], "this is no certificate in PEM".to_owned()));
+            problems.push(Problem::in_value(
+                Code::WrongValueType,
+                &["certificate"],
+                "this is no certificate in PEM".to_owned(),
+            ));
         }
         problems
     }

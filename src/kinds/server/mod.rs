@@ -13,7 +13,7 @@ use super::registry::{
 use super::tables::key_table::{self, KeyScope};
 use super::tables::value;
 use super::unsupported::all_without_effect;
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy, is_wildcard, split_address};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, is_wildcard, split_address};
 
 /// The kind.
 pub struct ServerKind;
@@ -105,7 +105,7 @@ pub fn value_problem(name: &str, value: &str, path: &[&str]) -> Option<Problem> 
         _ => return None,
     };
     let shown = if key_table::is_secret_key(name) { "its value" } else { value };
-    Some(Problem::at_value("SB020", path, format!("cannot set '{name}' to '{shown}': {fault}")))
+    Some(Problem::in_value(Code::InvalidServerValue, path, format!("cannot set '{name}' to '{shown}': {fault}")))
 }
 
 /// Whether this server key is member-specific.

@@ -2,7 +2,7 @@
 
 use super::SourceSpec;
 use crate::registry::Problem;
-use seedbed_model::SecretReference;
+use seedbed_model::{Code, SecretReference};
 
 /// A reference to the token for https.
 pub const TOKEN: &str = "auth.token";
@@ -30,7 +30,11 @@ pub fn problems(spec: &SourceSpec) -> Vec<Problem> {
         .iter()
         .filter(|(key, value)| !value.is_empty() && (key.starts_with("auth.") || key.starts_with("hook.")));
     own.filter_map(|(key, value)| {
-        Some(Problem::at_value("SB020", &["config", key], format!("`{key}` {}", fault(spec, key, value)?)))
+        Some(Problem::in_value(
+            Code::InvalidServerValue,
+            &["config", key],
+            format!("`{key}` {}", fault(spec, key, value)?),
+        ))
     })
     .collect()
 }

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::registry::{Handling, KindNames, Need, Problem, Resource, UnknownFields, lenient};
 use super::tables::{key_table, value};
 use seedbed_model::{
-    Canary, Config, Heal, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp, millis, read_duration,
+    Canary, Code, Config, Heal, Key, MemberName, Object, PlacementPolicy, Spec, Timestamp, millis, read_duration,
 };
 use window::Window;
 
@@ -189,17 +189,21 @@ impl Resource for SourceKind {
         let mut problems = Vec::new();
         // The name is also used for a directory.
         if let Some(fault) = value::path_name_fault(&key.name) {
-            problems.push(Problem::at_value(
-                "SB018",
+            problems.push(Problem::in_value(
+                Code::InvalidName,
                 &["name"],
                 format!("`{}` cannot name a source: {fault}", key.name),
             ));
         }
         match (spec.path.as_str(), spec.git.as_str()) {
-            ("", "") => problems.push(Problem::at_key("SB103", &[], "this source needs `path` or `git`")),
+            ("", "") => problems.push(Problem::in_key(Code::MissingField, &[], "this source needs `path` or `git`")),
             ("", git) => problems.extend(git_problems(spec, git)),
             (path, "") => problems.extend(path_problems(spec, path)),
-            _ => problems.push(Problem::at_key("SB023", &["git"], "a source has a `path` or a `git`, not both")),
+            _ => problems.push(Problem::in_key(
+                Code::IdleRestriction,
+                &["git"],
+                "a source has a `path` or a `git`, not both",
+            )),
         }
         problems.extend(layer_problems(&spec.layers));
         problems.extend(secret_problems(spec));
@@ -208,7 +212,7 @@ impl Resource for SourceKind {
         problems.extend(variable_problems(spec.variables.iter().flatten()));
         if !spec.interval.is_empty() && read_duration(&spec.interval).is_none() {
             let text = format!("`{}` is no interval: write 30s, 5m or 1h", spec.interval);
-            problems.push(Problem::at_value("SB020", &["interval"], text));
+            problems.push(Problem::in_value(Code::InvalidServerValue, &["interval"], text));
         }
         problems
     }
@@ -230,7 +234,7 @@ impl Resource for SourceKind {
 fn window_problems(windows: &[String]) -> Vec<Problem> {
     let problem = |(index, window): (usize, &String)| {
         let text = format!("`{window}` is no window: write 22:00-05:00 or mon-wed,sat 02:00-04:00, in UTC");
-        Problem::at_value("SB020", &["windows", &index.to_string()], text)
+        Problem::in_value(Code::InvalidServerValue, &["windows", &index.to_string()], text)
     };
     windows.iter().enumerate().filter(|(_, window)| Window::read(window).is_none()).map(problem).collect()
 }
@@ -241,7 +245,7 @@ fn layer_problems(layers: &[String]) -> Vec<Problem> {
     let bad = layers.iter().enumerate().filter(|(_, layer)| !is_below(layer));
     let problem = |(index, layer): (usize, &String)| {
         let text = format!("`{layer}` is no directory below the source");
-        Problem::at_value("SB020", &["layers", &index.to_string()], text)
+        Problem::in_value(Code::InvalidServerValue, &["layers", &index.to_string()], text)
     };
     bad.map(problem).collect()
 }
@@ -250,7 +254,7 @@ fn variable_problems<'a>(variables: impl Iterator<Item = (&'a String, &'a String
     let secret = variables.filter(|(name, _)| key_table::is_secret_key(&name.to_lowercase()));
     let problem = |(name, _): (&String, &String)| {
         let text = format!("the variable `{name}` would be stored and shown as it is written");
-        Problem::at_key("SB192", &["variables", name], text)
+        Problem::in_key(Code::ReferenceNotAllowed, &["variables", name], text)
             .helping("give the secret by reference where it is used: env:NAME, file:/path or exec:PROGRAM")
     };
     secret.map(problem).collect()
@@ -260,7 +264,7 @@ fn secret_problems(spec: &SourceSpec) -> Vec<Problem> {
     let mut problems = Vec::new();
     if !spec.secrets_dir.is_empty() && !spec.secrets_dir.starts_with('/') {
         let text = format!("`{}` is no absolute path: a daemon has no other", spec.secrets_dir);
-        problems.push(Problem::at_value("SB020", &["secrets_dir"], text));
+        problems.push(Problem::in_value(Code::InvalidServerValue, &["secrets_dir"], text));
     }
     let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_';
     let is_name =
@@ -268,7 +272,7 @@ fn secret_problems(spec: &SourceSpec) -> Vec<Problem> {
     let bad = spec.env.iter().enumerate().filter(|(_, name)| !is_name(name));
     problems.extend(bad.map(|(index, name)| {
         let text = format!("`{name}` is no name of a variable of the environment");
-        Problem::at_value("SB020", &["env", &index.to_string()], text)
+        Problem::in_value(Code::InvalidServerValue, &["env", &index.to_string()], text)
     }));
     problems
 }
@@ -277,27 +281,35 @@ fn path_problems(spec: &SourceSpec, path: &str) -> Vec<Problem> {
     let mut problems = Vec::new();
     if !path.starts_with('/') {
         let text = format!("`{path}` is no absolute path: a daemon has no other");
-        problems.push(Problem::at_value("SB020", &["path"], text));
+        problems.push(Problem::in_value(Code::InvalidServerValue, &["path"], text));
     }
     let useless = [("ref", &spec.reference), ("verify", &spec.verify)].into_iter().filter(|(_, text)| !text.is_empty());
-    problems.extend(
-        useless.map(|(field, _)| Problem::at_key("SB023", &[field], format!("`{field}` has no meaning without `git`"))),
-    );
+    problems.extend(useless.map(|(field, _)| {
+        Problem::in_key(Code::IdleRestriction, &[field], format!("`{field}` has no meaning without `git`"))
+    }));
     problems
 }
 
 fn git_problems(spec: &SourceSpec, git: &str) -> Vec<Problem> {
     let mut problems = Vec::new();
     if let Some(fault) = address::fault(git) {
-        problems.push(Problem::at_value("SB020", &["git"], format!("this repository cannot be read: {fault}")));
+        problems.push(Problem::in_value(
+            Code::InvalidServerValue,
+            &["git"],
+            format!("this repository cannot be read: {fault}"),
+        ));
     }
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-' | '/' | '+');
     if spec.reference.starts_with('-') || !spec.reference.chars().all(is_plain) || spec.reference.contains("..") {
         let text = format!("`{}` names no branch or tag", spec.reference);
-        problems.push(Problem::at_value("SB020", &["ref"], text));
+        problems.push(Problem::in_value(Code::InvalidServerValue, &["ref"], text));
     }
     if !spec.member.is_empty() {
-        problems.push(Problem::at_key("SB023", &["member"], "`member` has no meaning with `git`: the leader reads it"));
+        problems.push(Problem::in_key(
+            Code::IdleRestriction,
+            &["member"],
+            "`member` has no meaning with `git`: the leader reads it",
+        ));
     }
     problems
 }

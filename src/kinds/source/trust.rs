@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::{SourceSpec, access};
 use crate::registry::Problem;
+use seedbed_model::Code;
 
 /// The reasons why no source may change `old` into `new`.
 pub fn beyond_sources(old: Option<&SourceSpec>, new: &SourceSpec) -> Vec<Problem> {
@@ -32,7 +33,7 @@ const REDIRECTS: &str = "would change the location of a source that has permissi
 const WEAKENS: &str = "would accept commits without a signature of a trusted signer";
 
 fn refuse(field: &str, what: &str) -> Problem {
-    Problem::at_value("SB194", &[field], format!("`{field}` {what}"))
+    Problem::in_value(Code::GrantBySource, &[field], format!("`{field}` {what}"))
         .helping("apply this one yourself: seedbed apply FILE")
 }
 

@@ -6,10 +6,10 @@ use crate::registry::{Actuator, Intent, Local};
 use seedbed_host::{
     BTRFS_MOUNT_OPTIONS, DesiredPool, Host, HostError, ObservedPool, PoolMedium, PoolStep, RejectedSetting, StepContext,
 };
-use seedbed_model::{ByteSize, Config};
+use seedbed_model::{ByteSize, Config, ReasonCode};
 
 /// The failure reasons of a source that is in use by another owner.
-const OCCUPIED: [&str; 2] = ["SourceInUse", "SourceNotEmpty"];
+const OCCUPIED: [ReasonCode; 2] = [ReasonCode::SourceInUse, ReasonCode::SourceNotEmpty];
 
 /// Creates, changes and removes storage pools on one member.
 pub struct PoolActuator;
@@ -47,7 +47,9 @@ impl Actuator for PoolActuator {
         }
         match host.storage.judge(&desired(local)).await {
             Ok(()) => Ok(None),
-            Err(error) if OCCUPIED.contains(&error.reason) => Ok(Some(RejectedSetting::in_the_way("source", error))),
+            Err(error) if ReasonCode::is_any(error.reason, &OCCUPIED) => {
+                Ok(Some(RejectedSetting::in_the_way("source", error)))
+            }
             Err(error) => Err(error),
         }
     }
@@ -137,8 +139,12 @@ fn absent(desired: &DesiredPool, have: Option<&ObservedPool>) -> Result<Vec<Pool
     let Some(have) = have.filter(is_ours) else { return Ok(Vec::new()) };
     if let Some(volume) = have.volumes.first() {
         let cause = format!("it still holds `{volume}`");
-        return Err(HostError::lasting(format!("remove storage pool `{}`", desired.name), "PoolInUse", cause)
-            .hinting("remove or move what is in it first"));
+        return Err(HostError::permanent(
+            format!("remove storage pool `{}`", desired.name),
+            ReasonCode::PoolInUse,
+            cause,
+        )
+        .hinting("remove or move what is in it first"));
     }
     let mount = (have.medium == PoolMedium::Ours && !have.mounted).then_some(PoolStep::Mount);
     Ok(mount.into_iter().chain([PoolStep::Remove]).collect())
@@ -146,7 +152,7 @@ fn absent(desired: &DesiredPool, have: Option<&ObservedPool>) -> Result<Vec<Pool
 
 fn earlier(desired: &DesiredPool, volume: &str) -> HostError {
     let cause = format!("an earlier storage pool of this name is still there and holds `{volume}`");
-    HostError::lasting(format!("make storage pool `{}`", desired.name), "SourceNotEmpty", cause)
+    HostError::permanent(format!("make storage pool `{}`", desired.name), ReasonCode::SourceNotEmpty, cause)
         .hinting("choose another name; or remove or move what is in it")
 }
 
@@ -154,8 +160,12 @@ fn must_be_unchanged(desired: &DesiredPool, have: &ObservedPool) -> Result<(), H
     for (key, observed) in have.keys.iter().filter(|(key, _)| *key != "volatile.initial_source") {
         let Some(wanted) = desired.config.value(key).filter(|wanted| wanted != observed) else { continue };
         let cause = format!("`{key}` cannot be changed from `{observed}` to `{wanted}` once the pool is made");
-        return Err(HostError::lasting(format!("change storage pool `{}`", desired.name), "CannotChange", cause)
-            .hinting(format!("set {key} back to `{observed}`, or make another pool")));
+        return Err(HostError::permanent(
+            format!("change storage pool `{}`", desired.name),
+            ReasonCode::CannotChange,
+            cause,
+        )
+        .hinting(format!("set {key} back to `{observed}`, or make another pool")));
     }
     Ok(())
 }
@@ -169,11 +179,11 @@ fn remount(desired: &DesiredPool, have: &ObservedPool) -> Option<PoolStep> {
 fn grow(desired: &DesiredPool, have: &ObservedPool) -> Result<Option<PoolStep>, HostError> {
     let (Some(from), Some(text)) = (have.size, desired.config.value("size")) else { return Ok(None) };
     let failed =
-        |reason, cause: String| HostError::lasting(format!("resize storage pool `{}`", desired.name), reason, cause);
-    let to: ByteSize = text.parse().map_err(|cause| failed("InvalidSize", format!("{cause}")))?;
+        |reason, cause: String| HostError::permanent(format!("resize storage pool `{}`", desired.name), reason, cause);
+    let to: ByteSize = text.parse().map_err(|cause| failed(ReasonCode::InvalidSize, format!("{cause}")))?;
     if to.0 < from {
         let cause = format!("a storage pool can only grow: it has {} and {to} is requested", ByteSize(from));
-        return Err(failed("CannotShrink", cause).hinting("set size back, or make another pool"));
+        return Err(failed(ReasonCode::CannotShrink, cause).hinting("set size back, or make another pool"));
     }
     Ok((to.0 > from).then_some(PoolStep::Grow { from, to: to.0 }))
 }

@@ -7,7 +7,7 @@ use super::{DRIVERS, StoragePoolSpec};
 use crate::registry::Problem;
 use crate::tables::{key_table, value};
 use crate::unsupported::{all_without_effect, refused_field};
-use seedbed_model::{ByteSize, Config, Key, MemberName};
+use seedbed_model::{ByteSize, Code, Config, Key, MemberName};
 
 /// The smallest loop file that each driver's tools accept.
 const SMALLEST: [(&str, ByteSize); 3] =
@@ -46,7 +46,7 @@ fn unsupported(spec: &StoragePoolSpec, members: &BTreeMap<MemberName, Config>) -
 
 fn name(name: &str) -> Option<Problem> {
     if name.contains('/') {
-        return Some(Problem::at_value("SB018", &["name"], "storage pool names may not contain slashes"));
+        return Some(Problem::in_value(Code::InvalidName, &["name"], "storage pool names may not contain slashes"));
     }
     let text = match value::path_name_fault(name) {
         Some(fault) => format!("`{name}` cannot name a storage pool: {fault}"),
@@ -55,7 +55,7 @@ fn name(name: &str) -> Option<Problem> {
         None if name.len() > 200 => "the name of a storage pool may have 200 characters at most".to_owned(),
         None => return None,
     };
-    Some(Problem::at_value("SB018", &["name"], text))
+    Some(Problem::in_value(Code::InvalidName, &["name"], text))
 }
 
 // Command-line tools would treat such a name as an option.
@@ -63,19 +63,21 @@ fn tool_name(config: &Config, key: &str, path: &[&str]) -> Option<Problem> {
     let name = config.value(key)?;
     let allowed = |c: char| c.is_ascii_alphanumeric() || "_-.+:/".contains(c);
     let is_good = !name.starts_with('-') && name.chars().all(allowed);
-    (!is_good).then(|| Problem::at_value("SB026", path, format!("`{name}` is no name for the tools of the driver")))
+    (!is_good).then(|| {
+        Problem::in_value(Code::InvalidSource, path, format!("`{name}` is no name for the tools of the driver"))
+    })
 }
 
 fn driver(driver: &str) -> Option<Problem> {
     let names = || DRIVERS.iter().map(|(name, _)| *name);
     if driver.is_empty() {
-        let problem = Problem::at_value("SB025", &["driver"], "a storage pool needs a driver");
+        let problem = Problem::in_value(Code::UnknownDriver, &["driver"], "a storage pool needs a driver");
         return Some(problem.helping("one of dir, btrfs, zfs and lvm"));
     }
     if names().any(|name| name == driver) {
         return None;
     }
-    let problem = Problem::at_value("SB025", &["driver"], format!("unknown driver `{driver}`"));
+    let problem = Problem::in_value(Code::UnknownDriver, &["driver"], format!("unknown driver `{driver}`"));
     Some(match key_table::nearest(driver, names()) {
         Some(meant) => problem.noting(format!("did you mean `{meant}`?")),
         None => problem.helping("one of dir, btrfs, zfs and lvm"),
@@ -84,20 +86,21 @@ fn driver(driver: &str) -> Option<Problem> {
 
 fn source(spec: &StoragePoolSpec, config: &Config, path: &[&str]) -> Option<Problem> {
     if let Some(filter) = filter_in(config) {
-        let problem = Problem::at_value("SB026", path, filter_fault(spec, config, filter)?);
+        let problem = Problem::in_value(Code::InvalidSource, path, filter_fault(spec, config, filter)?);
         return Some(problem.helping("a filter finds an empty disk, as in {find: \"size > 10GiB && type == nvme\"}"));
     }
     let source = config.value("source")?;
     let wants_path = matches!(spec.driver.as_str(), "dir" | "btrfs");
     if wants_path && !source.starts_with('/') {
         let text = format!("the source `{source}` of a {} storage pool is not an absolute path", spec.driver);
-        return Some(Problem::at_value("SB026", path, text));
+        return Some(Problem::in_value(Code::InvalidSource, path, text));
     }
     if !source.starts_with('/') && matches!(spec.driver.as_str(), "zfs" | "lvm") {
         return tool_name(config, "source", path);
     }
     let is_dotted = source.starts_with('/') && source.split('/').any(|step| step == "..");
-    is_dotted.then(|| Problem::at_value("SB026", path, format!("the source `{source}` leads upwards with `..`")))
+    is_dotted
+        .then(|| Problem::in_value(Code::InvalidSource, path, format!("the source `{source}` leads upwards with `..`")))
 }
 
 fn filter_fault(spec: &StoragePoolSpec, config: &Config, filter: &str) -> Option<String> {
@@ -121,7 +124,8 @@ fn dataset(spec: &StoragePoolSpec, config: &Config, path: &[&str]) -> Option<Pro
     }
     let text = format!("the source `{source}` and `zfs.pool_name` `{name}` name two datasets of one pool");
     Some(
-        Problem::at_value("SB026", path, text).helping(format!("leave zfs.pool_name out, or write {source} there too")),
+        Problem::in_value(Code::InvalidSource, path, text)
+            .helping(format!("leave zfs.pool_name out, or write {source} there too")),
     )
 }
 
@@ -134,7 +138,7 @@ fn system_group(spec: &StoragePoolSpec, config: &Config, path: &[&str]) -> Optio
         return None;
     }
     let text = format!("`{group}` is the volume group that an installer puts the system on: a pool needs an empty one");
-    let problem = Problem::at_value("SB028", path, text).as_warning();
+    let problem = Problem::in_value(Code::SystemVolumeGroup, path, text).as_warning();
     Some(problem.helping("name another volume group or a disk, or set lvm.vg.force_reuse: true to share it"))
 }
 
@@ -142,13 +146,14 @@ fn size(spec: &StoragePoolSpec, config: &Config, path: &[&str]) -> Option<Proble
     let text = config.value("size")?;
     let size: ByteSize = text.parse().ok()?;
     if spec.driver == "dir" {
-        let problem = Problem::at_key("SB027", path, "a dir storage pool has no size of its own: `size` does nothing");
+        let problem =
+            Problem::in_key(Code::InvalidSize, path, "a dir storage pool has no size of its own: `size` does nothing");
         return Some(problem.as_warning());
     }
     let (_, smallest) = SMALLEST.iter().find(|(driver, _)| *driver == spec.driver)?;
     (size < *smallest).then(|| {
         let text = format!("a {} storage pool cannot be as small as {text}", spec.driver);
-        Problem::at_value("SB027", path, text).noting(format!("at least {smallest}"))
+        Problem::in_value(Code::InvalidSize, path, text).noting(format!("at least {smallest}"))
     })
 }
 
@@ -156,14 +161,14 @@ pub fn edit(old: &StoragePoolSpec, new: &StoragePoolSpec) -> Vec<Problem> {
     let mut problems = Vec::new();
     if old.driver != new.driver {
         let text = format!("the driver of a storage pool cannot be changed from {} to {}", old.driver, new.driver);
-        let problem = Problem::at_value("SB041", &["driver"], text);
+        let problem = Problem::in_value(Code::ImmutableInPool, &["driver"], text);
         problems.push(problem.helping("make a pool with another name, and move the volumes there"));
     }
     for key in SHAPE {
         if old.config.value(key) != new.config.value(key) {
             let text =
                 format!("`{key}` takes effect only when a storage pool is created and cannot be changed afterwards");
-            problems.push(Problem::at_value("SB041", &["config", key], text));
+            problems.push(Problem::in_value(Code::ImmutableInPool, &["config", key], text));
         }
     }
     problems
@@ -174,7 +179,7 @@ pub fn edit_local(spec: &StoragePoolSpec, old: &Config, new: &Config) -> Vec<Pro
     match (size(old), size(new)) {
         (Some(from), Some(to)) if to < from && spec.driver != "dir" => {
             let text = format!("a storage pool can only grow: its size cannot go from {from} to {to}");
-            vec![Problem::at_value("SB041", &["size"], text)]
+            vec![Problem::in_value(Code::ImmutableInPool, &["size"], text)]
         }
         _ => Vec::new(),
     }

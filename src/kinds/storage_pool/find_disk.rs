@@ -4,6 +4,7 @@ use tokio::sync::Mutex;
 
 use super::disk_filter::DiskFilter;
 use seedbed_host::{DesiredPool, Host, HostError, PoolMedium, PoolStep};
+use seedbed_model::ReasonCode;
 
 /// Held from the choice of a disk until it has a signature, so that two pools do not choose the same.
 static CHOOSING: Mutex<()> = Mutex::const_new(());
@@ -23,7 +24,8 @@ pub async fn make(host: &Host, pool: &DesiredPool, filter: &str) -> Result<(), H
 /// The path of the smallest empty disk that matches and is not `taken`. Nothing is changed.
 pub async fn find(host: &Host, pool: &DesiredPool, filter: &str, taken: &[String]) -> Result<String, HostError> {
     let doing = format!("find a disk for storage pool `{}`", pool.name);
-    let parsed = filter.parse::<DiskFilter>().map_err(|cause| HostError::lasting(&doing, "InvalidSource", cause))?;
+    let parsed =
+        filter.parse::<DiskFilter>().map_err(|cause| HostError::permanent(&doing, ReasonCode::InvalidSource, cause))?;
     let disks = host.hardware.resources().await?.storage.disks;
     let mut causes = vec![format!("no empty disk matches `{filter}`")];
     for path in parsed.select(&disks) {
@@ -34,7 +36,8 @@ pub async fn find(host: &Host, pool: &DesiredPool, filter: &str, taken: &[String
             Err(error) => causes.push(error.cause),
         }
     }
-    Err(HostError::lasting(doing, "NoDiskFound", causes.join("; ")).hinting("attach one, or give this member a source"))
+    Err(HostError::permanent(doing, ReasonCode::NoDiskFound, causes.join("; "))
+        .hinting("attach one, or give this member a source"))
 }
 
 fn on_disk(pool: &DesiredPool, path: &str) -> DesiredPool {

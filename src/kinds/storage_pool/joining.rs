@@ -7,7 +7,7 @@ use crate::registry::actuator::typed;
 use seedbed_host::{
     DesiredVolume, Host, HostError, PoolMedium, PoolStep, StepContext, VolumeId, VolumeKind, VolumeMedium, VolumeStep,
 };
-use seedbed_model::{MemberId, Revision, Spec};
+use seedbed_model::{MemberId, ReasonCode, Revision, Spec};
 
 /// What stands between the name of a volume that was set aside and the number that makes it unique.
 const ASIDE: &str = ".removed-";
@@ -27,7 +27,7 @@ pub async fn lacking(host: &Host, pool: &Local<Spec>, taken: &mut Vec<String>) -
     let drivers = host.storage.drivers().await?;
     if let Some(missing) = drivers.into_iter().find(|it| it.name == pool.driver).and_then(|it| it.missing) {
         let cause = format!("the driver {} needs {missing}", pool.driver);
-        lacks.push(HostError::lasting(format!("make storage pool `{}`", pool.name), "MissingTool", cause));
+        lacks.push(HostError::permanent(format!("make storage pool `{}`", pool.name), ReasonCode::MissingTool, cause));
     }
     if let Some(filter) = open_filter(&local)
         && !matches!(host.storage.observe(&pool).await, Ok(Some(_)))

@@ -14,6 +14,7 @@ use seedbed_host::{
     DesiredVolume, Host, HostError, ObservedVolume, RejectedSetting, StepContext, VolumeId, VolumeMedium, VolumeSource,
     VolumeStep, no_quota, shut_down_users,
 };
+use seedbed_model::ReasonCode;
 
 /// Creates, changes and removes volumes on one member.
 pub struct VolumeActuator;
@@ -169,14 +170,14 @@ fn present(local: &Local<StorageVolumeSpec>, have: ObservedCustomVolume) -> Resu
     }
     if local.known {
         let cause = format!("the volume `{}` was there, and is gone", wanted.id);
-        return Err(HostError::lasting(doing(local), "VolumeLost", cause)
+        return Err(HostError::permanent(doing(local), ReasonCode::VolumeLost, cause)
             .hinting("bring it back; or delete it, and create it again"));
     }
     match (&spec.origin, have.other) {
         (None, _) => Ok(vec![VolumeStep::Make(VolumeSource::Empty)]),
         (Some(origin), Some(other)) => Ok(vec![origin.step(other.id, !spec.snapshots.is_empty())]),
         (Some(origin), None) => {
-            Err(HostError::lasting(doing(local), "SourceGone", format!("{} is gone", origin.other().key))
+            Err(HostError::permanent(doing(local), ReasonCode::SourceGone, format!("{} is gone", origin.other().key))
                 .hinting("delete this one, which has no files yet"))
         }
     }
@@ -184,7 +185,7 @@ fn present(local: &Local<StorageVolumeSpec>, have: ObservedCustomVolume) -> Resu
 
 /// The volume on the machine. A size of 0 is no limit, as in LXD.
 fn desired(local: &Local<StorageVolumeSpec>) -> Result<DesiredVolume, HostError> {
-    let invalid = |cause: String| HostError::lasting(doing(local), "InvalidConfig", cause);
+    let invalid = |cause: String| HostError::permanent(doing(local), ReasonCode::InvalidConfig, cause);
     let Some(volume) = VolumeName::of(&local.key) else {
         return Err(invalid(format!("`{}` names no volume of a storage pool", local.key.name)));
     };

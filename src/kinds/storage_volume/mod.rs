@@ -21,7 +21,7 @@ use super::snapshots::{RestoreRequest, SnapshotRecord};
 use super::tables::{key_table, value};
 use super::unsupported::{refused, refused_field, without_effect};
 use seedbed_host::transfer::Transfer;
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
 pub use origin::{OtherVolume, VolumeOrigin};
 
@@ -116,8 +116,9 @@ impl Resource for StorageVolume {
             Some(VolumeName { name, .. }) => (name, name_fault(&key.project, name)),
             None => (key.name.as_str(), Some("it is no POOL/custom/NAME")),
         };
-        let problem =
-            |fault| Problem::at_value("SB018", &["name"], format!("`{name}` cannot name a storage volume: {fault}"));
+        let problem = |fault| {
+            Problem::in_value(Code::InvalidName, &["name"], format!("`{name}` cannot name a storage volume: {fault}"))
+        };
         fault.map(problem).into_iter().chain(unsupported(spec)).collect()
     }
 

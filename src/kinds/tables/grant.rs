@@ -10,7 +10,7 @@ use super::{key_table, value};
 use crate::device::unsupported::{NODE_TYPES, QUERY_TYPES};
 use crate::profile::is_heritable;
 use crate::registry::Problem;
-use seedbed_model::{Config, Declared, Key, Spec};
+use seedbed_model::{Code, Config, Declared, Key, Spec};
 
 /// A key or kind that needs a grant.
 struct Privilege {
@@ -172,7 +172,11 @@ fn devices(spec: &Spec) -> Vec<(String, Config)> {
 }
 
 fn problem(path: &[&str], what: &str, why: &str) -> Problem {
-    Problem::at_key("SB195", path, format!("{what} {why}: a source may declare it only if a user has allowed that"))
+    Problem::in_key(
+        Code::MissingGrant,
+        path,
+        format!("{what} {why}: a source may declare it only if a user has allowed that"),
+    )
 }
 
 #[cfg(test)]

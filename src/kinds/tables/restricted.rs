@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::registry::{Problem, Provenance};
 use crate::tables::value;
 use seedbed_host::{IdMap, IdMapping};
-use seedbed_model::Config;
+use seedbed_model::{Code, Config};
 
 /// Low-level keys that can harm the host. A profile applies to containers and virtual machines, so both must be allowed
 /// before a profile may use them.
@@ -131,7 +131,7 @@ fn low_level_key(device: &Config) -> Option<&'static str> {
 }
 
 fn problem(path: &[&str], text: String) -> Problem {
-    Problem::at_value("SB073", path, format!("{text} in this project"))
+    Problem::in_value(Code::ProjectRestriction, path, format!("{text} in this project"))
         .helping("the project is restricted: see its restricted.* keys")
 }
 

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::{Handling, KindNames, Problem, Resource, UnknownFields, lenient};
 use super::tables::value;
-use seedbed_model::{Config, Key, MemberName, PlacementPolicy, Spec};
+use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
 
 pub use status::WebhookStatus;
 
@@ -143,30 +143,27 @@ impl Resource for Webhook {
         let mut problems = Vec::new();
         if let Some(fault) = value::path_name_fault(&key.name) {
             let text = format!("`{}` cannot name a webhook: {fault}", key.name);
-            problems.push(Problem::at_value("SB018", &["name"], text));
+            problems.push(Problem::in_value(Code::InvalidName, &["name"], text));
         }
         if let Some(fault) = url_fault(&spec.url) {
-            problems.push(Problem::at_value("SB020", &["url"], fault));
+            problems.push(Problem::in_value(Code::InvalidServerValue, &["url"], fault));
         }
-        problems.extend(
-            spec.config
-                .keys()
-                .filter(|key| *key != SECRET && !key.starts_with("user."))
-                .map(|key| Problem::at_key("SB014", &["config", key], format!("unknown key `{key}` for a webhook"))),
-        );
+        problems.extend(spec.config.keys().filter(|key| *key != SECRET && !key.starts_with("user.")).map(|key| {
+            Problem::in_key(Code::UnknownKey, &["config", key], format!("unknown key `{key}` for a webhook"))
+        }));
         if spec.key().is_none() {
             let text = format!(
                 "a webhook needs a secret of at least {KEY_BYTES_MIN} bytes, as it is or as {SECRET_PREFIX} and base64"
             );
-            problems.push(Problem::at_key("SB103", &["config", SECRET], text));
+            problems.push(Problem::in_key(Code::MissingField, &["config", SECRET], text));
         }
         for (index, word) in spec.events.iter().enumerate() {
             if let Err(fault) = word.parse::<EventKind>() {
-                problems.push(Problem::at_value("SB020", &["events", &index.to_string()], fault));
+                problems.push(Problem::in_value(Code::InvalidServerValue, &["events", &index.to_string()], fault));
             }
         }
         if !spec.ca.is_empty() && !spec.ca.contains("-----BEGIN CERTIFICATE-----") {
-            problems.push(Problem::at_value("SB020", &["ca"], "`ca` contains no certificate in PEM"));
+            problems.push(Problem::in_value(Code::InvalidServerValue, &["ca"], "`ca` contains no certificate in PEM"));
         }
         problems
     }

@@ -9,6 +9,7 @@ use rustix::mount::{MountFlags, mount};
 
 use crate::Doing;
 use seedbed_host::{Cpus, HostError, Limits, MemoryUse};
+use seedbed_model::ReasonCode;
 
 /// The control groups of the machine.
 #[derive(Clone, Debug)]
@@ -51,7 +52,7 @@ impl Cgroups {
         let namespace = |of: &str| std::fs::read_link(self.root.join("proc").join(of).join("ns/mnt")).ok();
         if namespace("thread-self") == namespace("1") {
             let cause = format!("no control groups are mounted at `{}`", at.display());
-            return Err(HostError::lasting("run a container", "NoControlGroups", cause)
+            return Err(HostError::permanent("run a container", ReasonCode::NoControlGroups, cause)
                 .hinting("mount them: systemd does, and so does the Debian package cgroupfs-mount"));
         }
         self.mount_all(&at)
@@ -113,7 +114,7 @@ impl Cgroups {
     pub fn set(&self, pid: i32, setting: &Setting, doing: &str) -> Result<(), HostError> {
         let Some(group) = self.group(pid, setting.controller) else {
             let cause = format!("the kernel has no controller `{}`", setting.controller);
-            return Err(HostError::lasting(doing, "NoControlGroups", cause));
+            return Err(HostError::permanent(doing, ReasonCode::NoControlGroups, cause));
         };
         let wanted: Option<u64> =
             setting.value.parse().ok().filter(|_| setting.is_v2 && setting.controller == "memory");
@@ -135,13 +136,17 @@ impl Cgroups {
             (false, None) => ("memory.swappiness", self.read("proc/sys/vm/swappiness")),
             (false, Some(0)) => ("memory.swappiness", "0".to_owned()),
             (false, Some(_)) => {
-                return Err(HostError::lasting(doing, "Unsupported", "a size needs control groups of version 2")
-                    .hinting("set `limits.memory.swap` to true or false"));
+                return Err(HostError::permanent(
+                    doing,
+                    ReasonCode::Unsupported,
+                    "a size needs control groups of version 2",
+                )
+                .hinting("set `limits.memory.swap` to true or false"));
             }
         };
         let path = self.group(pid, "memory").map(|group| group.join(file)).filter(|path| path.exists());
         let Some(path) = path else {
-            return Err(HostError::lasting(doing, "NoControlGroups", "the kernel does not account swap")
+            return Err(HostError::permanent(doing, ReasonCode::NoControlGroups, "the kernel does not account swap")
                 .hinting("boot with swapaccount=1, or unset `limits.memory.swap`"));
         };
         std::fs::write(&path, value).doing("write", &path)
@@ -247,7 +252,7 @@ fn number(path: &Path) -> u64 {
 }
 
 fn in_use(doing: &str, value: &str) -> HostError {
-    HostError::passing(doing, "MemoryInUse", format!("its programs use more than {value} bytes"))
+    HostError::transient(doing, ReasonCode::MemoryInUse, format!("its programs use more than {value} bytes"))
         .hinting("end some of them, or restart it")
 }
 

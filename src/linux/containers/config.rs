@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::cgroups::Setting;
 use super::lxcfs;
 use seedbed_host::{DesiredContainer, Disk, HostError, IdMap, Nic, StartOptions};
+use seedbed_model::ReasonCode;
 
 /// What the machine decides about a container.
 #[derive(Clone, Debug, Default)]
@@ -245,7 +246,8 @@ impl Lines {
 }
 
 fn refused(setting: &str, why: &str) -> HostError {
-    HostError::lasting("configure a container", "SettingRefused", format!("{setting}: {why}")).hinting("change it")
+    HostError::permanent("configure a container", ReasonCode::SettingRefused, format!("{setting}: {why}"))
+        .hinting("change it")
 }
 
 /// One word of a shell.

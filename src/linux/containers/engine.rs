@@ -5,6 +5,7 @@ use std::path::Path;
 use super::cgroups::Cgroups;
 use crate::{Runner, SEARCH_PATH, ToolCommand};
 use seedbed_host::{Engine, HostError, IdRange};
+use seedbed_model::ReasonCode;
 
 /// The numbers that containers may have where the machine gives root none: those of LXD.
 const USUAL: IdRange = IdRange { first: 1_000_000, count: 1_000_000_000 };
@@ -32,7 +33,7 @@ pub async fn engine(runner: &dyn Runner, cgroups: &Cgroups) -> Engine {
 pub fn must_fit(engine: &Engine, doing: &str) -> Result<(), HostError> {
     match &engine.missing {
         None => Ok(()),
-        Some(missing) => Err(HostError::lasting(doing, "NoContainers", missing)),
+        Some(missing) => Err(HostError::permanent(doing, ReasonCode::NoContainers, missing)),
     }
 }
 
@@ -67,7 +68,7 @@ pub fn must_be_for_containers(range: IdRange, doing: &str) -> Result<(), HostErr
         return Ok(());
     }
     let cause = format!("it asks for the numbers {range}, and those for containers are {all}");
-    Err(HostError::lasting(doing, "InvalidConfig", cause).hinting("change `security.idmap.base`"))
+    Err(HostError::permanent(doing, ReasonCode::InvalidConfig, cause).hinting("change `security.idmap.base`"))
 }
 
 /// The numbers that subuid(5) and subgid(5) give to root, as far as they are the same.

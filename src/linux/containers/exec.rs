@@ -21,6 +21,7 @@ use crate::process::{Process, numbered};
 use crate::run::{program, start_failure};
 use crate::signals;
 use seedbed_host::{ByteStream, ExecRequest, Execution, ExecutionControl, HostError, HostFuture, TerminalSize};
+use seedbed_model::ReasonCode;
 
 const STEP: Duration = Duration::from_millis(2);
 const STEPS_MAX: u32 = 1000;
@@ -33,7 +34,7 @@ pub fn exec(
 ) -> Result<Execution, HostError> {
     let doing = format!("run a program in the container `{}`", folder.name);
     if desired.command.is_empty() {
-        return Err(HostError::lasting(doing, "NoCommand", "no program was named"));
+        return Err(HostError::permanent(doing, ReasonCode::NoCommand, "no program was named"));
     }
     let mut command = program("lxc-attach");
     command.args(["-P", &*folder.home.to_string_lossy(), "-n", &folder.name]);
@@ -149,18 +150,19 @@ struct Control {
 
 impl Control {
     async fn signal_now(&self, number: i32) -> Result<(), HostError> {
-        let failed = |reason, cause: String| HostError::passing(&self.doing, reason, cause);
-        let signal = numbered(number).ok_or_else(|| failed("InvalidSignal", format!("there is no signal {number}")))?;
+        let failed = |reason, cause: String| HostError::transient(&self.doing, reason, cause);
+        let signal = numbered(number)
+            .ok_or_else(|| failed(ReasonCode::InvalidSignal, format!("there is no signal {number}")))?;
         for _ in 0..STEPS_MAX {
             if self.ended.borrow().is_some() {
                 return Ok(());
             }
             if let Some(target) = self.process.and_then(self.target) {
-                return target.signal(signal).map_err(|cause| failed("SignalFailed", cause.to_string()));
+                return target.signal(signal).map_err(|cause| failed(ReasonCode::SignalFailed, cause.to_string()));
             }
             sleep(STEP).await;
         }
-        Err(failed("SignalFailed", "the program has not begun yet".to_owned()))
+        Err(failed(ReasonCode::SignalFailed, "the program has not begun yet".to_owned()))
     }
 }
 
@@ -179,7 +181,7 @@ impl ExecutionControl for Control {
         let mut ended = self.ended.clone();
         Box::pin(async move {
             let code = ended.wait_for(Option::is_some).await.map(|code| code.unwrap_or_default());
-            code.map_err(|cause| HostError::passing(&self.doing, "Unknown", cause))
+            code.map_err(|cause| HostError::transient(&self.doing, ReasonCode::Unknown, cause))
         })
     }
 
@@ -189,6 +191,6 @@ impl ExecutionControl for Control {
 
     fn resize(&self, size: TerminalSize) -> Result<(), HostError> {
         let Some(terminal) = &self.terminal else { return Ok(()) };
-        terminal.resize(size).map_err(|cause| HostError::passing(&self.doing, "ResizeFailed", cause))
+        terminal.resize(size).map_err(|cause| HostError::transient(&self.doing, ReasonCode::ResizeFailed, cause))
     }
 }

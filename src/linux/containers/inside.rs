@@ -22,6 +22,7 @@ use crate::namespaces::{make_files_as, use_rights};
 use crate::process_ids::ContainerIds;
 use crate::scoped_open;
 use seedbed_host::{Account, FileAttributes, HostError, IdRange};
+use seedbed_model::ReasonCode;
 
 /// The root of a container, and whose its files are.
 pub struct Inside {
@@ -92,7 +93,7 @@ impl Inside {
             let _nobody_waits = answer.send(result);
         });
         started.map_err(|cause| io_failure(&doing, &cause))?;
-        let result = answered.await.map_err(|cause| HostError::passing(&doing, "Panicked", cause))?;
+        let result = answered.await.map_err(|cause| HostError::transient(&doing, ReasonCode::Panicked, cause))?;
         result.map_err(|cause| failure(doing, cause))
     }
 
@@ -308,17 +309,17 @@ fn act_as(ids: Option<&ContainerIds>) -> rustix::io::Result<()> {
 }
 
 fn failure(doing: String, cause: Errno) -> HostError {
-    let lasting = |reason, cause: &str| HostError::lasting(doing.clone(), reason, cause);
+    let lasting = |reason, cause: &str| HostError::permanent(doing.clone(), reason, cause);
     match cause {
-        Errno::NOENT => lasting("FileMissing", "there is no such file or directory"),
-        Errno::NXIO => lasting("NotAFile", SPECIAL),
-        Errno::ACCESS | Errno::PERM => lasting("NotPermitted", "the root of the container may not do that"),
-        Errno::ISDIR => lasting("NotAFile", "it is a directory"),
-        Errno::NOTDIR => lasting("NotADirectory", "what is on the way is no directory"),
-        Errno::NOTEMPTY => lasting("DirectoryNotEmpty", "the directory is not empty"),
+        Errno::NOENT => lasting(ReasonCode::FileMissing, "there is no such file or directory"),
+        Errno::NXIO => lasting(ReasonCode::NotAFile, SPECIAL),
+        Errno::ACCESS | Errno::PERM => lasting(ReasonCode::NotPermitted, "the root of the container may not do that"),
+        Errno::ISDIR => lasting(ReasonCode::NotAFile, "it is a directory"),
+        Errno::NOTDIR => lasting(ReasonCode::NotADirectory, "what is on the way is no directory"),
+        Errno::NOTEMPTY => lasting(ReasonCode::DirectoryNotEmpty, "the directory is not empty"),
         // lxd#11016: links that lead to each other.
-        Errno::LOOP => lasting("LinkLoop", "its links lead nowhere"),
-        Errno::INVAL => lasting("InvalidPath", "no file can have this name or this owner"),
+        Errno::LOOP => lasting(ReasonCode::LinkLoop, "its links lead nowhere"),
+        Errno::INVAL => lasting(ReasonCode::InvalidPath, "no file can have this name or this owner"),
         cause => io_failure(doing, &std::io::Error::from(cause)),
     }
 }

@@ -48,6 +48,7 @@ use seedbed_host::{
     Engine, ExecRequest, Execution, FoundContent, FoundFile, GuestSocket, HostError, HostFuture, IdRange, LiveSettings,
     NewContent, NewFile, ObservedContainer, Power, TerminalSize,
 };
+use seedbed_model::ReasonCode;
 
 pub use pause::Pause;
 pub use record::user_of;
@@ -113,7 +114,7 @@ impl LinuxContainers {
             (ContainerStep::Start, None) => self.start(&folder, desired, &doing).await,
             (ContainerStep::Remove, None) => self.unplug(&folder).await.and_then(|()| self.remove(&folder)),
             (ContainerStep::Remove, Some(_)) => {
-                Err(HostError::lasting(doing, "StillRunning", "it runs").hinting("stop it first"))
+                Err(HostError::permanent(doing, ReasonCode::StillRunning, "it runs").hinting("stop it first"))
             }
             (ContainerStep::Limit, Some(running)) => self.limit(&folder, desired, running, &doing),
             (ContainerStep::Stop { within }, Some(running)) => {
@@ -175,7 +176,7 @@ impl LinuxContainers {
             |(name, taken): &(&String, IdRange)| taken.collides(own) && !(is_shared && *taken == own && shares(name));
         if let Some((name, taken)) = others().find(collides) {
             let cause = format!("the container `{name}` has the numbers {taken} for its users");
-            return Err(HostError::lasting(doing, "IdsInUse", cause).hinting("give it other numbers"));
+            return Err(HostError::permanent(doing, ReasonCode::IdsInUse, cause).hinting("give it other numbers"));
         }
         folder.set_desired(&DesiredContainer { ids: own, ..desired.clone() })?;
         ids.insert(desired.name.clone(), folder.ids());
@@ -206,14 +207,18 @@ impl LinuxContainers {
     fn inside(&self, name: &str, doing: &str) -> Result<Inside, HostError> {
         let folder = Folder::of(&self.state, name)?;
         let Some(desired) = folder.desired() else {
-            return Err(HostError::lasting(doing, "ContainerMissing", format!("there is no container `{name}`")));
+            return Err(HostError::permanent(
+                doing,
+                ReasonCode::ContainerMissing,
+                format!("there is no container `{name}`"),
+            ));
         };
         if let Some(running) = folder.running().filter(|running| running.init.runs()) {
             let root = PathBuf::from(format!("/proc/{}/root", running.init.pid));
             let ids = folder.started().map_or(desired.ids, |started| started.ids);
             let inside = Inside::running(&root, ids).doing("open", &root)?;
             // Another process may have the number by now, and the machine's root.
-            let ended = || HostError::passing(doing, "NotRunning", "it has just ended");
+            let ended = || HostError::transient(doing, ReasonCode::NotRunning, "it has just ended");
             return running.init.runs().then_some(inside).ok_or_else(ended);
         }
         let root = super::volumes::files_of(&self.state, &desired.root)?;
@@ -244,7 +249,7 @@ impl LinuxContainers {
 }
 
 fn not_running(doing: String) -> HostError {
-    HostError::lasting(doing, "NotRunning", "it does not run").hinting("start it first")
+    HostError::permanent(doing, ReasonCode::NotRunning, "it does not run").hinting("start it first")
 }
 
 impl Containers for LinuxContainers {

@@ -8,6 +8,7 @@ use super::{LinuxContainers, interfaces, power};
 use seedbed_host::{
     ContainerMedium, ContainerState, ContainerUsage, DesiredContainer, HostError, ObservedContainer, Power,
 };
+use seedbed_model::ReasonCode;
 
 impl LinuxContainers {
     pub(super) fn power(&self, running: Option<Running>) -> Power {
@@ -79,7 +80,9 @@ impl LinuxContainers {
             let is_its_own = running.init.runs();
             is_its_own.then(|| ContainerUsage { file_systems: file_systems::of(&state, &desired), ..usage })
         });
-        measured.await.map_err(|cause| HostError::passing(format!("measure the container `{name}`"), "Panicked", cause))
+        measured.await.map_err(|cause| {
+            HostError::transient(format!("measure the container `{name}`"), ReasonCode::Panicked, cause)
+        })
     }
 }
 

@@ -10,6 +10,7 @@ use crate::Runner;
 use crate::files::gone;
 use crate::process::Process;
 use seedbed_host::HostError;
+use seedbed_model::ReasonCode;
 
 /// The file with the daemon that has paused the container. After that daemon's end, the container counts as frozen.
 const PAUSED_BY: &str = "paused.json";
@@ -38,7 +39,7 @@ async fn thaw(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
         None => Ok(()),
     };
     let forgotten = gone(std::fs::remove_file(folder.path(PAUSED_BY)));
-    thawed.and(forgotten.map_err(|cause| HostError::passing(doing, "IoFailed", cause)))
+    thawed.and(forgotten.map_err(|cause| HostError::transient(doing, ReasonCode::IoFailed, cause)))
 }
 
 impl Pause {
@@ -69,7 +70,7 @@ impl Pause {
             return thawed;
         }
         let doing = format!("copy the files of the container `{}`", folder.name);
-        Err(HostError::passing(doing, "SourceRuns", "it was stopped or restarted meanwhile"))
+        Err(HostError::transient(doing, ReasonCode::SourceRuns, "it was stopped or restarted meanwhile"))
     }
 }
 

@@ -11,6 +11,7 @@ use super::record::{Folder, Running};
 use crate::process::numbered;
 use crate::{Runner, ToolCommand};
 use seedbed_host::HostError;
+use seedbed_model::ReasonCode;
 
 /// liblxc has `newuidmap` write down the numbers of a container's users where it finds it, and that refuses what subuid(5) does
 /// not give to root. Without it the kernel takes them from root directly.
@@ -42,7 +43,7 @@ pub async fn start(runner: &dyn Runner, folder: &Folder, doing: &str) -> Result<
     }
     let ended = || "its first program has ended at once".to_owned();
     let cause = folder.complaint().unwrap_or_else(|| if output.is_good() { ended() } else { output.complaint() });
-    Err(HostError::passing(doing, "StartFailed", cause).hinting("see the engine's log of the container"))
+    Err(HostError::transient(doing, ReasonCode::StartFailed, cause).hinting("see the engine's log of the container"))
 }
 
 /// Waits for a start that an earlier daemon has begun, and ends what is left of one.
@@ -68,17 +69,21 @@ async fn clear_away(folder: &Folder) -> Result<(), HostError> {
 /// Asks a container to end, and waits.
 pub async fn stop(running: Running, within: Duration, doing: &str) -> Result<(), HostError> {
     let signal = halt_signal(running.init.pid);
-    running.init.signal(signal).map_err(|cause| HostError::passing(doing, "StopFailed", cause))?;
+    running.init.signal(signal).map_err(|cause| HostError::transient(doing, ReasonCode::StopFailed, cause))?;
     match timeout(within, ended(running)).await {
         Ok(()) => Ok(()),
-        Err(_) => Err(HostError::passing(doing, "StillRunning", format!("it still runs after {} s", within.as_secs()))
-            .hinting("give it more time, or end it at once")),
+        Err(_) => Err(HostError::transient(
+            doing,
+            ReasonCode::StillRunning,
+            format!("it still runs after {} s", within.as_secs()),
+        )
+        .hinting("give it more time, or end it at once")),
     }
 }
 
 /// Ends a container at once. The engine's process is ended too when it does not end by itself.
 pub async fn kill(running: Running, doing: &str) -> Result<(), HostError> {
-    running.init.signal(Signal::KILL).map_err(|cause| HostError::passing(doing, "StopFailed", cause))?;
+    running.init.signal(Signal::KILL).map_err(|cause| HostError::transient(doing, ReasonCode::StopFailed, cause))?;
     if timeout(END_MAX, ended(running)).await.is_err() {
         tracing::warn!(pid = running.monitor.pid, "the engine does not end after its container has; it is ended");
         running.monitor.stop("the engine of the container").await?;

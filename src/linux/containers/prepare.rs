@@ -16,6 +16,7 @@ use super::record::{self, Folder, Running};
 use super::{LinuxContainers, lxcfs, user_of};
 use crate::{Runner, ToolCommand, scoped_open, volumes};
 use seedbed_host::{Cpus, DesiredContainer, Device, Disk, DiskSource, HostError, IdMap, IdRange, Nic, VolumeId};
+use seedbed_model::ReasonCode;
 
 /// Written into the container's folder, so that it is the same for as long as the container runs.
 const HOOK_TEXT: &str = include_str!("hook.sh");
@@ -112,7 +113,7 @@ impl LinuxContainers {
         {
             let cause =
                 format!("the container `{other}` runs with the volume `{id}`, which can belong to one of them only");
-            return Err(HostError::lasting(doing, "VolumeInUse", cause)
+            return Err(HostError::permanent(doing, ReasonCode::VolumeInUse, cause)
                 .hinting("keep it in a pool whose file system can translate owners"));
         }
         let translates = volumes::give(&self.state, id, desired.ids, known).await?;
@@ -121,7 +122,7 @@ impl LinuxContainers {
         if !translates && !desired.is_privileged() && !settings.start.raw_idmap.is_empty() {
             let cause =
                 format!("`raw.idmap` needs idmapped mounts, which the storage pool `{}` does not have", id.pool);
-            return Err(HostError::lasting(doing, "Unsupported", cause)
+            return Err(HostError::permanent(doing, ReasonCode::Unsupported, cause)
                 .hinting("use dir, btrfs, lvm, or ZFS 2.2 or later; or unset `raw.idmap`"));
         }
         Ok(translates && !desired.is_privileged())
@@ -137,7 +138,10 @@ impl LinuxContainers {
         let (path, is_translated): (PathBuf, bool) = match &disk.source {
             DiskSource::Volume(id) => match self.give(id, desired, doing).await {
                 Err(error)
-                    if matches!(error.reason, "VolumeMissing" | "PoolMissing" | "PoolNotMounted") && !disk.required =>
+                    if ReasonCode::is_any(
+                        error.reason,
+                        &[ReasonCode::VolumeMissing, ReasonCode::PoolMissing, ReasonCode::PoolNotMounted],
+                    ) && !disk.required =>
                 {
                     return Ok(None);
                 }
@@ -148,7 +152,7 @@ impl LinuxContainers {
         let refuses_links = matches!(disk.source, DiskSource::Path { refuses_links: true, .. });
         if refuses_links && is_translated {
             let cause = "`shift` would let a project with restricted paths make set-user-ID files of the member's root";
-            return Err(HostError::lasting(doing, "SourceRefused", cause).hinting("unset `shift`"));
+            return Err(HostError::permanent(doing, ReasonCode::SourceRefused, cause).hinting("unset `shift`"));
         }
         let found = if refuses_links { metadata_of_restricted(&path) } else { std::fs::metadata(&path) };
         match found {
@@ -164,12 +168,14 @@ impl LinuxContainers {
             })),
             Err(cause) if refuses_links && cause.raw_os_error() == Some(libc::ELOOP) => {
                 let cause = format!("`{}` has a symbolic link, which its project may not follow", path.display());
-                Err(HostError::lasting(doing, "SourceRefused", cause).hinting("name the path that it leads to"))
+                Err(HostError::permanent(doing, ReasonCode::SourceRefused, cause)
+                    .hinting("name the path that it leads to"))
             }
             Err(_) if !disk.required => Ok(None),
             Err(cause) => {
                 let cause = format!("`{}`, which it is to see at `{}`: {cause}", path.display(), disk.path);
-                Err(HostError::lasting(doing, "SourceMissing", cause).hinting("make it, or set `required` to false"))
+                Err(HostError::permanent(doing, ReasonCode::SourceMissing, cause)
+                    .hinting("make it, or set `required` to false"))
             }
         }
     }
@@ -178,7 +184,7 @@ impl LinuxContainers {
     pub(super) async fn must_be_free(&self, nic: &Nic, doing: &str) -> Result<(), HostError> {
         if !nic.bridge.is_empty() && self.kernel.find(&nic.bridge).await?.is_none_or(|bridge| bridge.kind != "bridge") {
             let cause = format!("there is no bridge `{}` (yet)", nic.bridge);
-            return Err(HostError::passing(doing, "BridgeMissing", cause));
+            return Err(HostError::transient(doing, ReasonCode::BridgeMissing, cause));
         }
         for _ in 0..INTERFACE_STEPS {
             if self.kernel.find(&nic.host_name).await?.is_none() {
@@ -187,7 +193,7 @@ impl LinuxContainers {
             sleep(STEP).await;
         }
         let cause = format!("there is already an interface `{}`", nic.host_name);
-        Err(HostError::lasting(doing, "InterfaceTaken", cause).hinting("give it another `host_name`"))
+        Err(HostError::permanent(doing, ReasonCode::InterfaceTaken, cause).hinting("give it another `host_name`"))
     }
 }
 
@@ -201,7 +207,7 @@ fn must_spare_other_containers(map: &IdMap, doing: &str) -> Result<(), HostError
         "`raw.idmap` uses the host's IDs from {}, but {shared} are reserved for containers",
         mapping.on_machine()
     );
-    Err(HostError::lasting(doing, "InvalidConfig", cause).hinting("map IDs outside of that range"))
+    Err(HostError::permanent(doing, ReasonCode::InvalidConfig, cause).hinting("map IDs outside of that range"))
 }
 
 async fn load_modules(runner: &dyn Runner, modules: &[String], doing: &str) -> Result<(), HostError> {
@@ -209,7 +215,7 @@ async fn load_modules(runner: &dyn Runner, modules: &[String], doing: &str) -> R
         let loaded = runner.run(ToolCommand::new("modprobe", ["--use-blacklist", "--", module])).await?;
         if !loaded.is_good() {
             let cause = format!("the kernel module `{module}` cannot be loaded: {}", loaded.complaint());
-            return Err(HostError::lasting(doing, "ModuleMissing", cause)
+            return Err(HostError::permanent(doing, ReasonCode::ModuleMissing, cause)
                 .hinting("install it, or change `linux.kernel_modules`"));
         }
     }

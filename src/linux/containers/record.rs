@@ -15,6 +15,7 @@ use seedbed_host::{
     DesiredContainer, Device, DeviceNode, DirectNic, Ending, HostError, IdRange, LiveSettings, Mac, StartOptions,
     VolumeId,
 };
+use seedbed_model::ReasonCode;
 
 const DESIRED: &str = "asked.json";
 const STARTED: &str = "started.json";
@@ -114,7 +115,7 @@ impl Folder {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
         if name.is_empty() || name.len() > NAME_MAX || name.starts_with(['-', '.']) || !name.bytes().all(is_plain) {
             let cause = format!("`{}` is no name of a container", name.escape_debug());
-            return Err(HostError::lasting("work on a container", "InvalidName", cause)
+            return Err(HostError::permanent("work on a container", ReasonCode::InvalidName, cause)
                 .hinting("use letters, digits, `-`, `_` and `.`"));
         }
         let home = home(state);

@@ -11,6 +11,7 @@ use super::{LinuxContainers, power};
 use crate::io_failure;
 use gate::StartGate;
 use seedbed_host::{DesiredContainer, HostError};
+use seedbed_model::ReasonCode;
 
 impl LinuxContainers {
     /// Starts a container with its devices, or completes a start that an earlier daemon has begun.
@@ -21,7 +22,11 @@ impl LinuxContainers {
         doing: &str,
     ) -> Result<(), HostError> {
         if folder.desired().as_ref() != Some(desired) {
-            return Err(HostError::passing(doing, "OutOfOrder", "it is not configured as it is to be started"));
+            return Err(HostError::transient(
+                doing,
+                ReasonCode::OutOfOrder,
+                "it is not configured as it is to be started",
+            ));
         }
         let running = match power::settle(folder).await? {
             Some(running) => running,

@@ -20,7 +20,7 @@ use super::Runner;
 use entry::KernelFile;
 use seedbed_host::hardware::{Hardware, Resources, SystemLoad, SystemType};
 use seedbed_host::{HostError, HostFuture};
-use seedbed_model::DiskSpace;
+use seedbed_model::{DiskSpace, ReasonCode};
 
 /// The hardware of this machine.
 pub struct LinuxHardware {
@@ -43,10 +43,12 @@ impl LinuxHardware {
     ) -> Result<T, HostError> {
         const DOING: &str = "read the resources of the machine";
         if !self.top.has("proc/meminfo") {
-            return Err(HostError::lasting(DOING, "Missing", "`/proc` is not mounted"));
+            return Err(HostError::permanent(DOING, ReasonCode::Missing, "`/proc` is not mounted"));
         }
         let top = self.top.clone();
-        spawn_blocking(move || read(&top)).await.map_err(|cause| HostError::passing(DOING, "Panicked", cause))
+        spawn_blocking(move || read(&top))
+            .await
+            .map_err(|cause| HostError::transient(DOING, ReasonCode::Panicked, cause))
     }
 }
 
@@ -70,7 +72,7 @@ impl Hardware for LinuxHardware {
         Box::pin(async move {
             let doing = format!("measure {}", path.display());
             let measured = self.read(move |_| rustix::fs::statvfs(&path)).await?;
-            let stat = measured.map_err(|cause| HostError::passing(doing, "Unreadable", cause))?;
+            let stat = measured.map_err(|cause| HostError::transient(doing, ReasonCode::Unreadable, cause))?;
             Ok(DiskSpace { available_bytes: stat.f_bavail * stat.f_frsize, total_bytes: stat.f_blocks * stat.f_frsize })
         })
     }

@@ -20,6 +20,8 @@ use seedbed_host::{
 };
 use upload::Upload;
 
+use seedbed_model::ReasonCode;
+
 pub use tree::{TreeWriter, below, is_usual_device};
 pub use unpack::{Unpack, belongs, unpack};
 
@@ -95,7 +97,7 @@ fn metadata(path: &Path) -> Result<ImageMetadata, HostError> {
 
 /// The refusal of an image.
 fn bad_image(doing: &str, cause: &ArchiveError) -> HostError {
-    HostError::lasting(doing, "BadImage", cause).hinting("take another image, or ask whoever made this one")
+    HostError::permanent(doing, ReasonCode::BadImage, cause).hinting("take another image, or ask whoever made this one")
 }
 
 impl Images for LinuxImages {

@@ -15,6 +15,7 @@ use crate::files::Files;
 use seedbed_host::{
     ExpectedImage, Fingerprint, HostError, HostFuture, ImageFile, ImageFiles, ImagePart, ImageUpload, StepContext,
 };
+use seedbed_model::ReasonCode;
 
 const DOING: &str = "take in the image";
 
@@ -47,7 +48,9 @@ impl Upload {
             (ImagePart::Metadata, None) => &mut self.metadata,
             (ImagePart::Metadata, Some(_)) => {
                 let cause = "its metadata comes after its root file system";
-                return Err(HostError::lasting(DOING, "OutOfOrder", cause).hinting("send the metadata first"));
+                return Err(
+                    HostError::permanent(DOING, ReasonCode::OutOfOrder, cause).hinting("send the metadata first")
+                );
             }
             (ImagePart::Root, root) => match root {
                 Some(root) => root,
@@ -72,7 +75,7 @@ impl Upload {
         };
         if let Some(difference) = expected.differs_from(&files) {
             let hint = "it was changed on its way, or is another image: fetch it again";
-            return Err(HostError::lasting(DOING, "WrongFingerprint", difference).hinting(hint));
+            return Err(HostError::permanent(DOING, ReasonCode::WrongFingerprint, difference).hinting(hint));
         }
         let metadata = self.metadata.file.into_std().await;
         let root = match self.root {
@@ -106,7 +109,8 @@ fn keep(dir: &Path, files: &ImageFiles, first: &File, root: Option<&File>) -> Re
         Some(there) if there != *files => {
             // The fingerprint is that of all bytes, wherever the one file ends and the other begins.
             let cause = "another image has the same fingerprint: the same bytes, cut elsewhere";
-            return Err(HostError::lasting(DOING, "FingerprintTaken", cause).hinting("remove the other image first"));
+            return Err(HostError::permanent(DOING, ReasonCode::FingerprintTaken, cause)
+                .hinting("remove the other image first"));
         }
         Some(_) | None => {}
     }

@@ -18,6 +18,7 @@ use rustix::io::Errno;
 use tokio::sync::OnceCell;
 
 use seedbed_host::{Cidr, Counters, Family, HostError, Link, LinkAddress, Mac, Nic, Reach};
+use seedbed_model::ReasonCode;
 
 /// The kernel's networks. The socket for questions and changes is opened at its first use and kept; see [`open`] for lists.
 #[derive(Default)]
@@ -66,15 +67,17 @@ impl Kernel {
         let message = LinkMessageBuilder::<LinkBridge>::new(&passing).address(hwaddr.0.to_vec()).build();
         self.handle().await?.link().add(message).execute().await.map_err(|error| failed(&doing, &error))?;
         let made = self.find(&passing).await?;
-        let made = made
-            .ok_or_else(|| HostError::passing(&doing, "NetlinkFailed", "the new interface does not exist any more"))?;
+        let made = made.ok_or_else(|| {
+            HostError::transient(&doing, ReasonCode::NetlinkFailed, "the new interface does not exist any more")
+        })?;
         // An MTU that is set afterwards stays. One that the bridge was made with is reset when its last port goes.
         self.set(&doing, LinkUnspec::new_with_index(made.index).name(name).alias(mark).mtu(mtu)).await
     }
 
     /// Makes both ends of a container's interface in one step: one on its bridge, the other in the namespace `network`.
     pub async fn make_veth(&self, nic: &Nic, network: &File, doing: &str) -> Result<(), HostError> {
-        let missing = || HostError::passing(doing, "BridgeMissing", format!("there is no bridge `{}`", nic.bridge));
+        let missing =
+            || HostError::transient(doing, ReasonCode::BridgeMissing, format!("there is no bridge `{}`", nic.bridge));
         let bridge =
             if nic.bridge.is_empty() { None } else { Some(self.find(&nic.bridge).await?.ok_or_else(missing)?) };
         let mtu = nic.mtu.or(bridge.as_ref().map(|bridge| bridge.mtu)).unwrap_or(1500);
@@ -172,7 +175,7 @@ impl Kernel {
 /// A socket for one list, or for many small questions. The kernel refuses a list (`EBUSY`) while another one is under way on
 /// the same socket, also one that nobody waits for any more. It must be kept until the list has ended: the socket goes with it.
 pub fn open() -> Result<Handle, HostError> {
-    let failed = |cause| HostError::passing("open a netlink socket", "NetlinkFailed", cause);
+    let failed = |cause| HostError::transient("open a netlink socket", ReasonCode::NetlinkFailed, cause);
     let (connection, handle, _) = rtnetlink::new_connection_with_strict_check().map_err(failed)?;
     tokio::spawn(connection);
     Ok(handle)
@@ -320,15 +323,17 @@ fn ignoring(doing: &str, done: Result<(), rtnetlink::Error>, harmless: &[Errno])
 
 fn failed(doing: &str, error: &rtnetlink::Error) -> HostError {
     if is(error, &[Errno::PERM]) {
-        return HostError::lasting(doing, "NotPermitted", "the kernel does not permit it")
+        return HostError::permanent(doing, ReasonCode::NotPermitted, "the kernel does not permit it")
             .hinting("run the daemon as root, with CAP_NET_ADMIN");
     }
     if is(error, &[Errno::LOOP]) {
-        return HostError::lasting(doing, "InterfaceUnfit", "the kernel attaches no bridge to another one")
+        return HostError::permanent(doing, ReasonCode::InterfaceUnfit, "the kernel attaches no bridge to another one")
             .hinting("name another interface");
     }
     match error {
-        rtnetlink::Error::NetlinkError(message) => HostError::passing(doing, "KernelRefused", message.to_io()),
-        other => HostError::passing(doing, "NetlinkFailed", other),
+        rtnetlink::Error::NetlinkError(message) => {
+            HostError::transient(doing, ReasonCode::KernelRefused, message.to_io())
+        }
+        other => HostError::transient(doing, ReasonCode::NetlinkFailed, other),
     }
 }

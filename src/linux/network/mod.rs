@@ -33,6 +33,7 @@ use seedbed_host::{
     BridgeFacts, BridgeMedium, BridgePart, BridgeStep, Cidr, DesiredBridge, Disturbance, Family, HostError, HostFuture,
     HostNetwork, Lease, Link, ObservedBridge, Reach, RejectedSetting, Reservation, ServiceState,
 };
+use seedbed_model::ReasonCode;
 
 pub use self::kernel::{Kernel, links_through, open as open_netlink};
 pub(crate) use self::ruleset::removal as table_removal;
@@ -198,9 +199,11 @@ impl LinuxNetwork {
     async fn ours(&self, desired: &DesiredBridge) -> Result<Link, HostError> {
         let doing = format!("change the bridge `{}`", desired.name);
         match self.kernel.find(&desired.name).await? {
-            None => Err(HostError::passing(doing, "InterfaceGone", "the interface was removed in the meantime")),
+            None => {
+                Err(HostError::transient(doing, ReasonCode::InterfaceGone, "the interface was removed in the meantime"))
+            }
             Some(link) if link.alias.as_deref() == Some(&self.mark(desired)) => Ok(link),
-            Some(link) => Err(HostError::lasting(doing, "InterfaceTaken", foreign(&link))),
+            Some(link) => Err(HostError::permanent(doing, ReasonCode::InterfaceTaken, foreign(&link))),
         }
     }
 
@@ -216,14 +219,18 @@ impl LinuxNetwork {
     async fn free(&self, desired: &DesiredBridge, port: &str) -> Result<Link, HostError> {
         let doing = doing(&BridgeStep::Attach(port.to_owned()), &desired.name);
         let Some(link) = self.kernel.link(port).await? else {
-            return Err(HostError::lasting(doing, "InterfaceMissing", format!("there is no interface `{port}`"))
-                .hinting("plug it in, or take it out of bridge.external_interfaces of this member"));
+            return Err(HostError::permanent(
+                doing,
+                ReasonCode::InterfaceMissing,
+                format!("there is no interface `{port}`"),
+            )
+            .hinting("plug it in, or take it out of bridge.external_interfaces of this member"));
         };
         let bridge =
             self.kernel.find(&desired.name).await?.filter(|link| link.alias.as_deref() == Some(&self.mark(desired)));
         match unused(&link, bridge.map(|bridge| bridge.index)) {
             Ok(()) => Ok(link),
-            Err(cause) => Err(HostError::lasting(&doing, "InterfaceInUse", cause)
+            Err(cause) => Err(HostError::permanent(&doing, ReasonCode::InterfaceInUse, cause)
                 .hinting("only interfaces that nothing else uses can be attached to a bridge")),
         }
     }

@@ -13,6 +13,7 @@ use super::{leases, service};
 use crate::Doing;
 use crate::files::{Files, gone};
 use seedbed_host::{HostError, Reservation, ServiceState};
+use seedbed_model::ReasonCode;
 
 /// Compares what is kept for a container with what is wanted. Bridges without a server do not count.
 pub fn state(networks: &Path, container: &str, wanted: &[Reservation]) -> Result<ServiceState, HostError> {
@@ -118,8 +119,12 @@ fn must_be_free<'a>(
                 true => format!("{taken} is the address of the container `{other}`"),
                 false => format!("{taken} is the address of a container of another project"),
             };
-            return Err(HostError::lasting(format!("reserve an address for `{container}`"), "AddressInUse", cause)
-                .hinting("give one of them another address"));
+            return Err(HostError::permanent(
+                format!("reserve an address for `{container}`"),
+                ReasonCode::AddressInUse,
+                cause,
+            )
+            .hinting("give one of them another address"));
         }
     }
     Ok(())
@@ -137,8 +142,12 @@ fn must_spare_other_projects(files: &Files, container: &str, wanted: &Reservatio
         let other = entry.doing("list", &hosts)?.file_name().to_string_lossy().into_owned();
         if project(&other) != project(container) && held(files, &other).is_some_and(has_one) {
             let cause = "a container of another project has this `hwaddr` or `ipv4.address`";
-            return Err(HostError::lasting(format!("reserve an address for `{container}`"), "AddressInUse", cause)
-                .hinting("choose another one"));
+            return Err(HostError::permanent(
+                format!("reserve an address for `{container}`"),
+                ReasonCode::AddressInUse,
+                cause,
+            )
+            .hinting("choose another one"));
         }
     }
     Ok(())

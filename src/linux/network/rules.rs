@@ -8,6 +8,7 @@ use super::{digest, ruleset};
 use crate::files::Files;
 use crate::{Output, Runner, ToolCommand};
 use seedbed_host::{HostError, ServiceState};
+use seedbed_model::ReasonCode;
 
 const RECORD: &str = "rules.json";
 
@@ -49,7 +50,7 @@ impl<'a> RuleTable<'a> {
             Ok(Some(listed)) => listed,
             Ok(None) => return Ok(ServiceState::Absent),
             // The rest of the bridge works without the tool. Loading the rules reports that it is missing.
-            Err(error) if error.reason == "MissingTool" => return Ok(ServiceState::Absent),
+            Err(error) if error.reason == ReasonCode::MissingTool => return Ok(ServiceState::Absent),
             Err(error) => return Err(error),
         };
         if text.is_none_or(|text| digest(&[text]) != record.desired_digest) {
@@ -88,8 +89,9 @@ impl<'a> RuleTable<'a> {
         }
         let doing = format!("list {}", self.what);
         let text = output.checked(&doing)?;
-        let mut listed: Value = serde_json::from_str(&text)
-            .map_err(|cause| HostError::passing(doing, "UnreadableAnswer", format!("nft wrote no JSON: {cause}")))?;
+        let mut listed: Value = serde_json::from_str(&text).map_err(|cause| {
+            HostError::transient(doing, ReasonCode::UnreadableAnswer, format!("nft wrote no JSON: {cause}"))
+        })?;
         drop_handles(&mut listed);
         Ok(Some(digest(&[&listed.to_string()])))
     }

@@ -18,6 +18,7 @@ use crate::files::Files;
 use crate::process::Process;
 use crate::run::start_failure;
 use seedbed_host::{DesiredBridge, HostError, Service, ServiceState};
+use seedbed_model::ReasonCode;
 
 const RECORD: &str = "dnsmasq.json";
 const START_STEP: Duration = Duration::from_millis(2);
@@ -118,7 +119,7 @@ pub fn reload(files: &Files, bridge: &str) -> Result<(), HostError> {
     let listens = fs::read_to_string(files.path(file::PID)).is_ok_and(|pid| !pid.trim().is_empty());
     let Some((process, _)) = running(files).filter(|_| listens) else { return Ok(()) };
     let doing = format!("reload the DHCP and DNS server of the bridge `{bridge}`");
-    process.signal(Signal::HUP).map_err(|cause| HostError::passing(doing, "ReloadFailed", cause))
+    process.signal(Signal::HUP).map_err(|cause| HostError::transient(doing, ReasonCode::ReloadFailed, cause))
 }
 
 /// The running server, with the fingerprint of its settings when that is known.
@@ -166,7 +167,7 @@ pub fn line(files: &Files, bridge: &str, service: &Service) -> Vec<String> {
 
 fn spawn(files: &Files, arguments: &[String], doing: &str) -> Result<Child, HostError> {
     let log = fs::File::create(files.path(file::LOG));
-    let log = log.map_err(|cause| HostError::passing(doing, "Unwritable", cause))?;
+    let log = log.map_err(|cause| HostError::transient(doing, ReasonCode::Unwritable, cause))?;
     Command::new("dnsmasq")
         .args(arguments)
         .env_clear()
@@ -187,13 +188,13 @@ async fn listens(files: &Files, child: &mut Child, doing: &str) -> Result<(), Ho
         if fs::read_to_string(files.path(file::PID)).is_ok_and(|pid| !pid.trim().is_empty()) {
             return Ok(());
         }
-        let ended = child.try_wait().map_err(|cause| HostError::passing(doing, "ToolFailed", cause))?;
+        let ended = child.try_wait().map_err(|cause| HostError::transient(doing, ReasonCode::ToolFailed, cause))?;
         if let Some(status) = ended {
             let message = fs::read_to_string(files.path(file::LOG)).unwrap_or_default();
             let message = message.trim().replace('\n', "; ");
             let is_taken = message.contains("Address already in use");
             let cause = if message.is_empty() { format!("dnsmasq ended with {status}") } else { message };
-            let error = HostError::passing(doing, "ServiceFailed", cause);
+            let error = HostError::transient(doing, ReasonCode::ServiceFailed, cause);
             return Err(if is_taken {
                 error.hinting(
                     "another DNS or DHCP server listens on all addresses: let it listen on its own interfaces only",
@@ -204,5 +205,5 @@ async fn listens(files: &Files, child: &mut Child, doing: &str) -> Result<(), Ho
         }
         tokio::time::sleep(START_STEP).await;
     }
-    Err(HostError::passing(doing, "ServiceFailed", "dnsmasq does not listen after 5 s"))
+    Err(HostError::transient(doing, ReasonCode::ServiceFailed, "dnsmasq does not listen after 5 s"))
 }

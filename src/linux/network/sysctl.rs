@@ -5,6 +5,7 @@ use std::io::{ErrorKind, Result as IoResult};
 use std::path::{Path, PathBuf};
 
 use seedbed_host::{Family, HostError};
+use seedbed_model::ReasonCode;
 
 const ROOT: &str = "/proc/sys/net";
 
@@ -63,7 +64,8 @@ pub fn set_ipv6(interface: &str, on: bool) -> Result<(), HostError> {
             return Ok(());
         }
         let doing = format!("switch IPv6 on for `{interface}`");
-        return Err(HostError::lasting(doing, "NoIpv6", "this kernel has no IPv6").hinting("set ipv6.address: none"));
+        return Err(HostError::permanent(doing, ReasonCode::NoIpv6, "this kernel has no IPv6")
+            .hinting("set ipv6.address: none"));
     }
     let doing = format!("switch IPv6 {} for `{interface}`", if on { "on" } else { "off" });
     let written = if on {
@@ -108,9 +110,9 @@ fn write(path: &Path, value: &str) -> IoResult<()> {
 fn failed(doing: &str, cause: &std::io::Error) -> HostError {
     match cause.kind() {
         ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
-            HostError::lasting(doing, "NotPermitted", format!("`{ROOT}` cannot be written: {cause}"))
+            HostError::permanent(doing, ReasonCode::NotPermitted, format!("`{ROOT}` cannot be written: {cause}"))
                 .hinting("run the daemon as root, with a writable /proc/sys")
         }
-        _ => HostError::passing(doing, "KernelRefused", cause),
+        _ => HostError::transient(doing, ReasonCode::KernelRefused, cause),
     }
 }

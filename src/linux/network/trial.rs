@@ -12,6 +12,7 @@ use crate::SEARCH_PATH;
 use crate::files::Files;
 use crate::run::start_failure;
 use seedbed_host::{HostError, RejectedSetting, Service};
+use seedbed_model::ReasonCode;
 
 const LIMIT: Duration = Duration::from_secs(5);
 
@@ -23,7 +24,8 @@ pub async fn judge(files: &Files, bridge: &str, service: &Service) -> Result<Opt
     arguments.retain(|argument| !argument.starts_with("--conf-file="));
     arguments.extend(["--conf-file=-", "--test"].map(str::to_owned));
     let output = timeout(LIMIT, dry_run(&arguments, &service.raw)).await;
-    let output = output.map_err(|_| HostError::passing(&doing, "ToolFailed", "dnsmasq --test does not end"))?;
+    let output =
+        output.map_err(|_| HostError::transient(&doing, ReasonCode::ToolFailed, "dnsmasq --test does not end"))?;
     let Output { status, stderr, .. } = output.map_err(|cause| start_failure(&doing, "dnsmasq", &cause))?;
     if status.success() {
         return Ok(None);

@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::{LinuxNetwork, digest, sysctl};
 use crate::ToolCommand;
 use seedbed_host::{Cidr, HostError, Link, Mac, Tunnel, TunnelEnds};
+use seedbed_model::ReasonCode;
 
 /// The interfaces that the daemon has made for a bridge. It never removes others.
 const RECORD: &str = "tunnels.json";
@@ -72,7 +73,7 @@ impl LinuxNetwork {
     async fn tunnel_link(&self, bridge: &str, tunnel: &Tunnel, doing: &str) -> Result<Link, HostError> {
         let found = self.kernel.find(&tunnel.name).await?;
         if found.as_ref().is_some_and(|link| link.alias != Some(mark(tunnel))) {
-            return Err(HostError::lasting(doing, "InterfaceTaken", "another interface has this name")
+            return Err(HostError::permanent(doing, ReasonCode::InterfaceTaken, "another interface has this name")
                 .hinting(format!("choose another name, or remove the interface: ip link delete {}", tunnel.name)));
         }
         self.files(bridge).add_to(RECORD, &tunnel.name)?;
@@ -85,7 +86,8 @@ impl LinuxNetwork {
         };
         let commands = format!("{}\nlink set dev {} alias {}\n", creation(tunnel, &uplink), tunnel.name, mark(tunnel));
         self.batch("ip", commands, doing).await?;
-        let gone = || HostError::passing(doing, "InterfaceGone", "the interface was removed in the meantime");
+        let gone =
+            || HostError::transient(doing, ReasonCode::InterfaceGone, "the interface was removed in the meantime");
         self.kernel.find(&tunnel.name).await?.ok_or_else(gone)
     }
 
@@ -94,7 +96,7 @@ impl LinuxNetwork {
         let listed = self.runner.run(ToolCommand::new("ip", ["-json", "route", "show", "default"])).await?;
         let routes: Value = serde_json::from_str(&listed.checked(doing)?).unwrap_or_default();
         routes[0]["dev"].as_str().map(str::to_owned).ok_or_else(|| {
-            HostError::lasting(doing, "InterfaceMissing", "the member has no default route")
+            HostError::permanent(doing, ReasonCode::InterfaceMissing, "the member has no default route")
                 .hinting("name the interface for multicast in `tunnel.NAME.interface`")
         })
     }

@@ -9,7 +9,7 @@ use super::files::{make_directory, remove_file, sync_names};
 use super::record::KnownDevice;
 use crate::{Doing, ToolCommand, disk_full};
 use seedbed_host::{HostError, PoolMedium};
-use seedbed_model::ByteSize;
+use seedbed_model::{ByteSize, ReasonCode};
 
 /// The content of a device.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -148,7 +148,7 @@ pub fn must_be_unused(site: &PoolContext<'_>, device: &Path) -> Result<(), HostE
         Ok(_) => Ok(()),
         Err(cause) if cause.kind() == std::io::ErrorKind::ResourceBusy => {
             let cause = format!("the device `{}` is in use", device.display());
-            Err(site.lasting("make", "SourceInUse", cause).hinting("unmount it, or choose another device"))
+            Err(site.permanent("make", ReasonCode::SourceInUse, cause).hinting("unmount it, or choose another device"))
         }
         Err(cause) => Err(cause).doing("open", device),
     }
@@ -199,9 +199,9 @@ async fn wipe(site: &PoolContext<'_>, device: &Path) -> Result<(), HostError> {
 pub fn no_source(site: &PoolContext<'_>, source: &str, wanted: &str) -> HostError {
     let exists = Path::new(source).exists();
     if exists {
-        site.lasting("make", "InvalidSource", format!("the source `{source}` is not {wanted}"))
+        site.permanent("make", ReasonCode::InvalidSource, format!("the source `{source}` is not {wanted}"))
     } else {
-        site.lasting("make", "MissingSource", format!("source path `{source}` doesn't exist"))
+        site.permanent("make", ReasonCode::MissingSource, format!("source path `{source}` doesn't exist"))
             .hinting("is the disk attached? The daemon retries by itself")
     }
 }

@@ -10,7 +10,7 @@ use super::{Driver, conflicting, state_of};
 use crate::mounts::{BUSY_ATTEMPTS, BUSY_PAUSE};
 use crate::{Doing, ToolCommand};
 use seedbed_host::{BTRFS_MOUNT_OPTIONS, DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
-use seedbed_model::ByteSize;
+use seedbed_model::{ByteSize, ReasonCode};
 
 /// The driver `btrfs`.
 pub struct Btrfs;
@@ -70,7 +70,7 @@ impl Driver for Btrfs {
         if !is_mounted(&site, &record) {
             unmount(&site).await?;
             let cause = format!("`{}` does not hold the pool's data", record.source);
-            return Err(site.lasting("mount", "SourceLost", cause));
+            return Err(site.permanent("mount", ReasonCode::SourceLost, cause));
         }
         record.write(site.state, site.name())
     }
@@ -85,7 +85,7 @@ impl Driver for Btrfs {
     async fn grow(&self, site: PoolContext<'_>, mut record: PoolRecord, to: u64) -> Result<(), HostError> {
         if ByteSize(to) < RESIZED_FROM {
             let cause = format!("btrfs cannot be resized to less than {RESIZED_FROM}");
-            return Err(site.lasting("grow", "CannotGrow", cause).hinting("give a larger size"));
+            return Err(site.permanent("grow", ReasonCode::CannotGrow, cause).hinting("give a larger size"));
         }
         block::grow_image(&site, Path::new(&record.source), to).await?;
         let at = site.mount_point();
@@ -140,7 +140,7 @@ impl Btrfs {
     async fn must_be_there(&self, site: &PoolContext<'_>) -> Result<(), HostError> {
         if !has_kernel_support(site.machine) {
             return Err(site
-                .lasting("use", "MissingKernelModule", "the kernel has no btrfs")
+                .permanent("use", ReasonCode::MissingKernelModule, "the kernel has no btrfs")
                 .hinting("load it: modprobe btrfs"));
         }
         tool_version(site.machine).await.map(|_| ())
@@ -175,7 +175,11 @@ fn form(site: &PoolContext<'_>) -> Result<Backing, HostError> {
         return Ok(Backing::Device);
     }
     if !path.is_absolute() {
-        return Err(site.lasting("make", "InvalidSource", format!("the source `{given}` is not an absolute path")));
+        return Err(site.permanent(
+            "make",
+            ReasonCode::InvalidSource,
+            format!("the source `{given}` is not an absolute path"),
+        ));
     }
     Ok(Backing::Directory)
 }
@@ -278,7 +282,7 @@ fn must_be_btrfs(site: &PoolContext<'_>, on: &Path, path: &Path) -> Result<(), H
     }
     let cause = format!("provided path `{}` does not reside on a btrfs filesystem", path.display());
     let hint = "leave `source` out to have a loop file, or give a block device";
-    Err(site.lasting("make", "InvalidSource", cause).hinting(hint))
+    Err(site.permanent("make", ReasonCode::InvalidSource, cause).hinting(hint))
 }
 
 fn must_be_free(site: &PoolContext<'_>, path: &Path, begun: Option<&PoolRecord>) -> Result<(), HostError> {

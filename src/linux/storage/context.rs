@@ -12,7 +12,7 @@ use crate::mounts::{self, mount_points};
 use crate::volumes::is_marked;
 use crate::{Doing, Runner, ToolCommand};
 use seedbed_host::{DesiredPool, Fingerprint, HostError, PoolUsage, StepContext};
-use seedbed_model::ByteSize;
+use seedbed_model::{ByteSize, ReasonCode};
 
 /// LXD's subdirectories of a pool, which have the volumes.
 pub const SUBDIRECTORIES: [&str; 7] = [
@@ -88,8 +88,8 @@ impl<'a> PoolContext<'a> {
     }
 
     /// An error that needs an operator.
-    pub fn lasting(&self, verb: &str, reason: &'static str, cause: impl std::fmt::Display) -> HostError {
-        HostError::lasting(self.doing(verb), reason, cause)
+    pub fn permanent(&self, verb: &str, reason: ReasonCode, cause: impl std::fmt::Display) -> HostError {
+        HostError::permanent(self.doing(verb), reason, cause)
     }
 
     /// The record of the pool on this member.
@@ -180,7 +180,7 @@ impl<'a> PoolContext<'a> {
     /// The size of a new loop file: the one asked for, or a part of the free space.
     pub fn loop_size(&self) -> Result<ByteSize, HostError> {
         match self.desired.config.value("size") {
-            Some(text) => text.parse().map_err(|cause| self.lasting("make", "InvalidSize", cause)),
+            Some(text) => text.parse().map_err(|cause| self.permanent("make", ReasonCode::InvalidSize, cause)),
             None => {
                 let disk = usage(self.state)?;
                 Ok(DesiredPool::default_size(disk.total.saturating_sub(disk.used)))
@@ -198,7 +198,7 @@ pub fn pool_mount_point(state: &Path, pool: &str) -> PathBuf {
 pub fn in_use(site: &PoolContext<'_>, verb: &str, volumes: &[String]) -> HostError {
     let first: Vec<&str> = volumes.iter().take(3).map(String::as_str).collect();
     let more = if volumes.len() > 3 { " and more" } else { "" };
-    site.lasting(verb, "PoolInUse", format!("it still holds `{}`{more}", first.join("`, `")))
+    site.permanent(verb, ReasonCode::PoolInUse, format!("it still holds `{}`{more}", first.join("`, `")))
         .hinting("remove or move what is in it first")
 }
 

@@ -8,6 +8,7 @@ use super::record::{Backing, Marker, PoolRecord, RecordState};
 use super::{Driver, conflicting};
 use crate::Doing;
 use seedbed_host::{DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
+use seedbed_model::ReasonCode;
 
 /// The driver `dir`.
 pub struct Dir;
@@ -157,23 +158,23 @@ fn foreign(site: &PoolContext<'_>, path: &Path, begun: Option<&PoolRecord>) -> R
 fn must_be_usable(site: &PoolContext<'_>, path: &Path) -> Result<(), HostError> {
     if !path.is_absolute() {
         let cause = format!("the source `{}` is not an absolute path", path.display());
-        return Err(site.lasting("make", "InvalidSource", cause));
+        return Err(site.permanent("make", ReasonCode::InvalidSource, cause));
     }
     if path.starts_with(site.state) {
         let cause = format!("the source `{}` lies in the daemon's own state directory", path.display());
         let hint = "leave `source` out to keep the pool there";
-        return Err(site.lasting("make", "InvalidSource", cause).hinting(hint));
+        return Err(site.permanent("make", ReasonCode::InvalidSource, cause).hinting(hint));
     }
     match std::fs::metadata(path) {
         Ok(found) if found.is_dir() => Ok(()),
         Ok(_) => {
             let cause = format!("the source `{}` is not a directory", path.display());
-            Err(site.lasting("make", "InvalidSource", cause))
+            Err(site.permanent("make", ReasonCode::InvalidSource, cause))
         }
         Err(cause) if cause.kind() == std::io::ErrorKind::NotFound => {
             let cause = format!("source path `{}` doesn't exist", path.display());
             let hint = "make the directory, or mount the disk that it is on";
-            Err(site.lasting("make", "MissingSource", cause).hinting(hint))
+            Err(site.permanent("make", ReasonCode::MissingSource, cause).hinting(hint))
         }
         Err(cause) => Err(cause).doing("look at", path),
     }
@@ -184,9 +185,9 @@ fn bind(source: &Path, at: &Path) -> Result<(), HostError> {
         return Ok(());
     }
     if !context::names_in(at)?.is_empty() {
-        return Err(HostError::lasting(
+        return Err(HostError::permanent(
             format!("mount `{}` on `{}`", source.display(), at.display()),
-            "MountPointNotEmpty",
+            ReasonCode::MountPointNotEmpty,
             "the mount point is not empty",
         )
         .hinting("move its content away"));

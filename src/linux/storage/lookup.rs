@@ -6,6 +6,7 @@ use super::context::pool_mount_point;
 use super::record::{Marker, PoolRecord};
 use super::{volume_group, zfs};
 use seedbed_host::{HostError, no_volumes};
+use seedbed_model::ReasonCode;
 
 /// The size of a logical volume when neither it nor its pool names one, as in LXD.
 const VOLUME_SIZE: u64 = 10 << 30;
@@ -41,7 +42,11 @@ pub struct LvmMedium {
 /// When there is none of this name, or its files are not there now: what is looked for in it is not lost.
 pub fn find_pool(state: &Path, pool: &str) -> Result<(String, VolumeStore), HostError> {
     let Some(record) = PoolRecord::read(state, pool)?.filter(|record| record.made) else {
-        return Err(HostError::passing(format!("use storage pool `{pool}`"), "PoolMissing", "it is not there (yet)"));
+        return Err(HostError::transient(
+            format!("use storage pool `{pool}`"),
+            ReasonCode::PoolMissing,
+            "it is not there (yet)",
+        ));
     };
     let store = match record.driver.as_str() {
         // Their tools say whether they are there.
@@ -66,5 +71,5 @@ pub fn default_volume_size(state: &Path, pool: &str) -> Result<u64, HostError> {
 
 /// The error of a pool that is not mounted, imported or attached.
 pub fn not_mounted(pool: &str) -> HostError {
-    HostError::passing(format!("use storage pool `{pool}`"), "PoolNotMounted", "it is not mounted (yet)")
+    HostError::transient(format!("use storage pool `{pool}`"), ReasonCode::PoolNotMounted, "it is not mounted (yet)")
 }

@@ -12,7 +12,7 @@ use super::volume_group::{
 use super::{Driver, Inspection, inspect_record, state_of};
 use crate::ToolCommand;
 use seedbed_host::{DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
-use seedbed_model::ByteSize;
+use seedbed_model::{ByteSize, ReasonCode};
 
 /// The driver `lvm`.
 pub struct Lvm;
@@ -159,7 +159,7 @@ async fn must_be_there(site: &PoolContext<'_>) -> Result<(), HostError> {
         return Ok(());
     }
     Err(site
-        .lasting("use", "MissingKernelModule", "the kernel has no device mapper")
+        .permanent("use", ReasonCode::MissingKernelModule, "the kernel has no device mapper")
         .hinting("load it: modprobe dm_mod dm_thin_pool"))
 }
 
@@ -261,5 +261,5 @@ fn lost(record: &PoolRecord) -> PoolMedium {
 
 fn no_group(site: &PoolContext<'_>, record: &PoolRecord) -> HostError {
     let cause = format!("there is no volume group `{}`", vg_name(record));
-    site.lasting("make", "MissingSource", cause).hinting("create it, or give a block device as `source`")
+    site.permanent("make", ReasonCode::MissingSource, cause).hinting("create it, or give a block device as `source`")
 }

@@ -26,6 +26,8 @@ use seedbed_host::{
 };
 use watch::RootWatch;
 
+use seedbed_model::ReasonCode;
+
 pub use context::{names_in, pool_mount_point};
 pub use files::{make_directory, sync_names};
 pub use lookup::{LvmMedium, VolumeStore, default_volume_size, find_pool, not_mounted};
@@ -166,8 +168,12 @@ fn must_be_safe(site: &PoolContext<'_>) -> Result<(), HostError> {
     let keys = ["source", "zfs.pool_name", "lvm.vg_name", "lvm.thinpool_name"];
     let mut texts = keys.iter().filter_map(|key| site.desired.config.value(key)).chain([name]);
     match texts.find(|text| text.starts_with('-') || text.contains('\0') || text.contains('\n')) {
-        Some(text) => Err(site.lasting("work on", "InvalidSource", format!("`{text}` cannot be given to tools"))),
-        None if is_path => Err(site.lasting("work on", "InvalidName", "its name leads out of the state directory")),
+        Some(text) => {
+            Err(site.permanent("work on", ReasonCode::InvalidSource, format!("`{text}` cannot be given to tools")))
+        }
+        None if is_path => {
+            Err(site.permanent("work on", ReasonCode::InvalidName, "its name leads out of the state directory"))
+        }
         None => Ok(()),
     }
 }
@@ -208,9 +214,9 @@ async fn act<D: Driver>(driver: D, site: PoolContext<'_>, step: &PoolStep) -> Re
             PoolRecord::remove(site.state, site.name())
         }
         (PoolStep::Remove, RecordState::New) => Ok(()),
-        (step, _) => Err(HostError::passing(
+        (step, _) => Err(HostError::transient(
             site.doing("work on"),
-            "OutOfOrder",
+            ReasonCode::OutOfOrder,
             format!("it has changed since it was checked: cannot {step}"),
         )),
     }
@@ -292,7 +298,7 @@ fn unknown(desired: &DesiredPool) -> HostError {
     } else {
         format!("there is no storage driver `{}`", desired.driver)
     };
-    HostError::lasting(doing, "UnsupportedDriver", cause).hinting("use one of dir, btrfs, zfs and lvm")
+    HostError::permanent(doing, ReasonCode::UnsupportedDriver, cause).hinting("use one of dir, btrfs, zfs and lvm")
 }
 
 impl Storage for LinuxStorage {

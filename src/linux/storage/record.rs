@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::files::{make_directory, remove_file, sync_names};
 use crate::Doing;
 use seedbed_host::{DesiredPool, HostError, PoolMedium};
-use seedbed_model::{Config, Revision};
+use seedbed_model::{Config, ReasonCode, Revision};
 
 /// A pool that this member made or began to make.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -162,7 +162,7 @@ impl PoolRecord {
             other => other.doing("read", &path)?,
         };
         serde_json::from_slice(&text).map(Some).map_err(|cause| {
-            HostError::lasting(format!("read `{}`", path.display()), "UnreadableRecord", cause)
+            HostError::permanent(format!("read `{}`", path.display()), ReasonCode::UnreadableRecord, cause)
                 .hinting("it says which data belongs to the pool: restore it from a backup")
         })
     }
@@ -179,7 +179,8 @@ impl PoolRecord {
     }
 
     fn json(&self) -> Result<Vec<u8>, HostError> {
-        serde_json::to_vec_pretty(self).map_err(|cause| HostError::lasting("write a pool's record", "IoFailed", cause))
+        serde_json::to_vec_pretty(self)
+            .map_err(|cause| HostError::permanent("write a pool's record", ReasonCode::IoFailed, cause))
     }
 
     /// Removes the record, as the last step of a removal. The directory is synced, so that the record does not come
@@ -245,8 +246,9 @@ impl Marker {
     /// the record that follows relies on it. Two pools that are made at the same time cannot both claim the directory.
     pub fn claim(&self, root: &Path, doing: &str) -> Result<(), HostError> {
         let path = root.join(Self::FILE);
-        let text = serde_json::to_vec(self)
-            .map_err(|cause| HostError::lasting(format!("write `{}`", path.display()), "IoFailed", cause))?;
+        let text = serde_json::to_vec(self).map_err(|cause| {
+            HostError::permanent(format!("write `{}`", path.display()), ReasonCode::IoFailed, cause)
+        })?;
         let mut file = match OpenOptions::new().write(true).create_new(true).open(&path) {
             Err(cause) if cause.kind() == ErrorKind::AlreadyExists => {
                 if let Some(other) = Self::read(root).filter(|other| !self.is_of_same_pool(other)) {

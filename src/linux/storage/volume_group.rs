@@ -7,6 +7,7 @@ use super::context::PoolContext;
 use super::record::{Backing, KnownDevice, PoolRecord};
 use crate::ToolCommand;
 use seedbed_host::{HostError, PoolMedium};
+use seedbed_model::ReasonCode;
 
 /// The prefix of the tag that marks the daemon's volume groups. The record's token follows.
 const TAG: &str = "seedbed_";
@@ -102,7 +103,9 @@ pub async fn take_group(site: &PoolContext<'_>, record: &PoolRecord, group: &Gro
         let kind = site.run("lvs", ["--noheadings", "-o", "segtype", &format!("{name}/{thin}")]).await?;
         if kind.trim() != "thin-pool" {
             let cause = format!("the logical volume `{name}/{thin}` is no thin pool");
-            return Err(site.lasting("make", "InvalidSource", cause).hinting("choose another lvm.thinpool_name"));
+            return Err(site
+                .permanent("make", ReasonCode::InvalidSource, cause)
+                .hinting("choose another lvm.thinpool_name"));
         }
         found.retain(|name| name != thin);
     }
@@ -123,7 +126,7 @@ pub async fn make_thin_pool(site: &PoolContext<'_>, record: &mut PoolRecord) -> 
     let path = format!("{name}/{thin}");
     let metadata = site.desired.config.value("lvm.thinpool_metadata_size").filter(|size| *size != "0");
     let metadata = metadata.map(str::parse::<seedbed_model::ByteSize>).transpose();
-    let metadata = metadata.map_err(|cause| site.lasting("make", "InvalidSize", cause))?;
+    let metadata = metadata.map_err(|cause| site.permanent("make", ReasonCode::InvalidSize, cause))?;
     let metadata = metadata.map(|size| format!("{}b", size.0));
     let mut args = vec!["--yes", "--wipesignatures", "y", "--thin", "--extents", "100%FREE"];
     if let Some(size) = &metadata {

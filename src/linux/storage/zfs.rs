@@ -9,6 +9,7 @@ use super::zpool::{self, OWNER, owner};
 use super::{Driver, Inspection, inspect_record, state_of};
 use crate::ToolCommand;
 use seedbed_host::{DriverState, HostError, ObservedPool, PoolMedium, PoolUsage};
+use seedbed_model::ReasonCode;
 
 /// The driver `zfs`.
 pub struct Zfs;
@@ -147,7 +148,7 @@ async fn must_be_there(site: &PoolContext<'_>) -> Result<(), HostError> {
         return Ok(());
     }
     Err(site
-        .lasting("use", "MissingKernelModule", "the kernel module `zfs` is not loaded")
+        .permanent("use", ReasonCode::MissingKernelModule, "the kernel module `zfs` is not loaded")
         .hinting("load it: modprobe zfs (Debian package zfs-dkms, in contrib)"))
 }
 
@@ -276,7 +277,9 @@ async fn take_dataset(site: &PoolContext<'_>, record: &mut PoolRecord, owner: Op
         }
         None => {
             let cause = format!("there is no zpool `{name}`");
-            Err(site.lasting("make", "MissingSource", cause).hinting("import or create it, or give a block device"))
+            Err(site
+                .permanent("make", ReasonCode::MissingSource, cause)
+                .hinting("import or create it, or give a block device"))
         }
         Some(owner) if owner != "-" => taken(&name).refuse(site.doing("make")),
         Some(_) => {

@@ -7,6 +7,7 @@ use super::place::SlotRole;
 use crate::Doing;
 use crate::containers::user_of;
 use seedbed_host::{HostError, VolumeStep};
+use seedbed_model::ReasonCode;
 
 /// Takes over the volume that had this name. Its snapshots go first, so that they are found whenever the volume is.
 pub async fn rename(site: &VolumeContext<'_>, from: &str) -> Result<(), HostError> {
@@ -36,7 +37,7 @@ pub async fn rename(site: &VolumeContext<'_>, from: &str) -> Result<(), HostErro
         sync_parent(&to).await?;
     }
     if !driver.open(&earlier.main()).await? {
-        return Err(HostError::lasting(doing, "VolumeMissing", format!("there is no volume `{from}`")));
+        return Err(HostError::permanent(doing, ReasonCode::VolumeMissing, format!("there is no volume `{from}`")));
     }
     Mark { uid, ..Mark::read(&earlier.volume()).unwrap_or_default() }.save(&earlier.volume()).await?;
     driver.rename(&earlier.main(), &place.main()).await
@@ -52,7 +53,8 @@ pub async fn resize(site: &VolumeContext<'_>) -> Result<(), HostError> {
     }
     if let Some(name) = user_of(site.state, &volume.id) {
         let cause = format!("a logical volume shrinks only while no container runs with it, and `{name}` does");
-        return Err(HostError::lasting(doing, "VolumeInUse", cause).hinting("stop the container, or set `size` back"));
+        return Err(HostError::permanent(doing, ReasonCode::VolumeInUse, cause)
+            .hinting("stop the container, or set `size` back"));
     }
     site.driver.copy(&volume, &site.place.staging(), size, site.guard.context).await?;
     site.finish_staging(mark).await?;

@@ -22,6 +22,7 @@ use seedbed_host::transfer::VolumeExport;
 use seedbed_host::{
     ByteStream, DesiredVolume, HostError, ImageMetadata, MetadataFile, StepContext, VolumeId, VolumeKind,
 };
+use seedbed_model::ReasonCode;
 
 const METADATA: &str = "metadata.yaml";
 
@@ -158,14 +159,15 @@ impl Export {
     }
 
     fn missing(&self, slot: &VolumeSlot) -> HostError {
-        HostError::lasting(self.doing(), "VolumeMissing", format!("`{}` is not there", slot.path.display()))
+        HostError::permanent(self.doing(), ReasonCode::VolumeMissing, format!("`{}` is not there", slot.path.display()))
     }
 
     fn must_be_unused(&self) -> Result<(), HostError> {
         let user = self.export.must_be_unused.then(|| user_of(&self.state, &self.id)).flatten();
         let Some(name) = user else { return Ok(()) };
         let cause = format!("`{name}` runs, and would write while its files are copied one by one");
-        Err(HostError::lasting(self.doing(), "SourceRuns", cause).hinting("stop it, or take a snapshot of it instead"))
+        Err(HostError::permanent(self.doing(), ReasonCode::SourceRuns, cause)
+            .hinting("stop it, or take a snapshot of it instead"))
     }
 
     fn doing(&self) -> String {

@@ -16,6 +16,7 @@ use crate::images::{TreeWriter, belongs};
 use seedbed_host::archive::{self, ArchiveEntry, BackupOwners, EntryKind, Layout};
 use seedbed_host::transfer::{StreamFormat, VolumeImport, bad_archive};
 use seedbed_host::{ByteStream, HostError, MetadataFile, VolumeKind};
+use seedbed_model::ReasonCode;
 
 /// Makes the volume, unless it is there.
 pub async fn import(
@@ -75,7 +76,8 @@ async fn receive_archive(site: &VolumeContext<'_>, import: VolumeImport, archive
     };
     let (fed, written) = tokio::join!(writer.feed(archive), in_background(context, "receiving the files", write));
     fed.map_err(|cause| {
-        HostError::passing(doing(site), "TransferBroken", cause).hinting("the log of the sending member may say why")
+        HostError::transient(doing(site), ReasonCode::TransferBroken, cause)
+            .hinting("the log of the sending member may say why")
     })?;
     written?;
     for slot in &slots {
@@ -164,5 +166,5 @@ fn is_kept(entry: &ArchiveEntry, kind: VolumeKind) -> Result<bool, HostError> {
 
 /// Trees speak of images.
 fn as_of_archive(error: HostError) -> HostError {
-    if error.reason == "BadImage" { bad_archive(error.cause) } else { error }
+    if error.reason == ReasonCode::BadImage { bad_archive(error.cause) } else { error }
 }

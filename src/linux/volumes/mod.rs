@@ -35,6 +35,8 @@ use seedbed_host::{
 };
 use step::StepGuard;
 
+use seedbed_model::ReasonCode;
+
 pub use drivers::Drivers;
 pub use mark::is_marked;
 pub use metadata::LinuxMetadata;
@@ -189,7 +191,8 @@ impl<'a> VolumeContext<'a> {
             None => Ok(()),
             Some(name) => {
                 let cause = format!("the container `{name}` runs with it");
-                Err(HostError::lasting(self.doing(step), "VolumeInUse", cause).hinting("stop the container first"))
+                Err(HostError::permanent(self.doing(step), ReasonCode::VolumeInUse, cause)
+                    .hinting("stop the container first"))
             }
         }
     }

@@ -12,6 +12,7 @@ use crate::background::{TaskContext, in_background};
 use crate::bind_mount::BindMount;
 use crate::{Doing, namespaces};
 use seedbed_host::{HostError, IdRange, StepContext, VolumeId};
+use seedbed_model::ReasonCode;
 
 /// The attribute with the rights of a program.
 pub const CAPABILITY: &str = "security.capability";
@@ -22,7 +23,11 @@ pub async fn give(state: &Path, id: &VolumeId, ids: IdRange, known: Option<bool>
     let place = VolumePaths::of(state, id)?;
     let (volume, files) = (place.volume(), place.volume().join(files(id.kind)));
     if !files.is_dir() {
-        return Err(HostError::passing(format!("use the volume `{id}`"), "VolumeMissing", "it is not there (yet)"));
+        return Err(HostError::transient(
+            format!("use the volume `{id}`"),
+            ReasonCode::VolumeMissing,
+            "it is not there (yet)",
+        ));
     }
     let give = move |task: &TaskContext| {
         let can_translate = known.unwrap_or_else(|| can_translate(&files));

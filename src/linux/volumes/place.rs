@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::storage::pool_mount_point;
 use seedbed_host::{HostError, VolumeId, VolumeKind};
-use seedbed_model::ByteSize;
+use seedbed_model::{ByteSize, ReasonCode};
 
 /// Where a volume is, and what belongs to it.
 #[derive(Clone, Debug)]
@@ -107,7 +107,7 @@ impl VolumePaths {
     /// The slot of one of its snapshots.
     pub fn snapshot(&self, name: &str) -> Result<VolumeSlot, HostError> {
         must_be_name(name)?;
-        let none = || HostError::lasting("look for a snapshot", "NoSnapshots", "unpacked images have none");
+        let none = || HostError::permanent("look for a snapshot", ReasonCode::NoSnapshots, "unpacked images have none");
         self.snapshots().map(|_| self.slot(SlotRole::Snapshot(name.to_owned()))).ok_or_else(none)
     }
 }
@@ -133,13 +133,13 @@ impl VolumeSlot {
     /// The error of a slot that is to be read, and is empty.
     pub fn missing(&self) -> HostError {
         let cause = format!("there is no volume at `{}`", self.path.display());
-        HostError::lasting(format!("read the volume `{}`", self.id), "SourceMissing", cause)
+        HostError::permanent(format!("read the volume `{}`", self.id), ReasonCode::SourceMissing, cause)
     }
 
     /// The error of a size that the files do not fit into.
     pub fn too_small(&self, size: u64) -> HostError {
         let cause = format!("its files do not fit into {}", ByteSize(size));
-        HostError::lasting(format!("limit the volume `{}`", self.id), "QuotaTooSmall", cause)
+        HostError::permanent(format!("limit the volume `{}`", self.id), ReasonCode::QuotaTooSmall, cause)
             .hinting("give it a larger `size`")
     }
 
@@ -173,5 +173,5 @@ fn must_be_name(name: &str) -> Result<(), HostError> {
         return Ok(());
     }
     let cause = format!("`{}` is no name of a volume", name.escape_debug());
-    Err(HostError::lasting("work on a volume", "InvalidName", cause))
+    Err(HostError::permanent("work on a volume", ReasonCode::InvalidName, cause))
 }

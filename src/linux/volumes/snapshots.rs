@@ -4,7 +4,7 @@ use super::VolumeContext;
 use super::make::make_snapshots;
 use super::mark::Mark;
 use seedbed_host::{HostError, VolumeStep};
-use seedbed_model::Revision;
+use seedbed_model::{ReasonCode, Revision};
 
 /// Keeps how the volume is now.
 pub async fn make(site: &VolumeContext<'_>, name: &str, request: Revision) -> Result<(), HostError> {
@@ -21,7 +21,7 @@ pub async fn make(site: &VolumeContext<'_>, name: &str, request: Revision) -> Re
     }
     match driver.save_mark(&volume, Mark { fulfilled: request, ..driver.read_mark(&volume).await? }).await {
         // A volume at its quota takes no mark. The snapshot itself shows that the request was fulfilled.
-        Err(error) if error.reason == "DiskFull" => Ok(()),
+        Err(error) if error.reason == ReasonCode::DiskFull => Ok(()),
         saved => saved,
     }
 }
@@ -32,7 +32,11 @@ pub async fn restore(site: &VolumeContext<'_>, snapshot: &str, request: Revision
     let from = place.snapshot(snapshot)?;
     if !driver.exists(&from).await? || !driver.exists(&place.main()).await? {
         let doing = site.doing(&VolumeStep::Restore { snapshot: snapshot.to_owned(), request });
-        return Err(HostError::lasting(doing, "SnapshotMissing", format!("there is no snapshot `{snapshot}`")));
+        return Err(HostError::permanent(
+            doing,
+            ReasonCode::SnapshotMissing,
+            format!("there is no snapshot `{snapshot}`"),
+        ));
     }
     let then = driver.read_mark(&from).await?;
     let copied = driver.copy(&from, &place.staging(), site.desired.size, site.guard.context).await;
@@ -51,7 +55,7 @@ pub async fn rename(site: &VolumeContext<'_>, from: &str, to: &str) -> Result<()
         return Ok(());
     }
     let doing = format!("rename a snapshot to `{}`", to.path.display());
-    Err(HostError::lasting(doing, "SnapshotExists", "there is already one of this name"))
+    Err(HostError::permanent(doing, ReasonCode::SnapshotExists, "there is already one of this name"))
 }
 
 /// Removes a snapshot.

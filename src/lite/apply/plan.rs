@@ -8,8 +8,8 @@ use crate::duration;
 use crate::session::Session;
 use seedbed_api::ApiError;
 use seedbed_client::ClientError;
+use seedbed_model::Code;
 use seedbed_plan::{Plan, RenderOptions, Style};
-use seedbed_remote::refusals::UNKNOWN_MEMBER;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Palette, Screen};
 
@@ -38,7 +38,7 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
     loop {
         match session.target().plan(invocation.request(), invocation.secrets()).await {
             Err(ClientError::Api { message, findings, .. })
-                if findings.iter().any(|it| it.code == UNKNOWN_MEMBER)
+                if findings.iter().any(|it| it.code == Code::MemberStateUnknown)
                     && begun.elapsed() < invocation.member_timeout =>
             {
                 if !std::mem::replace(&mut has_reported, true) {

@@ -7,7 +7,7 @@ use crate::report::findings::Findings;
 use crate::set::compact_place::CompactPlace;
 use crate::set::object_set::SetObject;
 use seedbed_kinds::Spot;
-use seedbed_model::{Finding, Key, MemberName, Place, PlacementPolicy};
+use seedbed_model::{Code, Key, MemberName, Place, PlacementPolicy};
 
 /// The keys of an interface with an address.
 const KEYS: [&str; 3] = ["hwaddr", "ipv4.address", "ipv6.address"];
@@ -53,7 +53,7 @@ pub fn check(claims: &Claims, place: impl Fn(&CompactPlace) -> Place) -> Finding
             let Some(first) = claims[..at].iter().find(may_meet) else { continue };
             let text =
                 format!("{} and {} both have the address {address} on `{network}`", first.instance, claim.instance);
-            let finding = Finding::error("SB081", text).at(place(&claim.seen)).with(place(&first.seen), "first here");
+            let finding = Code::AddressClash.error(text).at(place(&claim.seen)).with(place(&first.seen), "first here");
             findings.push(finding.helping("give one of them another address, or declare them on different members"));
         }
     }

@@ -6,6 +6,8 @@ mod sets;
 use objects::OF_OBJECTS;
 use sets::OF_SETS;
 
+use seedbed_model::Code;
+
 /// One rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rule {
@@ -32,8 +34,8 @@ const fn joined<const N: usize>(one: &[Rule], other: &[Rule]) -> [Rule; N] {
     all
 }
 
-const fn rule(code: &'static str, title: &'static str, explanation: &'static str) -> Rule {
-    Rule { code, title, explanation, is_mandatory: false }
+const fn rule(code: Code, title: &'static str, explanation: &'static str) -> Rule {
+    Rule { code: code.as_str(), title, explanation, is_mandatory: false }
 }
 
 impl Rule {
@@ -56,5 +58,11 @@ mod tests {
         assert!(RULES.windows(2).all(|pair| pair[0].code < pair[1].code));
         assert_eq!(find("SB014").map(|rule| rule.title), Some("an unknown configuration key"));
         assert_eq!(find("SB999"), None);
+    }
+
+    #[test]
+    fn every_code_is_explained() {
+        let codes: Vec<&str> = seedbed_model::Code::ALL.iter().map(|code| code.as_str()).collect();
+        assert_eq!(RULES.iter().map(|rule| rule.code).collect::<Vec<_>>(), codes);
     }
 }

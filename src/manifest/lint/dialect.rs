@@ -8,7 +8,7 @@ use crate::set::object_set::{DeclaringNode, ObjectSet};
 use crate::yaml::dom::{Document, Entry, YamlNode};
 use seedbed_kinds::Kind;
 use seedbed_kinds::tables::dialect::{Gap, Product, gap_of_field, gap_of_key, gap_of_section, gap_of_value};
-use seedbed_model::{Finding, Place, Severity, pointer};
+use seedbed_model::{Code, Finding, Place, Severity, pointer};
 
 /// The maximum number of recorded uses. The first ones are enough to report a problem.
 const USES_MAX: usize = 10_000;
@@ -134,7 +134,7 @@ pub fn check(uses: &[DialectUse], dialect: Dialect) -> Vec<Finding> {
 pub fn adapt(mut findings: Vec<Finding>, dialect: Dialect) -> Vec<Finding> {
     if matches!(dialect, Dialect::Of(_)) {
         findings.retain(|finding| !dialect.leaves_out(&finding.code));
-        for finding in findings.iter_mut().filter(|finding| finding.code == "SB105") {
+        for finding in findings.iter_mut().filter(|finding| finding.code == Code::OutputField) {
             finding.severity = Severity::Error;
         }
     }
@@ -162,14 +162,18 @@ impl DialectUse {
     fn refused(&self, product: Product) -> Finding {
         let (name, spoken) = (&self.name, product.spoken());
         let (code, message) = match self.class {
-            _ if self.gap.is_removed_from(product) => ("SB173", format!("{spoken} has removed `{name}`")),
-            _ if self.gap.is_everywhere() => ("SB174", format!("`{name}` is Seedbed's own: {spoken} does not know it")),
-            Class::Section => ("SB170", format!("{spoken} does not know the section `{name}`")),
-            Class::Field => ("SB171", format!("{spoken} does not know `{name}` here")),
-            Class::Key => ("SB172", format!("{spoken} does not know the key `{name}`")),
-            Class::Value => ("SB177", format!("{spoken} does not take this value of `{name}`")),
+            _ if self.gap.is_removed_from(product) => {
+                (Code::RemovedFromProduct, format!("{spoken} has removed `{name}`"))
+            }
+            _ if self.gap.is_everywhere() => {
+                (Code::SeedbedOnly, format!("`{name}` is Seedbed's own: {spoken} does not know it"))
+            }
+            Class::Section => (Code::ProductLacksSection, format!("{spoken} does not know the section `{name}`")),
+            Class::Field => (Code::ProductLacksField, format!("{spoken} does not know `{name}` here")),
+            Class::Key => (Code::ProductLacksKey, format!("{spoken} does not know the key `{name}`")),
+            Class::Value => (Code::ProductRefusesValue, format!("{spoken} does not take this value of `{name}`")),
         };
-        let finding = Finding::error(code, message).at(self.place.clone());
+        let finding = code.error(message).at(self.place.clone());
         match self.gap.instead {
             "" => finding,
             instead => finding.helping(format!("in its place: {instead}")),
@@ -197,7 +201,8 @@ fn mixed_products(uses: &[DialectUse]) -> Option<Finding> {
     let clashes = |used: &&&DialectUse| Product::ALL.into_iter().all(|one| used.gap.is_in(one) || odd.gap.is_in(one));
     let against = uses.iter().find(clashes).or_else(|| uses.iter().find(|used| !used.gap.is_in(taken)))?;
     let message = format!("`{}` and `{}` do not go together in LXD or Incus", against.name, odd.name);
-    let finding = Finding::warning("SB175", message)
+    let finding = Code::TwoProducts
+        .warning(message)
         .at(odd.place.clone())
         .noting(format!("known to {}", odd.is_known_to()))
         .with(against.place.clone(), format!("known to {}", against.is_known_to()))

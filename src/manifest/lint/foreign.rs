@@ -5,7 +5,7 @@ use crate::schema::section;
 use crate::yaml::dom::{Document, Value, YamlNode};
 use seedbed_kinds::directives::IMAGE;
 use seedbed_model::program;
-use seedbed_model::{Finding, pointer};
+use seedbed_model::{Code, Finding, pointer};
 
 /// A file format of another program.
 struct ForeignFormat {
@@ -65,7 +65,7 @@ pub fn check(document: &Document<'_>) -> Option<Finding> {
     let at = |key: &str, message: String| {
         let top = key.split('/').next().unwrap_or_default();
         let span = root.entry(top).map(|entry| entry.key_span).unwrap_or_default();
-        Finding::error("SB106", message).at(document.place(span, pointer(&[top])))
+        Code::ForeignFile.error(message).at(document.place(span, pointer(&[top])))
     };
     let leads_on = |path: &str| root.at(&path.split('/').collect::<Vec<_>>()).is_some();
     if let Some(foreign) = FORMATS.iter().find(|foreign| foreign.keys.iter().all(|path| leads_on(path))) {
@@ -103,17 +103,17 @@ fn section_of(root: &YamlNode<'_>) -> Option<&'static str> {
 fn encoded_file(document: &Document<'_>) -> Option<Finding> {
     let root = &document.root;
     if root.text().is_some_and(|text| text.starts_with("version https://git-lfs")) {
-        let finding = Finding::error("SB106", "this is a pointer of Git LFS, not the actual file");
+        let finding = Code::ForeignFile.error("this is a pointer of Git LFS, not the actual file");
         return Some(finding.at(document.place(root.span, String::new())).helping("fetch the file: git lfs pull"));
     }
     let encrypted = root.entry("sops").filter(|entry| !entry.value.entries().is_empty())?;
-    let finding = Finding::error("SB106", "this file is encrypted with SOPS: its values are not readable");
+    let finding = Code::ForeignFile.error("this file is encrypted with SOPS: its values are not readable");
     let finding = finding.at(document.place(encrypted.key_span, pointer(&["sops"])));
     Some(finding.helping(format!("decrypt it first, for instance: sops decrypt FILE | {} validate -", program::name())))
 }
 
 fn playbook(document: &Document<'_>, items: &[YamlNode<'_>]) -> Option<Finding> {
     let entry = items.iter().find_map(|item| item.entry("hosts").or_else(|| item.entry("import_playbook")))?;
-    let finding = Finding::error("SB106", "this is a playbook of Ansible, not a manifest");
+    let finding = Code::ForeignFile.error("this is a playbook of Ansible, not a manifest");
     Some(finding.at(document.place(entry.key_span, String::new())).helping(LEAVE_OUT))
 }

@@ -11,7 +11,7 @@ use crate::set::formation::Formation;
 use crate::set::index::SetIndex;
 use crate::set::memory_estimate;
 use crate::set::object_set::{ObjectSet, SetObject};
-use seedbed_model::{Desired, Finding, Key};
+use seedbed_model::{Code, Desired, Finding, Key};
 
 /// The data about the whole set that the rules need.
 pub struct LintContext<'a, 's> {
@@ -122,7 +122,7 @@ impl<'d> Linter<'d> {
         let message =
             format!("the objects of this set take more than {} MiB, which is too large for a plan", bytes_max >> 20);
         let help = "split it into sets that are planned one by one; `seedbed validate` accepts larger ones";
-        (self.desired_bytes > bytes_max).then(|| Finding::error("SB108", message).helping(help))
+        (self.desired_bytes > bytes_max).then(|| Code::SetTooLarge.error(message).helping(help))
     }
 
     /// Runs the rules on the sections that affect the whole set, and returns the result.

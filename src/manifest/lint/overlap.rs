@@ -7,7 +7,7 @@ use crate::set::compact_place::CompactPlace;
 use crate::set::object_set::SetObject;
 use seedbed_kinds::Spot;
 use seedbed_kinds::network::{Cidr, Family};
-use seedbed_model::{Finding, Key, Place};
+use seedbed_model::{Code, Finding, Key, Place};
 
 /// The subnet of a declared network.
 pub struct Subnet {
@@ -35,7 +35,8 @@ pub fn check(subnets: &BTreeMap<(Key, Family), Subnet>, place: impl Fn(&CompactP
 
 fn overlaps((key, place): (&Key, Place), (wide, wide_place): (&Key, Place)) -> Finding {
     let message = format!("the subnets of {wide} and {key} overlap");
-    Finding::warning("SB114", message)
+    Code::OverlappingSubnets
+        .warning(message)
         .at(place)
         .with(wide_place, "with this one")
         .helping("routes would be ambiguous: give each network a subnet of its own")

@@ -3,7 +3,7 @@
 use crate::set::object_set::{ObjectSet, SetObject};
 use seedbed_kinds::Spot;
 use seedbed_kinds::tables::key_table;
-use seedbed_model::Finding;
+use seedbed_model::{Code, Finding};
 
 /// Warns about every secret key with a placeholder as its value.
 pub fn check(set: &mut ObjectSet<'_>) {
@@ -28,7 +28,7 @@ pub fn is_placeholder(secret: &str) -> bool {
 /// The finding for a key.
 pub fn finding(key: &str) -> Finding {
     let help = "`lxd init --dump` prints `true` for what it hides, and templates leave marks: write the secret itself";
-    Finding::warning("SB130", format!("the value of `{key}` looks like a placeholder")).helping(help)
+    Code::PlaceholderSecret.warning(format!("the value of `{key}` looks like a placeholder")).helping(help)
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use seedbed_kinds::network_acl::NetworkAcl;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{self as kinds, Need, Resource as _, Spot, Strength};
-use seedbed_model::{Finding, Key, ProjectName};
+use seedbed_model::{Code, Finding, Key, ProjectName};
 
 /// Warns about references to undeclared objects. This is no error, because they may exist in the cluster.
 ///
@@ -53,7 +53,8 @@ fn server_volumes(set: &ObjectSet<'_>, index: &SetIndex<'_>) -> Vec<Finding> {
         let message = format!("`{key}` names the storage volume `{volume}`, which these files do not declare");
         let place = server.place(&["config".to_owned(), key.to_owned()], Spot::Value);
         Some(
-            Finding::warning("SB113", message)
+            Code::UndeclaredReference
+                .warning(message)
                 .at(place)
                 .helping("declare it under `storage_volumes:`, or create it first"),
         )
@@ -72,7 +73,7 @@ fn missing(key: &Key, need: &Need, index: &SetIndex<'_>) -> Finding {
     let declared = index.of_kind(kind.as_str());
     // The number of compared names is bounded, because each comparison takes time.
     let declared = declared.map(|known| known.name.as_str()).take(200);
-    let finding = Finding::warning("SB113", message);
+    let finding = Code::UndeclaredReference.warning(message);
     match key_table::nearest(name, declared) {
         Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
         None => finding.helping("this works only where it exists already"),

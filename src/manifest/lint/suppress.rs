@@ -12,7 +12,7 @@ use crate::source::Source;
 use crate::yaml::dom::{Span, place};
 use seedbed_kinds::tables::key_table;
 use seedbed_model::program;
-use seedbed_model::{Finding, Place};
+use seedbed_model::{Code, Finding, Place};
 
 /// The prefix of a directive. Comments are parsed only in texts that contain it.
 const MARK: &str = "seedbed:";
@@ -71,7 +71,7 @@ pub fn read(source: &Source, comment: &str, span: Span, into: &mut Suppressions)
         None => return Some(unknown(code).at(place)),
         Some(rule) if rule.is_mandatory => return Some(mandatory(rule).at(place)),
         Some(_) if reason.is_empty() => {
-            let finding = Finding::error("SB151", format!("`allow {code}` gives no reason")).at(place);
+            let finding = Code::SuppressionWithoutReason.error(format!("`allow {code}` gives no reason")).at(place);
             return Some(finding.helping(format!("add the reason: # seedbed: allow {code} REASON")));
         }
         Some(rule) => rule,
@@ -89,17 +89,17 @@ pub fn read(source: &Source, comment: &str, span: Span, into: &mut Suppressions)
 fn misspelt(verb: &str, code: &str) -> Option<Finding> {
     let is_code = |word: &str| codes::find(&word.to_uppercase()).is_some();
     let is_meant = is_code(verb) || is_code(code) || key_table::nearest(verb, ["allow"].into_iter()).is_some();
-    let finding = is_meant.then(|| Finding::error("SB151", "this directive cannot be read"))?;
+    let finding = is_meant.then(|| Code::SuppressionWithoutReason.error("this directive cannot be read"))?;
     Some(finding.helping("write `# seedbed: allow CODE REASON`"))
 }
 
 fn unknown(code: &str) -> Finding {
     if code.is_empty() {
-        let finding = Finding::error("SB152", "`allow` names no rule");
+        let finding = Code::UnknownSuppression.error("`allow` names no rule");
         return finding
             .helping(format!("write `# seedbed: allow CODE REASON`; {} explain lists all codes", program::name()));
     }
-    let finding = Finding::error("SB152", format!("`{code}` is no rule"));
+    let finding = Code::UnknownSuppression.error(format!("`{code}` is no rule"));
     let upper = code.to_uppercase();
     // Codes are short and similar, so only a single wrong character gives a clear suggestion.
     let near = |rule: &&Rule| strsim::damerau_levenshtein(rule.code, &upper) == 1;
@@ -112,7 +112,7 @@ fn unknown(code: &str) -> Finding {
 
 fn mandatory(rule: &Rule) -> Finding {
     let message = format!("{} cannot be allowed: {}", rule.code, rule.title);
-    Finding::error("SB153", message).helping("without that the file would be unusable: correct it")
+    Code::MandatoryRule.error(message).helping("without that the file would be unusable: correct it")
 }
 
 fn line_of(source: &Source, span: Span) -> u32 {
@@ -136,7 +136,7 @@ impl Suppressions {
     /// A finding when there were more directives than the maximum.
     pub fn too_many(&self) -> Option<Finding> {
         let message = format!("this set has more than {DIRECTIVES_MAX} comments that allow something");
-        let finding = Finding::error("SB108", message);
+        let finding = Code::SetTooLarge.error(message);
         self.has_more
             .then(|| finding.helping("correct what they allow, or use --each when its files are sets of their own"))
     }
@@ -185,6 +185,6 @@ impl Directive {
     fn unused_directive(self) -> Finding {
         let Self { rule, place, line, .. } = self;
         let message = format!("nothing on line {line} is against {}: this allowance is not needed", rule.code);
-        Finding::warning("SB150", message).at(place).helping("remove it, or move it to the line of the finding")
+        Code::UnusedSuppression.warning(message).at(place).helping("remove it, or move it to the line of the finding")
     }
 }

@@ -1,6 +1,6 @@
 //! A bounded list of findings. A file may contain a million mistakes, but the first ones are enough.
 
-use seedbed_model::{Finding, Severity};
+use seedbed_model::{Code, Finding, Severity};
 
 /// The number of findings that are kept; further ones are only counted.
 const FINDINGS_MAX: usize = 1_000;
@@ -52,7 +52,8 @@ impl Findings {
             let message = format!("there is more than the {FINDINGS_MAX} findings that are shown");
             // The dropped findings may contain errors, which must still fail the input.
             let graver = worst.max(kept.iter().map(|finding| finding.severity).max());
-            let finding = Finding { severity: graver.unwrap_or(Severity::Error), ..Finding::error("SB160", message) };
+            let finding =
+                Finding { severity: graver.unwrap_or(Severity::Error), ..Code::TooManyFindings.error(message) };
             let help = match dropped {
                 0 => "correct these first".to_owned(),
                 dropped => format!("correct these first: at least {dropped} were left out"),

@@ -16,7 +16,7 @@ use crate::report::findings::Findings;
 use crate::set::object_set::LIKELY_MAX;
 use crate::yaml::dom::{Document, Value, YamlNode};
 use seedbed_kinds::tables::key_table;
-use seedbed_model::{Finding, Place, pointer};
+use seedbed_model::{Code, Finding, Place, pointer};
 
 /// The maximum number of reported unknown keys per mapping.
 const UNKNOWN_MAX: usize = 1_000;
@@ -123,7 +123,7 @@ impl SchemaError<'_, '_> {
             ValidationErrorKind::Required { property } => self.missing(property.as_str().unwrap_or_default()),
             ValidationErrorKind::Type { kind } => Some(self.wrong_type(kind)),
             ValidationErrorKind::Enum { options } => Some(self.not_among(options)),
-            _ => Some(Finding::error("SB102", self.error.masked().to_string()).at(self.place())),
+            _ => Some(Code::WrongFieldType.error(self.error.masked().to_string()).at(self.place())),
         };
         validation.findings.extend(finding);
     }
@@ -152,7 +152,8 @@ impl SchemaError<'_, '_> {
         let span = self.node().and_then(|node| node.entry(key)).map(|entry| entry.key_span).unwrap_or_default();
         let mut path = self.path.clone();
         path.push(key.to_owned());
-        let finding = Finding::error("SB101", format!("unknown key `{key}` in {}", self.spoken_owner()))
+        let finding = Code::UnknownField
+            .error(format!("unknown key `{key}` in {}", self.spoken_owner()))
             .at(self.document.place(span, pointer(&path)));
         match self.hint(key, &known) {
             Some(Hint::Meant(meant)) => finding.noting(format!("did you mean `{meant}`?")),
@@ -198,7 +199,7 @@ impl SchemaError<'_, '_> {
         if misspelt && !self.known_without(property) {
             return None;
         }
-        let finding = Finding::error("SB103", format!("{} has no `{property}`", self.spoken()));
+        let finding = Code::MissingField.error(format!("{} has no `{property}`", self.spoken()));
         Some(finding.at(self.place()))
     }
 
@@ -218,7 +219,7 @@ impl SchemaError<'_, '_> {
             Some(_) => self.spoken(),
             None => "a manifest".to_owned(),
         };
-        let finding = Finding::error("SB102", format!("{what} must be {wanted}, not {found}")).at(self.place());
+        let finding = Code::WrongFieldType.error(format!("{what} must be {wanted}, not {found}")).at(self.place());
         match (wanted, found) {
             ("a list", "a mapping") => finding.helping("start each entry with a dash: `- name: NAME`"),
             ("a mapping", "a list") => finding.helping("write `key: value` without dashes"),
@@ -236,7 +237,7 @@ impl SchemaError<'_, '_> {
         let text = self.node().and_then(YamlNode::text).unwrap_or_default();
         let shown =
             if key_table::is_secret_key(step) || text.is_empty() { "this".to_owned() } else { format!("`{text}`") };
-        let finding = Finding::error("SB104", format!("{shown} is no {step}")).at(self.place());
+        let finding = Code::InvalidWord.error(format!("{shown} is no {step}")).at(self.place());
         let finding = match key_table::nearest(text, options.iter().copied()) {
             Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
             None => finding,

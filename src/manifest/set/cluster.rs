@@ -8,7 +8,7 @@ use crate::schema::validate::SchemaResult;
 use crate::yaml::dom::{Document, Span, YamlNode};
 use crate::yaml::pem::{self, Pasted};
 use seedbed_kinds::tables::key_table::{self, KeyScope};
-use seedbed_model::{Config, Finding, MemberName, Place, Secret, pointer};
+use seedbed_model::{Code, Config, MemberName, Place, Secret, pointer};
 
 /// The `cluster:` section of a manifest. Empty strings count as absent, because `lxd init` prints them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -165,12 +165,12 @@ impl ClusterNode<'_> {
             Ok(Pasted::Good(pem)) => Some(pem),
             Ok(Pasted::Folded(pem)) => {
                 let message = "the newlines of the certificate have become blanks: LXD and Incus cannot read it";
-                let finding = Finding::warning("SB122", message).at(place());
+                let finding = Code::OneLineCertificate.warning(message).at(place());
                 findings.push(finding.helping("double every newline, or use a block: `cluster_certificate: |`"));
                 Some(pem)
             }
             Err(reason) => {
-                let finding = Finding::error("SB121", format!("this is no certificate: {reason}")).at(place());
+                let finding = Code::InvalidCertificate.error(format!("this is no certificate: {reason}")).at(place());
                 findings.push(finding.helping("paste the whole cluster.crt of a member that is in the cluster"));
                 None
             }

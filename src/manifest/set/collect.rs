@@ -16,7 +16,7 @@ use seedbed_kinds::storage_pool::FIND;
 use seedbed_kinds::tables::value;
 use seedbed_kinds::{self as kinds, Parent};
 use seedbed_model::{
-    ApplyMode, Config, Declared, Finding, Key, MemberName, PlacementPolicy, Policy, ProjectName, Severity, Spec,
+    ApplyMode, Code, Config, Declared, Finding, Key, MemberName, PlacementPolicy, Policy, ProjectName, Severity, Spec,
     pointer,
 };
 
@@ -48,7 +48,7 @@ pub fn gather<'d>(document: &'d Document<'d>, validation: &SchemaResult, dialect
         let message =
             format!("a Seedbed cluster does not apply `{}`: they are for LXD and Incus, with --remote", entry.key);
         set.findings
-            .push(Finding::warning("SB112", message).at(document.place(entry.key_span, pointer(&[&entry.key]))));
+            .push(Code::UnsupportedSection.warning(message).at(document.place(entry.key_span, pointer(&[&entry.key]))));
         let warning = |finding| Finding { severity: Severity::Warning, ..finding };
         set.findings.extend(unapplied.findings.into_vec().into_iter().map(warning));
     }
@@ -89,7 +89,8 @@ impl<'d> Reader<'_, 'd> {
         let Some(name) = node.get("name").filter(|name| name.text().is_some_and(|text| !text.is_empty())) else {
             set.findings.extend(node.entry("name").filter(|entry| entry.value.text().is_some()).map(|entry| {
                 let place = self.document.place(entry.key_span, pointer(&path) + "/name");
-                Finding::error("SB103", format!("this {} has an empty name", self.section.kind.words().spoken))
+                Code::MissingField
+                    .error(format!("this {} has an empty name", self.section.kind.words().spoken))
                     .at(place)
             }));
             return;
@@ -127,14 +128,14 @@ impl<'d> Reader<'_, 'd> {
         };
         let text = |field: &str| node.get(field).and_then(YamlNode::text).unwrap_or_default();
         if value::read_bool(text("token")) == Some(true) {
-            let finding = Finding::warning("SB105", "`token` has no effect in a manifest: nobody would see the token");
+            let finding = Code::OutputField.warning("`token` has no effect in a manifest: nobody would see the token");
             set.findings.push(finding.at(place("token")).helping("make it with `lxc config trust add`"));
             return;
         }
         let (fingerprint, pem) = match certificates::read(text(PEM_FIELD)) {
             Ok(read) => read,
             Err(reason) => {
-                let finding = Finding::error("SB121", format!("this is no certificate: {reason}"));
+                let finding = Code::InvalidCertificate.error(format!("this is no certificate: {reason}"));
                 set.findings.push(finding.at(place(PEM_FIELD)).helping("paste the whole client.crt of the client"));
                 return;
             }
@@ -220,7 +221,7 @@ impl<'d> Reader<'_, 'd> {
     fn legacy(&self, entry: &Entry<'_>, path: &[String]) -> Finding {
         let message = format!("`{}` is a field of LXD's output: it has no effect in a manifest", entry.key);
         let place = self.document.place(entry.key_span, pointer(path));
-        Finding::warning("SB105", message).at(place).helping("remove it: strict releases of LXD and Incus refuse it")
+        Code::OutputField.warning(message).at(place).helping("remove it: strict releases of LXD and Incus refuse it")
     }
 }
 

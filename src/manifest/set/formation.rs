@@ -11,7 +11,7 @@ use super::member_config;
 use super::object_set::{DeclaringNode, ObjectSet, OtherPlace, SetObject};
 use crate::token;
 use seedbed_kinds as kinds;
-use seedbed_model::{Declared, Finding, Key, Spec, Timestamp};
+use seedbed_model::{Code, Declared, Key, Spec, Timestamp};
 
 /// The `cluster:` section of a set, with the keys that it adds to objects.
 pub struct Formation<'d> {
@@ -37,7 +37,8 @@ pub fn form<'d>(
     let mut sections = sections.into_iter();
     let section = sections.next()?;
     for other in sections {
-        let finding = Finding::error("SB111", "the `cluster:` section occurs twice in these files")
+        let finding = Code::DuplicateDeclaration
+            .error("the `cluster:` section occurs twice in these files")
             .at(other.cluster.at)
             .noting("again here")
             .with(section.cluster.at.clone(), "first here");
@@ -96,7 +97,7 @@ fn member_config(
     if entry.key.starts_with("volatile.") {
         let message = format!("`{}` is an internal key: old releases of LXD asked for it", entry.key);
         let place = section.place(&["member_config", &step, "key"]);
-        head.findings.push(Finding::warning("SB127", message).at(place).helping("leave this entry out"));
+        head.findings.push(Code::InternalKey.warning(message).at(place).helping("leave this entry out"));
         return None;
     }
     head.findings.extend(member_config::blank(section, entry));

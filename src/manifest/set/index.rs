@@ -9,7 +9,7 @@ use crate::lint::overlap::{self, Subnet};
 use crate::report::findings::Findings;
 use crate::source::Source;
 use seedbed_kinds::network::Family;
-use seedbed_model::{Finding, Key, Place, ProjectName};
+use seedbed_model::{Code, Finding, Key, Place, ProjectName};
 
 /// The index. It is kept while the files are parsed in batches.
 pub struct SetIndex<'s> {
@@ -126,7 +126,8 @@ fn narrow(number: usize) -> u32 {
 
 // An object with two declarations.
 fn duplicate(key: &Key, again: Place, first: Place) -> Finding {
-    Finding::error("SB111", format!("{key} is declared twice"))
+    Code::DuplicateDeclaration
+        .error(format!("{key} is declared twice"))
         .at(again)
         .noting("again here")
         .with(first, "first here")

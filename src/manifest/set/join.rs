@@ -7,7 +7,7 @@ use crate::lint::placeholder::{self, is_placeholder};
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::tables::{key_table, value};
 use seedbed_kinds::{self as kinds, Spot};
-use seedbed_model::{Finding, Key, MemberName, Place, Severity, split_address};
+use seedbed_model::{Code, Finding, Key, MemberName, Place, Severity, split_address};
 
 /// All findings about the section.
 pub fn check(section: &ClusterNode<'_>, set: &ObjectSet<'_>) -> Vec<Finding> {
@@ -42,7 +42,7 @@ fn unknown_members(section: &ClusterNode<'_>, found: &SetObject<'_>) -> Vec<Find
     let names = || section.cluster.members.iter().map(|member| member.name.as_str());
     let unknown = |name: &MemberName| {
         let place = found.place(&["members".to_owned(), name.to_string()], Spot::Key);
-        let finding = Finding::error("SB124", format!("`{name}` is not among cluster.members")).at(place);
+        let finding = Code::UnlistedMember.error(format!("`{name}` is not among cluster.members")).at(place);
         match key_table::nearest(name.as_str(), names()) {
             Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
             None => finding.with(section.key_place(&["members"]), "the members of the cluster"),
@@ -60,7 +60,8 @@ fn without_member(section: &ClusterNode<'_>, key: &Key, found: &SetObject<'_>) -
     let example = members.iter().take(2).map(|member| format!("{}: {{{name}: {value}}}", member.name));
     let example: Vec<String> = example.collect();
     let more = if members.len() > 2 { ", …" } else { "" };
-    let finding = Finding::error("SB064", format!("`{name}` of {key} belongs to one member, and names none"))
+    let finding = Code::KeyWithoutMember
+        .error(format!("`{name}` of {key} belongs to one member, and names none"))
         .at(found.place(&["config".to_owned(), name.clone()], Spot::Key))
         .with(section.key_place(&["members"]), "the members of the cluster");
     Some(finding.helping(format!("write members: {{{}{more}}}", example.join(", "))))
@@ -90,7 +91,7 @@ impl ClusterRules<'_, '_> {
             return Vec::new();
         }
         let message = "`cluster:` names a member but lacks `enabled: true`: nothing would be clustered";
-        let finding = Finding::error("SB123", message).at(self.cluster.at.clone());
+        let finding = Code::ClusteringDisabled.error(message).at(self.cluster.at.clone());
         vec![finding.helping("add `enabled: true`, or `enabled: false` if that is intended")]
     }
 
@@ -102,11 +103,11 @@ impl ClusterRules<'_, '_> {
         let place = || self.section.place(&["server_name"]);
         if let Some(fault) = value::member_name_fault(name.as_str()) {
             let message = format!("`{name}` cannot name a member: {fault}");
-            findings.push(Finding::error("SB018", message).at(place()));
+            findings.push(Code::InvalidName.error(message).at(place()));
         }
         if !self.cluster.members.is_empty() && self.cluster.member(name).is_none() {
             let message = format!("`{name}` is not among cluster.members");
-            let finding = Finding::error("SB124", message).at(place());
+            let finding = Code::UnlistedMember.error(message).at(place());
             findings.push(finding.with(self.section.key_place(&["members"]), "the members of the cluster"));
         }
         findings
@@ -119,12 +120,12 @@ impl ClusterRules<'_, '_> {
         let (finding, help) = match &self.cluster.cluster_token {
             None => {
                 let message = "`cluster:` has no `server_name`: a member needs a name";
-                (Finding::error("SB120", message), "add `server_name: NAME`")
+                (Code::UnnamedMember.error(message), "add `server_name: NAME`")
             }
             // Tokens contain the name of their member, but older releases do not read it.
             Some(_) => {
                 let message = "`cluster:` has no `server_name`: only the token can name the member";
-                (Finding::warning("SB120", message), "add `server_name: NAME`, the same as in the token")
+                (Code::UnnamedMember.warning(message), "add `server_name: NAME`, the same as in the token")
             }
         };
         Some(finding.at(self.cluster.at.clone()).helping(help))
@@ -136,7 +137,7 @@ impl ClusterRules<'_, '_> {
         let faults = fields.into_iter().filter_map(|(field, address)| {
             let address = address.as_ref()?;
             let fault = value::address_fault(address)?;
-            let finding = Finding::error("SB019", format!("`{address}` is no address of a member: {fault}"));
+            let finding = Code::InvalidAddress.error(format!("`{address}` is no address of a member: {fault}"));
             Some(finding.at(self.section.place(&[field])))
         });
         let mut findings: Vec<Finding> = faults.collect();
@@ -165,7 +166,7 @@ impl ClusterRules<'_, '_> {
         let loopbacks = given.into_iter().filter(|(address, _)| value::is_loopback(address));
         let finding = |(address, place): (&str, Place)| {
             let message = format!("`{address}` is the machine itself: no other member reaches it there");
-            let finding = Finding { severity, ..Finding::warning("SB133", message) };
+            let finding = Finding { severity, ..Code::LoopbackAddress.warning(message) };
             finding.at(place).helping("name an address that the other members reach")
         };
         loopbacks.map(finding).collect()
@@ -192,7 +193,7 @@ impl ClusterRules<'_, '_> {
                 }
                 Some((first, first_place)) => {
                     let message = format!("the members {first} and {name} have the same address");
-                    let finding = Finding::error("SB125", message).at(place);
+                    let finding = Code::SharedMemberAddress.error(message).at(place);
                     findings.push(finding.with(first_place.clone(), "first here"));
                 }
             }
@@ -220,7 +221,7 @@ impl ClusterRules<'_, '_> {
         let message = format!("`{address}` cannot be the address of a member: {fault}");
         let help =
             "name the address that other members reach: set `cluster.https_address`, or `server_address` in `cluster:`";
-        Some(Finding::error("SB126", message).at(place).helping(help))
+        Some(Code::NoMemberAddress.error(message).at(place).helping(help))
     }
 
     // If the name resolves to another machine or to only one family, the daemon fails to listen.
@@ -233,7 +234,7 @@ impl ClusterRules<'_, '_> {
         }
         let path = ["config".to_owned(), "core.https_address".to_owned()];
         let message = format!("`{host}` is a name, which only the machine itself can resolve");
-        let finding = Finding { severity: Severity::Note, ..Finding::error("SB131", message) };
+        let finding = Finding { severity: Severity::Note, ..Code::NameAsAddress.error(message) };
         let help = "it must lead to an address of this machine, for every member alike; an IP address leaves no doubt";
         Some(finding.at(server.place(&path, Spot::Value)).helping(help))
     }
@@ -241,7 +242,7 @@ impl ClusterRules<'_, '_> {
     fn no_address(&self) -> Finding {
         let message = "no address is given for this member";
         let help = "set `server_address` in `cluster:`, or `core.https_address` in `config:`";
-        Finding::error("SB126", message).at(self.cluster.at.clone()).helping(help)
+        Code::NoMemberAddress.error(message).at(self.cluster.at.clone()).helping(help)
     }
 
     fn credentials(&self) -> Vec<Finding> {
@@ -251,7 +252,8 @@ impl ClusterRules<'_, '_> {
         let has_certificate = !self.is_empty("cluster_certificate") || cluster_certificate_path.is_some();
         if !self.is_empty("cluster_certificate") && cluster_certificate_path.is_some() {
             let message = "the certificate is given twice: `cluster_certificate_path` wins";
-            let finding = Finding::warning("SB128", message).at(self.section.key_place(&["cluster_certificate_path"]));
+            let finding =
+                Code::DuplicateCertificate.warning(message).at(self.section.key_place(&["cluster_certificate_path"]));
             findings.push(finding.with(self.section.key_place(&["cluster_certificate"]), "and here"));
         }
         if cluster_address.is_none() || cluster_token.is_some() {
@@ -259,12 +261,12 @@ impl ClusterRules<'_, '_> {
         }
         if !has_certificate {
             let message = "a join needs the certificate of the cluster, or a join token that brings it along";
-            let finding = Finding::error("SB129", message).at(self.section.key_place(&["cluster_address"]));
+            let finding = Code::MissingCredentials.error(message).at(self.section.key_place(&["cluster_address"]));
             findings.push(finding.helping("add `cluster_certificate` or `cluster_token`"));
         }
         if cluster_password.is_none() {
             let message = "the cluster must trust this member already: there is neither a token nor a password";
-            let finding = Finding::warning("SB129", message).at(self.section.key_place(&["cluster_address"]));
+            let finding = Code::MissingCredentials.warning(message).at(self.section.key_place(&["cluster_address"]));
             findings.push(finding.helping("run `seedbed cluster add NAME` on a member and add `cluster_token`"));
         }
         findings
@@ -282,7 +284,7 @@ impl ClusterRules<'_, '_> {
         }
         let path = ["config".to_owned(), TRUST_PASSWORD.to_owned()];
         let message = "`cluster_password` and `core.trust_password` differ: no member of the list could join";
-        let finding = Finding::error("SB132", message).at(self.section.key_place(&["cluster_password"]));
+        let finding = Code::TwoPasswords.error(message).at(self.section.key_place(&["cluster_password"]));
         let finding = finding.with(server.place(&path, Spot::Key), "what the cluster asks for");
         Some(finding.helping("leave `core.trust_password` out: the first member uses `cluster_password` for it"))
     }

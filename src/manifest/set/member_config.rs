@@ -6,7 +6,7 @@ use super::cluster::{ClusterNode, MemberConfig};
 use crate::schema::section;
 use seedbed_kinds as kinds;
 use seedbed_kinds::tables::key_table::{self, KeyInfo, KeyScope};
-use seedbed_model::Finding;
+use seedbed_model::{Code, Finding};
 
 /// The problems of an entry, whose object may have any driver or type.
 pub fn check(section: &ClusterNode<'_>, entry: &MemberConfig) -> Vec<Finding> {
@@ -23,13 +23,13 @@ pub fn check(section: &ClusterNode<'_>, entry: &MemberConfig) -> Vec<Finding> {
     }
     if own.is_empty() {
         let message = format!("config key \"{}\" may not be used as member-specific key", entry.key);
-        let finding = Finding::error("SB016", message).at(at("key"));
+        let finding = Code::SharedKeyOnMember.error(message).at(at("key"));
         return vec![finding.helping(format!("all members share it: the cluster has it with the {spoken}"))];
     }
     let wrong = own.first().filter(|_| own.iter().all(|info| !info.takes(&entry.value)));
     let wrong = wrong.map(|info| {
         let message = format!("`{}` must be {}, not `{}`", entry.key, info.wanted(), entry.value);
-        Finding::error("SB017", message).at(at("value"))
+        Code::WrongValueType.error(message).at(at("value"))
     });
     wrong.into_iter().collect()
 }
@@ -44,13 +44,13 @@ pub fn blank(section: &ClusterNode<'_>, entry: &MemberConfig) -> Option<Finding>
     }
     let message = format!("`{}` of `{}` has no value", entry.key, entry.name);
     let place = section.key_place(&["member_config", &step, "value"]);
-    let finding = Finding::warning("SB135", message).at(place);
+    let finding = Code::EmptyMemberConfig.warning(message).at(place);
     Some(finding.helping("give it a value, write \"\" for what the driver chooses, or leave the entry out"))
 }
 
 fn unknown(entry: &MemberConfig, entities: &[&'static str], spoken: &str) -> Finding {
     let finding =
-        Finding::error("SB014", format!("unknown key `{}` for {}", entry.key, seedbed_model::with_article(spoken)));
+        Code::UnknownKey.error(format!("unknown key `{}` for {}", entry.key, seedbed_model::with_article(spoken)));
     let of_member = |info: &&KeyInfo| info.scope != KeyScope::Global;
     let known = entities.iter().flat_map(|entity| key_table::keys_of(entity)).filter(of_member).map(|info| info.key);
     match key_table::nearest(&entry.key, known) {

@@ -8,7 +8,7 @@ use crate::report::findings::Findings;
 use crate::yaml::dom::{Document, Span, YamlNode};
 use seedbed_kinds::tables::{key_table, value};
 use seedbed_kinds::{self as kinds, Examined, Kind, Need, Problem, Spot, directives, secrets};
-use seedbed_model::{Declared, Finding, Key, MemberName, Place, pointer};
+use seedbed_model::{Code, Declared, Finding, Key, MemberName, Place, pointer};
 
 /// The maximum number of keys that are searched for a misspelling.
 pub const LIKELY_MAX: usize = 100;
@@ -112,7 +112,7 @@ impl SetObject<'_> {
         let is_misspelt = |field: &String| self.origins.iter().any(|origin| origin.is_misspelt(field));
         match problem.path.as_slice() {
             _ if !self.has_error => false,
-            _ if problem.code == "SB001" => true,
+            _ if problem.code == Code::InvalidObject => true,
             [field] => is_misspelt(field),
             path => self.origins.iter().any(|origin| origin.is_malformed(path, &problem.message)),
         }
@@ -140,7 +140,7 @@ impl SetObject<'_> {
         let misnamed = named.filter_map(|name| Some((name, fault(name)?)));
         let finding = |(name, fault): (&MemberName, &str)| {
             let place = self.place(&["members".to_owned(), name.to_string()], Spot::Key);
-            Finding::error("SB018", format!("`{name}` cannot name a member: {fault}")).at(place)
+            Code::InvalidName.error(format!("`{name}` cannot name a member: {fault}")).at(place)
         };
         misnamed.map(finding).collect()
     }
@@ -171,7 +171,8 @@ impl<'d> SetObject<'d> {
         for key in twice.chain(other.declared.here.keys().filter(|key| self.declared.here.contains_key(*key))) {
             let path = ["config".to_owned(), key.clone()];
             findings.push(
-                Finding::error("SB111", format!("the server key `{key}` is set twice"))
+                Code::DuplicateDeclaration
+                    .error(format!("the server key `{key}` is set twice"))
                     .at(other.place(&path, Spot::Key))
                     .noting("again here")
                     .with(self.place(&path, Spot::Key), "first here"),

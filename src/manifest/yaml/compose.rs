@@ -9,7 +9,7 @@ use granit_parser::{Event, ScalarStyle, Tag};
 use super::dom::{Entry, Scalar, Span, Value, YamlNode, place};
 use super::invisible::{self, is_false_space, is_invisible};
 use crate::report::findings::Findings;
-use seedbed_model::{Finding, Place};
+use seedbed_model::{Code, Finding, Place};
 
 /// The maximum nesting depth. Deeper trees could exhaust the stack.
 const DEPTH_MAX: usize = 64;
@@ -147,7 +147,7 @@ impl<'a> Composer<'a> {
 
     fn resolve_alias(&mut self, id: usize, span: Span) -> Result<(), Box<Finding>> {
         let Some(anchored) = self.anchors.get(&id) else {
-            let finding = Finding::error("SB010", "this alias is inside the value that it refers to");
+            let finding = Code::InvalidAlias.error("this alias is inside the value that it refers to");
             return Err(Box::new(finding.at(self.place(span)).helping("write the value out")));
         };
         let size = anchored.size;
@@ -190,7 +190,7 @@ impl<'a> Composer<'a> {
         let Some(tag) = tag.filter(|tag| !is_plain_tag(tag)) else { return };
         let written = format!("{}{}", tag.original_handle(), tag.suffix());
         let message = format!("the tag `{written}` has no effect here: the value would be used literally");
-        let finding = Finding::error("SB029", message).at(self.place(span));
+        let finding = Code::UnsupportedTag.error(message).at(self.place(span));
         self.findings.push(finding.helping("replace the tag by its value before the file is read, or remove the tag"));
     }
 
@@ -198,7 +198,7 @@ impl<'a> Composer<'a> {
         let YamlNode { value: Value::Scalar(scalar), span } = node else {
             let is_template = !node.entries().is_empty();
             let finding =
-                Finding::error("SB012", "a key must be text, not a list or a mapping").at(self.place(node.span));
+                Code::KeyNotText.error("a key must be text, not a list or a mapping").at(self.place(node.span));
             self.findings.push(match is_template {
                 true => finding.helping("`{{ … }}` of a template that was not filled in? Render it first, or quote it"),
                 false => finding,
@@ -216,7 +216,7 @@ impl<'a> Composer<'a> {
         }
         let Some(hidden) = key.trim_start_matches(is_false_space).chars().find(|c| is_invisible(*c)) else { return };
         let message = format!("this key holds {}, which is invisible", invisible::name(hidden));
-        let finding = Finding::error("SB031", message).at(self.place(span));
+        let finding = Code::InvisibleCharacter.error(message).at(self.place(span));
         self.findings.push(finding.helping(format!("type it again; escaped it is `{}`", invisible::shown(key))));
     }
 
@@ -242,7 +242,8 @@ impl<'a> Composer<'a> {
     }
 
     fn duplicate_key(&self, first: &Entry<'a>, second: &Entry<'a>) -> Finding {
-        Finding::error("SB007", format!("the key `{}` occurs twice in one mapping", second.key))
+        Code::DuplicateKey
+            .error(format!("the key `{}` occurs twice in one mapping", second.key))
             .at(self.place(second.key_span))
             .noting("again here")
             .with(self.place(first.key_span), "first here")
@@ -254,7 +255,7 @@ impl<'a> Composer<'a> {
             Value::List(items) => items,
             Value::Map(_) => vec![merge.value],
             Value::Scalar(_) => {
-                let finding = Finding::error("SB012", "the merge key `<<` needs a mapping or a list of mappings");
+                let finding = Code::KeyNotText.error("the merge key `<<` needs a mapping or a list of mappings");
                 self.findings.push(finding.at(self.place(merge.value.span)));
                 return;
             }
@@ -274,12 +275,12 @@ impl<'a> Composer<'a> {
     }
 
     fn too_deep(&self, span: Span) -> Box<Finding> {
-        let finding = Finding::error("SB010", format!("values are nested more than {DEPTH_MAX} deep"));
+        let finding = Code::InvalidAlias.error(format!("values are nested more than {DEPTH_MAX} deep"));
         Box::new(finding.at(self.place(span)).helping("no manifest needs that: the rest of this document was not read"))
     }
 
     fn too_many(&self, span: Span) -> Box<Finding> {
-        let finding = Finding::error("SB010", format!("this file grows to more than {} values", self.nodes_max));
+        let finding = Code::InvalidAlias.error(format!("this file grows to more than {} values", self.nodes_max));
         Box::new(finding.at(self.place(span)).helping("aliases repeat too much here, or the file should be several"))
     }
 }

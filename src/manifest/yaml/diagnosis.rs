@@ -7,7 +7,7 @@ use super::dom::{Span, place};
 use super::invisible::{self, is_false_space, is_forbidden};
 use super::lines::{Line, Lines};
 use crate::source::Source;
-use seedbed_model::{Finding, Severity};
+use seedbed_model::{Code, Finding, Severity};
 
 /// Explains why the parser stopped.
 ///
@@ -34,7 +34,7 @@ pub fn encoding_notes(source: &Source) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut note = |message: &str, end: usize| {
         let span = Span { start: 0, end, line: 1, column: 1 };
-        let finding = Finding { severity: Severity::Note, ..Finding::error("SB011", message) };
+        let finding = Finding { severity: Severity::Note, ..Code::UnusualEncoding.error(message) };
         found.push(finding.at(place(&source.path, span, String::new())));
     };
     if source.text.starts_with('\u{feff}') {
@@ -53,7 +53,7 @@ pub fn no_document(source: &Source) -> Finding {
         true => "this file is empty",
         false => "this file contains no document",
     };
-    let finding = Finding { severity: Severity::Note, ..Finding::error("SB107", message) };
+    let finding = Finding { severity: Severity::Note, ..Code::EmptyFile.error(message) };
     finding.at(place(&source.path, span, String::new()))
 }
 
@@ -72,7 +72,8 @@ pub fn lost_indentation(source: &Source) -> Option<Finding> {
             || matches!(key, "server_name" | "enabled" | "description" | "source" | "size" | "name" | "type")
     };
     let (_, inside) = lines().zip(lines().skip(1)).find(|(one, next)| opens(one) && belongs_inside(next))?;
-    let finding = Finding::error("SB009", "the indentation is lost: every line starts at the first column")
+    let finding = Code::LostIndentation
+        .error("the indentation is lost: every line starts at the first column")
         .at(place(&source.path, inside.span(), String::new()))
         .noting("this belongs inside the line above");
     Some(finding.helping("paste the text again with its leading spaces: they define the structure"))
@@ -91,7 +92,7 @@ pub fn false_spaces(source: &Source) -> Vec<Finding> {
     // A pasted text has many such lines; only the first one is reported.
     let Some((span, character)) = found.into_iter().next() else { return Vec::new() };
     let message = format!("this line is indented with {}, which is no blank to YAML", invisible::name(character));
-    let finding = Finding::error("SB031", message).at(place(&source.path, span, String::new()));
+    let finding = Code::InvisibleCharacter.error(message).at(place(&source.path, span, String::new()));
     vec![finding.helping(
         "type the spaces again, here and in the lines below: text from web pages and chats has such characters",
     )]
@@ -109,12 +110,12 @@ struct ParseFailure<'a> {
 const CONFLICT: [&str; 4] = ["<<<<<<< ", "||||||| ", "=======", ">>>>>>> "];
 
 impl ParseFailure<'_> {
-    fn finding(&self, code: &str, message: impl Into<String>, span: Span) -> Finding {
-        Finding::error(code, message).at(place(&self.source.path, span, String::new()))
+    fn finding(&self, code: Code, message: impl Into<String>, span: Span) -> Finding {
+        code.error(message).at(place(&self.source.path, span, String::new()))
     }
 
     fn plain(&self) -> Finding {
-        self.finding("SB005", format!("this is not YAML: {}", self.kind), self.at)
+        self.finding(Code::InvalidYaml, format!("this is not YAML: {}", self.kind), self.at)
     }
 
     fn line(&self) -> Option<Line<'_>> {
@@ -129,7 +130,7 @@ impl ParseFailure<'_> {
         let body = &body[..body.find("-----END ").unwrap_or(body.len())];
         let dots = body.find("\n...")? + 1;
         let line = Lines::of(&self.source.text).find(|line| line.start == begin + dots)?;
-        let finding = self.finding("SB008", "the certificate is cut short with `...`", line.span());
+        let finding = self.finding(Code::TruncatedCertificate, "the certificate is cut short with `...`", line.span());
         Some(
             finding
                 .noting("YAML reads this as the end of the document")
@@ -143,7 +144,7 @@ impl ParseFailure<'_> {
         let is_mark = |line: &Line<'_>| CONFLICT.iter().any(|mark| line.text.starts_with(mark));
         let near = Lines::of(&self.source.text).skip(number.saturating_sub(2)).take(3).find(is_mark)?;
         let first = Lines::of(&self.source.text).take(near.number).filter(|line| line.text.starts_with(CONFLICT[0]));
-        let finding = self.finding("SB030", "this is an unresolved merge conflict", first.last()?.span());
+        let finding = self.finding(Code::MergeConflict, "this is an unresolved merge conflict", first.last()?.span());
         Some(finding.helping("keep one side, and remove the lines with `<<<<<<<`, `=======` and `>>>>>>>`"))
     }
 
@@ -161,13 +162,14 @@ impl ParseFailure<'_> {
         let span = line.span_at(at, character.len_utf8());
         let message = format!("the character {} {what}", invisible::name(character));
         let help = help.replace("NN", &format!("{:02X}", u32::from(character)));
-        Some(self.finding("SB005", message, span).helping(help))
+        Some(self.finding(Code::InvalidYaml, message, span).helping(help))
     }
 
     fn open_bracket(&self) -> Option<Finding> {
         let open = self.bracket.filter(|open| brackets::is_never_closed(&self.source.text, *open))?;
         let closing = if self.source.text[open.start..].starts_with('{') { '}' } else { ']' };
-        let finding = self.finding("SB005", "this bracket is never closed", Span { end: open.start + 1, ..open });
+        let finding =
+            self.finding(Code::InvalidYaml, "this bracket is never closed", Span { end: open.start + 1, ..open });
         let finding = match self.at.line > open.line {
             true => finding.with(place(&self.source.path, self.at, String::new()), "reading ends here"),
             false => finding,
@@ -190,20 +192,20 @@ impl ParseFailure<'_> {
             around.filter(|line| is_tab || line.number == number).find(|line| line.indentation().contains('\t'))?;
         let tab = line.start + line.indentation().find('\t')?;
         let span = line.span_at(tab - line.start, 1);
-        let finding = self.finding("SB006", "this line is indented with a tab, which YAML forbids", span);
+        let finding = self.finding(Code::TabIndentation, "this line is indented with a tab, which YAML forbids", span);
         Some(finding.helping("use blanks: two for each level"))
     }
 
     fn template(&self) -> Option<Finding> {
         let line = self.line().filter(|line| line.text.contains("{{") || line.text.contains("{%"))?;
-        let finding = self.finding("SB012", "this looks like a template that was not filled in", line.span());
+        let finding = self.finding(Code::KeyNotText, "this looks like a template that was not filled in", line.span());
         Some(finding.helping("render the template first and validate the result"))
     }
 
     // `name:a`, or `networks` without a colon, is a scalar, so the following lines do not parse.
     fn fence(&self) -> Option<Finding> {
         let line = self.line().filter(|line| line.text.trim_start().starts_with("```"))?;
-        let finding = self.finding("SB005", "this line is a code fence of Markdown", line.span());
+        let finding = self.finding(Code::InvalidYaml, "this line is a code fence of Markdown", line.span());
         Some(finding.helping("remove the lines with ``` before and after the manifest"))
     }
 
@@ -215,7 +217,8 @@ impl ParseFailure<'_> {
             let (key, value) = line.text.split_once(':')?;
             let character = value.chars().next().filter(|first| is_false_space(*first))?;
             let message = format!("the colon is followed by {}, which is no blank to YAML", invisible::name(character));
-            let finding = self.finding("SB031", message, line.span_at(key.len() + 1, character.len_utf8()));
+            let finding =
+                self.finding(Code::InvisibleCharacter, message, line.span_at(key.len() + 1, character.len_utf8()));
             Some(finding.helping("delete it, and type a space"))
         })
     }
@@ -239,12 +242,12 @@ impl ParseFailure<'_> {
             }
             _ => return None,
         };
-        Some(self.finding("SB005", message, line.span()).helping(help))
+        Some(self.finding(Code::InvalidYaml, message, line.span()).helping(help))
     }
 
     fn unknown_anchor(&self) -> Option<Finding> {
         let ErrorKind::UnknownAnchor = self.kind else { return None };
-        let finding = self.finding("SB010", "this names an anchor that is not there", self.at);
+        let finding = self.finding(Code::InvalidAlias, "this names an anchor that is not there", self.at);
         Some(finding.helping("text that starts with `*` must be quoted; an alias needs its `&NAME` further up"))
     }
 
@@ -270,6 +273,6 @@ impl ParseFailure<'_> {
             ),
             _ => return None,
         };
-        Some(self.finding("SB005", message, self.at).helping(help))
+        Some(self.finding(Code::InvalidYaml, message, self.at).helping(help))
     }
 }

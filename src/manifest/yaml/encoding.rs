@@ -1,7 +1,7 @@
 //! Decodes text. YAML is Unicode: UTF-8, or with a byte-order mark UTF-16 or UTF-32 (YAML 1.2.2, section 5.2).
 
 use crate::loaded::InputLimits;
-use seedbed_model::{Finding, Place};
+use seedbed_model::{Code, Finding, Place};
 
 /// The encoding of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub fn decode(path: &str, bytes: Vec<u8>) -> Result<String, Box<Finding>> {
     };
     decoded.ok_or_else(|| {
         let message = format!("this file begins as {} and is not written so to its end", encoding.name());
-        Box::new(Finding::error("SB002", message).at(Place::of_file(path)).helping("save the file as UTF-8"))
+        Box::new(Code::UnreadableFile.error(message).at(Place::of_file(path)).helping("save the file as UTF-8"))
     })
 }
 
@@ -91,7 +91,7 @@ fn convert(path: &str, from: &str) -> String {
 
 fn unmarked(path: &str, encoding: Encoding) -> Finding {
     let message = format!("this file is {} without a byte-order mark, not UTF-8 text", encoding.name());
-    Finding::error("SB002", message).at(Place::of_file(path)).helping(convert(path, encoding.name()))
+    Code::UnreadableFile.error(message).at(Place::of_file(path)).helping(convert(path, encoding.name()))
 }
 
 // Without a mark, YAML must be UTF-8. Other encodings can only be named in the finding.
@@ -102,7 +102,7 @@ fn foreign(path: &str, wrong: std::string::FromUtf8Error) -> Finding {
     let byte = bytes.get(at).copied().unwrap_or_default();
     let finding = |maybe: String, help: String| {
         let message = format!("this file is not UTF-8 text: byte 0x{byte:02X} is wrong{maybe}");
-        Finding::error("SB002", message).at(place).helping(help)
+        Code::UnreadableFile.error(message).at(place).helping(help)
     };
     match latin(byte) {
         Some((letter, encoding)) => finding(format!(" (`{letter}` in {encoding}?)"), convert(path, encoding)),

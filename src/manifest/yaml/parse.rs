@@ -8,7 +8,7 @@ use super::dom::{Document, Span};
 use crate::lint::suppress::{self, Suppressions};
 use crate::loaded::InputLimits;
 use crate::source::Source;
-use seedbed_model::{Finding, Place};
+use seedbed_model::{Code, Finding, Place};
 
 /// The maximum number of broken documents. Then the rest of the source is skipped.
 const BROKEN_MAX: usize = 100;
@@ -31,7 +31,8 @@ pub struct Parsed<'a> {
 impl Parsed<'_> {
     // The dots of an elided certificate end the document early. It is complete for YAML, but not for its author.
     fn forget_cut_document(&mut self, source: &Source, finding: &Finding) {
-        let dots = finding.place.as_ref().filter(|_| finding.code == "SB008").map(|place| place.start);
+        let dots =
+            finding.place.as_ref().filter(|_| finding.code == Code::TruncatedCertificate).map(|place| place.start);
         let first = self.documents.last().map(|document| document.root.span.start);
         if let (Some(dots), Some(first)) = (dots, first)
             && first < dots
@@ -52,7 +53,7 @@ pub fn parse<'a>(source: &'a Source, limits: &InputLimits) -> Parsed<'a> {
     };
     if source.text.len() > limits.source_bytes_max {
         let message = format!("`{}` is larger than {} MiB", source.path, limits.source_bytes_max >> 20);
-        let finding = Finding::error("SB004", message).at(Place::of_file(source.path.as_str()));
+        let finding = Code::FileTooLarge.error(message).at(Place::of_file(source.path.as_str()));
         parsed.findings.push(finding.helping("split it: a directory is read as one set"));
         parsed.is_partial = true;
         return parsed;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::dom::{Document, Value, YamlNode};
 use seedbed_kinds::tables::key_table;
-use seedbed_model::{Finding, pointer};
+use seedbed_model::{Code, Finding, pointer};
 
 /// The variables of a set, by name.
 pub type Variables = BTreeMap<String, String>;
@@ -61,7 +61,8 @@ fn replaced(text: &str, variables: &Variables) -> Result<String, Box<Finding>> {
         let rest = &left[at + 2..];
         let (name, after) = rest.split_once('}').filter(|(name, _)| is_name(name)).ok_or_else(|| {
             Box::new(
-                Finding::error("SB191", "`${` starts a variable, and no `NAME}` follows")
+                Code::InvalidVariable
+                    .error("`${` starts a variable, and no `NAME}` follows")
                     .helping("write ${NAME} with letters, digits and _, or $${ for the two characters themselves"),
             )
         })?;
@@ -76,7 +77,7 @@ fn replaced(text: &str, variables: &Variables) -> Result<String, Box<Finding>> {
 }
 
 fn unknown(name: &str, variables: &Variables) -> Finding {
-    let finding = Finding::error("SB190", format!("this set has no variable `{name}`"));
+    let finding = Code::UnknownVariable.error(format!("this set has no variable `{name}`"));
     match key_table::nearest(name, variables.keys().map(String::as_str)) {
         Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
         None => finding.helping(format!(
@@ -133,7 +134,7 @@ fn kept_as_written(text: &str) -> Option<Finding> {
         true => format!("`{}` is kept as it is written: without variables nothing is an escape", &text[at - 1..end]),
         false => format!("`{}` is kept as it is written: no variables were given", &text[at..end]),
     };
-    Some(Finding::warning("SB196", message).helping(format!(
+    Some(Code::VariablesDisabled.warning(message).helping(format!(
         "give it a value: --var {name}=VALUE, a line of a --vars FILE, or seedbed source add … --var for a source; \
          if that is intended: # seedbed: allow SB196 REASON"
     )))

@@ -1,13 +1,11 @@
 //! The manifest of a joining member is compared with the cluster and never applied.
 
 use seedbed_api::ApiError;
-use seedbed_model::{Desired, Finding};
+use seedbed_model::{Code, Desired, Finding};
 use seedbed_plan::{self as plan, read_set};
 use seedbed_service::error::store_failed;
 use seedbed_service::replica::Replica;
 
-/// The code of a difference.
-pub const DIFFERS: &str = "SB140";
 /// The refusal of a join for differences alone.
 pub const CANNOT_JOIN: &str = "this member cannot join: its file and the cluster differ";
 
@@ -26,5 +24,5 @@ pub fn differences(replica: &Replica, desired: &Desired) -> Result<Vec<Finding>,
 fn finding(difference: &plan::join::Difference) -> Finding {
     let plan::join::Difference { key, path, file, cluster, place } = difference;
     let what = if path.is_empty() { key.to_string() } else { format!("{key} {path}") };
-    Finding::error(DIFFERS, format!("{what}: file: {file}, cluster: {cluster}")).at(place.clone())
+    Code::ClusterDiffers.error(format!("{what}: file: {file}, cluster: {cluster}")).at(place.clone())
 }

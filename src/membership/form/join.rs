@@ -22,7 +22,7 @@ use seedbed_api::{ApiError, InitOutcome, InitReply, JoinCommit, JoinEnd, JoinOff
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, Export, records};
 use seedbed_model::{
-    ClusterState, ConditionState, Desired, Finding, Key, MemberName, Object, Phase, PlacementPhase, ReadSet, Revision,
+    ClusterState, Code, ConditionState, Desired, Key, MemberName, Object, Phase, PlacementPhase, ReadSet, Revision,
 };
 use seedbed_service::{Failpoint, ServerCore, store_failed};
 
@@ -87,7 +87,7 @@ async fn examine(
     preview.preflight.findings.extend(lacking);
     let own = request.desired.objects.get(&Key::server()).map(|server| server.of(&part.name)).unwrap_or_default();
     if let Err(error) = listen_on(server, &own).await {
-        preview.preflight.findings.push(Finding::error(preflight::LACKS, error.message));
+        preview.preflight.findings.push(Code::JoinerLacks.error(error.message));
     }
     Ok((contact, request, preview))
 }

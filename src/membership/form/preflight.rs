@@ -1,15 +1,12 @@
 //! The joiner's part of the preflight check: it tries out on its host what it would have to make.
 
-use crate::cluster::agreement::{CANNOT_JOIN, DIFFERS};
+use crate::cluster::agreement::CANNOT_JOIN;
 use seedbed_api::ApiError;
 use seedbed_api::joining::JoinPlacement;
 use seedbed_host::{Host, HostError, Lasting};
 use seedbed_kinds::storage_pool::{StoragePool, joining};
 use seedbed_kinds::{self as kinds, Inputs, Local, Resource};
-use seedbed_model::{Finding, MemberName, Spec};
-
-/// The code of what a machine lacks.
-pub const LACKS: &str = "SB141";
+use seedbed_model::{Code, Finding, MemberName, Spec};
 
 /// Everything that the host lacks. Nothing is changed.
 pub async fn check(host: &Host, me: &MemberName, placements: &[JoinPlacement]) -> Vec<Finding> {
@@ -19,7 +16,7 @@ pub async fn check(host: &Host, me: &MemberName, placements: &[JoinPlacement]) -
             continue;
         }
         for error in lacking(host, &local(placement, me), &mut disks).await {
-            let finding = Finding::error(LACKS, format!("{}: {}", placement.key, error.cause));
+            let finding = Code::JoinerLacks.error(format!("{}: {}", placement.key, error.cause));
             findings.push(Finding { help: error.hint.into_iter().collect(), ..finding });
         }
     }
@@ -55,7 +52,7 @@ pub fn local(placement: &JoinPlacement, me: &MemberName) -> Local<Spec> {
 
 /// The refusal of a join with all that prevents it.
 pub fn refusal(findings: Vec<Finding>) -> ApiError {
-    let only_differs = findings.iter().all(|finding| finding.code == DIFFERS);
+    let only_differs = findings.iter().all(|finding| finding.code == Code::ClusterDiffers);
     let text = if only_differs { CANNOT_JOIN } else { "this member cannot join: the preflight check has failed" };
     ApiError::bad_request(format!("{text}; nothing was changed, here or there")).with_findings(findings)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::context::PlanInput;
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::{self as kinds, Kind};
-use seedbed_model::{ClusterState, Declared, Finding, Key, MemberName, Severity};
+use seedbed_model::{ClusterState, Code, Declared, Finding, Key, MemberName, Severity};
 
 /// The keys of the objects that a declaration stands for. `key` is its effective key.
 ///
@@ -52,6 +52,7 @@ pub fn awaited_member(kind: &dyn Kind, key: &Key, declared: &Declared, input: &P
     let is_awaited =
         |member: &&MemberName| !input.members.contains(member) && input.wanted.contains_key(&Key::member(member));
     let member = declared.members.keys().filter(|_| is_new).find(is_awaited)?;
-    let finding = Finding::warning("SB067", format!("{key} is not created: its member {member} has not joined yet"));
+    let finding =
+        Code::MemberNotJoined.warning(format!("{key} is not created: its member {member} has not joined yet"));
     Some(Finding { severity: Severity::Note, ..finding }.at(declared.at.clone()).helping("apply again after that"))
 }

@@ -21,7 +21,7 @@ use seedbed_kinds::instance::LAST_POWER;
 use seedbed_kinds::instance::power;
 use seedbed_kinds::{self as kinds, Completion, Kind, Problem, Rng, directives, variant};
 use seedbed_model::{
-    Assignment, Change, Config, Declared, Finding, Generation, Key, Management, MemberName, Object, Phase,
+    Assignment, Change, Code, Config, Declared, Finding, Generation, Key, Management, MemberName, Object, Phase,
     PlacementPolicy, Put, Severity, Spec, Stage,
 };
 
@@ -248,9 +248,9 @@ impl ObjectDiff<'_> {
         };
         let text = format!("it is on {from}, and {reason}");
         if stored.assigned().any(|(_, it)| it.observed < stored.generation) || stored.awaits_takeover() {
-            return Some(Problem::at_value("SB066", &["members"], text).helping("apply again after that"));
+            return Some(Problem::in_value(Code::BeingRemoved, &["members"], text).helping("apply again after that"));
         }
-        let problem = Problem::at_value("SB077", &["members"], text);
+        let problem = Problem::in_value(Code::Immovable, &["members"], text);
         Some(problem.helping(format!("name {from} under `members`, or leave `members` out")))
     }
 

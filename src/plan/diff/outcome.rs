@@ -3,7 +3,7 @@
 use super::fields;
 use crate::change::{Action, PlannedChange};
 use crate::rules::ownership;
-use seedbed_model::{Change, Declared, Finding, Key, Management, MemberName, Object, Phase, Severity};
+use seedbed_model::{Change, Code, Declared, Finding, Key, Management, MemberName, Object, Phase, Severity};
 
 /// The result of comparing one declared object.
 pub enum DiffOutcome {
@@ -21,7 +21,7 @@ pub enum DiffOutcome {
 pub fn lost_note(object: &Object, declared: &Declared, how: &str) -> DiffOutcome {
     let members: Vec<&str> = object.placements.keys().map(MemberName::as_str).collect();
     let text = format!("{} is lost: {} has left the cluster with it", object.key, members.join(", "));
-    let mut note = Finding::warning("SB075", text).at(declared.at.clone());
+    let mut note = Code::Lost.warning(text).at(declared.at.clone());
     note.severity = Severity::Note;
     DiffOutcome::Noted(note.helping(format!("to create it again without its data, {how}")))
 }
@@ -44,7 +44,7 @@ pub fn excluded(key: &Key, declared: &Declared, stored: Option<&Object>) -> Resu
     let phase = stored.map(|object| object.phase);
     if phase == Some(Phase::Deleting) {
         let text = format!("{key} is being removed: apply again after that");
-        let finding = Finding::error("SB066", text).at(declared.at.clone());
+        let finding = Code::BeingRemoved.error(text).at(declared.at.clone());
         return Err(vec![finding.helping(format!("to keep it: seedbed undelete {key}"))]);
     }
     // Its key names its member, so naming that is no request to create it again.
@@ -54,7 +54,7 @@ pub fn excluded(key: &Key, declared: &Declared, stored: Option<&Object>) -> Resu
     if key.kind.as_str() != Key::MEMBER || phase == Some(Phase::Created) {
         return Ok(None);
     }
-    let mut note = Finding::warning("SB067", format!("the member {} has not joined yet", key.name));
+    let mut note = Code::MemberNotJoined.warning(format!("the member {} has not joined yet", key.name));
     note.severity = Severity::Note;
     let note = note.at(declared.at.clone()).helping(format!("run on {}: seedbed init --preseed FILE", key.name));
     Ok(Some(DiffOutcome::Noted(note)))

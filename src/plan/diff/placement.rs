@@ -12,7 +12,7 @@ use crate::scheduler::{self, SchedulerInput};
 use seedbed_kinds::tables::key_table::{self, Edit};
 use seedbed_kinds::{self as kinds, Kind};
 use seedbed_model::{
-    Config, Declared, Finding, Generation, Key, MemberName, Object, Placement, PlacementPolicy, Spec, own_of,
+    Code, Config, Declared, Finding, Generation, Key, MemberName, Object, Placement, PlacementPolicy, Spec, own_of,
 };
 
 /// Keys without which a member would become unreachable. A manifest that leaves them out does not unset them.
@@ -117,7 +117,8 @@ fn without_member(key: &Key, declared: &Declared, input: &PlanInput<'_>, name: &
     let example: Vec<String> = input.members.iter().map(|member| format!("{member}: {{{name}: {value}}}")).collect();
     let (shown, rest) = example.split_at(example.len().min(3));
     let more = if rest.is_empty() { "" } else { ", …" };
-    Finding::error("SB064", format!("Config key \"{name}\" is cluster member specific"))
+    Code::KeyWithoutMember
+        .error(format!("Config key \"{name}\" is cluster member specific"))
         .at(declared.place(&["config", name]))
         .noting(format!("{key} does not say which of the {} members it is for", input.members.len()))
         .helping(format!("write members: {{{}{more}}}", shown.join(", ")))
@@ -134,7 +135,7 @@ fn unknown_members(key: &Key, declared: &Declared, stored: Option<&Object>, inpu
     let unknown = declared.members.keys().filter(|member| !is_known(member));
     let finding = |member: &MemberName| {
         let text = format!("{key} has keys for the member `{member}`, which is not in the cluster");
-        let finding = Finding::error("SB065", text).at(declared.place(&["members", member.as_str()]));
+        let finding = Code::UnknownMember.error(text).at(declared.place(&["members", member.as_str()]));
         match key_table::nearest(member.as_str(), input.members.iter().map(MemberName::as_str)) {
             Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
             None => finding.helping("declare it under cluster.members, or let it join first"),
@@ -163,7 +164,7 @@ fn targets(
     let wanted = scheduler::Request { policy, named, stored, requirements };
     let cluster = SchedulerInput { state, members, liveness: context.liveness, here: context.here };
     scheduler::choose(&wanted, &scheduler::candidates(&key.kind, cluster, &draft.load)).map_err(|reason| {
-        let finding = Finding::error("SB074", format!("{key} cannot be placed: {reason}")).at(declared.at.clone());
+        let finding = Code::Unplaceable.error(format!("{key} cannot be placed: {reason}")).at(declared.at.clone());
         vec![finding.helping("name a member: members: {NAME: {}}")]
     })
 }

@@ -3,10 +3,7 @@
 use crate::change::{Action, FieldChange, PlannedChange};
 use crate::report::Plan;
 use seedbed_kinds::{self as kinds, MemberAddress, ObjectChange, ValueChange};
-use seedbed_model::{ClusterState, Finding, Key, Object, Severity, split_address};
-
-/// The code of the warning about a change that may cut a member off.
-pub const CUT_OFF: &str = "SB184";
+use seedbed_model::{ClusterState, Code, Finding, Key, Object, Severity, split_address};
 
 /// How to make such a change safely.
 pub const SAFE_APPLY_HINT: &str = "apply --confirm 60s rolls it back automatically";
@@ -19,7 +16,7 @@ impl Plan {
         for change in &mut self.changes {
             change.cuts_off = cuts_off(change, &members, state);
             let key = &change.key;
-            let note = |text: &String| Finding::warning(CUT_OFF, format!("{key}: {text}; {SAFE_APPLY_HINT}"));
+            let note = |text: &String| Code::Lockout.warning(format!("{key}: {text}; {SAFE_APPLY_HINT}"));
             let notes = change.cuts_off.iter().map(note);
             self.notes.extend(notes.map(|note| Finding { severity: Severity::Note, ..note }));
         }

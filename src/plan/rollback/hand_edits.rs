@@ -8,7 +8,7 @@ use crate::drift::drift;
 use crate::report::Plan;
 use seedbed_kinds::Rng;
 use seedbed_kinds::records::history::PriorObjects;
-use seedbed_model::{ClusterState, Finding, Key, Phase, Severity};
+use seedbed_model::{ClusterState, Code, Finding, Key, Phase, Severity};
 
 /// How many objects are listed by name.
 const NAMED_MAX: usize = 5;
@@ -63,5 +63,5 @@ fn note(keys: &BTreeSet<Key>, done: &str) -> Option<Finding> {
         "{}{more}: {done} manually since it was applied, and left unchanged; to restore it, apply its manifest",
         named.join(", ")
     );
-    Some(Finding { severity: Severity::Note, ..Finding::warning("SB185", text) })
+    Some(Finding { severity: Severity::Note, ..Code::HandEdits.warning(text) })
 }

@@ -16,7 +16,7 @@ use seedbed_kinds::directives::{self, RENAMED_FROM, RESTART, SECRETS};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune, Rng};
 use seedbed_model::{
-    Change, ClusterState, Command, Declared, Desired, Expect, Finding, Key, Management, MemberName, Object,
+    Change, ClusterState, Code, Command, Declared, Desired, Expect, Finding, Key, Management, MemberName, Object,
     PartialState, Phase, ReadSet, Revision, Spec, SyncPolicy, Timestamp, Write,
 };
 
@@ -214,7 +214,7 @@ fn holds_data(object: &Object) -> bool {
 }
 
 fn refused(key: &Key, refusal: lxd::Refusal) -> Finding {
-    let finding = Finding::error("SB182", format!("{key} cannot go: {}", refusal.message));
+    let finding = Code::RevertCannotDelete.error(format!("{key} cannot go: {}", refusal.message));
     match refusal.hint {
         Some(hint) => finding.helping(hint),
         None => finding,

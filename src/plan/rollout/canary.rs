@@ -3,7 +3,7 @@
 use crate::context::PlanInput;
 use crate::report::OfflineMember;
 use seedbed_kinds as kinds;
-use seedbed_model::{Canary, Finding, MemberName};
+use seedbed_model::{Canary, Code, Finding, MemberName};
 
 /// The waves that a canary describes. Offline members come last unless they are named.
 ///
@@ -78,7 +78,7 @@ fn size(word: &str, all: usize) -> Option<usize> {
 }
 
 fn no_wave(word: &str, members: &[MemberName]) -> Finding {
-    let finding = Finding::error("SB072", format!("`{word}` is neither a member nor a number or share of members"));
+    let finding = Code::InvalidWave.error(format!("`{word}` is neither a member nor a number or share of members"));
     match kinds::tables::key_table::nearest(word, members.iter().map(MemberName::as_str)) {
         Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
         None => finding.helping("write members, numbers or shares, as in node1,2,50% or node1+node2"),

@@ -15,7 +15,7 @@ use seedbed_kinds::instance::{
     Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, power,
 };
 use seedbed_model::{
-    Change, ClusterState, Condition, Declared, Finding, Generation, Key, MemberName, Object, Phase, Spec,
+    Change, ClusterState, Code, Declared, Finding, Generation, Key, MemberName, Object, Phase, ReasonCode, Spec,
 };
 
 /// Turns another image of an instance into a rebuild, if its declaration allows that. The spec keeps the image of the root.
@@ -36,7 +36,7 @@ pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
 
 /// Tells the ways to another image in the refusal of one.
 pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec, hosts: HostedBy) {
-    if directives::has(key, REBUILD) && problem.code == "SB061" && problem.path == [IMAGE] {
+    if directives::has(key, REBUILD) && problem.code == Code::ImpossibleChange && problem.path == [IMAGE] {
         let (image, name, project) = (declared.text(IMAGE), &key.name, key.project.option());
         problem.help = vec!["to replace its root and keep its volumes, declare it with `rebuild: allow`".to_owned()];
         let by_hand = format!("or by hand: seedbed stop {name}{project}; seedbed rebuild '{image}' {name}{project}");
@@ -107,9 +107,9 @@ fn name_rebuild(
     if stored.management.protect
         || config.value("security.protection.delete").and_then(seedbed_model::read_bool) == Some(true)
     {
-        let finding =
-            Finding::error("SB061", format!("{} is protected, and a rebuild would delete its root", stored.key))
-                .helping("apply it without `protect` and `security.protection.delete` first");
+        let finding = Code::ImpossibleChange
+            .error(format!("{} is protected, and a rebuild would delete its root", stored.key))
+            .helping("apply it without `protect` and `security.protection.delete` first");
         return Err(Box::new(Finding { place: planned.at.clone(), ..finding }));
     }
     let before = stored.applied.as_ref().filter(|applied| !applied.text(IMAGE).is_empty()).unwrap_or(&stored.spec);
@@ -140,7 +140,7 @@ fn to_restart<'a>(input: &PlanInput<'a>, changes: &[(PlannedChange, Change)]) ->
     }
     let after = effective::after(&all, input.state);
     running.retain(|instance| {
-        let is_waiting = instance.assigned().any(|(_, it)| it.condition.reason == Condition::RESTART_NEEDED);
+        let is_waiting = instance.assigned().any(|(_, it)| it.condition.reason == ReasonCode::RestartNeeded);
         let stays_up = after
             .get(&instance.key)
             .is_some_and(|it| ["", PowerState::Running.word()].contains(&it.spec.text("state")));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_kinds::{self as kinds, Problem, has_feature};
-use seedbed_model::{ClusterState, Config, Declared, Key, Spec};
+use seedbed_model::{ClusterState, Code, Config, Declared, Key, Spec};
 
 /// The reasons why the state of other objects forbids this change.
 pub fn refuse(
@@ -17,7 +17,8 @@ pub fn refuse(
     let lost = lost.filter(|lost| state.get(lost).is_some_and(|object| object.management.protect));
     let protected = |lost: Key| {
         let text = format!("{lost} would go, and is protected");
-        Problem::at_value("SB061", &["config"], text).helping(format!("to lift that: seedbed protect {lost} --off"))
+        Problem::in_value(Code::ImpossibleChange, &["config"], text)
+            .helping(format!("to lift that: seedbed protect {lost} --off"))
     };
     let mut problems: Vec<Problem> = lost.map(protected).into_iter().collect();
     let Some(name) = kinds::project_of(key) else { return problems };
@@ -30,7 +31,7 @@ pub fn refuse(
     let problem = |feature: &str| {
         let text = format!("`{feature}` can only be changed on empty projects, and {inhabitant} is in this one");
         let stays = if has_feature(&old, feature) { "true" } else { "false" };
-        Problem::at_value("SB061", &["config", feature], text)
+        Problem::in_value(Code::ImpossibleChange, &["config", feature], text)
             .helping(format!("to leave it as it is, declare it: {feature}: {stays}"))
     };
     problems.extend(changed_features(&old, &new).into_iter().map(problem));

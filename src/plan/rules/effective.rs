@@ -8,7 +8,8 @@ use super::references::{self, add_references};
 use seedbed_kinds::instance::{Expanded, Instance, InstanceSpec, ROOT_ELSEWHERE, expanded, obstacles};
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    Change, ClusterState, Config, Expect, Finding, Key, MemberName, Object, PartialState, Phase, Put, ReadSet, Spec,
+    Change, ClusterState, Code, Config, Expect, Finding, Key, MemberName, Object, PartialState, Phase, Put, ReadSet,
+    Spec,
 };
 
 /// The fields that make up an effective instance. A start or a snapshot changes none of them.
@@ -40,7 +41,8 @@ impl Violation {
 
     /// The same as an error of a plan.
     pub fn finding(&self) -> Finding {
-        Finding::error("SB080", self.text(|_| true))
+        Code::CannotStart
+            .error(self.text(|_| true))
             .helping("change that in the instance, or in the profile that it is from")
     }
 }
@@ -120,7 +122,7 @@ fn new_obstacles(key: &Key, before: &ClusterState, after: &ClusterState) -> BTre
     let Some(new) = effective(after) else { return BTreeSet::new() };
     let Some((old, stored)) = effective(before).zip(before.get(key)) else {
         // Whether the volumes of a new instance have to exist depends on how it is created, which checks them.
-        let problems = obstacles(key, &new, after).into_iter().filter(|problem| problem.code != "SB062");
+        let problems = obstacles(key, &new, after).into_iter().filter(|problem| problem.code != Code::UnknownReference);
         return problems.map(|problem| problem.message).collect();
     };
     let known: BTreeSet<String> = messages(&old, before).collect();

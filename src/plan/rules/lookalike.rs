@@ -10,7 +10,7 @@ use crate::succession::earlier_name;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::directives::{REBUILD, RENAMED_FROM, RESTART, SECRETS};
 use seedbed_kinds::{self as kinds, Kind};
-use seedbed_model::{Change, Declared, Finding, Key, Object, Put, Spec};
+use seedbed_model::{Change, Code, Declared, Finding, Key, Object, Put, Spec};
 
 /// Declared fields that say nothing of what an object is.
 const INCIDENTAL: [&str; 7] = ["description", "state", REBUILD, RESTART, SECRETS, APPLIED_HERE, APPLIED_MEMBERS];
@@ -64,5 +64,5 @@ fn refusal(kind: &dyn Kind, old: &Object, new: &Key) -> Finding {
         false => format!("to keep the data, export the {} and import it into the other project", kind.words().spoken),
     };
     let begin_empty = format!("to begin without the data, declare {new} with: renamed_from: \"\"");
-    Finding::error("SB078", text).helping(keep).helping(begin_empty)
+    Code::LikelyRename.error(text).helping(keep).helping(begin_empty)
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use crate::context::PlanInput;
 use seedbed_kinds as kinds;
 use seedbed_kinds::network::Cidr;
-use seedbed_model::{Change, Finding, Key, Object, Phase, Spec};
+use seedbed_model::{Change, Code, Finding, Key, Object, Phase, Spec};
 
 /// Warns of changes that make the subnets of two objects overlap.
 pub fn check<'a>(input: &PlanInput<'_>, changes: impl Iterator<Item = &'a Change> + Clone) -> Vec<Finding> {
@@ -47,8 +47,9 @@ pub fn check<'a>(input: &PlanInput<'_>, changes: impl Iterator<Item = &'a Change
 
 fn overlap(key: &Key, input: &PlanInput<'_>, (subnet, other, theirs): (Cidr, &Key, Cidr)) -> Finding {
     let text = format!("the subnets of {key} ({}) and {other} ({}) overlap", subnet.subnet(), theirs.subnet());
-    let finding =
-        Finding::warning("SB114", text).helping("routes would be ambiguous: give each network a subnet of its own");
+    let finding = Code::OverlappingSubnets
+        .warning(text)
+        .helping("routes would be ambiguous: give each network a subnet of its own");
     match input.wanted.get(key) {
         Some(declared) => finding.at(declared.at.clone()),
         None => finding,

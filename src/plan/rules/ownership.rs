@@ -6,7 +6,7 @@ use seedbed_kinds::hold::HoldSpec;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    ApplyMode, ClusterState, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, Severity,
+    ApplyMode, ClusterState, Code, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, Severity,
     SyncPolicy,
 };
 
@@ -74,15 +74,12 @@ pub fn decide(
     Ok(Ownership { management, is_left_alone })
 }
 
-/// The code of the note on a held object.
-pub const HELD: &str = "SB079";
-
 /// Notes on declared objects that are on hold.
 pub fn hold_notes(input: &PlanInput<'_>) -> Vec<Finding> {
     let is_met = |key: &Key| input.wanted.contains_key(key) && input.state.get(key).is_some();
     let note = |(key, hold): (&Key, &HoldSpec)| {
         let text = format!("{key} is held ({}): no source changes it until the hold ends", hold.description);
-        let note = Finding::warning(HELD, text).helping(format!("to end it: seedbed hold release {key}"));
+        let note = Code::Held.warning(text).helping(format!("to end it: seedbed hold release {key}"));
         Finding { severity: Severity::Note, ..note }
     };
     // A plan without a sync policy only displays differences, so the note would not help.
@@ -118,7 +115,8 @@ pub fn released<'a>(key: &Key, state: &'a ClusterState) -> Vec<(&'a Object, Mana
 /// The error for an object of another source.
 pub fn foreign_owner(key: &Key, declared: &Declared, now: &Management, source: Option<&str>) -> Finding {
     let owner = now.source.as_deref().unwrap_or_default();
-    let finding = Finding::error("SB069", format!("{key} belongs to the source `{owner}`"))
+    let finding = Code::OtherSource
+        .error(format!("{key} belongs to the source `{owner}`"))
         .at(declared.at.clone())
         .helping(format!("change it where {owner} reads it, or remove it from these files"))
         .helping(format!("to see what {owner} would change with these files: seedbed plan --source {owner} …"));

@@ -15,12 +15,9 @@ use seedbed_kinds::certificate::is_declared_only_for_lxd;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Prune, Resource as _};
 use seedbed_model::{
-    ApplyMode, Change, ClusterState, Declared, Desired, Finding, Key, Management, Object, Phase, PlacementPolicy,
+    ApplyMode, Change, ClusterState, Code, Declared, Desired, Finding, Key, Management, Object, Phase, PlacementPolicy,
     Severity, SyncPolicy,
 };
-
-/// The code of the note on an object that is not pruned.
-pub const NOT_PRUNED: &str = "SB071";
 
 /// How many objects are listed by name.
 const NAMED_MAX: usize = 10;
@@ -192,7 +189,7 @@ fn too_many(source: &str, pruned: &BTreeMap<Key, &Object>, deletes_max: usize, h
     );
     let command = if hosts == HostedBy::Lxd { "add".to_owned() } else { format!("seedbed source set {source}") };
     let help = format!("if that is intended: {command} --max-deletes {}", pruned.len());
-    Finding::error("SB070", text).helping("if that is a mistake: restore the lost declarations").helping(help)
+    Code::TooManyDeletions.error(text).helping("if that is a mistake: restore the lost declarations").helping(help)
 }
 
 fn reversed(pruned: &BTreeMap<Key, &Object>) -> Vec<Key> {
@@ -207,7 +204,7 @@ fn deletion(object: &Object) -> (PlannedChange, Change) {
 }
 
 fn note(text: String) -> Finding {
-    Finding { severity: Severity::Note, ..Finding::warning(NOT_PRUNED, text) }
+    Finding { severity: Severity::Note, ..Code::NotPruned.warning(text) }
 }
 
 fn named<'a>(keys: impl ExactSizeIterator<Item = &'a Key>) -> String {

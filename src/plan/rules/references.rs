@@ -7,7 +7,9 @@ use crate::diff::implied::{features, stored_features};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{self as kinds, Kind, Need, Resource as _, Scope, Strength, effective_key};
-use seedbed_model::{ApplyMode, ClusterState, Declared, Finding, Key, Object, Phase, ProjectName, Put, ReadSet, Spec};
+use seedbed_model::{
+    ApplyMode, ClusterState, Code, Declared, Finding, Key, Object, Phase, ProjectName, Put, ReadSet, Spec,
+};
 
 /// The references of a spec, under the keys as written.
 pub fn needs(key: &Key, spec: &Spec) -> Vec<Need> {
@@ -124,7 +126,7 @@ fn check_one(
     effective: &dyn Fn(&Key) -> Key,
 ) -> Vec<Finding> {
     if kinds::of(key).is_none() {
-        return vec![Finding::error("SB060", format!("{key} is of a kind that this version does not know"))];
+        return vec![Code::UnknownKind.error(format!("{key} is of a kind that this version does not know"))];
     }
     let mut findings = Vec::new();
     let project = Project::key(key.project.as_str());
@@ -132,7 +134,7 @@ fn check_one(
     if !key.project.is_default() && !exists(&project, wanted, state) {
         let text = format!("{key} is in the project `{}`, which neither exists nor is declared", key.project);
         findings.push(
-            with_hint(Finding::error("SB062", text), &project, wanted, state)
+            with_hint(Code::UnknownReference.error(text), &project, wanted, state)
                 .at(declared.at.within(&[kinds::project::FIELD])),
         );
     }
@@ -147,8 +149,9 @@ fn check_one(
             target.name,
             need.path.join(".")
         );
-        findings
-            .push(with_hint(Finding::error("SB062", text), &target, wanted, state).at(declared.at.within(&need.path)));
+        findings.push(
+            with_hint(Code::UnknownReference.error(text), &target, wanted, state).at(declared.at.within(&need.path)),
+        );
     }
     findings
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Problem, Resource as _};
-use seedbed_model::{ClusterState, Config, Declared, Key, ProjectName, Spec};
+use seedbed_model::{ClusterState, Code, Config, Declared, Key, ProjectName, Spec};
 
 /// The violated restrictions if the object gets this spec. `wanted` overlays the stored state.
 pub fn restrict(key: &Key, spec: &Spec, state: &ClusterState, wanted: &BTreeMap<Key, Declared>) -> Vec<Problem> {
@@ -37,5 +37,5 @@ fn forbidden(project: &Config, key: &Key, spec: &Spec) -> Vec<Problem> {
 
 fn about(key: &Key, problem: Problem) -> Problem {
     let path = problem.path.join(".");
-    Problem::at_key("SB073", &["config", "restricted"], format!("{key} {path}: {}", problem.message))
+    Problem::in_key(Code::ProjectRestriction, &["config", "restricted"], format!("{key} {path}: {}", problem.message))
 }

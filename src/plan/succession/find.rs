@@ -12,7 +12,8 @@ use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    ClusterState, Declared, Finding, Generation, Key, Object, PartialState, Phase, PlacementPolicy, ReadSet, Severity,
+    ClusterState, Code, Declared, Finding, Generation, Key, Object, PartialState, Phase, PlacementPolicy, ReadSet,
+    Severity,
 };
 
 /// The successions of all declared objects.
@@ -36,7 +37,7 @@ pub fn successions<'a>(
         let rival = found.iter().find(|it| namesakes.iter().any(|old| it.old.key == old.key) && key.location.is_none());
         if let Some(Succession { old, new }) = rival {
             let text = format!("{key} and {new} are both renamed from {}", old.key);
-            findings.push(Finding::error("SB083", text).at(declared.place(&[RENAMED_FROM])));
+            findings.push(Code::ImpossibleRename.error(text).at(declared.place(&[RENAMED_FROM])));
             continue;
         }
         namesakes.retain(|old| found.iter().all(|it| it.old.key != old.key));
@@ -63,10 +64,11 @@ fn choose<'a>(
     if let Some(old) = still_declared.first().filter(|_| is_named && namesakes.is_empty() && declared.members.len() < 2)
     {
         let text = format!("{key} is renamed from {}, which is still declared", old.key);
-        return Err(Box::new(Finding::error("SB083", text).helping("remove the declaration of the earlier name")));
+        return Err(Box::new(Code::ImpossibleRename.error(text).helping("remove the declaration of the earlier name")));
     }
     if let Some(name) = named(key, declared).filter(|name| !name.is_empty() && namesakes.is_empty()) {
-        let note = Finding::warning("SB083", format!("{key} is created anew: nothing has its earlier name `{name}`"));
+        let note =
+            Code::ImpossibleRename.warning(format!("{key} is created anew: nothing has its earlier name `{name}`"));
         return Err(Box::new(Finding { severity: Severity::Note, ..note }));
     }
     if !is_named {
@@ -87,7 +89,7 @@ fn choose<'a>(
         [first, second, ..] => {
             let text = format!("{key} may take the place of {} or of {}", first.key, second.key);
             let help = format!("name one: renamed_from: {}; or none: renamed_from: \"\"", earlier_name(&first.key));
-            Err(Box::new(Finding::error("SB083", text).helping(help)))
+            Err(Box::new(Code::ImpossibleRename.error(text).helping(help)))
         }
         _ => Ok(namesakes.pop()),
     }
@@ -104,7 +106,7 @@ fn is_left_behind(old: &Object, input: &PlanInput<'_>) -> bool {
 fn stays(new: &Key, old: &Object) -> Finding {
     let text =
         format!("{new} begins empty, and {} stays; to move it: renamed_from: {}", old.key, earlier_name(&old.key));
-    Finding { severity: Severity::Note, ..Finding::warning("SB083", text) }
+    Finding { severity: Severity::Note, ..Code::ImpossibleRename.warning(text) }
 }
 
 /// Why an object cannot be renamed or moved now. Unless it has another owner, that passes by itself.
@@ -130,7 +132,9 @@ fn obstacle(old: &Object, (new, declared): (&Key, &Declared), input: &PlanInput<
     };
     let text = format!("{} cannot become {new} yet: {why}", old.key);
     Some(
-        Finding::error("SB066", text).helping(format!("apply again after that; to see it: seedbed status {}", old.key)),
+        Code::BeingRemoved
+            .error(text)
+            .helping(format!("apply again after that; to see it: seedbed status {}", old.key)),
     )
 }
 
@@ -145,7 +149,7 @@ fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Op
     };
     if let Some(old) = namesakes.iter().filter(|old| old.key.name != stored.key.name).find(names_it) {
         let finding =
-            Finding::error("SB083", format!("{} and {} cannot swap their names at once", stored.key, old.key));
+            Code::ImpossibleRename.error(format!("{} and {} cannot swap their names at once", stored.key, old.key));
         return Some(finding.helping("give one of them a third name first").at(declared.place(&[RENAMED_FROM])));
     }
     // One that was made by hand after the rename is another object.
@@ -157,7 +161,8 @@ fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Op
     };
     let old = namesakes.into_iter().find(is_earlier)?;
     let (new, kind) = (&stored.key, kinds::of(&stored.key)?);
-    let finding = Finding::error("SB083", format!("{new} is renamed from {}, but both exist", old.key))
+    let finding = Code::ImpossibleRename
+        .error(format!("{new} is renamed from {}, but both exist", old.key))
         .helping(format!("to replace {new} with it: seedbed {} delete {}", kind.words().noun, kind.arguments(new)))
         .helping(format!("to keep {new} as it is: remove `renamed_from`"));
     Some(finding.at(declared.place(&[RENAMED_FROM])))
@@ -176,7 +181,7 @@ pub fn too_late(old: &Object, copy: &Object, input: &PlanInput<'_>) -> Option<Fi
     let text = format!("{} is being moved to {}: apply again after that", old.key, copy.key);
     let at = input.wanted.get(&old.key).map(|declared| declared.at.clone());
     (copy.may_hold_data() || input.wanted.contains_key(&copy.key))
-        .then(|| Finding { place: at, ..Finding::error("SB066", text) })
+        .then(|| Finding { place: at, ..Code::BeingRemoved.error(text) })
 }
 
 /// Adds what the succession of a declared object needs to a read set. Successions are rare, so they read whole kinds.

@@ -19,7 +19,7 @@ use super::diff::fields;
 use super::rules::ownership::with_management;
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::follow_up::{FOLLOW_UP, FollowUp};
-use seedbed_model::{Change, ClusterState, Declared, Finding, Key, Management, Object, PlacementPolicy, Put};
+use seedbed_model::{Change, ClusterState, Code, Declared, Finding, Key, Management, Object, PlacementPolicy, Put};
 use successor::Succession;
 
 pub use find::read;
@@ -140,7 +140,7 @@ fn take_over(it: &Succession<'_>, new: &Object, planned: &mut PlannedChange, put
     }
     let stays = new.assigned().map(|(member, _)| member).eq(put.placements.keys());
     let text = format!("{} cannot be renamed and moved to another member at once", it.old.key);
-    let finding = Finding::error("SB083", text).helping("apply the new name first, and the new member afterwards");
+    let finding = Code::ImpossibleRename.error(text).helping("apply the new name first, and the new member afterwards");
     (!stays).then(|| Finding { place: planned.at.clone(), ..finding })
 }
 

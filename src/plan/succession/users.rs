@@ -13,7 +13,7 @@ use crate::rules::{effective, references};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::{Instance, expanded, power};
 use seedbed_kinds::{self as kinds, Resource as _, effective_key};
-use seedbed_model::{Change, ClusterState, Config, Declared, Finding, Key, Object, Phase, Spec};
+use seedbed_model::{Change, ClusterState, Code, Config, Declared, Finding, Key, Object, Phase, Spec};
 
 /// The objects that refer to the earlier one, and the instances that have it through a profile.
 pub fn affected<'a>(it: &Succession<'_>, state: &'a ClusterState) -> Vec<&'a Object> {
@@ -88,7 +88,7 @@ pub fn left_behind(
         let at = changes.iter().find(|(planned, _)| planned.key == it.new).and_then(|(planned, _)| planned.at.clone());
         for user in affected(it, &after).into_iter().filter(counts).filter(|user| !goes(user)) {
             let text = format!("{} cannot become {}: {} would still use it", it.old.key, it.new, user.key);
-            let finding = Finding::error("SB083", text).helping(format!("change {} in the same apply", user.key));
+            let finding = Code::ImpossibleRename.error(text).helping(format!("change {} in the same apply", user.key));
             errors.push(Finding { place: at.clone(), ..finding });
         }
     }

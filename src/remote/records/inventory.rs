@@ -19,14 +19,11 @@ use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
     Change, ClusterState, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object, Placement,
-    Put, Revision, Spec,
+    Put, ReasonCode, Revision, Spec,
 };
 
 /// The format that is written. A later one is refused, because writing it back would lose what it has added.
 const FORMAT: u32 = 1;
-
-/// The reason of an instance that a failed restart has left stopped.
-pub const RESTART_FAILED: &str = "RestartFailed";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -176,7 +173,7 @@ impl Inventory {
                 set_condition(
                     object,
                     ConditionState::Stalled,
-                    RESTART_FAILED,
+                    ReasonCode::RestartFailed,
                     "an apply has stopped it, and could not start it again",
                 );
             }
@@ -192,7 +189,7 @@ impl Inventory {
         for key in self.outdated.keys().filter_map(|key| key.parse().ok()) {
             let Some(instance) = state.objects.get_mut(&key) else { continue };
             let message = "it runs as it was started: an apply has changed keys that need a restart";
-            set_condition(instance, ConditionState::Ready, Condition::RESTART_NEEDED, message);
+            set_condition(instance, ConditionState::Ready, ReasonCode::RestartNeeded, message);
         }
         for (held, spec) in self.holds.iter().filter_map(|(held, spec)| Some((held.parse().ok()?, spec))) {
             let key = Hold::key(&hold::name_of(&held));
@@ -239,9 +236,10 @@ fn own_empty_fields(object: &mut Object, declared: Option<&Declared>) {
     }
 }
 
-fn set_condition(object: &mut Object, state: ConditionState, reason: &str, message: &str) {
+fn set_condition(object: &mut Object, state: ConditionState, reason: ReasonCode, message: &str) {
     for Placement { condition, .. } in object.placements.values_mut() {
-        *condition = Condition { message: message.to_owned(), ..Condition::plain(state, reason, condition.since) };
+        *condition =
+            Condition { message: message.to_owned(), ..Condition::plain(state, reason.as_str(), condition.since) };
     }
 }
 

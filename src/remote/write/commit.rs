@@ -17,12 +17,9 @@ use crate::{paths, planning, records};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_client::{Client, ClientError};
 use seedbed_kinds::secrets;
-use seedbed_model::{Change, Finding, Key, Revision};
+use seedbed_model::{Change, Code, Key, Revision};
 use seedbed_plan::{Action, Plan, PlannedChange};
 use seedbed_sync::refusal::barred;
-
-/// The code of an apply that has ended halfway.
-const INCOMPLETE: &str = "SB086";
 
 /// How many objects an error names as done, and as not done.
 const NAMED_MAX: usize = 20;
@@ -247,7 +244,8 @@ impl ApplyProgress {
         }
         let (status, message) = (error.status().filter(|status| *status >= 500).unwrap_or(503), error.to_string());
         let partly: Vec<&Key> = open.iter().copied().filter(|key| self.begun.contains(key)).collect();
-        let mut finding = Finding::error(INCOMPLETE, message.clone())
+        let mut finding = Code::PartlyApplied
+            .error(message.clone())
             .helping(format!("done: {}", named(&self.done.iter().collect::<Vec<_>>())))
             .helping(format!("not done: {}", named(&open)));
         finding.help.extend((!partly.is_empty()).then(|| format!("of these, changed in part: {}", named(&partly))));

@@ -2,11 +2,8 @@
 
 use seedbed_api::ApiError;
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{ClusterState, Finding};
+use seedbed_model::{ClusterState, Code, Finding};
 use seedbed_plan::{OWNER, Plan, PlannedChange};
-
-/// The code of the error.
-pub const NOT_ADOPTED: &str = "SB084";
 
 /// Refuses the plan of a source that would take objects without an owner.
 ///
@@ -27,7 +24,8 @@ fn refusal(change: &PlannedChange, state: &ClusterState, source: &str) -> Option
     // Images have a field of this name, too.
     let is_taken = change.fields.iter().any(|field| field.path == OWNER && field.after.as_deref() == Some(source));
     let key = &state.get(&change.stored_key()).filter(|it| is_made && is_taken && it.management.source.is_none())?.key;
-    let finding = Finding::error(NOT_ADOPTED, format!("{key} exists, and does not belong to the source `{source}`"))
+    let finding = Code::NotAdopted
+        .error(format!("{key} exists, and does not belong to the source `{source}`"))
         .helping(format!("to hand it over: seedbed adopt {key} --source {source}"))
         .helping(format!("or all that the files declare, in a copy of them: seedbed apply . --source {source}"));
     Some(Finding { place: change.at.clone(), ..finding })

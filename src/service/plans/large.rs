@@ -1,6 +1,6 @@
 //! Applies that do not fit into one log entry.
 
-use seedbed_model::{ClusterState, Finding, Write, json_len};
+use seedbed_model::{ClusterState, Code, Finding, Write, json_len};
 use seedbed_plan::{Plan, PlanPart};
 use seedbed_store::COMMAND_BYTES_MAX;
 
@@ -29,7 +29,7 @@ pub fn split(
             COMMAND_BYTES_MAX >> 20
         );
         let help = "an apply is not split within an object, or with a rename, a move, a restart, --canary or --confirm: apply a part with --target";
-        Box::new(Finding::error("SB082", text).helping(help))
+        Box::new(Code::ApplyTooLarge.error(text).helping(help))
     })
 }
 
@@ -39,5 +39,5 @@ pub fn note(parts: usize) -> Finding {
         "this apply is committed in {parts} parts, because one log entry holds {} MiB and a new value counts twice",
         COMMAND_BYTES_MAX >> 20
     );
-    Finding::warning("SB082", text).helping("if it is interrupted, the earlier parts stay: apply again")
+    Code::ApplyTooLarge.warning(text).helping("if it is interrupted, the earlier parts stay: apply again")
 }

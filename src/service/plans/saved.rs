@@ -20,7 +20,8 @@ use crate::wire::parse;
 use seedbed_api::{ApiError, ApplyReply, paths};
 use seedbed_kinds::records::saved_plan::{PLANS_MAX, SavedPlan, SavedWork, Used};
 use seedbed_model::{
-    Change, Config, Expect, FailedPrecondition, Finding, Key, MemberName, Object, ReadSet, Revision, Timestamp, Version,
+    Change, Code, Config, Expect, FailedPrecondition, Finding, Key, MemberName, Object, ReadSet, Revision, Timestamp,
+    Version,
 };
 use seedbed_plan::Plan;
 
@@ -157,7 +158,7 @@ fn add_missing_uids(replica: &Replica, record: &Object, expect: &mut [Expect]) -
 }
 
 fn offline_since_plan(member: &MemberName) -> Finding {
-    Finding::error("SB183", format!("{member} answered when the plan was made and does not now"))
+    Code::StalePlan.error(format!("{member} answered when the plan was made and does not now"))
 }
 
 fn change_since_plan(fault: &FailedPrecondition) -> Finding {
@@ -173,7 +174,7 @@ fn change_since_plan(fault: &FailedPrecondition) -> Finding {
             format!("{key} was at generation {then} when the plan was made and is at {now}")
         }
     };
-    Finding::error("SB183", text)
+    Code::StalePlan.error(text)
 }
 
 fn stale(findings: Vec<Finding>) -> ApiError {
@@ -222,7 +223,7 @@ fn check_file(server: &ServerCore, record: &Object, saved: &SavedPlan, given: &V
         Some(other) if other != name => {
             Err(ApiError::conflict(format!("this is the file of the saved plan {other}, not of {name}")))
         }
-        _ => Err(stale(vec![Finding::error("SB183", format!("another plan was saved as {name} since"))])),
+        _ => Err(stale(vec![Code::StalePlan.error(format!("another plan was saved as {name} since"))])),
     }
 }
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::state_view::StateView;
 use seedbed_model::{
     AuditEntry, AuditedAction, AuditedChange, Command, Condition, ConditionState, Key, Object, Phase, PlacementReport,
-    Report, Write,
+    ReasonCode, Report, Write,
 };
 
 /// The changed objects; `None` where one was removed.
@@ -116,7 +116,7 @@ fn reported(before: &dyn StateView, report: &Report, changed: &Changed) -> Audit
 fn turned(was: &Condition, is: &Condition) -> Option<AuditedAction> {
     let is_other = was.reason != is.reason || was.since != is.since;
     match (was.state, is.state) {
-        (_, ConditionState::Ready) if is.reason == Condition::RESTORED && is_other => Some(AuditedAction::Healed),
+        (_, ConditionState::Ready) if is.reason == ReasonCode::Restored && is_other => Some(AuditedAction::Healed),
         (ConditionState::Drifted, ConditionState::Ready) => Some(AuditedAction::Cleared),
         (ConditionState::Drifted, ConditionState::Drifted) => None,
         (_, ConditionState::Drifted) => Some(AuditedAction::Drifted),

@@ -12,7 +12,7 @@ use seedbed_client::{self as client, BodyReader, Client, ClientError};
 use seedbed_host::{ByteStream, Fingerprint, HostError, HostFuture, ImageFiles, ImagePart, ImageSource};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::Image;
-use seedbed_model::{Key, MemberName, Object};
+use seedbed_model::{Key, MemberName, Object, ReasonCode};
 use seedbed_service::{Channel, Peers, Replica, store_failed};
 
 /// The time limit until a member begins to answer.
@@ -86,7 +86,7 @@ async fn open(client: &Client, image: &Fingerprint, part: ImagePart, from: u64) 
 }
 
 fn failed(image: &Fingerprint, cause: String) -> HostError {
-    HostError::passing(format!("get the image {image:.12} from another member"), "ImageMissing", cause)
+    HostError::transient(format!("get the image {image:.12} from another member"), ReasonCode::ImageMissing, cause)
 }
 
 impl ImageSource for OtherMembers {

@@ -9,7 +9,7 @@ use super::catalog::{self, Catalog};
 use super::remote::PULLING;
 use seedbed_api::ApiError;
 use seedbed_host::{HostError, HostFuture, ImageCatalog, ImageDeclaration, StepContext};
-use seedbed_model::Key;
+use seedbed_model::{Key, ReasonCode};
 use seedbed_service::Replica;
 
 /// What an actuator needs of the cluster's images.
@@ -75,9 +75,9 @@ fn for_image<'a, T>(name: &'a str, work: impl Future<Output = Result<T, ApiError
     Box::pin(async move {
         let doing = format!("see to the image `{name}`");
         work.await.map_err(|error| match error.status {
-            404 => HostError::lasting(doing, "ImageMissing", error.message),
-            409 | 502..=504 => HostError::passing(doing, "PullFailed", error.message),
-            _ => HostError::lasting(doing, "PullFailed", error.message),
+            404 => HostError::permanent(doing, ReasonCode::ImageMissing, error.message),
+            409 | 502..=504 => HostError::transient(doing, ReasonCode::PullFailed, error.message),
+            _ => HostError::permanent(doing, ReasonCode::PullFailed, error.message),
         })
     })
 }

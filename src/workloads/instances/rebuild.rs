@@ -8,7 +8,7 @@ use seedbed_api::{ApiError, InstanceSource, SourceType};
 use seedbed_host::{Power, RemoteImage};
 use seedbed_kinds::instance::{IMAGE_KEYS, InstanceSpec, rebuilt_config};
 use seedbed_kinds::snapshots::RestoreRequest;
-use seedbed_model::{Config, Object, Phase, ReadSet};
+use seedbed_model::{Config, Object, Phase, ReadSet, ReasonCode};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::commit::{Changes, commit_changes};
 use seedbed_service::error::store_failed;
@@ -78,7 +78,7 @@ pub async fn rebuild(
 /// Whether it is the rebuild that has failed, and not a step after it.
 fn has_failed(instance: &Object) -> bool {
     instance.phase != Phase::Deleting
-        && instance.assigned().any(|(_, it)| it.condition.reason == RestoreRequest::REBUILD_FAILED)
+        && instance.assigned().any(|(_, it)| it.condition.reason == ReasonCode::RebuildFailed)
 }
 
 fn with_root(

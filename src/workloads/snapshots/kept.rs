@@ -8,7 +8,7 @@ use seedbed_host::{
     ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
     VolumeStep, Volumes,
 };
-use seedbed_model::Revision;
+use seedbed_model::{ReasonCode, Revision};
 use seedbed_service::Replica;
 use seedbed_service::objects::lost_revisions::LostRevisions;
 
@@ -23,7 +23,7 @@ pub struct KeptSnapshots {
 impl KeptSnapshots {
     fn lost(&self) -> Result<LostRevisions, HostError> {
         let lost = LostRevisions::read(&self.replica.store());
-        lost.map_err(|cause| HostError::passing("list the snapshots", "Unreadable", cause))
+        lost.map_err(|cause| HostError::transient("list the snapshots", ReasonCode::Unreadable, cause))
     }
 }
 

@@ -13,7 +13,7 @@ use seedbed_client::{self as client, BodyReader};
 use seedbed_host::transfer::{RemoteVolume, StreamFormat, TransferRequest, VolumePeers, send_to_member};
 use seedbed_host::{ByteStream, HostError, HostFuture, VolumeKind, shut_down_users};
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_model::{Assignment, MemberName, Object};
+use seedbed_model::{Assignment, MemberName, Object, ReasonCode};
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::failed;
 use seedbed_service::objects::volume::volume_of;
@@ -38,7 +38,7 @@ impl VolumePeers for MemberVolumes {
         Box::pin(async move {
             let request = TransferRequest { volume: volume.clone(), accepts };
             let doing = format!("get the files of {}", volume.of);
-            let missing = |cause: &str| HostError::passing(&doing, "SourceMissing", cause);
+            let missing = |cause: &str| HostError::transient(&doing, ReasonCode::SourceMissing, cause);
             let mut refusals = Vec::new();
             for member in holders(&self.replica, volume).map_err(|error| missing(&error.message))? {
                 match open(self, &member, &request).await {
@@ -47,8 +47,12 @@ impl VolumePeers for MemberVolumes {
                 }
             }
             Err(match refusals.is_empty() {
-                true => HostError::lasting(&doing, "SourceGone", "no other member of the cluster has them any more")
-                    .hinting("delete what was to get them"),
+                true => HostError::permanent(
+                    &doing,
+                    ReasonCode::SourceGone,
+                    "no other member of the cluster has them any more",
+                )
+                .hinting("delete what was to get them"),
                 false => missing(&refusals.join("; ")),
             })
         })

@@ -6,7 +6,7 @@ use crate::instance::expand::Expanded;
 use crate::registry::Problem;
 use crate::tables::value::{read_bool, read_size};
 use seedbed_host::{Account, Protocol, Proxy, ProxyAddress, ProxyMode};
-use seedbed_model::Config;
+use seedbed_model::{Code, Config};
 
 /// A key of a device, and what is wrong with it.
 pub type Fault = (&'static str, String);
@@ -23,7 +23,11 @@ pub fn check(all: &Expanded) -> Vec<Problem> {
             "nic" => rates_bps(device).err()?,
             _ => return None,
         };
-        Some(Problem::at_value("SB022", &["devices", name, key], format!("device `{name}`: `{key}`: {why}")))
+        Some(Problem::in_value(
+            Code::InvalidDevice,
+            &["devices", name, key],
+            format!("device `{name}`: `{key}`: {why}"),
+        ))
     };
     all.devices.iter().filter_map(problem).collect()
 }

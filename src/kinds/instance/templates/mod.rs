@@ -23,7 +23,7 @@ use crate::registry::Local;
 use budget::Budget;
 use seedbed_host::archive::shown;
 use seedbed_host::{DesiredContainer, Host, HostError, ImageTemplate, MetadataFile, NewContent, NewFile, metadata_of};
-use seedbed_model::Revision;
+use seedbed_model::{ReasonCode, Revision};
 
 /// What each file costs of the budget, so that there are a few hundred at most.
 const FILE_COST: usize = 32 << 10;
@@ -101,12 +101,12 @@ impl Writer<'_> {
         let (containers, DesiredContainer { name, root, hostname, .. }) = (&self.host.containers, self.container);
         let refused = |cause: String| {
             let doing = format!("render the template `{}`", shown(template.template.as_bytes()));
-            HostError::lasting(doing, "BadTemplate", cause)
+            HostError::permanent(doing, ReasonCode::BadTemplate, cause)
                 .hinting(format!("replace it: seedbed template set {hostname} TEMPLATE FILE"))
         };
         self.budget.spend(FILE_COST).map_err(refused)?;
         let directories = directories(path).map_err(refused)?;
-        let is_new = containers.read_file(name, path).await.is_err_and(|error| error.reason == "FileMissing");
+        let is_new = containers.read_file(name, path).await.is_err_and(|error| error.reason == ReasonCode::FileMissing);
         if template.create_only && !is_new {
             return Ok(());
         }

@@ -10,7 +10,7 @@ use super::{ActOutcome, Actuator, Intent, Local, Work};
 use crate::registry::inputs::{ContentInput, Inputs};
 use crate::registry::start_order::StartOrder;
 use seedbed_host::{Host, HostError, Lasting, RejectedSetting, StepContext};
-use seedbed_model::{Config, Key, Spec};
+use seedbed_model::{Config, Key, ReasonCode, Spec};
 
 /// The future of [`AnyActuator::converge`].
 pub type OutcomeFuture<'a> = Pin<Box<dyn Future<Output = ActOutcome> + Send + 'a>>;
@@ -183,9 +183,9 @@ fn must_be_done<A: Actuator>(
 ) -> Result<(), HostError> {
     match actuator.steps(local, intent, have)?.first() {
         None => Ok(()),
-        Some(step) => Err(HostError::passing(
+        Some(step) => Err(HostError::transient(
             format!("bring about {}", local.key),
-            "NotConverged",
+            ReasonCode::NotConverged,
             format!("after all steps there is still to do: {step}"),
         )),
     }
@@ -193,7 +193,7 @@ fn must_be_done<A: Actuator>(
 
 pub(crate) fn typed<A: Actuator>(local: &Local<Spec>) -> Result<Local<A::Spec>, HostError> {
     let spec = local.spec.read().map_err(|cause| {
-        HostError::lasting(format!("read the spec of {}", local.key), "UnreadableSpec", cause)
+        HostError::permanent(format!("read the spec of {}", local.key), ReasonCode::UnreadableSpec, cause)
             .hinting("a newer version may have written it: upgrade this member")
     })?;
     Ok(Local {

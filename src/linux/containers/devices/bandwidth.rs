@@ -5,6 +5,7 @@
 use crate::network::{Kernel, digest};
 use crate::{Runner, ToolCommand};
 use seedbed_host::{Bandwidth, HostError};
+use seedbed_model::ReasonCode;
 
 /// A bucket must hold the largest packet.
 const BURST_BYTES_MIN: u64 = 32 << 10;
@@ -26,7 +27,8 @@ pub async fn limit(runner: &dyn Runner, kernel: &Kernel, limits: &Bandwidth, doi
     };
     let refused = |key: &str, modules: &str, error: HostError| {
         let hint = error.hint.unwrap_or_else(|| format!("the kernel needs {modules} for it"));
-        HostError::lasting(doing, "Unsupported", format!("`{key}` cannot be kept: {}", error.cause)).hinting(hint)
+        HostError::permanent(doing, ReasonCode::Unsupported, format!("`{key}` cannot be kept: {}", error.cause))
+            .hinting(hint)
     };
     let error = match (ingress.await, egress.await) {
         (Ok(()), Ok(())) => return Ok(()),

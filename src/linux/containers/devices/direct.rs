@@ -20,6 +20,7 @@ use crate::network::{Handle, links_through, unused};
 use crate::process::Process;
 use crate::{Doing, ToolCommand, io_failure, namespaces};
 use seedbed_host::{DirectNic, HostError, Link, NicConnection};
+use seedbed_model::ReasonCode;
 
 /// Where the network namespace is mounted, in the container's folder.
 const NETWORK: &str = "netns";
@@ -128,29 +129,34 @@ impl LinuxContainers {
             routed::attach(&*self.runner, &nic, &network.file, doing).await?;
             return folder.set_interface(name, Some(&AttachedNic { is_complete: true, ..record }));
         }
-        let parent = parent.ok_or_else(|| HostError::lasting(doing, "ParentMissing", "it has no `parent`"))?;
+        let parent =
+            parent.ok_or_else(|| HostError::permanent(doing, ReasonCode::ParentMissing, "it has no `parent`"))?;
         if network.find(|link| link.name == nic.name).await?.is_some() {
             let cause = format!("the container has an interface `{}` already", nic.name);
-            return Err(HostError::lasting(doing, "InterfaceTaken", cause).hinting("give it another `name`"));
+            return Err(
+                HostError::permanent(doing, ReasonCode::InterfaceTaken, cause).hinting("give it another `name`")
+            );
         }
         if let NicConnection::Macvlan(mode) = &nic.connection {
             if nic.mtu > Some(parent.mtu) {
                 let cause = format!("`{}` has an MTU of {}", parent.name, parent.mtu);
-                return Err(HostError::lasting(doing, "InvalidConfig", cause).hinting("lower `mtu`"));
+                return Err(HostError::permanent(doing, ReasonCode::InvalidConfig, cause).hinting("lower `mtu`"));
             }
             folder.set_interface(name, Some(&record))?;
             let link = LinkMacVlan::new(&nic.name, parent.index, macvlan_mode(mode));
             self.kernel.add(doing, link.setns_by_fd(network.file.as_raw_fd()).build()).await?;
         } else {
             unused(&parent, None).map_err(|cause| {
-                HostError::lasting(doing, "InterfaceInUse", cause).hinting("the member would lose it: use macvlan")
+                HostError::permanent(doing, ReasonCode::InterfaceInUse, cause)
+                    .hinting("the member would lose it: use macvlan")
             })?;
             record.lent = Some(LentLink { name: parent.name, hwaddr: parent.hwaddr, mtu: parent.mtu, up: parent.up });
             folder.set_interface(name, Some(&record))?;
             let change = LinkUnspec::new_with_index(parent.index).setns_by_fd(network.file.as_raw_fd());
             self.kernel.set(doing, change.name(nic.name.clone())).await?;
         }
-        let gone = || HostError::passing(doing, "InterfaceGone", "the interface was removed in the meantime");
+        let gone =
+            || HostError::transient(doing, ReasonCode::InterfaceGone, "the interface was removed in the meantime");
         let index = network.find(|link| link.name == nic.name).await?.ok_or_else(gone)?.index;
         record.index = Some(index);
         folder.set_interface(name, Some(&record))?;
@@ -186,7 +192,7 @@ impl LinuxContainers {
         let (Some(base), Some(name)) = (&nic.parent, routed::parent_name(nic)) else { return Ok(None) };
         routed::must_be_plain(&name, doing)?;
         let missing = || {
-            HostError::lasting(doing, "ParentMissing", format!("the member has no interface `{base}`"))
+            HostError::permanent(doing, ReasonCode::ParentMissing, format!("the member has no interface `{base}`"))
                 .hinting("plug it in, or change `parent`; a container may have it as a physical interface")
         };
         if let Some(id) = nic.vlan
@@ -215,5 +221,5 @@ fn macvlan_mode(mode: &str) -> MacVlanMode {
 }
 
 fn refused(doing: &str, cause: &rtnetlink::Error) -> HostError {
-    HostError::passing(doing, "KernelRefused", cause)
+    HostError::transient(doing, ReasonCode::KernelRefused, cause)
 }

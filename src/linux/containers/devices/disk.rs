@@ -10,6 +10,7 @@ use crate::containers::record::Folder;
 use crate::process::Process;
 use crate::{Doing, io_failure, namespaces};
 use seedbed_host::{DesiredContainer, Disk, HostError, IdRange};
+use seedbed_model::ReasonCode;
 
 /// What a disk device shows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,10 +39,15 @@ impl MountSource {
     ) -> Result<Self, HostError> {
         let device = path.clone();
         let tried = tokio::task::spawn_blocking(move || BindMount::of_device(&device, read_only)?.identity()).await;
-        let identity = tried.map_err(|cause| HostError::passing(doing, "Panicked", cause))?.map_err(|cause| {
-            HostError::lasting(doing, "InvalidSource", format!("cannot mount `{}`: {cause}", path.display()))
+        let identity =
+            tried.map_err(|cause| HostError::transient(doing, ReasonCode::Panicked, cause))?.map_err(|cause| {
+                HostError::permanent(
+                    doing,
+                    ReasonCode::InvalidSource,
+                    format!("cannot mount `{}`: {cause}", path.display()),
+                )
                 .hinting("make a file system on it, or use a device of the type unix-block")
-        })?;
+            })?;
         Ok(Self { path, identity, is_translated, is_file_system: true, ..Self::default() })
     }
 
@@ -74,7 +80,7 @@ impl MountSource {
             Ok((mount, namespaces::of(init, "mnt")?))
         });
         let prepared: std::io::Result<_> =
-            prepared.await.map_err(|cause| HostError::passing(doing, "Panicked", cause))?;
+            prepared.await.map_err(|cause| HostError::transient(doing, ReasonCode::Panicked, cause))?;
         let (mount, mounts) = prepared.map_err(|cause| io_failure(doing, &cause))?;
         let mounted = inside.with(doing.to_owned(), move |inside| {
             let place = inside.mount_point(&at, is_file)?;

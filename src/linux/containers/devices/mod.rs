@@ -16,6 +16,7 @@ use super::LinuxContainers;
 use super::record::{Folder, Running};
 use crate::process::Process;
 use seedbed_host::{DesiredContainer, Device, DeviceChanges, HostError, IdRange, ProxyMode};
+use seedbed_model::ReasonCode;
 
 pub use disk::{MountSource, PreparedDisk};
 pub use node::{device_rules, wanted_nodes};
@@ -132,7 +133,7 @@ impl LinuxContainers {
             Device::Bandwidth(limits)
                 if !folder.started().is_some_and(|it| it.nics().any(|nic| *nic == limits.nic)) =>
             {
-                Err(HostError::passing(doing, "OutOfOrder", "its interface is not there"))
+                Err(HostError::transient(doing, ReasonCode::OutOfOrder, "its interface is not there"))
             }
             Device::Bandwidth(_) | Device::Disk(_) | Device::Proxy(_) => Ok(()),
         }

@@ -23,6 +23,7 @@ use crate::process::Process;
 use crate::process_ids::account_outside;
 use crate::{Doing, ToolCommand, io_failure};
 use seedbed_host::{Account, DeviceNode, HostError, IdRange, LiveSettings};
+use seedbed_model::ReasonCode;
 
 /// In the container's folder. Only the machine's root may enter it.
 const DIRECTORY: &str = "nodes";
@@ -35,7 +36,8 @@ pub fn wanted_nodes(settings: &LiveSettings, doing: &str) -> (BTreeMap<String, D
         if found.is_empty() && query.required {
             let cause =
                 format!("no {} of this member matches `{name}`", if query.is_usb { "USB device" } else { "GPU" });
-            outcome = Err(HostError::lasting(doing, "SourceMissing", cause).hinting("list them: lxc info --resources"));
+            outcome = Err(HostError::permanent(doing, ReasonCode::SourceMissing, cause)
+                .hinting("list them: lxc info --resources"));
         }
         // No device has a blank in its name, and a node that two devices match is mounted once.
         nodes.extend(found.into_iter().map(|node| (format!("at {}", node.path.display()), node)));
@@ -69,7 +71,7 @@ fn number(node: &DeviceNode, doing: &str) -> Result<Option<u64>, HostError> {
         Ok(_) => format!("it is no {} device", if node.is_block { "block" } else { "character" }),
     };
     let cause = format!("`{}`: {cause}", node.source.display());
-    Err(HostError::lasting(doing, "SourceMissing", cause)
+    Err(HostError::permanent(doing, ReasonCode::SourceMissing, cause)
         .hinting("name a device of this member, or set `required` to false"))
 }
 

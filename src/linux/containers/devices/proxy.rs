@@ -12,6 +12,7 @@ use crate::containers::record::Folder;
 use crate::process::Process;
 use crate::proxy::{COMMAND, ProxyConfig, READY, remove_if_stale};
 use seedbed_host::{HostError, IdRange, Proxy, ProxyMode};
+use seedbed_model::ReasonCode;
 
 const START_MAX: Duration = Duration::from_secs(30);
 
@@ -23,7 +24,7 @@ pub async fn start(
     ids: IdRange,
     doing: &str,
 ) -> Result<(), HostError> {
-    let failed = |cause: io::Error| HostError::passing(doing, "ProxyFailed", cause);
+    let failed = |cause: io::Error| HostError::transient(doing, ReasonCode::ProxyFailed, cause);
     let mut child = spawn(&folder.name, name).map_err(failed)?;
     // It does nothing without its order, and ends when that does not come: none runs that is not written down.
     if let Some(process) = child.id().and_then(|pid| Process::find(pid.cast_signed())) {

@@ -8,6 +8,7 @@ use crate::containers::record::AttachedNic;
 use crate::network::sysctl;
 use crate::{Runner, ToolCommand};
 use seedbed_host::{DirectNic, Family, HostError, NicConnection, RoutedFamily};
+use seedbed_model::ReasonCode;
 
 /// The longest name of an interface.
 const NAME_BYTES_MAX: usize = 15;
@@ -25,7 +26,7 @@ pub fn must_be_plain(name: &str, doing: &str) -> Result<(), HostError> {
         return Ok(());
     }
     let cause = format!("`{}` is no name of an interface", name.escape_debug());
-    Err(HostError::lasting(doing, "InvalidConfig", cause)
+    Err(HostError::permanent(doing, ReasonCode::InvalidConfig, cause)
         .hinting(format!("use up to {NAME_BYTES_MAX} letters, digits, `-`, `_` and `.`")))
 }
 

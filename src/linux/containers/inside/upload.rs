@@ -16,6 +16,7 @@ use tokio::io::AsyncWriteExt as _;
 use super::{Belongings, Inside, again};
 use crate::io_failure;
 use seedbed_host::{ByteStream, HostError};
+use seedbed_model::ReasonCode;
 
 /// Where an upload goes.
 #[derive(Clone)]
@@ -50,8 +51,10 @@ pub async fn receive(
 
 fn failure(doing: &str, cause: &io::Error, left: &str) -> HostError {
     let error = io_failure(doing, cause);
-    match error.reason {
-        "DiskFull" => error.hinting(format!("{left}; free some space, or enlarge the disk of the instance")),
+    match ReasonCode::parse(error.reason) {
+        Some(ReasonCode::DiskFull) => {
+            error.hinting(format!("{left}; free some space, or enlarge the disk of the instance"))
+        }
         _ => error.hinting(left),
     }
 }

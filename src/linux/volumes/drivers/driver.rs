@@ -17,6 +17,7 @@ use crate::volumes::place::{SlotRole, VolumePaths, VolumeSlot};
 use crate::volumes::step::StepGuard;
 use crate::{Doing, Runner};
 use seedbed_host::{DesiredVolume, HostError, StepContext, VolumeAbilities, VolumeId, VolumeKind, no_quota};
+use seedbed_model::ReasonCode;
 
 /// The driver of one pool.
 pub struct Driver {
@@ -144,7 +145,9 @@ impl Driver {
         context.report("copying the files", 0, None);
         let args = ["-a", "--reflink=auto", &format!("{}/.", from.path.display()), &to.path.to_string_lossy()];
         match (tools::run(self.runner.as_ref(), "cp", &args).await, size) {
-            (Err(error), Some(size)) if error.reason == "DiskFull" && matches!(self.backend, PoolBackend::Lvm(_)) => {
+            (Err(error), Some(size))
+                if error.reason == ReasonCode::DiskFull && matches!(self.backend, PoolBackend::Lvm(_)) =>
+            {
                 Err(to.too_small(size))
             }
             (copied, _) => copied.map(drop),

@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 
 use crate::volumes::place::{SlotRole, VolumeSlot};
 use seedbed_host::{HostError, VolumeKind};
+use seedbed_model::ReasonCode;
 
 /// The kinds of volumes that a pool has.
 pub const KINDS: [VolumeKind; 3] = [VolumeKind::Container, VolumeKind::Custom, VolumeKind::Image];
@@ -99,7 +100,7 @@ pub fn must_fit(slot: &VolumeSlot, driver: &str, length: usize, max: usize) -> R
         return Ok(());
     }
     let cause = format!("with its pool and project, its name has {length} characters in {driver}; the limit is {max}");
-    Err(HostError::lasting(format!("make the volume `{}`", slot.id), "InvalidName", cause)
+    Err(HostError::permanent(format!("make the volume `{}`", slot.id), ReasonCode::InvalidName, cause)
         .hinting("choose a shorter name"))
 }
 

@@ -11,7 +11,7 @@ use seedbed_kinds::profile::Profile;
 use seedbed_kinds::tables::capability;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_kinds::{self as kinds, Resource as _, Routes, SeededRng};
-use seedbed_model::{ClusterState, Desired, Finding, Key, Liveness, MemberName, ProjectName, Severity};
+use seedbed_model::{ClusterState, Code, Desired, Finding, Key, Liveness, MemberName, ProjectName, Severity};
 use seedbed_plan::{Context, Mode, plan};
 use seedbed_remote::extensions::{ServerExtensions, extensions_of_members, lacking};
 use seedbed_remote::info::Info;
@@ -19,9 +19,6 @@ use seedbed_remote::refusals::impossible;
 use seedbed_remote::snapshot::{ReadExtent, ServerSnapshot};
 use seedbed_remote::{product, state};
 use seedbed_terminal::input::{Input, plural};
-
-/// A manifest of Seedbed has keys for each member, a preseed of LXD only those of the member that reads it.
-const WITHOUT_MEMBER: &str = "SB064";
 
 /// Queries the server, and compares the manifest with it.
 pub async fn query(client: &Client, info: &Info, input: &mut Input) -> Result<Comparison, ClientError> {
@@ -54,7 +51,7 @@ async fn compare(client: &Client, info: &Info, input: &mut Input) -> Result<Comp
     let answers = ServerSnapshot::read(client, ReadExtent::Preseed).await?;
     let state = state::of(&answers);
     if has_root(&state) {
-        input.loaded.findings.retain(|finding| finding.code != "SB116");
+        input.loaded.findings.retain(|finding| finding.code != Code::DefaultWithoutRoot);
     }
     let objects = answers.objects.keys().filter(|key| is_listed(key)).count();
     let server =
@@ -81,7 +78,7 @@ async fn compare(client: &Client, info: &Info, input: &mut Input) -> Result<Comp
 // The member's own keys are unknown too, which the plan takes for unset.
 fn unknown_keys(member: &str) -> Finding {
     let text = format!("{member} does not answer: its supported keys and its own configuration are unknown");
-    Finding { severity: Severity::Note, ..Finding::warning("SB068", text) }
+    Finding { severity: Severity::Note, ..Code::OtherVersion.warning(text) }
         .helping(format!("validate again when {member} answers"))
 }
 
@@ -126,7 +123,7 @@ fn refusals(mut desired: Desired, state: &ClusterState, info: &Info) -> Vec<Find
     let findings = plan(&desired, state, &context, &mut SeededRng::new(0)).err().unwrap_or_default();
     findings
         .into_iter()
-        .filter(|finding| !(finding.code == WITHOUT_MEMBER || capability::is_about_seedbed(&finding.code)))
+        .filter(|finding| !(finding.code == Code::KeyWithoutMember || capability::is_about_seedbed(&finding.code)))
         .collect()
 }
 

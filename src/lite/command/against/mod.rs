@@ -14,7 +14,7 @@ use crate::session::{self, Session, socket};
 use seedbed_api::{ObjectsReply, PlanRequest};
 use seedbed_client::{Client, ClientError};
 use seedbed_manifest::locate;
-use seedbed_model::{Finding, Key, Object, Severity, SyncPolicy};
+use seedbed_model::{Code, Finding, Key, Object, Severity, SyncPolicy};
 use seedbed_remote::extensions::{extensions_of_members, lacking};
 use seedbed_remote::info::Info;
 use seedbed_remote::{LxdTarget, product};
@@ -25,9 +25,6 @@ use seedbed_terminal::input::{Input, plural};
 
 /// Time limit for an answer of the cluster.
 const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The finding for a reference to an undeclared object. A cluster knows whether the object exists.
-const UNDECLARED: &str = "SB113";
 
 /// The server to compare with.
 #[derive(Args, Debug, Default)]
@@ -166,7 +163,7 @@ fn members(reply: &ObjectsReply) -> impl Iterator<Item = &Object> {
 fn unknown_extensions(name: &str) -> Finding {
     let text =
         format!("{name} has other API extensions than the rest and does not answer: its supported keys are unknown");
-    Finding { severity: Severity::Note, ..Finding::warning("SB068", text) }
+    Finding { severity: Severity::Note, ..Code::OtherVersion.warning(text) }
         .helping(format!("validate again when {name} answers"))
 }
 
@@ -188,8 +185,9 @@ fn nothing_compared(place: &str) -> String {
 fn merge_findings(input: &mut Input, compared: Vec<Finding>) {
     let loaded = &mut input.loaded;
     // The keys of the server name volumes too, which no plan checks.
-    let is_name =
-        |finding: &Finding| finding.code == UNDECLARED && subject(finding).is_some_and(|(_, at)| at != "/config");
+    let is_name = |finding: &Finding| {
+        finding.code == Code::UndeclaredReference && subject(finding).is_some_and(|(_, at)| at != "/config")
+    };
     let mut compared = without_echoes(compared);
     locate(&mut compared, &input.sources);
     let n_refused =
@@ -202,10 +200,13 @@ fn merge_findings(input: &mut Input, compared: Vec<Finding>) {
 
 // If an object needs another driver or type, its stored keys are refused too. These errors only follow from the first.
 fn without_echoes(findings: Vec<Finding>) -> Vec<Finding> {
-    let recreated = findings.iter().filter(|finding| ["SB041", "SB049"].contains(&finding.code.as_str()));
+    let recreated = findings
+        .iter()
+        .filter(|finding| Code::is_any(&finding.code, &[Code::ImmutableInPool, Code::ImmutableInNetwork]));
     let recreated: BTreeSet<_> = recreated.filter_map(subject).collect();
-    let is_echo =
-        |finding: &Finding| finding.code == "SB014" && subject(finding).is_some_and(|it| recreated.contains(&it));
+    let is_echo = |finding: &Finding| {
+        finding.code == Code::UnknownKey && subject(finding).is_some_and(|it| recreated.contains(&it))
+    };
     findings.iter().filter(|finding| !is_echo(finding)).cloned().collect()
 }
 
@@ -224,7 +225,7 @@ fn other_versions(reply: &ObjectsReply) -> Vec<Finding> {
     let note = |object: &Object| {
         let (name, version) = (&object.key.name, object.spec.text("version"));
         let text = format!("{name} runs version {version}, these rules are of version {own}: it may know other keys");
-        Finding { severity: Severity::Note, ..Finding::warning("SB068", text) }
+        Finding { severity: Severity::Note, ..Code::OtherVersion.warning(text) }
             .helping(format!("validate with the seedbed of {name} too"))
     };
     others.map(note).collect()

@@ -14,6 +14,7 @@ use seedbed_http::server::query::RequestQuery;
 use seedbed_http::server::response::ApiResponse;
 use seedbed_http::server::streaming::{StreamedBody, body_of, stream_of, streamed};
 use seedbed_kinds::instance::machine_name;
+use seedbed_model::ReasonCode;
 
 /// The longest target of a link.
 const LINK_BYTES_MAX: u64 = 4096;
@@ -128,10 +129,16 @@ fn number(headers: &HeaderMap, name: &str, radix: u32) -> Option<u32> {
 
 /// The error of a machine, with the status that clients tell a missing file by.
 fn refused(error: HostError) -> ApiError {
-    let status = match error.reason {
-        "FileMissing" | "ContainerMissing" => 404,
-        "NotAFile" | "NotADirectory" | "DirectoryNotEmpty" | "LinkLoop" | "InvalidPath" => 400,
-        "NotPermitted" => 403,
+    let status = match ReasonCode::parse(error.reason) {
+        Some(ReasonCode::FileMissing | ReasonCode::ContainerMissing) => 404,
+        Some(
+            ReasonCode::NotAFile
+            | ReasonCode::NotADirectory
+            | ReasonCode::DirectoryNotEmpty
+            | ReasonCode::LinkLoop
+            | ReasonCode::InvalidPath,
+        ) => 400,
+        Some(ReasonCode::NotPermitted) => 403,
         _ => 500,
     };
     ApiError::new(status, error.to_string())

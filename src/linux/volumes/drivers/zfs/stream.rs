@@ -16,6 +16,7 @@ use crate::run::{program, start_failure};
 use crate::volumes::pipe::{CHUNK_BYTES, PipeWriter, in_time};
 use crate::volumes::place::{SlotRole, VolumePaths, VolumeSlot};
 use seedbed_host::{ByteStream, HostError, StepContext};
+use seedbed_model::ReasonCode;
 
 /// What a stream is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -131,7 +132,8 @@ fn spawn(args: Vec<String>, (stdin, stdout): (Stdio, Stdio)) -> Result<Child, Ho
 
 async fn finish(child: Child, command: &str) -> Result<(), HostError> {
     let doing = format!("run `{command}`");
-    let output = child.wait_with_output().await.map_err(|cause| HostError::passing(&doing, "ToolFailed", cause))?;
+    let output =
+        child.wait_with_output().await.map_err(|cause| HostError::transient(&doing, ReasonCode::ToolFailed, cause))?;
     match output.status.success() {
         true => Ok(()),
         false => Err(tool_failure(doing, String::from_utf8_lossy(&output.stderr).trim())),
@@ -169,6 +171,6 @@ async fn read_frames(from: &mut ByteStream, child: &mut Child, mut progress: imp
 }
 
 fn broken(cause: &io::Error) -> HostError {
-    HostError::passing("transfer the volume", "TransferBroken", cause)
+    HostError::transient("transfer the volume", ReasonCode::TransferBroken, cause)
         .hinting("the log of the other member may say why")
 }
