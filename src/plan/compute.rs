@@ -8,6 +8,7 @@ use super::diff::implied::{expand, explicit};
 use super::diff::object::change;
 use super::diff::outcome::DiffOutcome;
 use super::diff::projected::Projected;
+use super::diff::subject::{ObjectFinding, PlanFindings};
 use super::impact::liveness::offline;
 use super::projects;
 use super::report::{FORMAT_VERSION, Plan, PlannedWrite, Summary};
@@ -38,8 +39,18 @@ pub fn plan(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, Vec<Finding>> {
+    plan_with_subjects(desired, state, context, rng).map_err(|findings| findings.all)
+}
+
+/// [`plan`], with the object that each error is about.
+pub(crate) fn plan_with_subjects(
+    desired: &Desired,
+    state: &ClusterState,
+    context: &Context<'_>,
+    rng: &mut dyn Rng,
+) -> Result<Plan, PlanFindings> {
     let (plan, findings) = compute(desired, state, (context, HostedBy::Seedbed), rng);
-    if findings.iter().any(Finding::is_error) { Err(findings) } else { Ok(plan) }
+    if findings.has_error() { Err(findings) } else { Ok(plan) }
 }
 
 /// The same plan for display: errors are shown among the changes. A plan with errors commits nothing.
@@ -53,8 +64,8 @@ pub fn preview_for_lxd(desired: &Desired, state: &ClusterState, context: &Contex
     for_display(compute(desired, state, (context, HostedBy::Lxd), rng))
 }
 
-fn for_display((plan, findings): (Plan, Vec<Finding>)) -> Plan {
-    let barred: Vec<Finding> = findings.into_iter().filter(Finding::is_error).collect();
+fn for_display((plan, findings): (Plan, PlanFindings)) -> Plan {
+    let barred: Vec<Finding> = findings.all.into_iter().filter(Finding::is_error).collect();
     if barred.is_empty() { plan } else { Plan { barred, planned_write: PlannedWrite::default(), ..plan } }
 }
 
@@ -64,50 +75,51 @@ fn compute(
     state: &ClusterState,
     (context, hosts): (&Context<'_>, HostedBy),
     rng: &mut dyn Rng,
-) -> (Plan, Vec<Finding>) {
-    let (mut wanted, mut findings) = (expand(desired, state, context.mode), Vec::new());
-    let successions = Successions::find(&input(desired, &wanted, state, context, hosts), state, &mut findings);
+) -> (Plan, PlanFindings) {
+    let (mut wanted, mut findings) = (expand(desired, state, context.mode), PlanFindings::default());
+    let successions = Successions::find(&input(desired, &wanted, state, context, hosts), state, &mut findings.all);
     successions.take_users_along(&mut wanted);
     let assumed = successions.assumed(&wanted);
     let input = input(desired, &wanted, &assumed, context, hosts);
-    findings.extend(references::check(&wanted, &assumed, context.mode));
-    findings.extend(unknown_source(&input));
-    findings.extend(ownership::hold_notes(&input));
+    findings.all.extend(references::check(&wanted, &assumed, context.mode));
+    findings.all.extend(unknown_source(&input));
+    findings.all.extend(ownership::hold_notes(&input));
     let Compared { mut changes, unchanged, mut refused } = compare(&input, &mut findings, rng);
     let compared = changes.len();
     let mut completed = Completed::default();
-    if !findings.iter().any(Finding::is_error) {
+    if !findings.has_error() {
         changes.extend(lost::companions(&input, &changes));
         match prune(desired, &input, &changes) {
             Ok(Pruned { changes: deletions, notes }) => {
                 changes.extend(deletions);
-                findings.extend(notes);
+                findings.all.extend(notes);
             }
-            Err(errors) => findings.extend(errors),
+            Err(errors) => findings.all.extend(errors),
         }
         completed = successions.complete(&assumed, &mut changes).unwrap_or_else(|errors| {
-            findings.extend(errors);
+            findings.all.extend(errors);
             Completed::default()
         });
     }
-    if !findings.iter().any(Finding::is_error) {
+    if !findings.has_error() {
         findings
+            .all
             .extend(violations(&changes, &completed, (state, &assumed)).into_iter().filter(|it| hosts.minds(&it.code)));
     }
-    findings.extend(overlap::check(&input, changes.iter().map(|(_, change)| change)));
+    findings.all.extend(overlap::check(&input, changes.iter().map(|(_, change)| change)));
     let waves = arrange(&input, &mut changes, &completed.at_once).unwrap_or_else(|finding| {
-        findings.push(*finding);
+        findings.all.push(*finding);
         None
     });
-    findings.extend(turns::arrange(&input, &mut changes).err().map(|finding| *finding));
-    findings.extend(secrets::without_value(&wanted, &assumed));
-    secrets::scrub(&mut findings, &mut refused, &wanted);
+    findings.all.extend(turns::arrange(&input, &mut changes).err().map(|finding| *finding));
+    findings.all.extend(secrets::without_value(&wanted, &assumed));
+    secrets::scrub(&mut findings.all, &mut refused, &wanted);
     // Successions and restarts change objects that are as declared.
     let is_added = |(planned, _): &&(PlannedChange, Change)| planned.at.is_none() && wanted.contains_key(&planned.key);
     let unchanged =
         unchanged.saturating_sub(if changes.len() > compared { changes.iter().filter(is_added).count() } else { 0 });
     let input = PlanInput { state, ..input };
-    let mut plan = Plan { waves, ..assemble(&input, (changes, completed.changes), unchanged, findings.clone()) };
+    let mut plan = Plan { waves, ..assemble(&input, (changes, completed.changes), unchanged, findings.all.clone()) };
     plan.planned_write.seed = rng.seed();
     plan.summary.barred = refused.len();
     for (at, planned) in refused.into_iter().rev() {
@@ -171,7 +183,7 @@ struct Compared {
     refused: Vec<(usize, PlannedChange)>,
 }
 
-fn compare(input: &PlanInput<'_>, findings: &mut Vec<Finding>, rng: &mut dyn Rng) -> Compared {
+fn compare(input: &PlanInput<'_>, findings: &mut PlanFindings, rng: &mut dyn Rng) -> Compared {
     let mut projected = Projected::default();
     let (mut changes, mut unchanged, mut refused) = (Vec::new(), 0, Vec::new());
     for key in order(input.wanted) {
@@ -179,14 +191,14 @@ fn compare(input: &PlanInput<'_>, findings: &mut Vec<Finding>, rng: &mut dyn Rng
         match change(&key, declared, input, &mut projected, rng) {
             Ok(DiffOutcome::Changed(planned, change)) => changes.push((*planned, *change)),
             Ok(DiffOutcome::Unchanged) => unchanged += 1,
-            Ok(DiffOutcome::Noted(finding)) => findings.push(finding),
+            Ok(DiffOutcome::Noted(finding)) => findings.all.push(finding),
             Ok(DiffOutcome::Refused(planned, problems)) => {
                 refused.push((changes.len(), with_errors(*planned, &problems)));
-                findings.extend(problems);
+                problems.into_iter().for_each(|problem| findings.add(problem));
             }
             Err(problems) => {
                 refused.push((changes.len(), with_errors(refusal(&key, declared, input.state), &problems)));
-                findings.extend(problems);
+                problems.into_iter().for_each(|problem| findings.add(problem));
             }
         }
     }
@@ -201,14 +213,9 @@ fn refusal(key: &Key, declared: &Declared, state: &ClusterState) -> PlannedChang
     PlannedChange { at: Some(declared.at.clone()), ..planned }
 }
 
-fn with_errors(planned: PlannedChange, problems: &[Finding]) -> PlannedChange {
-    // The row already names the object, so its key is cut off the start of each message.
-    let key = planned.key.to_string();
-    let message = |finding: &Finding| {
-        let rest = finding.message.strip_prefix(&key).filter(|rest| rest.starts_with(' ') || rest.starts_with(": "));
-        rest.map_or(finding.message.as_str(), |rest| rest.trim_start_matches([':', ' '])).to_owned()
-    };
-    let barred = problems.iter().filter(|finding| finding.is_error()).map(message).collect();
+fn with_errors(planned: PlannedChange, problems: &[ObjectFinding]) -> PlannedChange {
+    let errors = problems.iter().filter(|problem| problem.finding.is_error());
+    let barred = errors.map(|error| error.statement.clone()).collect();
     let impact = if planned.action == Action::Recreate { Impact::Recreate } else { planned.impact };
     PlannedChange { barred, impact, ..planned }
 }

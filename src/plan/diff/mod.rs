@@ -11,3 +11,4 @@ pub mod object;
 pub mod outcome;
 pub mod placement;
 pub mod projected;
+pub mod subject;

@@ -8,6 +8,7 @@ use super::merge::{merge, merge_stored};
 use super::outcome::{DiffOutcome, excluded, lost_note, management_change};
 use super::placement::{Placed, place};
 use super::projected::Projected;
+use super::subject::ObjectFinding;
 use crate::change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
 use crate::context::{Mode, PlanInput};
 use crate::maintenance::held;
@@ -35,7 +36,7 @@ pub fn change(
     input: &PlanInput<'_>,
     draft: &mut Projected,
     rng: &mut dyn Rng,
-) -> Result<DiffOutcome, Vec<Finding>> {
+) -> Result<DiffOutcome, Vec<ObjectFinding>> {
     let Some(kind) = kinds::of(key) else { return Ok(DiffOutcome::Unchanged) };
     let stored = input.state.get(key);
     let Ownership { management, is_left_alone } =
@@ -106,7 +107,7 @@ struct ObjectDiff<'a> {
 }
 
 impl ObjectDiff<'_> {
-    fn reject_any(&self, problems: Vec<Problem>) -> Result<(), Vec<Finding>> {
+    fn reject_any(&self, problems: Vec<Problem>) -> Result<(), Vec<ObjectFinding>> {
         if problems.is_empty() { Ok(()) } else { Err(self.findings(problems)) }
     }
 
@@ -340,13 +341,13 @@ impl ObjectDiff<'_> {
         (!is_same).then(|| self.management.clone())
     }
 
-    fn findings(&self, problems: Vec<Problem>) -> Vec<Finding> {
+    fn findings(&self, problems: Vec<Problem>) -> Vec<ObjectFinding> {
         let finding = |problem: Problem| {
-            let mut finding = Finding::error(problem.code, format!("{}: {}", self.key, problem.message));
+            let mut finding = Finding::error(problem.code, problem.message);
             finding.severity = problem.severity;
             finding.note = problem.note;
             finding.help = problem.help;
-            finding.at(self.declared.place(&problem.path))
+            ObjectFinding::labelled(self.key, finding.at(self.declared.place(&problem.path)))
         };
         problems.into_iter().map(finding).collect()
     }

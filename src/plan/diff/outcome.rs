@@ -1,6 +1,7 @@
 //! The result of comparing one declared object, and the results that need no comparison of its content.
 
 use super::fields;
+use super::subject::ObjectFinding;
 use crate::change::{Action, PlannedChange};
 use crate::rules::ownership;
 use seedbed_model::{Change, Code, Declared, Finding, Key, Management, MemberName, Object, Phase, Severity};
@@ -12,7 +13,7 @@ pub enum DiffOutcome {
     /// The object changes.
     Changed(Box<PlannedChange>, Box<Change>),
     /// The object cannot become as declared: the change that would be needed, and every error that prevents it.
-    Refused(Box<PlannedChange>, Vec<Finding>),
+    Refused(Box<PlannedChange>, Vec<ObjectFinding>),
     /// No action is possible, but the user is informed.
     Noted(Finding),
 }
@@ -40,12 +41,18 @@ pub fn management_change(stored: &Object, management: Management, declared: &Dec
 }
 
 // Members are created and removed only by joining and leaving, and an object that is being removed cannot change.
-pub fn excluded(key: &Key, declared: &Declared, stored: Option<&Object>) -> Result<Option<DiffOutcome>, Vec<Finding>> {
+pub fn excluded(
+    key: &Key,
+    declared: &Declared,
+    stored: Option<&Object>,
+) -> Result<Option<DiffOutcome>, Vec<ObjectFinding>> {
     let phase = stored.map(|object| object.phase);
     if phase == Some(Phase::Deleting) {
-        let text = format!("{key} is being removed: apply again after that");
-        let finding = Code::BeingRemoved.error(text).at(declared.at.clone());
-        return Err(vec![finding.helping(format!("to keep it: seedbed undelete {key}"))]);
+        let finding = Code::BeingRemoved.error("is being removed: apply again after that").at(declared.at.clone());
+        return Err(vec![ObjectFinding::predicate(
+            key,
+            finding.helping(format!("to keep it: seedbed undelete {key}")),
+        )]);
     }
     // Its key names its member, so naming that is no request to create it again.
     if let Some(lost) = stored.filter(|stored| key.location.is_some() && stored.is_lost()) {

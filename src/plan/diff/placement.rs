@@ -6,6 +6,7 @@ use serde_json::{Map, Value};
 
 use super::merge::{APPLIED_HERE, APPLIED_MEMBERS};
 use super::projected::Projected;
+use super::subject::ObjectFinding;
 use crate::context::{Mode, PlanInput};
 use crate::rules::ownership;
 use crate::scheduler::{self, SchedulerInput};
@@ -53,7 +54,7 @@ pub fn place(
     stored: Option<&Object>,
     input: &PlanInput<'_>,
     draft: &mut Projected,
-) -> Result<Placed, Vec<Finding>> {
+) -> Result<Placed, Vec<ObjectFinding>> {
     if kind.placement_policy() == PlacementPolicy::Record {
         return Ok(Placed { placements: BTreeMap::new(), declared: DeclaredConfigs::default() });
     }
@@ -101,7 +102,7 @@ fn ambiguous_key(
     stored: Option<&Object>,
     input: &PlanInput<'_>,
     reader: &MemberName,
-) -> Option<Finding> {
+) -> Option<ObjectFinding> {
     if input.members.len() < 2 || *key == Key::server() {
         return None;
     }
@@ -109,7 +110,9 @@ fn ambiguous_key(
         stored.and_then(|object| object.placements.get(reader)).map(|placement| StoredConfig::of(kind, key, placement));
     let has = |name: &str, value: &str| held.as_ref().is_some_and(|held| held.has(name, value));
     let mut ambiguous = declared.here.iter().filter(|(name, value)| !has(name, value));
-    ambiguous.next().map(|(name, value)| without_member(key, declared, input, name, value))
+    ambiguous
+        .next()
+        .map(|(name, value)| ObjectFinding::verbatim(key, without_member(key, declared, input, name, value)))
 }
 
 fn without_member(key: &Key, declared: &Declared, input: &PlanInput<'_>, name: &str, value: &str) -> Finding {
@@ -124,7 +127,12 @@ fn without_member(key: &Key, declared: &Declared, input: &PlanInput<'_>, name: &
         .helping(format!("write members: {{{}{more}}}", shown.join(", ")))
 }
 
-fn unknown_members(key: &Key, declared: &Declared, stored: Option<&Object>, input: &PlanInput<'_>) -> Vec<Finding> {
+fn unknown_members(
+    key: &Key,
+    declared: &Declared,
+    stored: Option<&Object>,
+    input: &PlanInput<'_>,
+) -> Vec<ObjectFinding> {
     let is_known = |member: &&MemberName| {
         member.is_every()
             || input.members.contains(member)
@@ -134,14 +142,14 @@ fn unknown_members(key: &Key, declared: &Declared, stored: Option<&Object>, inpu
     };
     let unknown = declared.members.keys().filter(|member| !is_known(member));
     let finding = |member: &MemberName| {
-        let text = format!("{key} has keys for the member `{member}`, which is not in the cluster");
+        let text = format!("has keys for the member `{member}`, which is not in the cluster");
         let finding = Code::UnknownMember.error(text).at(declared.place(&["members", member.as_str()]));
         match key_table::nearest(member.as_str(), input.members.iter().map(MemberName::as_str)) {
             Some(meant) => finding.noting(format!("did you mean `{meant}`?")),
             None => finding.helping("declare it under cluster.members, or let it join first"),
         }
     };
-    unknown.map(finding).collect()
+    unknown.map(|member| ObjectFinding::predicate(key, finding(member))).collect()
 }
 
 /// The members that are to have the object.
@@ -152,7 +160,7 @@ fn targets(
     stored: Option<&Object>,
     input: &PlanInput<'_>,
     draft: &mut Projected,
-) -> Result<BTreeSet<MemberName>, Vec<Finding>> {
+) -> Result<BTreeSet<MemberName>, Vec<ObjectFinding>> {
     let policy = kind.placement_policy();
     if !policy.is_chosen() {
         let held = stored.into_iter().flat_map(|object| object.placements.keys());
@@ -164,8 +172,8 @@ fn targets(
     let wanted = scheduler::Request { policy, named, stored, requirements };
     let cluster = SchedulerInput { state, members, liveness: context.liveness, here: context.here };
     scheduler::choose(&wanted, &scheduler::candidates(&key.kind, cluster, &draft.load)).map_err(|reason| {
-        let finding = Code::Unplaceable.error(format!("{key} cannot be placed: {reason}")).at(declared.at.clone());
-        vec![finding.helping("name a member: members: {NAME: {}}")]
+        let finding = Code::Unplaceable.error(format!("cannot be placed: {reason}")).at(declared.at.clone());
+        vec![ObjectFinding::predicate(key, finding.helping("name a member: members: {NAME: {}}"))]
     })
 }
 

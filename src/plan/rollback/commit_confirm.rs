@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{Occasion, record, spec_of};
-use super::revert::{PriorState, revert};
+use super::revert::{PriorState, revert, revert_with_subjects};
 use super::three_way::merged;
 use crate::change::Action;
 use crate::context::Context;
@@ -160,11 +160,11 @@ impl RollbackBuilder<'_> {
     fn add(&mut self, steps: &[Key], barred: &mut Vec<RemainingChange>) {
         let mut keys = self.keys.clone();
         keys.extend(steps.iter().cloned());
-        match (revert(&self.past.only(&keys), self.state, self.context, self.rng), steps) {
+        match (revert_with_subjects(&self.past.only(&keys), self.state, self.context, self.rng), steps) {
             (Ok(plan), _) => (self.keys, self.plan) = (keys, plan),
             (Err(_), []) => {}
             (Err(findings), [only]) => {
-                barred.push(RemainingChange { key: only.clone(), why: error_text(only, &findings) })
+                barred.push(RemainingChange { key: only.clone(), why: findings.error_text(only) })
             }
             (Err(_), steps) => {
                 let (first, second) = steps.split_at(steps.len() / 2);
@@ -172,17 +172,6 @@ impl RollbackBuilder<'_> {
                 self.add(second, barred);
             }
         }
-    }
-}
-
-fn error_text(key: &Key, findings: &[Finding]) -> String {
-    let errors: Vec<&Finding> = findings.iter().filter(|finding| finding.is_error()).collect();
-    let name = key.to_string();
-    let own: Vec<&str> =
-        errors.iter().map(|finding| finding.message.as_str()).filter(|text| text.contains(&name)).collect();
-    match own.as_slice() {
-        [] => errors.iter().map(|finding| finding.message.as_str()).collect::<Vec<_>>().join("; "),
-        own => own.join("; "),
     }
 }
 

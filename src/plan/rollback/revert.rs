@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{Action, MemberRow, PlannedChange};
-use crate::compute::plan;
+use crate::compute::plan_with_subjects;
 use crate::context::{Context, Mode};
+use crate::diff::subject::{ObjectFinding, PlanFindings};
 use crate::export::declare;
 use crate::lxd::{self, ApiRequest, Stamp};
 use crate::read_set::of_plan;
@@ -145,7 +146,17 @@ pub fn revert(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, Vec<Finding>> {
-    let mut plan = plan(&past.desired(state), state, context, rng)?;
+    revert_with_subjects(past, state, context, rng).map_err(|findings| findings.all)
+}
+
+/// [`revert`], with the object that each error is about.
+pub(super) fn revert_with_subjects(
+    past: &PriorState,
+    state: &ClusterState,
+    context: &Context<'_>,
+    rng: &mut dyn Rng,
+) -> Result<Plan, PlanFindings> {
+    let mut plan = plan_with_subjects(&past.desired(state), state, context, rng)?;
     plan.restore_declarations(past, state);
     // A revert affects all members at once.
     plan.waves = None;
@@ -153,7 +164,7 @@ pub fn revert(
     // Only removals look at the state after the other changes.
     let mut after = if created.is_empty() { ClusterState::default() } else { state.clone() };
     plan.imagine(&mut after);
-    let mut findings = Vec::new();
+    let mut findings = PlanFindings::default();
     for earlier in plan.changes.iter().filter_map(PlannedChange::earlier_key) {
         created.retain(|key| *key != earlier);
         after.objects.remove(&earlier);
@@ -170,10 +181,10 @@ pub fn revert(
                 plan.add_removal(&key, state, write);
                 after.objects.remove(&key);
             }
-            Err(refusal) => findings.push(refused(&key, refusal)),
+            Err(refusal) => findings.add(refused(&key, refusal)),
         }
     }
-    if !findings.is_empty() {
+    if findings.has_error() {
         return Err(findings);
     }
     plan.planned_write.expect = joined(std::mem::take(&mut plan.planned_write.expect));
@@ -213,12 +224,9 @@ fn holds_data(object: &Object) -> bool {
     is_kept && object.placement_policy.is_chosen() && object.may_hold_data()
 }
 
-fn refused(key: &Key, refusal: lxd::Refusal) -> Finding {
-    let finding = Code::RevertCannotDelete.error(format!("{key} cannot go: {}", refusal.message));
-    match refusal.hint {
-        Some(hint) => finding.helping(hint),
-        None => finding,
-    }
+fn refused(key: &Key, refusal: lxd::Refusal) -> ObjectFinding {
+    let finding = Code::RevertCannotDelete.error(format!("cannot go: {}", refusal.message));
+    ObjectFinding::predicate(key, refusal.hint.into_iter().fold(finding, Finding::helping))
 }
 
 impl Plan {

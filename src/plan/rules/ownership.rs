@@ -2,6 +2,7 @@
 
 use crate::change::unchanged;
 use crate::context::{Mode, PlanInput};
+use crate::diff::subject::ObjectFinding;
 use seedbed_kinds::hold::HoldSpec;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _};
@@ -43,7 +44,7 @@ pub fn decide(
     declared: &Declared,
     stored: Option<&Object>,
     input: &PlanInput<'_>,
-) -> Result<Ownership, Box<Finding>> {
+) -> Result<Ownership, Box<ObjectFinding>> {
     let now = stored.map(|object| object.management.clone()).unwrap_or_default();
     let is_left_alone = is_left_alone(declared, stored);
     let Some(SyncPolicy { source, take_over, heal, .. }) = input.context.sync_policy else {
@@ -113,16 +114,17 @@ pub fn released<'a>(key: &Key, state: &'a ClusterState) -> Vec<(&'a Object, Mana
 }
 
 /// The error for an object of another source.
-pub fn foreign_owner(key: &Key, declared: &Declared, now: &Management, source: Option<&str>) -> Finding {
+pub fn foreign_owner(key: &Key, declared: &Declared, now: &Management, source: Option<&str>) -> ObjectFinding {
     let owner = now.source.as_deref().unwrap_or_default();
     let finding = Code::OtherSource
-        .error(format!("{key} belongs to the source `{owner}`"))
+        .error(format!("belongs to the source `{owner}`"))
         .at(declared.at.clone())
         .helping(format!("change it where {owner} reads it, or remove it from these files"))
         .helping(format!("to see what {owner} would change with these files: seedbed plan --source {owner} …"));
-    match source {
+    let finding = match source {
         Some(source) => finding.helping(format!("to hand it over: seedbed adopt {key} --source {source}")),
         None => finding
             .helping(format!("to take it away from {owner}: seedbed adopt {key} --release, or apply with --take-over")),
-    }
+    };
+    ObjectFinding::predicate(key, finding)
 }

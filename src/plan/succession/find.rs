@@ -113,7 +113,7 @@ fn stays(new: &Key, old: &Object) -> Finding {
 fn obstacle(old: &Object, (new, declared): (&Key, &Declared), input: &PlanInput<'_>) -> Option<Finding> {
     let is_foreign = old.management.source.as_deref().is_some_and(|owner| Some(owner) != input.context.source());
     if is_foreign && input.context.sync_policy.is_some_and(|policy| !policy.take_over) {
-        return Some(ownership::foreign_owner(&old.key, declared, &old.management, input.context.source()));
+        return Some(ownership::foreign_owner(&old.key, declared, &old.management, input.context.source()).finding);
     }
     let mut members = old.placements.keys().chain(&new.location);
     let silent = members.find(|member| input.offline.iter().any(|silent| silent.member == **member));
