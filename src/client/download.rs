@@ -56,12 +56,14 @@ use DownloadError::{Refused, Unreachable};
 struct Failure {
     error: DownloadError,
     retry: Retry,
+    /// The status with which the server has answered.
+    status: Option<StatusCode>,
 }
 
 impl Failure {
     /// A connection that has broken.
     fn broken(cause: String) -> Self {
-        Self { error: Refused(cause), retry: Retry::After(Duration::ZERO) }
+        Self { error: Refused(cause), retry: Retry::After(Duration::ZERO), status: None }
     }
 
     fn of_status(uri: &Uri, response: &Response<Incoming>) -> Self {
@@ -71,14 +73,18 @@ impl Failure {
             408 | 429 | 500 | 502..=504 => Retry::After(Duration::from_secs(pause.unwrap_or(0))),
             _ => Retry::Never,
         };
-        Self { error: Refused(format!("{} answered {status} for {}", host(uri), uri.path())), retry }
+        Self {
+            error: Refused(format!("{} answered {status} for {}", host(uri), uri.path())),
+            retry,
+            status: Some(status),
+        }
     }
 }
 
 impl From<DownloadError> for Failure {
     fn from(error: DownloadError) -> Self {
         let retry = if matches!(error, Unreachable(_)) { Retry::IfReachable } else { Retry::Never };
-        Self { error, retry }
+        Self { error, retry, status: None }
     }
 }
 
@@ -92,6 +98,16 @@ impl Downloader {
         match tokio::io::copy(&mut (&mut body).take(from - start), &mut tokio::io::sink()).await {
             Ok(skipped) if skipped == from - start => Ok(body),
             Ok(_) | Err(_) => Err(Refused(format!("the file breaks off before byte {from}"))),
+        }
+    }
+
+    /// The bytes of a file; `None` when the server hides it or does not have it.
+    #[doc(hidden)]
+    pub async fn get_if_visible(&self, url: &str) -> Result<Option<BodyReader<Incoming>>, DownloadError> {
+        match self.get_from(url, 0).await {
+            Ok((_, body)) => Ok(Some(body)),
+            Err(Failure { status: Some(StatusCode::FORBIDDEN | StatusCode::NOT_FOUND), .. }) => Ok(None),
+            Err(failure) => Err(failure.error),
         }
     }
 

@@ -53,5 +53,5 @@ pub use text::{
     plural, printable, printable_json, read_bool, read_duration, split_address, with_causes, written_out,
 };
 #[doc(hidden)]
-pub use text::{json_len, with_article, with_default_port, with_port};
+pub use text::{FirewallBlock, json_len, with_article, with_default_port, with_port};
 pub use waves::{Canary, KeptContent, Waves};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Cell, DisplayTime, Row, State, StatusView};
-use seedbed_model::{MemberName, Phase, ReasonCode, Revision, natural_order, plural, some_members};
+use seedbed_model::{FirewallBlock, MemberName, Phase, ReasonCode, Revision, natural_order, plural, some_members};
 
 /// When more members than this report one reason for an object, only the message of the first is shown.
 const ALIKE_MAX: usize = 5;
@@ -165,7 +165,8 @@ impl StatusView {
 }
 
 fn complaint(row: &Row, member: &MemberName, cell: &Cell) -> Vec<String> {
-    let (message, commands) = cell.firewall().unwrap_or((&cell.message, Vec::new()));
+    let (message, commands) =
+        cell.firewall().map_or_else(|| (cell.message.clone(), Vec::new()), |block| (block.dropped, block.commands));
     let mut lines = vec![format!("{} on {member}: {message} ({})", row.key, cell.reason)];
     lines.extend((!commands.is_empty()).then(|| format!("  To open it, on {member}:")));
     lines.extend(commands.iter().map(|command| format!("    {command}")));
@@ -175,8 +176,7 @@ fn complaint(row: &Row, member: &MemberName, cell: &Cell) -> Vec<String> {
 impl Cell {
     /// What a firewall drops of a network's traffic, and the commands that open it.
     #[doc(hidden)]
-    pub fn firewall(&self) -> Option<(&str, Vec<&str>)> {
-        let parts = self.message.split_once("; to open it: ").filter(|_| self.reason == ReasonCode::FirewallDrops);
-        parts.map(|(message, commands)| (message, commands.split(" && ").collect()))
+    pub fn firewall(&self) -> Option<FirewallBlock> {
+        (self.reason == ReasonCode::FirewallDrops).then(|| FirewallBlock::decode(&self.message)).flatten()
     }
 }

@@ -133,7 +133,7 @@ impl FileDownload<'_> {
 }
 
 /// Waits for the next attempt, or fails when there is to be none.
-async fn pause(retries: &mut Retries, Failure { error, retry }: Failure) -> Result<(), DownloadError> {
+async fn pause(retries: &mut Retries, Failure { error, retry, .. }: Failure) -> Result<(), DownloadError> {
     match retries.next_pause(retry) {
         Some(pause) => {
             tracing::info!(%error, ?pause, "a download is tried again");

@@ -4,6 +4,7 @@ mod address;
 mod boolean;
 mod causes;
 mod duration;
+mod firewall_block;
 mod json;
 mod plural;
 mod printable;
@@ -16,6 +17,7 @@ pub use address::{address_covers, is_wildcard, split_address, with_default_port,
 pub use boolean::read_bool;
 pub use causes::with_causes;
 pub use duration::{millis, read_duration};
+pub use firewall_block::FirewallBlock;
 #[doc(hidden)]
 pub use json::json_len;
 pub use plural::plural;

@@ -133,7 +133,7 @@ impl<'a> Messages<'a> {
     }
 
     pub fn snapshot_not_found(&self) -> Refusal {
-        Refusal::new(404, self.not_found().message.replace(" not found", " snapshot not found"))
+        Refusal::new(404, format!("{} snapshot not found", self.capital()))
     }
 
     pub fn being_removed(&self) -> Refusal {

@@ -16,7 +16,6 @@ use super::remote::{OnProgress, Remote};
 use super::simplestreams::PROPERTY_BYTES_MAX;
 use seedbed_api::multipart::FORM;
 use seedbed_api::{ApiError, Image, ImageAliasEntry, paths};
-use seedbed_client::DownloadError;
 use seedbed_host::{ByteStream, Fingerprint, Host, ImageUpload};
 use seedbed_kinds::image::PREFIX_MIN;
 
@@ -131,11 +130,9 @@ impl LxdServer<'_> {
         struct Answer<T> {
             metadata: T,
         }
-        let is_hidden = |cause: &str| [" answered 403 ", " answered 404 "].iter().any(|status| cause.contains(status));
-        let mut body = match self.remote.downloader.get(&self.url(path), 0).await {
-            Err(DownloadError::Refused(cause)) if is_hidden(&cause) => return Ok(None),
-            opened => opened.map_err(|error| self.remote.not_downloaded(error))?.take(DOCUMENT_BYTES_MAX),
-        };
+        let opened = self.remote.downloader.get_if_visible(&self.url(path)).await;
+        let Some(body) = opened.map_err(|error| self.remote.not_downloaded(error))? else { return Ok(None) };
+        let mut body = body.take(DOCUMENT_BYTES_MAX);
         let mut text = Vec::new();
         let is_whole = matches!(timeout(ANSWER_MAX, body.read_to_end(&mut text)).await, Ok(Ok(_)));
         // The cause would quote the document, which may be one that only this member can reach.

@@ -8,7 +8,7 @@ use crate::status_view::{DisplayTime, Row, Skew, State, StatusNotice, StatusView
 use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
 use seedbed_api::{ClusterMember, ClusterTime, paths};
 use seedbed_client::{Client, ClientError};
-use seedbed_model::{MemberName, Outdated, Phase, StaleReason};
+use seedbed_model::{FirewallBlock, MemberName, Outdated, Phase, StaleReason};
 use seedbed_terminal::input::plural;
 
 /// From this usage on a pool is reported, in percent.
@@ -157,8 +157,8 @@ fn of_object(row: &Row) -> Vec<Diagnosis> {
         return vec![CheckSeverity::Warning.of(&key, "defined, but not created", &details)];
     }
     let found = row.cells.iter().filter_map(|(member, cell)| {
-        if let Some((message, commands)) = cell.firewall() {
-            return Some(CheckSeverity::Warning.of(&format!("{key} on {member}"), message, &commands.join("\n")));
+        if let Some(FirewallBlock { dropped: message, commands }) = cell.firewall() {
+            return Some(CheckSeverity::Warning.of(&format!("{key} on {member}"), &message, &commands.join("\n")));
         }
         let attempts = format!("seedbed logs {member} --grep {key}");
         let (severity, remedy) = match cell.state {

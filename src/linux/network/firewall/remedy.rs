@@ -2,6 +2,7 @@
 
 use super::filter::{FilterTable, Hook};
 use super::traffic::{Flow, Probe};
+use seedbed_model::FirewallBlock;
 
 /// The program that manages a table, whose own commands survive its reloads.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -11,7 +12,7 @@ enum Manager {
     Plain,
 }
 
-/// What the tables drop of the probes, as `chains drop …; to open it: command && command`. `None` when all passes.
+/// The probes that the tables drop, as an encoded [`FirewallBlock`]. `None` when all of them pass.
 pub fn describe(tables: &[FilterTable], bridge: &str, probes: &[Probe]) -> Option<String> {
     let (mut faults, mut commands) = (Vec::new(), Vec::new());
     for table in tables {
@@ -26,7 +27,7 @@ pub fn describe(tables: &[FilterTable], bridge: &str, probes: &[Probe]) -> Optio
             }
         }
     }
-    (!faults.is_empty()).then(|| format!("{}; to open it: {}", faults.join(", "), distinct(commands).join(" && ")))
+    (!faults.is_empty()).then(|| FirewallBlock { dropped: faults.join(", "), commands: distinct(commands) }.to_string())
 }
 
 fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
