@@ -40,9 +40,13 @@ impl Reads {
         self.idle.lock().take();
     }
 
-    /// Runs a short query in one read transaction, so that it sees one revision. It fails when the store has stopped,
-    /// because the copy is then stale.
+    /// Runs a query in one read transaction, so that it sees one revision. It fails when the store has stopped, because
+    /// the copy is then stale. Even a small query may wait for the disk, so the thread gives up its other tasks first.
     fn query<T>(&self, read: impl FnOnce(&Connection) -> rusqlite::Result<T>) -> Result<T, StoreError> {
+        block_in_place(|| self.transaction(read))
+    }
+
+    fn transaction<T>(&self, read: impl FnOnce(&Connection) -> rusqlite::Result<T>) -> Result<T, StoreError> {
         self.failure.check()?;
         let idle = match self.idle.lock().as_mut() {
             Some(idle) => idle.pop(),
@@ -116,7 +120,7 @@ impl Reads {
     }
 
     pub(crate) fn audit(&self, query: &AuditQuery) -> Result<Vec<ChainedEntry>, StoreError> {
-        block_in_place(|| self.query(|connection| chain::list(connection, query)))
+        self.query(|connection| chain::list(connection, query))
     }
 
     pub(crate) fn audit_next(&self, after: Revision, limit: usize) -> Result<Vec<ChainedEntry>, StoreError> {
@@ -124,6 +128,6 @@ impl Reads {
     }
 
     pub(crate) fn audit_check(&self, from: Revision, to: Revision) -> Result<AuditCheck, StoreError> {
-        block_in_place(|| self.query(|connection| chain::check(connection, from, to)))
+        self.query(|connection| chain::check(connection, from, to))
     }
 }
