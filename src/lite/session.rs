@@ -16,7 +16,9 @@ use seedbed_manifest::{self as manifest, Options, Source};
 use seedbed_model::{Outdated, StaleReason};
 use seedbed_remote::info::Info;
 use seedbed_remote::{LxdTarget, product};
+use seedbed_sync::TargetErrorKind::{PartlyDone, Refused, Stale, Unavailable};
 use seedbed_sync::target::Target;
+use seedbed_sync::{Outage, Rejection, TargetError, TargetErrorKind};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -129,15 +131,14 @@ impl Session {
         failure.hint(format!("this command is made for a Seedbed cluster, and this is {server}: use `{client}` for it"))
     }
 
-    /// The reminder for messages that name commands: without `--remote`, these address the daemon of this machine.
-    pub fn remote_reminder<'a>(&self, mut messages: impl Iterator<Item = &'a String>) -> Option<String> {
+    /// The reminder that follows advice on an LXD or Incus: without `--remote`, commands address the daemon of this machine.
+    pub fn remote_reminder(&self) -> Option<String> {
         let remote = self.remote.remote_url.as_deref().filter(|_| self.lxd.is_some())?;
-        let names_command = messages.any(|text| text.contains(": seedbed ") && !text.contains("--remote"));
-        names_command.then(|| format!("add `--remote {remote}` to the commands that are named here"))
+        Some(format!("every seedbed command for this server needs `--remote {remote}`"))
     }
 
     /// What manifests are applied to.
-    pub fn target(&self) -> &dyn Target<Error = ClientError> {
+    pub fn target(&self) -> &dyn Target {
         match self.lxd() {
             Some(lxd) => lxd,
             None => &self.client,
@@ -266,44 +267,42 @@ pub fn socket(state_dir: &Path) -> std::path::PathBuf {
 }
 
 /// The failure of a call about manifests. Its findings point at the exact values, not only at their objects.
-pub fn failure_in(error: ClientError, sources: &[Source]) -> Failure {
-    let ClientError::Api { status, message, mut findings } = error else { return failure(error) };
-    manifest::locate(&mut findings, sources);
-    failure(ClientError::Api { status, message, findings })
+pub fn failure_in(error: impl Into<TargetError>, sources: &[Source]) -> Failure {
+    let mut error = error.into();
+    manifest::locate(&mut error.findings, sources);
+    described(error)
 }
 
 /// The failure of a call.
-pub fn failure(error: ClientError) -> Failure {
-    match error {
-        ClientError::NoDaemon { socket, cause, hint } => {
-            Failure::new(Exit::Failed, format!("cannot reach the daemon at {}: {cause}", socket.display())).hint(hint)
-        }
-        ClientError::Api { status, message, findings } => {
-            let failed = Failure::new(exit_of(status), message);
-            let failure = findings.iter().fold(failed, |failure, finding| {
-                // A single finding is often the whole message.
-                let is_repeated = finding.message == failure.message && finding.place.is_none();
-                let failure = if is_repeated { failure } else { failure.detail(finding.to_string()) };
-                let more = finding.note.iter().chain(&finding.help);
-                more.map(|line| format!("  {line}")).fold(failure, Failure::detail)
-            });
-            if status == 412 { failure.hint("it was changed in the meantime: check it and try again") } else { failure }
-        }
-        error @ ClientError::Timeout { .. } => {
-            Failure::new(Exit::Timeout, error.to_string()).hint("the result is unknown: check it with `seedbed status`")
-        }
-        error @ (ClientError::Unreachable { .. }
-        | ClientError::WrongCertificate { .. }
-        | ClientError::Certificate { .. }
-        | ClientError::Protocol { .. }) => Failure::new(Exit::Failed, error.to_string()),
+pub fn failure(error: impl Into<TargetError>) -> Failure {
+    described(error.into())
+}
+
+fn described(TargetError { kind, message, findings }: TargetError) -> Failure {
+    let failure = findings.iter().fold(Failure::new(exit_of(kind), message), |failure, finding| {
+        // A single finding is often the whole message.
+        let is_repeated = finding.message == failure.message && finding.place.is_none();
+        let failure = if is_repeated { failure } else { failure.detail(finding.to_string()) };
+        let more = finding.note.iter().chain(&finding.help);
+        more.map(|line| format!("  {line}")).fold(failure, Failure::detail)
+    });
+    match kind {
+        Stale => failure.hint("it was changed in the meantime: check it and try again"),
+        Unavailable(Outage::NoDaemon(hint)) => failure.hint(hint),
+        Unavailable(Outage::TimedOut) => failure.hint("the result is unknown: check it with `seedbed status`"),
+        Refused(_) | PartlyDone(_) | Unavailable(Outage::Failed | Outage::NotReady) => failure,
     }
 }
 
-fn exit_of(status: u16) -> Exit {
-    match status {
-        403 | 409 | 423 => Exit::Refused,
-        412 => Exit::Stale,
-        503 | 504 => Exit::NotConverged,
-        _ => Exit::Failed,
+fn exit_of(kind: TargetErrorKind) -> Exit {
+    match kind {
+        Refused(Rejection::Invalid | Rejection::TooEarly) => Exit::Failed,
+        Refused(Rejection::Conflict | Rejection::Denied | Rejection::Locked) => Exit::Refused,
+        Stale => Exit::Stale,
+        PartlyDone(outage) | Unavailable(outage) => match outage {
+            Outage::Failed | Outage::NoDaemon(_) => Exit::Failed,
+            Outage::NotReady => Exit::NotConverged,
+            Outage::TimedOut => Exit::Timeout,
+        },
     }
 }

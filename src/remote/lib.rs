@@ -13,7 +13,6 @@
 
 mod drift;
 pub mod enrol;
-mod errors;
 mod events;
 pub mod extensions;
 pub mod info;

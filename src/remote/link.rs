@@ -2,14 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use crate::errors::refused;
 use crate::info::Info;
 use crate::records::lease::{LockName, ServerLock};
 use crate::snapshot::{KnownProfiles, ObjectAnswers, ReadExtent, ServerSnapshot};
-use seedbed_client::{Client, ClientError};
+use seedbed_client::Client;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
 use seedbed_model::{Key, ProjectName};
+use seedbed_sync::TargetError;
 
 /// The time limit of a read.
 pub const READ_LIMIT: Duration = Duration::from_secs(60);
@@ -48,12 +48,12 @@ impl ServerLink {
     }
 
     /// Runs `work` under the lock of applies.
-    pub async fn locked<T>(&self, work: impl Future<Output = Result<T, ClientError>>) -> Result<T, ClientError> {
+    pub async fn locked<T>(&self, work: impl Future<Output = Result<T, TargetError>>) -> Result<T, TargetError> {
         ServerLock::with(&self.client.with_timeout(READ_LIMIT), LockName::of_applies(), &self.holder, work).await
     }
 
     /// Reads the server. A failure means that its state is unknown.
-    pub async fn snapshot(&self) -> Result<ServerSnapshot, ClientError> {
+    pub async fn snapshot(&self) -> Result<ServerSnapshot, TargetError> {
         self.read(KnownProfiles::default()).await
     }
 
@@ -62,15 +62,15 @@ impl ServerLink {
         &self,
         earlier: ServerSnapshot,
         planned: &[Key],
-    ) -> Result<ServerSnapshot, ClientError> {
+    ) -> Result<ServerSnapshot, TargetError> {
         let inventory = earlier.inventory.clone();
         let snapshot = self.read(earlier.into_profiles_but(planned)).await?;
         if snapshot.inventory == inventory { Ok(snapshot) } else { self.snapshot().await }
     }
 
-    async fn read(&self, known: KnownProfiles) -> Result<ServerSnapshot, ClientError> {
+    async fn read(&self, known: KnownProfiles) -> Result<ServerSnapshot, TargetError> {
         let server = &self.server;
-        let unknown = |why: String| refused(503, format!("the state of {server} is unknown: {why}"));
+        let unknown = |why: String| TargetError::not_ready(format!("the state of {server} is unknown: {why}"));
         let read =
             ServerSnapshot::read_with(&self.client.with_timeout(READ_LIMIT), ReadExtent::Everything, known).await;
         let snapshot = read.map_err(|error| unknown(error.to_string()))?;

@@ -2,19 +2,18 @@
 
 use serde_json::{Value, json};
 
-use crate::errors::{client_error, refused};
 use crate::records::inventory::Inventory;
 use crate::snapshot::ServerSnapshot;
 use crate::target::LxdTarget;
 use crate::write::commit::store;
 use seedbed_api::ManageRequest;
-use seedbed_client::ClientError;
 use seedbed_model::{Key, Spec};
+use seedbed_sync::TargetError;
 
 #[expect(clippy::missing_errors_doc, reason = "all fail when the server cannot be read, or refuses the inventory")]
 impl LxdTarget {
     /// Changes the owner or the protection of objects.
-    pub async fn manage(&self, request: &ManageRequest) -> Result<(), ClientError> {
+    pub async fn manage(&self, request: &ManageRequest) -> Result<(), TargetError> {
         self.change_inventory(|inventory, snapshot| {
             for key in &request.keys {
                 let management = &mut inventory.entry(&stored_key(key, snapshot)?).management;
@@ -29,12 +28,12 @@ impl LxdTarget {
     }
 
     /// The holds, in the form of a Seedbed cluster.
-    pub async fn holds(&self) -> Result<Vec<Value>, ClientError> {
+    pub async fn holds(&self) -> Result<Vec<Value>, TargetError> {
         Ok(self.inventory().await?.holds.values().map(|hold| json!(hold)).collect())
     }
 
     /// Sets the hold on an object, or ends it.
-    pub async fn set_hold(&self, key: &Key, hold: Option<Spec>) -> Result<(), ClientError> {
+    pub async fn set_hold(&self, key: &Key, hold: Option<Spec>) -> Result<(), TargetError> {
         self.change_inventory(|inventory, snapshot| {
             match hold {
                 Some(mut hold) => {
@@ -50,21 +49,21 @@ impl LxdTarget {
     }
 
     /// The past applies with their changes, newest first, in the form of a Seedbed cluster.
-    pub async fn history(&self) -> Result<Vec<Value>, ClientError> {
+    pub async fn history(&self) -> Result<Vec<Value>, TargetError> {
         Ok(self.inventory().await?.history.iter().map(|apply| apply.view()).collect())
     }
 
-    async fn inventory(&self) -> Result<Inventory, ClientError> {
-        Inventory::of(&self.link.snapshot().await?).map_err(client_error)
+    async fn inventory(&self) -> Result<Inventory, TargetError> {
+        Inventory::of(&self.link.snapshot().await?)
     }
 
     async fn change_inventory(
         &self,
-        change: impl FnOnce(&mut Inventory, &ServerSnapshot) -> Result<(), ClientError>,
-    ) -> Result<(), ClientError> {
+        change: impl FnOnce(&mut Inventory, &ServerSnapshot) -> Result<(), TargetError>,
+    ) -> Result<(), TargetError> {
         let locked = async {
             let snapshot = self.link.snapshot().await?;
-            let mut inventory = Inventory::of(&snapshot).map_err(client_error)?;
+            let mut inventory = Inventory::of(&snapshot)?;
             change(&mut inventory, &snapshot)?;
             inventory.bind(&snapshot);
             store(&self.link.client, &inventory).await
@@ -74,11 +73,11 @@ impl LxdTarget {
 }
 
 /// The key of an object that exists. Its member may be left out when only one has an object of the name.
-fn stored_key(key: &Key, snapshot: &ServerSnapshot) -> Result<Key, ClientError> {
+fn stored_key(key: &Key, snapshot: &ServerSnapshot) -> Result<Key, TargetError> {
     let found: Vec<&Key> = snapshot.objects.keys().filter(|it| *it == key || it.unlocated() == *key).collect();
     match found.as_slice() {
         [only] => Ok((*only).clone()),
-        [] => Err(refused(404, format!("there is no {key}: list the objects with `seedbed status`"))),
-        [first, ..] => Err(refused(400, format!("several members have {key}: name one, as in {first}"))),
+        [] => Err(TargetError::invalid(format!("there is no {key}: list the objects with `seedbed status`"))),
+        [first, ..] => Err(TargetError::invalid(format!("several members have {key}: name one, as in {first}"))),
     }
 }

@@ -7,18 +7,19 @@ use crate::info::Info;
 use crate::records::inventory::{Inventory, add_source};
 use crate::snapshot::{ServerSnapshot, users};
 use crate::{mapping, refusals, restarts, state};
-use seedbed_api::{ApiError, PlanRequest};
+use seedbed_api::PlanRequest;
 use seedbed_kinds::network::Network;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, SeededRng};
 use seedbed_model::{ClusterState, Desired, Finding, Key, Severity, SyncPolicy};
 use seedbed_plan::{Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, select};
+use seedbed_sync::TargetError;
 
 /// The value with which a server chooses a subnet.
 const AUTO: &str = "auto";
 
 /// The plan, with its errors in `barred`, and the state that it was made on.
-pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, ClusterState), ApiError> {
+pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, ClusterState), TargetError> {
     let server = snapshot.info.display_name();
     refuse_options(request, &server)?;
     let mode = if request.merge { Mode::Merge } else { Mode::Declarative };
@@ -27,7 +28,7 @@ pub fn plan(request: &PlanRequest, snapshot: &ServerSnapshot) -> Result<(Plan, C
     add_virtual_features(&mut state, &snapshot.info);
     request.sync_policy.source.iter().for_each(|source| add_source(&mut state, source));
     let mut selected = select(&desired, &request.selection, mode, &state).map_err(|findings| {
-        ApiError::bad_request("these objects cannot be picked out: nothing was changed").with_findings(findings)
+        TargetError::invalid("these objects cannot be picked out: nothing was changed").with_findings(findings)
     })?;
     let mut findings = Vec::new();
     selected.desired.objects.retain(|key, declared| {
@@ -87,15 +88,15 @@ fn without_used_deletions(
     }
 }
 
-fn refuse_options(request: &PlanRequest, server: &str) -> Result<(), ApiError> {
+fn refuse_options(request: &PlanRequest, server: &str) -> Result<(), TargetError> {
     let policy = &request.sync_policy;
     let used =
         [("--revision", request.back_to.is_some()), ("--canary", policy.canary.is_some()), ("--resume", policy.resume)];
     used.into_iter().find(|(_, is_used)| *is_used).map_or(Ok(()), |(option, _)| Err(needs_seedbed(option, server)))
 }
 
-pub fn needs_seedbed(option: &str, server: &str) -> ApiError {
-    ApiError::bad_request(format!("{option} needs a Seedbed cluster, and this is {server}: run the command without it"))
+pub fn needs_seedbed(option: &str, server: &str) -> TargetError {
+    TargetError::invalid(format!("{option} needs a Seedbed cluster, and this is {server}: run the command without it"))
 }
 
 /// The feature that the planner gives every project, if this object is a project and the server lacks the feature. The state has

@@ -10,7 +10,6 @@ use crate::mapping::instance::STATE;
 use crate::records::inventory::declarations;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, paths, records};
-use seedbed_api::ApiError;
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::directives::IMAGE;
 use seedbed_kinds::instance::{Instance, OciImage, PowerState, power};
@@ -21,6 +20,7 @@ use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{ClusterState, Code, Declared, Desired, Finding, Key, MemberName, Object, Severity};
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange};
+use seedbed_sync::TargetError;
 
 /// Findings for what this server cannot do, where the table of extensions does not tell.
 pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> {
@@ -86,7 +86,7 @@ pub(crate) fn unknown_members(
     desired: &Desired,
     state: &ClusterState,
     snapshot: &ServerSnapshot,
-) -> Result<(), ApiError> {
+) -> Result<(), TargetError> {
     for member in snapshot.unknown.keys() {
         let needs = |(key, declared): &(&Key, &Declared)| match state.get(key) {
             _ if **key == Key::server() => !declared.members.is_empty(),
@@ -102,11 +102,11 @@ pub(crate) fn unknown_members(
 }
 
 /// The error for something that needs a member which has not answered.
-pub(crate) fn unknown_member(member: &MemberName, doing: &str, snapshot: &ServerSnapshot) -> ApiError {
+pub(crate) fn unknown_member(member: &MemberName, doing: &str, snapshot: &ServerSnapshot) -> TargetError {
     let why = snapshot.unknown.get(member).map_or("", String::as_str);
     let text = format!("cannot {doing}: the state of the member {member} is unknown, because {why}");
     let finding = Code::MemberStateUnknown.error(text.clone()).helping("run the command again when the member answers");
-    ApiError::unavailable(text).with_findings(vec![finding])
+    TargetError::not_ready(text).with_findings(vec![finding])
 }
 
 /// Findings for declarations of the usual `content_type` or `type` where an object has another. The planner cannot see them,

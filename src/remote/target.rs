@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use crate::errors::client_error;
 use crate::events::ServerEvents;
 use crate::info::Info;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
@@ -14,12 +13,12 @@ use crate::snapshot::ServerSnapshot;
 use crate::write::commit::commit;
 use crate::{drift, planning, view};
 use seedbed_api::{ApplyReply, ApplyRequest, DriftReport, DriftRequest, ObjectsReply, PlanRequest};
-use seedbed_client::{Client, ClientError};
+use seedbed_client::Client;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::Dialect;
 use seedbed_model::{Desired, Key, Revision};
 use seedbed_plan::Plan;
-use seedbed_sync::refusal::barred;
+use seedbed_sync::TargetError;
 use seedbed_sync::target::{SecretsInPlan, Target, TargetCapabilities, TargetFuture};
 
 /// An LXD or Incus that trusts its client.
@@ -42,7 +41,7 @@ impl LxdTarget {
     ///
     /// # Errors
     /// When another apply has the lock, or the server refuses.
-    pub async fn release(&self) -> Result<(), ClientError> {
+    pub async fn release(&self) -> Result<(), TargetError> {
         remove_records(&self.link.client, &self.link.holder).await
     }
 
@@ -50,7 +49,7 @@ impl LxdTarget {
     ///
     /// # Errors
     /// When the server does not answer.
-    pub async fn lead(&self, source: &str) -> Result<Result<ServerLock, String>, ClientError> {
+    pub async fn lead(&self, source: &str) -> Result<Result<ServerLock, String>, TargetError> {
         ServerLock::try_acquire(
             &self.link.client.with_timeout(READ_LIMIT),
             LockName::of_controller(source),
@@ -63,26 +62,26 @@ impl LxdTarget {
     ///
     /// # Errors
     /// When the server does not answer.
-    pub async fn events(&self) -> Result<ServerEvents, ClientError> {
-        ServerEvents::open(&self.link.client).await
+    pub async fn events(&self) -> Result<ServerEvents, TargetError> {
+        Ok(ServerEvents::open(&self.link.client).await?)
     }
 
     /// Fits the export of the last read to this server, and returns the objects whose names no manifest can have.
     ///
     /// # Errors
     /// When it has an object that a member could not be asked about.
-    pub fn finish_export(&self, desired: &mut Desired) -> Result<Vec<Key>, ClientError> {
+    pub fn finish_export(&self, desired: &mut Desired) -> Result<Vec<Key>, TargetError> {
         let last = self.last.lock();
-        last.as_ref().map_or(Ok(Vec::new()), |last| view::finish_export(desired, &last.snapshot).map_err(client_error))
+        last.as_ref().map_or(Ok(Vec::new()), |last| view::finish_export(desired, &last.snapshot))
     }
 
     /// All objects as [`Target::read`] gives them, and the answers of the server that they are made of.
     ///
     /// # Errors
     /// When the server cannot be read.
-    pub async fn read_whole(&self) -> Result<(ObjectsReply, ServerSnapshot), ClientError> {
+    pub async fn read_whole(&self) -> Result<(ObjectsReply, ServerSnapshot), TargetError> {
         let snapshot = self.link.snapshot().await?;
-        let reply = view::reply(&snapshot, &[]).map_err(client_error)?;
+        let reply = view::reply(&snapshot, &[])?;
         *self.last.lock() = Some(LastRead { snapshot: snapshot.clone(), at: None, planned: Vec::new() });
         Ok((reply, snapshot))
     }
@@ -91,35 +90,33 @@ impl LxdTarget {
         *self.last.lock() = Some(LastRead { snapshot, at: Some(Instant::now()), planned });
     }
 
-    async fn objects(&self, keys: &[Key]) -> Result<ObjectsReply, ClientError> {
+    async fn objects(&self, keys: &[Key]) -> Result<ObjectsReply, TargetError> {
         let last = self.last.lock().take().filter(LastRead::is_recent);
         let snapshot = match last {
             Some(last) => last.snapshot,
             None => self.link.snapshot().await?,
         };
-        let reply = view::reply(&snapshot, keys).map_err(client_error);
+        let reply = view::reply(&snapshot, keys);
         *self.last.lock() = Some(LastRead { snapshot, at: None, planned: Vec::new() });
         reply
     }
 }
 
 impl Target for LxdTarget {
-    type Error = ClientError;
-
     fn capabilities(&self) -> TargetCapabilities {
         TargetCapabilities { dialect: Dialect::Of(self.product) }
     }
 
-    fn read<'a>(&'a self, keys: &'a [Key]) -> TargetFuture<'a, ObjectsReply, ClientError> {
+    fn read<'a>(&'a self, keys: &'a [Key]) -> TargetFuture<'a, ObjectsReply> {
         Box::pin(self.objects(keys))
     }
 
-    fn plan(&self, request: PlanRequest, secrets: SecretsInPlan) -> TargetFuture<'_, Plan, ClientError> {
+    fn plan(&self, request: PlanRequest, secrets: SecretsInPlan) -> TargetFuture<'_, Plan> {
         Box::pin(async move {
             let snapshot = self.link.snapshot().await?;
-            let (mut plan, state) = planning::plan(&request, &snapshot).map_err(client_error)?;
+            let (mut plan, state) = planning::plan(&request, &snapshot)?;
             if !request.whole && !plan.barred.is_empty() {
-                return Err(client_error(barred(plan.barred)));
+                return Err(TargetError::barred(plan.barred));
             }
             if secrets == SecretsInPlan::Shown {
                 plan.reveal(&state);
@@ -129,14 +126,14 @@ impl Target for LxdTarget {
         })
     }
 
-    fn drift<'a>(&'a self, request: &'a DriftRequest) -> TargetFuture<'a, DriftReport, ClientError> {
+    fn drift<'a>(&'a self, request: &'a DriftRequest) -> TargetFuture<'a, DriftReport> {
         Box::pin(async move {
             let snapshot = self.link.snapshot().await?;
-            Ok(drift::report(request, &snapshot, &Inventory::of(&snapshot).map_err(client_error)?))
+            Ok(drift::report(request, &snapshot, &Inventory::of(&snapshot)?))
         })
     }
 
-    fn commit<'a>(&'a self, request: &'a ApplyRequest) -> TargetFuture<'a, ApplyReply, ClientError> {
+    fn commit<'a>(&'a self, request: &'a ApplyRequest) -> TargetFuture<'a, ApplyReply> {
         Box::pin(async move {
             let last = self.last.lock().take();
             let (reply, snapshot) = commit(&self.link, request, last).await?;
@@ -145,12 +142,7 @@ impl Target for LxdTarget {
         })
     }
 
-    fn wait<'a>(
-        &'a self,
-        keys: &'a [Key],
-        _: Revision,
-        limit: Duration,
-    ) -> TargetFuture<'a, ObjectsReply, ClientError> {
+    fn wait<'a>(&'a self, keys: &'a [Key], _: Revision, limit: Duration) -> TargetFuture<'a, ObjectsReply> {
         Box::pin(async move {
             let changed = async {
                 let change = self.events().await.ok()?.next().await;

@@ -7,14 +7,15 @@ use crate::planning::virtual_feature;
 use crate::records::inventory::Inventory;
 use crate::snapshot::{ServerSnapshot, is_on_all_members};
 use crate::{mapping, refusals, state};
-use seedbed_api::{ApiError, ObjectsReply};
+use seedbed_api::ObjectsReply;
 use seedbed_kinds::directives::{self, IMAGE};
 use seedbed_kinds::image::Image;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{Desired, Key, Object, ProjectName, Spec};
+use seedbed_sync::TargetError;
 
 /// The objects with these keys, or all objects for none, without their secrets.
-pub fn reply(snapshot: &ServerSnapshot, keys: &[Key]) -> Result<ObjectsReply, ApiError> {
+pub fn reply(snapshot: &ServerSnapshot, keys: &[Key]) -> Result<ObjectsReply, TargetError> {
     let state = Inventory::of(snapshot)?.state(snapshot, &Desired::default());
     let (liveness, offline) = (state::liveness(snapshot).members, snapshot.unknown.keys().cloned().collect());
     let mut reply = ObjectsReply { revision: state.revision, liveness, offline, ..ObjectsReply::default() };
@@ -52,7 +53,7 @@ fn remembered(object: &Object, snapshot: &ServerSnapshot) -> Spec {
 }
 
 /// Removes from an export what the server would refuse, and returns the objects whose names no manifest can have.
-pub fn finish_export(desired: &mut Desired, snapshot: &ServerSnapshot) -> Result<Vec<Key>, ApiError> {
+pub fn finish_export(desired: &mut Desired, snapshot: &ServerSnapshot) -> Result<Vec<Key>, TargetError> {
     for member in snapshot.unknown.keys() {
         if let Some(key) = desired
             .objects

@@ -16,7 +16,6 @@ use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Desired, Generation, Heal, Object};
 use seedbed_service::{ServerCore, last_of_source};
 use seedbed_sync::git::{self, Checkout, GitError, GitRemote};
-use seedbed_sync::round::RoundError as _;
 use seedbed_sync::{Digest, Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
 
 /// The pause before a status is written again.

@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use super::loader::Loader;
 use super::unread::Unread;
-use seedbed_api::{ApiError, ApplyReply, ApplyRequest};
+use seedbed_api::{ApplyReply, ApplyRequest};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Code, Desired, Finding, Generation, MemberName, Origin, SyncPolicy, Timestamp, plural};
 use seedbed_service::peers::request_origin;
 use seedbed_service::target::StoreTarget;
 use seedbed_service::{ServerCore, rfc3339};
-use seedbed_sync::round::{ReadySet, RoundError as _, Unfit, prepare, set_name};
+use seedbed_sync::round::{ReadySet, Unfit, prepare, set_name};
 use seedbed_sync::target::Target as _;
-use seedbed_sync::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, Tree, Verdict};
+use seedbed_sync::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, TargetError, Tree, Verdict};
 
 /// The most findings in a status, which people read.
 const FINDINGS_MAX: usize = 20;
@@ -86,7 +86,7 @@ impl Round<'_> {
     }
 
     /// Applies the last good set again, without pruning. `status` names that set.
-    pub async fn repair(&self, desired: Desired, status: &SourceStatus) -> Result<ApplyReply, ApiError> {
+    pub async fn repair(&self, desired: Desired, status: &SourceStatus) -> Result<ApplyReply, TargetError> {
         let digest = Digest::read(&status.digest);
         let name = digest.as_ref().map_or("the last applied set".to_owned(), |digest| set_name(digest, &status.commit));
         let revision =
@@ -101,7 +101,7 @@ impl Round<'_> {
         SyncPolicy { source, heal, canary: self.spec.canary(), ..SyncPolicy::default() }
     }
 
-    async fn submit(&self, request: &ApplyRequest, revision: &str) -> Result<ApplyReply, ApiError> {
+    async fn submit(&self, request: &ApplyRequest, revision: &str) -> Result<ApplyReply, TargetError> {
         let from = Origin { source: self.name.to_owned(), revision: revision.to_owned(), ..Origin::default() };
         let target = StoreTarget { server: self.server, by: &format!("source:{}", self.name) };
         request_origin::within(from, target.commit(request)).await
@@ -202,7 +202,7 @@ fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> SourceStat
 }
 
 /// The status after an error of the cluster.
-fn refused(status: SourceStatus, error: ApiError, now: Timestamp) -> (Verdict, SourceStatus) {
+fn refused(status: SourceStatus, error: TargetError, now: Timestamp) -> (Verdict, SourceStatus) {
     let verdict = error.verdict();
     let (state, reason) = match verdict {
         Verdict::Bad => (SourceState::Stalled, Reason::Refused),
@@ -225,7 +225,8 @@ mod tests {
             (500, Verdict::Later, SourceState::Reconciling),
             (503, Verdict::Later, SourceState::Reconciling),
         ] {
-            let (got, status) = refused(SourceStatus::default(), ApiError::new(code, "no"), Timestamp(1));
+            let (got, status) =
+                refused(SourceStatus::default(), seedbed_api::ApiError::new(code, "no").into(), Timestamp(1));
             assert_eq!((got, status.state, status.message.as_str()), (verdict, state, "no"), "{code}");
         }
     }

@@ -1,12 +1,9 @@
-//! What every round does, for `seedbed watch` and for sources: it decides whether a set may be applied, and what a refusal means.
+//! What every round does, for `seedbed watch` and for sources: it decides whether a set may be applied.
 
 use super::child_protocol::LoadedSet;
 use super::secret::{Resolver, resolve};
-use super::tracker::Verdict;
 use super::tree::{Digest, Tree};
-use seedbed_api::ApiError;
-use seedbed_client::ClientError;
-use seedbed_model::{Code, Desired, Finding};
+use seedbed_model::{Desired, Finding};
 
 /// A set that may be applied.
 pub struct ReadySet {
@@ -44,42 +41,6 @@ pub async fn prepare<E, F: Future<Output = Result<LoadedSet, E>>>(
         findings.extend(found);
     }
     if errors == 0 { Ok(ReadySet { desired, findings }) } else { Err(Unfit::Invalid(errors, findings)) }
-}
-
-/// The error of a target, as far as a round has to understand it.
-pub trait RoundError {
-    /// Whether the set is bad, or may be accepted later.
-    fn verdict(&self) -> Verdict;
-}
-
-impl RoundError for ApiError {
-    fn verdict(&self) -> Verdict {
-        verdict_of(self.status, &self.findings)
-    }
-}
-
-impl RoundError for ClientError {
-    fn verdict(&self) -> Verdict {
-        match self {
-            Self::Api { status, findings, .. } => verdict_of(*status, findings),
-            _ => Verdict::Later,
-        }
-    }
-}
-
-/// The verdict after an error of the cluster. A refusal of the content is final for the set; any other error may pass.
-fn verdict_of(status: u16, findings: &[Finding]) -> Verdict {
-    // An object that is being removed can be created again when it is gone.
-    let mut errors = findings.iter().filter(|finding| finding.is_error()).peekable();
-    let is_passing = errors.peek().is_some() && errors.all(|finding| finding.code == Code::BeingRemoved);
-    match status {
-        400 if is_passing => Verdict::Later,
-        401 | 403 if findings.is_empty() => Verdict::Later,
-        // 423: an apply waits to be confirmed.
-        412 | 423 | 429 => Verdict::Later,
-        400..=499 => Verdict::Bad,
-        _ => Verdict::Later,
-    }
 }
 
 /// The name of a set in a status and in the history.

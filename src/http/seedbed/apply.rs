@@ -18,10 +18,8 @@ use seedbed_service::error::store_failed;
 use seedbed_service::objects::listing;
 use seedbed_service::plans::requests;
 use seedbed_service::server::ServerCore;
-use seedbed_service::target::StoreTarget;
 use seedbed_service::wire::parse;
 use seedbed_status::problems;
-use seedbed_sync::target::Target as _;
 
 /// The longest time that a request may wait.
 const WAIT_MS_MAX: u64 = 600_000;
@@ -49,11 +47,10 @@ pub async fn named_objects((State(server), Extension(caller), query): Collection
 
 /// Responds with the state, whether it has changed or not.
 async fn objects_reply(server: &ServerCore, query: &RequestQuery, keys: Vec<Key>) -> ApiResult {
-    let target = StoreTarget { server, by: "" };
     let limit = Duration::from_millis(query.number("timeout_ms").unwrap_or(30_000).min(WAIT_MS_MAX));
     let reply = match query.number("after") {
-        Some(after) => target.wait(&keys, Revision(after), limit).await?,
-        None => target.read(&keys).await?,
+        Some(after) => listing::after(server, &keys, Revision(after), limit).await?,
+        None => listing::of_keys(server, &keys, None)?,
     };
     blocking::block_in_place(|| ApiResponse::of(&reply))
 }

@@ -6,10 +6,9 @@ use super::invocation::Invocation;
 use super::refusal::refused;
 use crate::duration;
 use crate::session::Session;
-use seedbed_api::ApiError;
-use seedbed_client::ClientError;
 use seedbed_model::Code;
 use seedbed_plan::{Plan, RenderOptions, Style};
+use seedbed_sync::TargetError;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Palette, Screen};
 
@@ -37,7 +36,7 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
     let (begun, mut has_reported) = (Instant::now(), false);
     loop {
         match session.target().plan(invocation.request(), invocation.secrets()).await {
-            Err(ClientError::Api { message, findings, .. })
+            Err(TargetError { message, findings, .. })
                 if findings.iter().any(|it| it.code == Code::MemberStateUnknown)
                     && begun.elapsed() < invocation.member_timeout =>
             {
@@ -50,8 +49,10 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
             }
             Err(error) => return Err(refused(error, &invocation.sources)),
             Ok(plan) => {
-                let notes = plan.notes.iter().flat_map(|note| note.help.iter().chain([&note.message]));
-                session.remote_reminder(notes).iter().for_each(|line| session.screen.say(&format!("hint: {line}")));
+                let has_advice = plan.notes.iter().any(|note| !note.help.is_empty());
+                if let Some(reminder) = session.remote_reminder().filter(|_| has_advice) {
+                    session.screen.say(&format!("hint: {reminder}"));
+                }
                 return Ok(plan);
             }
         }
@@ -63,8 +64,7 @@ pub fn barred(plan: &Plan, invocation: &Invocation) -> Option<Failure> {
     if plan.barred.is_empty() {
         return None;
     }
-    let ApiError { status, message, findings } = seedbed_sync::refusal::barred(plan.barred.clone());
-    Some(refused(ClientError::Api { status, message, findings }, &invocation.sources))
+    Some(refused(TargetError::barred(plan.barred.clone()), &invocation.sources))
 }
 
 /// Renders a plan for people.

@@ -1,21 +1,23 @@
 //! Why the cluster refused a plan or an apply, and what to do about it.
 
 use crate::session::failure_in;
-use seedbed_client::ClientError;
 use seedbed_manifest::Source;
+use seedbed_sync::{Rejection, TargetError, TargetErrorKind};
 use seedbed_terminal::failure::Failure;
 
 /// The failure for a refused plan or apply: a stale plan, another apply that waits for its confirmation, or findings.
-pub fn refused(error: ClientError, sources: &[Source]) -> Failure {
-    let status = error.status();
+pub fn refused(error: TargetError, sources: &[Source]) -> Failure {
+    let (kind, has_findings) = (error.kind, !error.findings.is_empty());
     let failed = failure_in(error, sources);
-    match status {
-        Some(412) => Failure { hints: Vec::new(), ..failed }
+    match kind {
+        TargetErrorKind::Stale => Failure { hints: Vec::new(), ..failed }
             .untouched("Nothing was changed.")
             .hint("look at the new plan: seedbed plan PATH, and apply again"),
-        Some(423) => locked(failed),
-        Some(400..=499) if !failed.message.contains("nothing was changed") => failed.untouched("Nothing was changed."),
-        _ => failed,
+        TargetErrorKind::Refused(Rejection::Locked) => locked(failed),
+        // The headline above findings says that nothing was changed.
+        TargetErrorKind::Refused(_) if has_findings => failed,
+        TargetErrorKind::Refused(_) => failed.untouched("Nothing was changed."),
+        TargetErrorKind::PartlyDone(_) | TargetErrorKind::Unavailable(_) => failed,
     }
 }
 
@@ -24,4 +26,23 @@ pub fn locked(failed: Failure) -> Failure {
     failed
         .untouched("Nothing was changed.")
         .hint("to keep the waiting apply: seedbed confirm; to roll it back now: seedbed confirm --revert")
+}
+
+#[cfg(test)]
+mod tests {
+    use seedbed_api::ApiError;
+    use seedbed_model::Code;
+    use seedbed_terminal::exit::Exit;
+
+    use super::*;
+
+    #[test]
+    fn an_apply_that_has_committed_a_part_does_not_claim_that_nothing_was_changed() {
+        for status in [409, 412, 423] {
+            let error = ApiError::new(status, "no");
+            assert!(refused(error.clone().into(), &[]).untouched.is_some(), "{status}");
+            let failure = refused(error.with_findings(vec![Code::PartlyApplied.error("no")]).into(), &[]);
+            assert_eq!((failure.untouched, failure.exit), (None, Exit::Failed), "{status}");
+        }
+    }
 }

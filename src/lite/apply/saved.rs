@@ -20,7 +20,7 @@ use seedbed_api::{ApplyReply, SavePlanRequest, paths};
 use seedbed_client::{BufferedResponse, ClientError};
 use seedbed_model::{Key, millis};
 use seedbed_plan::Plan;
-use seedbed_terminal::exit::Exit;
+use seedbed_sync::{Rejection, TargetError, TargetErrorKind};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
 
@@ -50,7 +50,7 @@ pub async fn save(
         expires_ms: Some(millis(expires)),
     };
     let answer: Result<Value, _> = session.client.post(paths::PLANS, &request).await;
-    let value = answer.map_err(|error| refusal::refused(error, &invocation.sources))?;
+    let value = answer.map_err(|error| refusal::refused(error.into(), &invocation.sources))?;
     Ok((plan(&value)?, file(value)))
 }
 
@@ -133,13 +133,16 @@ impl File {
 }
 
 fn refused(error: ClientError) -> Failure {
-    let status = error.status();
-    let refused = failure(error);
-    if status == Some(423) {
-        return refusal::locked(refused);
-    }
-    let hints = if refused.exit == Exit::Stale { Vec::new() } else { refused.hints };
-    Failure { hints, ..refused }.untouched("Nothing was changed.").hint("make a new plan: seedbed plan PATH --out FILE")
+    let error = TargetError::from(error);
+    let (kind, failed) = (error.kind, failure(error));
+    let failed = match kind {
+        TargetErrorKind::Refused(Rejection::Locked) => return refusal::locked(failed),
+        // The plan may have been committed.
+        TargetErrorKind::PartlyDone(_) | TargetErrorKind::Unavailable(_) => return failed,
+        TargetErrorKind::Stale => Failure { hints: Vec::new(), ..failed },
+        TargetErrorKind::Refused(_) => failed,
+    };
+    failed.untouched("Nothing was changed.").hint("make a new plan: seedbed plan PATH --out FILE")
 }
 
 /// Prints the saved plans.

@@ -75,7 +75,8 @@ impl ManifestVerb {
             Self::Export(args) => export::run(args, session).await,
         };
         ended.map_err(|mut failure| {
-            failure.hints.extend(session.remote_reminder(failure.details.iter().chain(&failure.hints)));
+            let has_advice = !failure.details.is_empty() || !failure.hints.is_empty();
+            failure.hints.extend(session.remote_reminder().filter(|_| has_advice));
             failure
         })
     }

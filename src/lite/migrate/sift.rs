@@ -7,11 +7,11 @@ use super::draft::MigrationDraft;
 use super::origin::SourceServer;
 use crate::apply::{self, How, Invocation};
 use crate::session::{Session, failure};
-use seedbed_client::ClientError;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_manifest::{Dialect, EmitOptions, Options, Source, emit, load};
 use seedbed_model::{Desired, Finding, Key, steps_of};
+use seedbed_sync::TargetError;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -45,7 +45,7 @@ async fn findings(desired: &Desired, origin: &SourceServer, session: &Session) -
         let invocation = Invocation::new(desired, Vec::new(), &[], &How { merge: true, ..How::default() });
         match session.target().plan(invocation.request(), invocation.secrets()).await {
             Ok(plan) => loaded.findings.extend(plan.barred),
-            Err(ClientError::Api { findings, .. }) if findings.iter().any(Finding::is_error) => {
+            Err(TargetError { findings, .. }) if findings.iter().any(Finding::is_error) => {
                 loaded.findings.extend(findings);
             }
             Err(error) => return Err(failure(error)),

@@ -10,7 +10,6 @@ use super::history::{APPLIES_MAX, PastApply};
 use crate::mapping::{self, instance};
 use crate::snapshot::ServerSnapshot;
 use crate::state::{self, HIDDEN};
-use seedbed_api::ApiError;
 use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::instance::{PowerState, power};
 use seedbed_kinds::project::Project;
@@ -21,6 +20,7 @@ use seedbed_model::{
     Change, ClusterState, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object, Placement,
     Put, ReasonCode, Revision, Spec,
 };
+use seedbed_sync::{Rejection, TargetError, TargetErrorKind};
 
 /// The format that is written. A later one is refused, because writing it back would lose what it has added.
 const FORMAT: u32 = 1;
@@ -67,10 +67,13 @@ pub struct InventoryEntry {
 
 impl Inventory {
     /// The inventory of a server, without the entries of objects that were replaced by hand.
-    pub fn of(snapshot: &ServerSnapshot) -> Result<Self, ApiError> {
+    pub fn of(snapshot: &ServerSnapshot) -> Result<Self, TargetError> {
         let read = snapshot.inventory.as_deref().map_or_else(|| Ok(Self::default()), Self::parse).map_err(|cause| {
             let (server, remedy) = (snapshot.info.display_name(), "to start without it: seedbed remote release");
-            ApiError::conflict(format!("cannot read the profile {} of {server}: {cause}; {remedy}", super::INVENTORY))
+            TargetError::new(
+                TargetErrorKind::Refused(Rejection::Conflict),
+                format!("cannot read the profile {} of {server}: {cause}; {remedy}", super::INVENTORY),
+            )
         })?;
         let mut inventory = Self { format: FORMAT, salt: snapshot.info.fingerprint.clone(), ..read };
         inventory.objects.retain(|key, entry| {

@@ -15,7 +15,6 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::LOCK_PREFIX;
-use crate::errors::refused;
 use crate::snapshot::users;
 use crate::write::executor::{delete, write};
 use crate::{paths, records};
@@ -23,6 +22,7 @@ use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
 use seedbed_model::{Key, ProjectName};
+use seedbed_sync::{Outage, Rejection, TargetError, TargetErrorKind};
 
 /// How long a lock lasts without a renewal, and so how long a killed holder delays the next.
 const LEASE: Duration = Duration::from_secs(20);
@@ -89,8 +89,8 @@ impl ServerLock {
         client: &Client,
         name: LockName,
         holder: &str,
-        work: impl Future<Output = Result<T, ClientError>>,
-    ) -> Result<T, ClientError> {
+        work: impl Future<Output = Result<T, TargetError>>,
+    ) -> Result<T, TargetError> {
         let mut lease = Self::acquire(client, name, holder).await?;
         let outcome = tokio::select! {
             biased;
@@ -102,17 +102,16 @@ impl ServerLock {
     }
 
     /// Takes a lock, after waiting for its holder.
-    async fn acquire(client: &Client, name: LockName, holder: &str) -> Result<Self, ClientError> {
+    async fn acquire(client: &Client, name: LockName, holder: &str) -> Result<Self, TargetError> {
         let begun = Instant::now();
         loop {
             match Self::try_acquire(client, name.clone(), holder).await? {
                 Ok(lease) => return Ok(lease),
                 Err(other) if begun.elapsed() >= WAIT_MAX => {
                     let seconds = WAIT_MAX.as_secs();
-                    return Err(refused(
-                        503,
-                        format!("another apply ({other}) has not ended in {seconds} s: apply again later"),
-                    ));
+                    return Err(TargetError::not_ready(format!(
+                        "another apply ({other}) has not ended in {seconds} s: apply again later"
+                    )));
                 }
                 Err(_) => sleep(POLL_INTERVAL).await,
             }
@@ -124,7 +123,7 @@ impl ServerLock {
         client: &Client,
         name: LockName,
         holder: &str,
-    ) -> Result<Result<Self, String>, ClientError> {
+    ) -> Result<Result<Self, String>, TargetError> {
         let list = RecordList::read(client).await?;
         let highest = name.numbers(&list).last().copied();
         let record = match highest {
@@ -139,7 +138,7 @@ impl ServerLock {
         Ok(if lease.claim(list.now).await? { Ok(lease) } else { Err("another process".to_owned()) })
     }
 
-    async fn claim(&self, now: u64) -> Result<bool, ClientError> {
+    async fn claim(&self, now: u64) -> Result<bool, TargetError> {
         let path = paths::of_collection(&self.name.key(self.number), None);
         let created = write(&self.client, Method::POST, &path, &self.profile(now + LEASE.as_secs())).await;
         let numbers = self.name.numbers(&RecordList::read(&self.client).await?);
@@ -156,7 +155,7 @@ impl ServerLock {
     }
 
     /// Renews the lease for as long as that succeeds, and returns why the lock is lost.
-    pub async fn keep(&mut self) -> ClientError {
+    pub async fn keep(&mut self) -> TargetError {
         let mut why = "the server has not answered in time".to_owned();
         loop {
             let renewal = async {
@@ -165,15 +164,15 @@ impl ServerLock {
             };
             match timeout_at(self.deadline, renewal).await {
                 Ok(Ok(Some(deadline))) => self.deadline = deadline,
-                Ok(Ok(None)) => return refused(503, "another process has taken the lock".to_owned()),
+                Ok(Ok(None)) => return TargetError::not_ready("another process has taken the lock"),
                 Ok(Err(error)) => why = error.to_string(),
-                Err(_) => return refused(503, format!("the lock could not be renewed: {why}")),
+                Err(_) => return TargetError::not_ready(format!("the lock could not be renewed: {why}")),
             }
         }
     }
 
     /// The next deadline; `None` when the lock is lost.
-    async fn renew(&self) -> Result<Option<Instant>, ClientError> {
+    async fn renew(&self) -> Result<Option<Instant>, TargetError> {
         let list = RecordList::read(&self.client).await?;
         if self.name.numbers(&list).last() != Some(&self.number) {
             return Ok(None);
@@ -199,7 +198,7 @@ impl ServerLock {
 }
 
 /// Deletes all records of a server, unless a controller is at work there.
-pub async fn remove_records(client: &Client, holder: &str) -> Result<(), ClientError> {
+pub async fn remove_records(client: &Client, holder: &str) -> Result<(), TargetError> {
     let lease = ServerLock::acquire(client, LockName::of_applies(), holder).await?;
     let (list, own) = (RecordList::read(client).await?, lease.name.key(lease.number));
     let others = || list.keys.iter().filter(|key| **key != own);
@@ -207,7 +206,10 @@ pub async fn remove_records(client: &Client, holder: &str) -> Result<(), ClientE
         let LockRecord { holder, until } = record(client, key).await?;
         if until >= list.now {
             lease.release().await;
-            return Err(refused(409, format!("a controller ({holder}) is watching this server: stop it first")));
+            return Err(TargetError::new(
+                TargetErrorKind::Refused(Rejection::Conflict),
+                format!("a controller ({holder}) is watching this server: stop it first"),
+            ));
         }
     }
     for key in others().chain([&own]) {
@@ -218,13 +220,17 @@ pub async fn remove_records(client: &Client, holder: &str) -> Result<(), ClientE
 
 impl RecordList {
     /// The project names its profiles much faster than LXD 5.0 lists them.
-    async fn read(client: &Client) -> Result<Self, ClientError> {
+    async fn read(client: &Client) -> Result<Self, TargetError> {
         let (read_at, path) = (Instant::now(), paths::of_object(&Project::key(ProjectName::DEFAULT), None));
         let answer = client.send(Method::GET, &path, Bytes::new()).await?;
         let date = answer.header("date").and_then(|date| jiff::fmt::rfc2822::parse(date).ok());
         let now = date.and_then(|date| u64::try_from(date.timestamp().as_second()).ok());
-        let now =
-            now.ok_or_else(|| refused(500, "the server's answers have no `Date`, which the lock needs".to_owned()))?;
+        let now = now.ok_or_else(|| {
+            TargetError::new(
+                TargetErrorKind::Unavailable(Outage::Failed),
+                "the server's answers have no `Date`, which the lock needs",
+            )
+        })?;
         Ok(Self { keys: users(&answer.metadata()?).filter(records::is_record).collect(), now, read_at })
     }
 
@@ -234,10 +240,10 @@ impl RecordList {
 }
 
 /// A lock that is gone or unreadable counts as released.
-async fn record(client: &Client, key: &Key) -> Result<LockRecord, ClientError> {
+async fn record(client: &Client, key: &Key) -> Result<LockRecord, TargetError> {
     match client.get::<Value>(&paths::of_object(key, None)).await {
         Ok(profile) => Ok(serde_json::from_str(records::text(&profile)).unwrap_or_default()),
         Err(error) if error.status() == Some(404) => Ok(LockRecord::default()),
-        Err(error) => Err(error),
+        Err(error) => Err(error.into()),
     }
 }

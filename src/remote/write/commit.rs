@@ -7,7 +7,6 @@ use hyper::Method;
 use super::executor::{execute, write};
 use super::steps::{self, WriteStage, WriteStep};
 use super::turn;
-use crate::errors::{client_error, refused};
 use crate::extensions::listed;
 use crate::link::{LastRead, ServerLink};
 use crate::records::history::PastApply;
@@ -15,11 +14,11 @@ use crate::records::inventory::Inventory;
 use crate::snapshot::ServerSnapshot;
 use crate::{paths, planning, records};
 use seedbed_api::{ApplyReply, ApplyRequest, PlanRequest};
-use seedbed_client::{Client, ClientError};
+use seedbed_client::Client;
 use seedbed_kinds::secrets;
 use seedbed_model::{Change, Code, Key, Revision};
 use seedbed_plan::{Action, Plan, PlannedChange};
-use seedbed_sync::refusal::barred;
+use seedbed_sync::{Outage, TargetError, TargetErrorKind};
 
 /// How many objects an error names as done, and as not done.
 const NAMED_MAX: usize = 20;
@@ -38,9 +37,9 @@ pub async fn commit(
     link: &ServerLink,
     request: &ApplyRequest,
     last: Option<LastRead>,
-) -> Result<(ApplyReply, ServerSnapshot), ClientError> {
+) -> Result<(ApplyReply, ServerSnapshot), TargetError> {
     if request.confirm_ms.is_some() {
-        return Err(client_error(planning::needs_seedbed("--confirm", &link.server)));
+        return Err(planning::needs_seedbed("--confirm", &link.server));
     }
     let mut progress = ApplyProgress::default();
     let outcome = link.locked(locked(link, request, last, &mut progress)).await;
@@ -52,19 +51,19 @@ async fn locked(
     request: &ApplyRequest,
     last: Option<LastRead>,
     progress: &mut ApplyProgress,
-) -> Result<(ApplyReply, ServerSnapshot), ClientError> {
+) -> Result<(ApplyReply, ServerSnapshot), TargetError> {
     let ApplyRequest { desired, merge, selection, sync_policy, back_to, expect, reason, .. } = request.clone();
     let request = PlanRequest { desired, merge, selection, sync_policy, back_to, whole: false };
     let snapshot = match last.filter(LastRead::is_recent) {
         Some(last) => link.snapshot_after(last.snapshot, &last.planned).await?,
         None => link.snapshot().await?,
     };
-    let (plan, state) = planning::plan(&request, &snapshot).map_err(client_error)?;
+    let (plan, state) = planning::plan(&request, &snapshot)?;
     if !plan.barred.is_empty() {
-        return Err(client_error(barred(plan.barred)));
+        return Err(TargetError::barred(plan.barred));
     }
     if expect.is_some_and(|expect| expect != plan.digest) {
-        return Err(refused(412, "the server has changed since the plan was made".to_owned()));
+        return Err(TargetError::new(TargetErrorKind::Stale, "the server has changed since the plan was made"));
     }
     if plan.is_empty() {
         return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
@@ -74,7 +73,7 @@ async fn locked(
     let (revision, after) = write_steps(link, (&request, &reason), (&plan, steps), snapshot, progress).await?;
     let reply = ApplyReply { revision: Some(revision), notes: plan.notes, confirm_until: None };
     drop(plan.changes);
-    verify(&planning::plan(&request, &after).map_err(client_error)?.0, &after)?;
+    verify(&planning::plan(&request, &after)?.0, &after)?;
     Ok((reply, after))
 }
 
@@ -85,8 +84,8 @@ async fn write_steps<'a>(
     (plan, steps): (&'a Plan, Vec<WriteStep<'a>>),
     before: ServerSnapshot,
     progress: &mut ApplyProgress,
-) -> Result<(Revision, ServerSnapshot), ClientError> {
-    let (client, at, mut inventory) = (&link.client, before.at, Inventory::of(&before).map_err(client_error)?);
+) -> Result<(Revision, ServerSnapshot), TargetError> {
+    let (client, at, mut inventory) = (&link.client, before.at, Inventory::of(&before)?);
     if prepare(&steps, &mut inventory) {
         store(client, &inventory).await?;
     }
@@ -127,7 +126,7 @@ async fn execute_steps<'a>(
     steps: &[WriteStep<'a>],
     inventory: &mut Inventory,
     (done, progress): (&mut Vec<&'a PlannedChange>, &mut ApplyProgress),
-) -> Result<(), ClientError> {
+) -> Result<(), TargetError> {
     for step in steps {
         let key = &step.planned.key;
         let is_turn = matches!(step.stage, WriteStage::Turn(_));
@@ -140,8 +139,9 @@ async fn execute_steps<'a>(
                 }
                 let on = call.member.as_ref().map(|member| format!(" on {member}")).unwrap_or_default();
                 let cause = without_secrets(error.to_string(), step.change.as_ref());
-                refused(
-                    if error.status().is_some() { 500 } else { 503 },
+                let outage = if error.status().is_some() { Outage::Failed } else { Outage::NotReady };
+                TargetError::new(
+                    TargetErrorKind::Unavailable(outage),
                     format!("cannot {} {key}{on}: {cause}", call.verb),
                 )
             })?;
@@ -206,7 +206,7 @@ fn without_secrets(message: String, change: Option<&Change>) -> String {
 }
 
 /// Writes the inventory. The caller has the lock.
-pub async fn store(client: &Client, inventory: &Inventory) -> Result<(), ClientError> {
+pub async fn store(client: &Client, inventory: &Inventory) -> Result<(), TargetError> {
     let (key, profile) = (paths::profile(records::INVENTORY), records::profile(records::INVENTORY, &inventory.text()));
     let written = match write(client, Method::PUT, &paths::of_object(&key, None), &profile).await {
         Err(error) if error.status() == Some(404) => {
@@ -214,20 +214,20 @@ pub async fn store(client: &Client, inventory: &Inventory) -> Result<(), ClientE
         }
         written => written,
     };
-    written.map_err(|error| refused(503, format!("cannot write {key}: {error}")))
+    written.map_err(|error| TargetError::not_ready(format!("cannot write {key}: {error}")))
 }
 
 /// A server accepts some values and ignores them. Then the plan after the apply is not empty.
-fn verify(rest: &Plan, snapshot: &ServerSnapshot) -> Result<(), ClientError> {
+fn verify(rest: &Plan, snapshot: &ServerSnapshot) -> Result<(), TargetError> {
     let Some(change) = rest.changes.iter().find(|change| change.action != Action::Adopt) else { return Ok(()) };
     let fields = change.fields.iter().chain(change.members.iter().flat_map(|row| &row.fields));
     let paths: Vec<&str> = fields.map(|field| field.path.as_str()).collect();
     let what = if paths.is_empty() { String::new() } else { format!(" in {}", listed(&paths)) };
     let server = snapshot.info.display_name();
-    Err(refused(
-        503,
-        format!("{server} has accepted {}, but has stored something else{what}: see `seedbed plan`", change.key),
-    ))
+    Err(TargetError::not_ready(format!(
+        "{server} has accepted {}, but has stored something else{what}: see `seedbed plan`",
+        change.key
+    )))
 }
 
 impl ApplyProgress {
@@ -236,21 +236,24 @@ impl ApplyProgress {
     }
 
     /// Adds what was done and what was not to an error of an unfinished apply.
-    fn explain(&self, error: ClientError) -> ClientError {
+    fn explain(&self, error: TargetError) -> TargetError {
         let done: BTreeSet<&Key> = self.done.iter().collect();
         let open: Vec<&Key> = self.all.iter().filter(|key| !done.contains(key)).collect();
         if open.is_empty() {
             return error;
         }
-        let (status, message) = (error.status().filter(|status| *status >= 500).unwrap_or(503), error.to_string());
+        let kind = match error.kind {
+            TargetErrorKind::Unavailable(Outage::Failed) => TargetErrorKind::PartlyDone(Outage::Failed),
+            _ => TargetErrorKind::PartlyDone(Outage::NotReady),
+        };
         let partly: Vec<&Key> = open.iter().copied().filter(|key| self.begun.contains(key)).collect();
         let mut finding = Code::PartlyApplied
-            .error(message.clone())
+            .error(error.message.clone())
             .helping(format!("done: {}", named(&self.done.iter().collect::<Vec<_>>())))
             .helping(format!("not done: {}", named(&open)));
         finding.help.extend((!partly.is_empty()).then(|| format!("of these, changed in part: {}", named(&partly))));
         let finding = finding.helping("when the cause is removed, the next apply continues with the rest");
-        ClientError::Api { status, message, findings: vec![finding] }
+        TargetError { kind, message: error.message, findings: vec![finding] }
     }
 }
 

@@ -5,7 +5,6 @@ use hyper::Method;
 use serde_json::Value;
 
 use super::calls::{ApiCall, WriteRequest, edited};
-use crate::errors::refused;
 use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError};
 use seedbed_model::Spec;
@@ -95,10 +94,16 @@ async fn send(
             Some(200..400) => return Ok(operation["metadata"].take()),
             _ => {
                 let message = operation["err"].as_str().filter(|text| !text.is_empty());
-                return Err(refused(400, message.unwrap_or("the operation has failed").to_owned()));
+                return Err(reported(&operation["status_code"], message.unwrap_or("the operation has failed")));
             }
         }
     }
+}
+
+/// An error that the server has sent in the body of a successful response, with the code that it has sent.
+fn reported(code: &Value, message: &str) -> ClientError {
+    let status = code.as_u64().and_then(|code| u16::try_from(code).ok()).unwrap_or(500);
+    ClientError::Api { status, message: message.to_owned(), findings: Vec::new() }
 }
 
 /// Incus sends the status 200 before it waits, so its errors are only in the envelope.
@@ -106,7 +111,7 @@ async fn wait_once(client: &Client, path: &str) -> Result<Value, ClientError> {
     let answer = client.send(Method::GET, path, Bytes::new()).await?;
     let envelope: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
     match envelope["error"].as_str().filter(|_| envelope["type"] == "error") {
-        Some(message) => Err(refused(500, message.to_owned())),
+        Some(message) => Err(reported(&envelope["error_code"], message)),
         None => answer.metadata(),
     }
 }

@@ -5,31 +5,30 @@ use std::time::Duration;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
-use crate::errors::refused;
 use crate::paths;
-use seedbed_client::{Client, ClientError};
+use seedbed_client::Client;
 use seedbed_model::Key;
+use seedbed_sync::TargetError;
 
 /// How long an instance may take to get an address again.
 const READY_MAX: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Whether an instance has an address at which others can reach it.
-pub async fn has_address(client: &Client, instance: &Key) -> Result<bool, ClientError> {
+pub async fn has_address(client: &Client, instance: &Key) -> Result<bool, TargetError> {
     let state: Value = client.get(&paths::below_object(instance, "/state", None)).await?;
     let interfaces = state["network"].as_object().into_iter().flat_map(|interfaces| interfaces.values());
     Ok(interfaces.filter_map(|it| it["addresses"].as_array()).flatten().any(|address| address["scope"] == "global"))
 }
 
-pub async fn wait_for_address(client: &Client, instance: &Key) -> Result<(), ClientError> {
+pub async fn wait_for_address(client: &Client, instance: &Key) -> Result<(), TargetError> {
     let begun = Instant::now();
     while !has_address(client, instance).await? {
         if begun.elapsed() >= READY_MAX {
             let seconds = READY_MAX.as_secs();
-            return Err(refused(
-                503,
-                format!("{instance} had an address before its restart, and has none after {seconds} s"),
-            ));
+            return Err(TargetError::not_ready(format!(
+                "{instance} had an address before its restart, and has none after {seconds} s"
+            )));
         }
         sleep(POLL_INTERVAL).await;
     }

@@ -40,7 +40,7 @@ pub async fn check(server: &ServerCore, objects: &[Object]) -> Result<(), ApiErr
     if obstacles.is_empty() {
         return Ok(());
     }
-    Err(ApiError::conflict(format!("nothing was changed, because not all of it can go: {}", obstacles.join("; "))))
+    Err(ApiError::conflict(format!("not all of it can be removed, so all of it stays: {}", obstacles.join("; "))))
 }
 
 /// The same for the objects that a plan deletes. `state` has these objects.

@@ -1,8 +1,10 @@
 //! Stored objects as clients get them: without secrets, and with the liveness of the members.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::inherited::lacks_inherited;
+use crate::blocking::block_in_place;
 use crate::error::store_failed;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, ObjectsReply};
@@ -124,4 +126,21 @@ fn without_secrets(mut object: Object) -> Object {
         spec.0.retain(|field, _| !secret(field));
     }
     object
+}
+
+/// [`since`] for a list of keys, without blocking other tasks.
+pub fn of_keys(server: &ServerCore, keys: &[Key], after: Option<Revision>) -> Result<ObjectsReply, ApiError> {
+    block_in_place(|| since(server, &keys.iter().cloned().collect(), after))
+}
+
+/// Waits at most for `limit` until there is a revision after `after`, and returns the changes since that one.
+pub async fn after(
+    server: &ServerCore,
+    keys: &[Key],
+    after: Revision,
+    limit: Duration,
+) -> Result<ObjectsReply, ApiError> {
+    let mut applied = server.replica.store().applied();
+    drop(tokio::time::timeout(limit, applied.wait_for(|revision| *revision > after)).await);
+    of_keys(server, keys, Some(after))
 }

@@ -82,14 +82,8 @@ where
     for (done, part) in parts.iter().enumerate() {
         let plan = || part.ready(|key| server.replica.store().get(key).map_err(store_failed));
         let committed = commit_entry(server, plan, why, ApplyOptions { expect: None, ..options }).await;
-        let (ApplyOutcome { revision, keys, .. }, _) = committed.map_err(|error| ApiError {
-            message: format!(
-                "{done} of {} parts are known to be committed; apply again for the rest: {}",
-                parts.len(),
-                error.message
-            ),
-            ..error
-        })?;
+        let (ApplyOutcome { revision, keys, .. }, _) =
+            committed.map_err(|error| large::unfinished(error, done, parts.len()))?;
         outcome.revision = revision;
         outcome.keys.extend(keys);
     }

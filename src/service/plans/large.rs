@@ -1,5 +1,6 @@
 //! Applies that do not fit into one log entry.
 
+use seedbed_api::ApiError;
 use seedbed_model::{ClusterState, Code, Finding, Write, json_len};
 use seedbed_plan::{Plan, PlanPart};
 use seedbed_store::COMMAND_BYTES_MAX;
@@ -40,4 +41,13 @@ pub fn note(parts: usize) -> Finding {
         COMMAND_BYTES_MAX >> 20
     );
     Code::ApplyTooLarge.warning(text).helping("if it is interrupted, the earlier parts stay: apply again")
+}
+
+/// The error of an apply that has failed after `done` of its parts. The finding tells clients that something was changed.
+pub fn unfinished(error: ApiError, done: usize, parts: usize) -> ApiError {
+    let message =
+        format!("{done} of {parts} parts are known to be committed; apply again for the rest: {}", error.message);
+    let mut findings = error.findings;
+    findings.extend((done > 0).then(|| Code::PartlyApplied.error(message.clone())));
+    ApiError { message, findings, ..error }
 }

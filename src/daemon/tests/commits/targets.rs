@@ -1,6 +1,5 @@
 //! The laws that every target obeys.
 
-use std::fmt::Debug;
 use std::time::Duration;
 
 use crate::tests::Machine;
@@ -8,8 +7,7 @@ use seedbed_api::{ApplyRequest, DriftRequest, PlanRequest};
 use seedbed_manifest::{Options, Source, load};
 use seedbed_model::{Desired, Key};
 use seedbed_service::target::StoreTarget;
-use seedbed_sync::Verdict;
-use seedbed_sync::round::RoundError;
+use seedbed_sync::TargetErrorKind;
 use seedbed_sync::target::{SecretsInPlan, Target};
 
 fn profile(name: &str, cpus: u8) -> Desired {
@@ -17,7 +15,7 @@ fn profile(name: &str, cpus: u8) -> Desired {
     load(&[Source::new("target.yaml", text)], &Options::default()).desired
 }
 
-async fn obeys_the_laws<T: Target<Error: Debug + RoundError>>(target: &T, name: &str) {
+async fn obeys_the_laws(target: &dyn Target, name: &str) {
     let keys: [Key; 1] = [format!("profile/{name}").parse().expect("a key")];
     let plan = async |cpus| {
         let request = PlanRequest { desired: profile(name, cpus), ..PlanRequest::default() };
@@ -38,7 +36,7 @@ async fn obeys_the_laws<T: Target<Error: Debug + RoundError>>(target: &T, name: 
 
     assert!(plan(1).await.is_empty(), "a commit does all that its plan has");
     assert_eq!(commit(1, None).await.expect("nothing to do").revision, None);
-    assert_eq!(commit(2, Some(rival.digest)).await.expect_err("a stale plan").verdict(), Verdict::Later);
+    assert_eq!(commit(2, Some(rival.digest)).await.expect_err("a stale plan").kind, TargetErrorKind::Stale);
     let request = DriftRequest { desired: Some(profile(name, 1)), source: None };
     assert!(target.drift(&request).await.expect("a report").drift.is_empty());
 }

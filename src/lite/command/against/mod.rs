@@ -19,6 +19,7 @@ use seedbed_remote::extensions::{extensions_of_members, lacking};
 use seedbed_remote::info::Info;
 use seedbed_remote::{LxdTarget, product};
 use seedbed_sync::target::{SecretsInPlan, Target as _};
+use seedbed_sync::{Rejection, TargetError, TargetErrorKind};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::{Input, plural};
@@ -77,7 +78,7 @@ impl Comparison {
 }
 
 /// Plans the manifests on an LXD or Incus, as `apply --remote` would.
-async fn query_target(lxd: &LxdTarget, input: &mut Input) -> Result<Comparison, ClientError> {
+async fn query_target(lxd: &LxdTarget, input: &mut Input) -> Result<Comparison, TargetError> {
     let is_whole = input.loaded.is_usable();
     if is_whole {
         // Whose the objects are is no fault of the files.
@@ -167,9 +168,10 @@ fn unknown_extensions(name: &str) -> Finding {
         .helping(format!("validate again when {name} answers"))
 }
 
-fn not_compared(place: &str, error: ClientError) -> Failure {
-    let exit = match error {
-        ClientError::Api { status: 403, .. } => Exit::Refused,
+fn not_compared(place: &str, error: impl Into<TargetError>) -> Failure {
+    let error = error.into();
+    let exit = match error.kind {
+        TargetErrorKind::Refused(Rejection::Denied) => Exit::Refused,
         _ => Exit::NotConverged,
     };
     let mut failure = session::failure(error).exiting(exit);

@@ -12,14 +12,13 @@ use crate::follow::Ended;
 use crate::session::{Session, failure_in};
 use crate::status_view::DisplayTime;
 use seedbed_api::PlanRequest;
-use seedbed_client::ClientError;
 use seedbed_manifest::{self as manifest, Loaded, Source};
 use seedbed_model::{Finding, Severity, SyncPolicy};
 use seedbed_plan::Plan;
 use seedbed_remote::ServerChange;
 use seedbed_sync::child_protocol::LoadedSet;
-use seedbed_sync::round::{RoundError as _, Unfit, prepare, set_name};
-use seedbed_sync::{FollowerEvent, RawSource, Recipe, Tree, Verdict, load};
+use seedbed_sync::round::{Unfit, prepare, set_name};
+use seedbed_sync::{FollowerEvent, RawSource, Recipe, TargetError, Tree, Verdict, load};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::{Input, count, plural};
@@ -233,7 +232,7 @@ impl<'a> Watcher<'a> {
         Ok(())
     }
 
-    fn failed(&mut self, error: ClientError, sources: &[Source]) -> RoundOutcome {
+    fn failed(&mut self, error: TargetError, sources: &[Source]) -> RoundOutcome {
         let is_refused = error.verdict() == Verdict::Bad;
         let failure = failure_in(error, sources);
         if is_refused {

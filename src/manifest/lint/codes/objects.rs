@@ -345,7 +345,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::PartlyApplied,
         "an apply that has ended halfway",
-        "LXD and Incus accept one change at a time, so an apply that fails leaves its earlier changes in place. The error lists what was done and what was not. Remove the cause, and run the same apply again: it continues with the rest.",
+        "LXD and Incus accept one change at a time, and a Seedbed cluster commits a large apply in parts. If such an apply fails, its earlier changes stay, and the error says how far it came. Remove the cause, and run the same apply again: it continues with the rest.",
     ).mandatory(),
     rule(
         Code::MemberStateUnknown,

@@ -1,0 +1,206 @@
+//! Why a call of a [`Target`](crate::target::Target) has failed, and whether anything was changed.
+
+use seedbed_api::ApiError;
+use seedbed_client::ClientError;
+use seedbed_model::{Code, Finding};
+
+use super::refusal;
+use super::tracker::Verdict;
+
+/// The error of a target.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct TargetError {
+    /// What has become of the request.
+    pub kind: TargetErrorKind,
+    /// One sentence, lower case, without a full stop. Never contains a secret.
+    pub message: String,
+    /// The errors of the manifests, or the progress of an unfinished apply.
+    pub findings: Vec<Finding>,
+}
+
+/// What has become of a failed request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TargetErrorKind {
+    /// The target has rejected the request. Nothing was changed.
+    Refused(Rejection),
+    /// The state has changed since the plan was made. Nothing was changed.
+    Stale,
+    /// Some changes were committed before the failure. The same request continues with the rest.
+    PartlyDone(Outage),
+    /// The target has failed or did not answer. A change may have been committed.
+    Unavailable(Outage),
+}
+
+/// Why a target has rejected a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rejection {
+    /// The request has errors.
+    Invalid,
+    /// The request is valid, but an object is protected, in use, or has another owner.
+    Conflict,
+    /// The client lacks a permission.
+    Denied,
+    /// Another apply waits for its confirmation.
+    Locked,
+    /// The target may accept the same request later.
+    TooEarly,
+}
+
+/// How a target has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outage {
+    /// The connection or the server has failed.
+    Failed,
+    /// No daemon listens on the socket; with a hint for the user.
+    NoDaemon(&'static str),
+    /// The state is unknown, or a member or a lock is missing.
+    NotReady,
+    /// The answer did not arrive in time.
+    TimedOut,
+}
+
+use TargetErrorKind::{PartlyDone, Refused, Stale, Unavailable};
+
+impl TargetError {
+    /// An error without findings.
+    pub fn new(kind: TargetErrorKind, message: impl Into<String>) -> Self {
+        Self { kind, message: message.into(), findings: Vec::new() }
+    }
+
+    /// The error of a request that has errors.
+    pub fn invalid(message: impl Into<String>) -> Self {
+        Self::new(Refused(Rejection::Invalid), message)
+    }
+
+    /// The error of a target whose state is unknown, or that lacks a member or a lock.
+    pub fn not_ready(message: impl Into<String>) -> Self {
+        Self::new(Unavailable(Outage::NotReady), message)
+    }
+
+    /// The error for findings that prevent a plan.
+    pub fn barred(findings: Vec<Finding>) -> Self {
+        Self { kind: Refused(rejection_of(&findings)), message: refusal::BARRED.to_owned(), findings }
+    }
+
+    /// The same error with findings.
+    #[must_use]
+    pub fn with_findings(self, findings: Vec<Finding>) -> Self {
+        Self { findings, ..self }
+    }
+
+    /// Whether a round gives its set up, or tries it again.
+    pub fn verdict(&self) -> Verdict {
+        match self.kind {
+            Refused(Rejection::Invalid | Rejection::Conflict) => Verdict::Bad,
+            Refused(Rejection::Denied | Rejection::Locked | Rejection::TooEarly) => Verdict::Later,
+            Stale | PartlyDone(_) | Unavailable(_) => Verdict::Later,
+        }
+    }
+}
+
+impl TargetErrorKind {
+    /// The same failure after some changes were committed.
+    #[must_use]
+    pub fn after_changes(self) -> Self {
+        match self {
+            Refused(_) | Stale => PartlyDone(Outage::Failed),
+            PartlyDone(outage) | Unavailable(outage) => PartlyDone(outage),
+        }
+    }
+}
+
+fn rejection_of(findings: &[Finding]) -> Rejection {
+    match refusal::is_conflict(findings) {
+        true => Rejection::Conflict,
+        false if awaits_removals(findings) => Rejection::TooEarly,
+        false => Rejection::Invalid,
+    }
+}
+
+/// Whether the only errors are objects that are being removed. They can be created again once they are gone.
+fn awaits_removals(findings: &[Finding]) -> bool {
+    let mut errors = findings.iter().filter(|finding| finding.is_error()).peekable();
+    errors.peek().is_some() && errors.all(|finding| finding.code == Code::BeingRemoved)
+}
+
+/// Classifies the answer of a server. This is the only place where a target's HTTP status is interpreted.
+impl From<ApiError> for TargetError {
+    fn from(ApiError { status, message, findings }: ApiError) -> Self {
+        let kind = match status {
+            400 if awaits_removals(&findings) => Refused(Rejection::TooEarly),
+            401 if findings.is_empty() => Refused(Rejection::TooEarly),
+            403 if findings.is_empty() => Refused(Rejection::Denied),
+            403 | 409 => Refused(Rejection::Conflict),
+            412 => Stale,
+            423 => Refused(Rejection::Locked),
+            429 => Refused(Rejection::TooEarly),
+            400..=499 => Refused(Rejection::Invalid),
+            503 | 504 => Unavailable(Outage::NotReady),
+            _ => Unavailable(Outage::Failed),
+        };
+        let is_partial = findings.iter().any(|finding| finding.code == Code::PartlyApplied);
+        Self { kind: if is_partial { kind.after_changes() } else { kind }, message, findings }
+    }
+}
+
+impl From<ClientError> for TargetError {
+    fn from(error: ClientError) -> Self {
+        match error {
+            ClientError::Api { status, message, findings } => ApiError { status, message, findings }.into(),
+            ClientError::NoDaemon { socket, cause, hint } => {
+                let message = format!("cannot reach the daemon at {}: {cause}", socket.display());
+                Self::new(Unavailable(Outage::NoDaemon(hint)), message)
+            }
+            ClientError::Timeout { .. } => Self::new(Unavailable(Outage::TimedOut), error.to_string()),
+            ClientError::Unreachable { .. }
+            | ClientError::WrongCertificate { .. }
+            | ClientError::Certificate { .. }
+            | ClientError::Protocol { .. } => Self::new(Unavailable(Outage::Failed), error.to_string()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn answer(status: u16, codes: &[Code]) -> TargetError {
+        ApiError::new(status, "no").with_findings(codes.iter().map(|code| code.error("no")).collect()).into()
+    }
+
+    #[test]
+    fn only_a_refusal_of_the_set_itself_is_final() {
+        for (status, codes, verdict) in [
+            (400, &[][..], Verdict::Bad),
+            (400, &[Code::BeingRemoved], Verdict::Later),
+            (400, &[Code::BeingRemoved, Code::UnknownKey], Verdict::Bad),
+            (403, &[], Verdict::Later),
+            (403, &[Code::MissingGrant], Verdict::Bad),
+            (409, &[], Verdict::Bad),
+            (412, &[], Verdict::Later),
+            (423, &[], Verdict::Later),
+            (429, &[], Verdict::Later),
+            (503, &[], Verdict::Later),
+        ] {
+            assert_eq!(answer(status, codes).verdict(), verdict, "{status} {codes:?}");
+        }
+    }
+
+    #[test]
+    fn an_apply_that_has_committed_a_part_is_partly_done_whatever_its_status() {
+        for status in [400, 403, 409, 412, 423, 500, 503] {
+            let error = answer(status, &[Code::PartlyApplied]);
+            assert!(matches!(error.kind, PartlyDone(_)), "{status}: {:?}", error.kind);
+            assert_eq!(error.verdict(), Verdict::Later, "{status}");
+        }
+    }
+
+    #[test]
+    fn a_barred_plan_has_the_same_error_on_both_sides_of_the_api() {
+        for code in [Code::OtherSource, Code::BeingRemoved, Code::UnknownKey] {
+            let findings = vec![code.error("no")];
+            assert_eq!(TargetError::barred(findings.clone()), refusal::barred(findings).into(), "{code}");
+        }
+    }
+}
