@@ -17,6 +17,7 @@ use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_kinds::tables::cron::Cron;
 use seedbed_model::{Config, Key, Object, Phase, Timestamp, read_bool};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
+use seedbed_service::blocking::block_in_place;
 use seedbed_service::error::store_failed;
 use seedbed_service::loop_context::LoopContext;
 use seedbed_service::server::ServerCore;
@@ -45,7 +46,8 @@ impl BackgroundLoop for ScheduledSnapshots {
     async fn round(&mut self) -> Result<NextRound, ApiError> {
         let server = &self.context.server;
         let now = server.replica.now().0 / MINUTE_MS;
-        for (object, config) in due(server, &(self.next.max(now - LATE_MAX_MINUTES)..=now))? {
+        let minutes = self.next.max(now - LATE_MAX_MINUTES)..=now;
+        for (object, config) in block_in_place(|| due(server, &minutes))? {
             if let Err(error) = take(server, &object, &config).await {
                 tracing::warn!(object = %object.key, error = error.message, "a scheduled snapshot has failed");
             }

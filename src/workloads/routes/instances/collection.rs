@@ -24,6 +24,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_model::{Key, ProjectName};
 use seedbed_service::access::caller::Caller;
+use seedbed_service::blocking::block_in_place;
 use seedbed_service::error::store_failed;
 use seedbed_service::peers::request_origin;
 use seedbed_service::server::ServerCore;
@@ -44,18 +45,20 @@ pub async fn list(all: &'static str, (State(server), Extension(caller), query): 
     }
     let has_state = recursion > 1;
     let containers = runtime::everywhere(&server, if has_state { Detail::State } else { Detail::Power }).await?;
-    let mut instances = server.replica.store().list(Instance::KIND).map_err(store_failed)?;
-    instances.retain(|instance| project.as_ref().is_none_or(|project| instance.key.project == *project));
-    let view = View::new(&server.replica)?;
-    let mut shown = Vec::with_capacity(instances.len());
-    for instance in &instances {
-        let known = containers.of(instance, member_of(instance));
-        let value = json!(view.show(instance, &known, has_state)?);
-        if filter.passes(&value) {
-            shown.push(if recursion == 0 { json!(path_of(all, &instance.key)) } else { value });
+    block_in_place(|| {
+        let mut instances = server.replica.store().list(Instance::KIND).map_err(store_failed)?;
+        instances.retain(|instance| project.as_ref().is_none_or(|project| instance.key.project == *project));
+        let view = View::new(&server.replica)?;
+        let mut shown = Vec::with_capacity(instances.len());
+        for instance in &instances {
+            let known = containers.of(instance, member_of(instance));
+            let value = json!(view.show(instance, &known, has_state)?);
+            if filter.passes(&value) {
+                shown.push(if recursion == 0 { json!(path_of(all, &instance.key)) } else { value });
+            }
         }
-    }
-    ApiResponse::of(&shown)
+        ApiResponse::of(&shown)
+    })
 }
 
 /// The project of the list; `None` for all of them.
