@@ -541,6 +541,23 @@ fn files_need_each_other_only_where_the_list_says_why() {
 }
 
 #[test]
+fn containers_are_built_on_volumes_and_volumes_on_pools() {
+    const LAYERS: [&str; 3] = ["storage", "volumes", "containers"];
+    let layer = |folder: &str| LAYERS.iter().position(|layer| *layer == folder);
+    let sources = sources("src/linux");
+    let layered = sources.iter().filter_map(|source| Some((source, layer(source.module().get(1)?)?)));
+    let mut directions = BTreeSet::new();
+    for (source, own) in layered {
+        for import in imports(source) {
+            let used = import.segments.iter().filter(|segment| *segment != "{").nth(1).and_then(|it| layer(it));
+            let used = used.filter(|used| import.segments[0] == "linux" && *used != own);
+            directions.extend(used.map(|used| (LAYERS[own], LAYERS[used])));
+        }
+    }
+    assert_eq!(Vec::from_iter(directions), [("containers", "volumes"), ("volumes", "storage")]);
+}
+
+#[test]
 fn circles_are_found_through_what_modules_pass_on() {
     let files = [
         Source::new("src/plan/lib.rs", "//! M.\nmod a;\nmod b;\npub use b::B;"),

@@ -54,9 +54,10 @@ pub async fn stop_containers(state_dir: &Path) -> Result<(), HostError> {
 pub fn host_with(state_dir: &Path, runner: Arc<dyn Runner>) -> Host {
     let kernel = Arc::<network::Kernel>::default();
     let drivers = Arc::new(volumes::Drivers::new(state_dir, Arc::clone(&runner)));
+    let users = Arc::new(containers::RunningContainers { state: state_dir.to_owned(), runner: Arc::clone(&runner) });
     Host {
         storage: Arc::new(storage::LinuxStorage::new(state_dir, Arc::clone(&runner))),
-        volumes: Arc::new(volumes::LinuxVolumes::new(state_dir, Arc::clone(&drivers))),
+        volumes: Arc::new(volumes::LinuxVolumes::new(state_dir, Arc::clone(&drivers), users)),
         metadata: Arc::new(volumes::LinuxMetadata::new(state_dir)),
         volume_peers: Arc::new(NoSource),
         images: Arc::new(images::LinuxImages::new(state_dir)),

@@ -50,8 +50,7 @@ use seedbed_host::{
 };
 use seedbed_model::ReasonCode;
 
-pub use pause::Pause;
-pub use record::user_of;
+pub use pause::RunningContainers;
 
 /// The containers of this machine.
 pub struct LinuxContainers {

@@ -1,22 +1,43 @@
 //! Freezes a container while its files are copied. To the instance's own loop it runs on, so that nobody thaws it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::cgroups::Cgroups;
 use super::power;
-use super::record::Folder;
+use super::record::{self, Folder};
 use crate::Runner;
 use crate::files::gone;
 use crate::process::Process;
-use seedbed_host::HostError;
+use crate::volumes::{Paused, VolumeUsers};
+use seedbed_host::{HostError, HostFuture, VolumeId};
 use seedbed_model::ReasonCode;
 
 /// The file with the daemon that has paused the container. After that daemon's end, the container counts as frozen.
 const PAUSED_BY: &str = "paused.json";
 
+/// The running containers, as volumes see them.
+pub struct RunningContainers {
+    /// The state directory.
+    pub state: PathBuf,
+    /// Runs the tools that freeze and thaw.
+    pub runner: Arc<dyn Runner>,
+}
+
+impl VolumeUsers for RunningContainers {
+    fn user_of(&self, volume: &VolumeId) -> Option<String> {
+        record::users_of(&self.state, volume).next()
+    }
+
+    fn pause<'a>(&'a self, container: &'a str) -> HostFuture<'a, Option<Box<dyn Paused>>> {
+        Box::pin(async move {
+            Ok(Pause::begin(&self.state, container, &self.runner).await?.map(|pause| Box::new(pause) as _))
+        })
+    }
+}
+
 /// A container that is frozen until this is ended or dropped.
-pub struct Pause {
+struct Pause {
     /// `None` once it has ended.
     folder: Option<Folder>,
     runner: Arc<dyn Runner>,
@@ -44,7 +65,7 @@ async fn thaw(runner: &dyn Runner, folder: &Folder) -> Result<(), HostError> {
 
 impl Pause {
     /// Freezes a container; `None` when it is stopped or frozen already.
-    pub async fn begin(state: &Path, name: &str, runner: &Arc<dyn Runner>) -> Result<Option<Self>, HostError> {
+    async fn begin(state: &Path, name: &str, runner: &Arc<dyn Runner>) -> Result<Option<Self>, HostError> {
         let folder = Folder::of(state, name)?;
         if is_frozen(&folder) != Some(false) {
             return Ok(None);
@@ -57,11 +78,7 @@ impl Pause {
         Ok(Some(pause))
     }
 
-    /// Thaws the container.
-    ///
-    /// # Errors
-    /// Also when it did not stay frozen, because somebody has stopped or restarted it.
-    pub async fn end(mut self) -> Result<(), HostError> {
+    async fn finish(mut self) -> Result<(), HostError> {
         let Some(folder) = self.folder.clone() else { return Ok(()) };
         let was_frozen = is_frozen(&folder) == Some(true);
         let thawed = thaw(self.runner.as_ref(), &folder).await;
@@ -71,6 +88,12 @@ impl Pause {
         }
         let doing = format!("copy the files of the container `{}`", folder.name);
         Err(HostError::transient(doing, ReasonCode::SourceRuns, "it was stopped or restarted meanwhile"))
+    }
+}
+
+impl Paused for Pause {
+    fn end(self: Box<Self>) -> HostFuture<'static, ()> {
+        Box::pin(self.finish())
     }
 }
 

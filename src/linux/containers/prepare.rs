@@ -13,7 +13,7 @@ use super::config::{self, HOOK, SECCOMP, SECCOMP_FILE, Surroundings};
 use super::devices::{MountSource, PreparedDisk, device_rules, wanted_nodes};
 use super::engine::{self, has_apparmor, has_seccomp};
 use super::record::{self, Folder, Running};
-use super::{LinuxContainers, lxcfs, user_of};
+use super::{LinuxContainers, lxcfs};
 use crate::{Runner, ToolCommand, scoped_open, volumes};
 use seedbed_host::{Cpus, DesiredContainer, Device, Disk, DiskSource, HostError, IdMap, IdRange, Nic, VolumeId};
 use seedbed_model::ReasonCode;
@@ -109,7 +109,7 @@ impl LinuxContainers {
         let owners = volumes::shifted(&self.state, id).or((known == Some(false)).then_some(IdRange::MACHINE));
         if known != Some(true)
             && owners.is_some_and(|ids| ids != desired.ids)
-            && let Some(other) = user_of(&self.state, id)
+            && let Some(other) = record::users_of(&self.state, id).next()
         {
             let cause =
                 format!("the container `{other}` runs with the volume `{id}`, which can belong to one of them only");

@@ -95,11 +95,6 @@ pub fn all(state: &Path) -> Result<Vec<Folder>, HostError> {
     Ok(found)
 }
 
-/// A running container that uses a volume.
-pub fn user_of(state: &Path, volume: &VolumeId) -> Option<String> {
-    users_of(state, volume).next()
-}
-
 /// All running containers that use a volume.
 pub fn users_of(state: &Path, volume: &VolumeId) -> impl Iterator<Item = String> {
     let uses = |folder: &Folder| folder.running().is_some() && folder.started().is_some_and(|it| it.has_volume(volume));

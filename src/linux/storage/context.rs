@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::files::{make_directory, remove_empty, sync_names};
+use super::mark::is_marked;
 use super::record::{Marker, PoolRecord};
 use crate::background::in_background;
 use crate::mounts::{self, mount_points};
-use crate::volumes::is_marked;
 use crate::{Doing, Runner, ToolCommand};
 use seedbed_host::{DesiredPool, Fingerprint, HostError, PoolUsage, StepContext};
 use seedbed_model::{ByteSize, ReasonCode};

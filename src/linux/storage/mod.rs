@@ -7,6 +7,7 @@ mod dir;
 mod files;
 mod lookup;
 mod lvm;
+pub mod mark;
 mod record;
 mod volume_group;
 mod watch;

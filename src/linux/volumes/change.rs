@@ -2,10 +2,9 @@
 
 use super::VolumeContext;
 use super::drivers::sync_parent;
-use super::mark::Mark;
 use super::place::SlotRole;
 use crate::Doing;
-use crate::containers::user_of;
+use crate::storage::mark::Mark;
 use seedbed_host::{HostError, VolumeStep};
 use seedbed_model::ReasonCode;
 
@@ -51,7 +50,7 @@ pub async fn resize(site: &VolumeContext<'_>) -> Result<(), HostError> {
     if site.driver.resize(&volume, size).await? {
         return site.driver.save_mark(&volume, Mark { size, ..mark }).await;
     }
-    if let Some(name) = user_of(site.state, &volume.id) {
+    if let Some(name) = site.users.user_of(&volume.id) {
         let cause = format!("a logical volume shrinks only while no container runs with it, and `{name}` does");
         return Err(HostError::permanent(doing, ReasonCode::VolumeInUse, cause)
             .hinting("stop the container, or set `size` back"));

@@ -1,21 +1,21 @@
 //! A volume as an archive, which a thread writes while it is read.
 
 use std::io::{self, BufWriter, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
 use super::drivers::Driver;
-use super::mark::{Mark, Owners};
 use super::pack::Packer;
 use super::pipe::{CHUNK_BYTES, PipeWriter, pipe};
 use super::place::{VolumePaths, VolumeSlot, files};
 use super::step::StepGuard;
 use super::still::Still;
+use super::users::VolumeUsers;
 use crate::background::in_background;
-use crate::containers::user_of;
 use crate::io_failure;
+use crate::storage::mark::{Mark, Owners};
 use seedbed_host::Held;
 use seedbed_host::archive::{ArchiveEntry, EntryKind, Section, Writer};
 use seedbed_host::transfer::VolumeExport;
@@ -39,13 +39,16 @@ pub enum ExportMode {
 
 /// Begins to write the stream. `held` keeps the volume and its snapshots where they are until it is written.
 pub async fn export(
-    (state, driver): (&Path, Arc<Driver>),
+    state: &Path,
+    users: Arc<dyn VolumeUsers>,
+    driver: Arc<Driver>,
     desired: &DesiredVolume,
-    (export, mode): (VolumeExport, ExportMode),
+    export: VolumeExport,
+    mode: ExportMode,
     held: Held,
 ) -> Result<ByteStream, HostError> {
     let place = VolumePaths::of(state, &desired.id)?;
-    let job = Export { state: state.to_owned(), id: desired.id.clone(), root: place.main(), place, export };
+    let job = Export { users, id: desired.id.clone(), root: place.main(), place, export };
     // Once the stream has begun, another member only learns that it broke off.
     for section in job.export.sections.iter().chain([&Section::volume("")]) {
         let slot = job.slot(section)?;
@@ -70,7 +73,7 @@ pub async fn export(
 }
 
 struct Export {
-    state: PathBuf,
+    users: Arc<dyn VolumeUsers>,
     id: VolumeId,
     place: VolumePaths,
     /// Where the volume itself is read.
@@ -94,7 +97,7 @@ impl Export {
             driver.open(&self.place.snapshot(name)?).await?;
         }
         let still = match mode == ExportMode::Still && names.len() < self.export.sections.len() {
-            true => Still::begin(&self.state, driver, self.root, guard).await?,
+            true => Still::begin(self.users.as_ref(), driver, self.root, guard).await?,
             false => Still::of(self.root),
         };
         self.root = still.slot().clone();
@@ -163,7 +166,7 @@ impl Export {
     }
 
     fn must_be_unused(&self) -> Result<(), HostError> {
-        let user = self.export.must_be_unused.then(|| user_of(&self.state, &self.id)).flatten();
+        let user = self.export.must_be_unused.then(|| self.users.user_of(&self.id)).flatten();
         let Some(name) = user else { return Ok(()) };
         let cause = format!("`{name}` runs, and would write while its files are copied one by one");
         Err(HostError::permanent(self.doing(), ReasonCode::SourceRuns, cause)

@@ -6,13 +6,13 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use super::make::{close, make_snapshots, must_be_free};
-use super::mark::Mark;
 use super::pipe::pipe;
 use super::place::{VolumeSlot, files};
 use super::{VolumeContext, change};
 use crate::Doing;
 use crate::background::{TaskContext, in_background};
 use crate::images::{TreeWriter, belongs};
+use crate::storage::mark::Mark;
 use seedbed_host::archive::{self, ArchiveEntry, BackupOwners, EntryKind, Layout};
 use seedbed_host::transfer::{StreamFormat, VolumeImport, bad_archive};
 use seedbed_host::{ByteStream, HostError, MetadataFile, VolumeKind};

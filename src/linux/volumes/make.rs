@@ -5,13 +5,13 @@ use std::path::Path;
 
 use super::VolumeContext;
 use super::drivers::sync_parent;
-use super::mark::Mark;
 use super::place::{VolumePaths, VolumeSlot, files};
 use super::step::StepGuard;
 use super::still::Still;
 use crate::Doing;
 use crate::images::{Unpack, unpack};
 use crate::storage::make_directory;
+use crate::storage::mark::Mark;
 use seedbed_host::{Fingerprint, HostError, VolumeId, VolumeKind, VolumeSource, VolumeStep};
 
 /// Makes a volume. Its files are on the disk before its name is, because a move deletes what they were copied from.
@@ -100,7 +100,7 @@ async fn stage_copy(
     }
     let mark = driver.read_mark(&from).await?;
     let is_atomic = of.pool == site.desired.id.pool && driver.abilities().is_copy_on_write;
-    let still = if is_atomic { Still::of(from) } else { Still::begin(site.state, &driver, from, &guard).await? };
+    let still = if is_atomic { Still::of(from) } else { Still::begin(site.users, &driver, from, &guard).await? };
     let copied = site.driver.copy(still.slot(), &site.place.staging(), site.desired.size, guard.context).await;
     let ended = still.end(&driver, &guard).await;
     driver.close_snapshots(&other).await?;

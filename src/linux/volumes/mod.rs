@@ -7,7 +7,6 @@ mod drivers;
 mod export;
 mod import;
 mod make;
-mod mark;
 mod metadata;
 mod ownership;
 mod pack;
@@ -17,15 +16,15 @@ mod rebuild;
 mod snapshots;
 mod step;
 mod still;
+mod users;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::containers::user_of;
+use crate::storage::mark::Mark;
 use crate::{Runner as _, ToolCommand, Tools};
 use drivers::Driver;
 use export::ExportMode;
-use mark::Mark;
 use place::{VolumePaths, VolumeSlot};
 use seedbed_host::Locks;
 use seedbed_host::transfer::{StreamFormat, VolumeExport, VolumeImport};
@@ -38,10 +37,10 @@ use step::StepGuard;
 use seedbed_model::ReasonCode;
 
 pub use drivers::Drivers;
-pub use mark::is_marked;
 pub use metadata::LinuxMetadata;
 pub use ownership::{give, shifted};
 pub use place::files_of;
+pub use users::{Paused, VolumeUsers};
 
 /// A plan waits for this.
 const MEASURE_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(3);
@@ -50,6 +49,7 @@ const MEASURE_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(3);
 pub struct LinuxVolumes {
     state: PathBuf,
     drivers: Arc<Drivers>,
+    users: Arc<dyn VolumeUsers>,
     locks: Locks,
 }
 
@@ -57,6 +57,7 @@ pub struct LinuxVolumes {
 struct VolumeContext<'a> {
     state: &'a Path,
     drivers: &'a Drivers,
+    users: &'a dyn VolumeUsers,
     locks: &'a Locks,
     desired: &'a DesiredVolume,
     driver: Arc<Driver>,
@@ -66,8 +67,8 @@ struct VolumeContext<'a> {
 
 impl LinuxVolumes {
     /// The volumes of the pools below `state_dir`.
-    pub fn new(state_dir: &Path, drivers: Arc<Drivers>) -> Self {
-        Self { state: state_dir.to_owned(), drivers, locks: Locks::default() }
+    pub fn new(state_dir: &Path, drivers: Arc<Drivers>, users: Arc<dyn VolumeUsers>) -> Self {
+        Self { state: state_dir.to_owned(), drivers, users, locks: Locks::default() }
     }
 
     async fn site<'a>(
@@ -80,6 +81,7 @@ impl LinuxVolumes {
         Ok(VolumeContext {
             state: &self.state,
             drivers: &self.drivers,
+            users: self.users.as_ref(),
             locks: &self.locks,
             desired,
             driver,
@@ -143,7 +145,7 @@ impl LinuxVolumes {
     ) -> Result<ByteStream, HostError> {
         let driver = self.drivers.of(&volume.id.pool)?;
         let held = self.locks.hold(&volume.id.to_string()).await;
-        export::export((&self.state, driver), volume, (export, mode), held).await
+        export::export(&self.state, Arc::clone(&self.users), driver, volume, export, mode, held).await
     }
 }
 
@@ -187,7 +189,7 @@ impl<'a> VolumeContext<'a> {
             VolumeStep::Rename { from } => VolumeId { name: from.clone(), ..self.desired.id.clone() },
             _ => return Ok(()),
         };
-        match user_of(self.state, &id) {
+        match self.users.user_of(&id) {
             None => Ok(()),
             Some(name) => {
                 let cause = format!("the container `{name}` runs with it");

@@ -6,10 +6,10 @@ use std::path::Path;
 
 use rustix::fs::{Gid, Mode, Uid, XattrFlags, lgetxattr, lgetxattr_query, lsetxattr};
 
-use super::mark::{Mark, Owners};
 use super::place::{VolumePaths, files};
 use crate::background::{TaskContext, in_background};
 use crate::bind_mount::BindMount;
+use crate::storage::mark::{Mark, Owners};
 use crate::{Doing, namespaces};
 use seedbed_host::{HostError, IdRange, StepContext, VolumeId};
 use seedbed_model::ReasonCode;

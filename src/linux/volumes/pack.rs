@@ -13,9 +13,9 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{FileType, Mode, OFlags, SeekFrom, fgetxattr, flistxattr, openat2, readlinkat, seek};
 use rustix::io::Errno;
 
-use super::mark::Owners;
 use super::ownership::{CAPABILITY, map_acl_ids, rights_for};
 use crate::images::{below, is_usual_device};
+use crate::storage::mark::Owners;
 use crate::{Doing, io_failure};
 use seedbed_host::archive::{ArchiveEntry, EntryKind, PARTS_MAX, Writer, is_taken_along, shown};
 use seedbed_host::{HostError, IdRange};

@@ -2,7 +2,7 @@
 
 use super::VolumeContext;
 use super::make::stage_image;
-use super::mark::Mark;
+use crate::storage::mark::Mark;
 use seedbed_host::{Fingerprint, HostError, VolumeStep};
 use seedbed_model::Revision;
 

@@ -2,7 +2,7 @@
 
 use super::VolumeContext;
 use super::make::make_snapshots;
-use super::mark::Mark;
+use crate::storage::mark::Mark;
 use seedbed_host::{HostError, VolumeStep};
 use seedbed_model::{ReasonCode, Revision};
 

@@ -1,17 +1,15 @@
 //! The files of a volume at one moment, while a container may run with it.
 
-use std::path::Path;
-
 use super::drivers::Driver;
 use super::place::{SlotRole, VolumeSlot};
 use super::step::StepGuard;
-use crate::containers::{Pause, user_of};
+use super::users::{Paused, VolumeUsers};
 use seedbed_host::{HostError, VolumeKind};
 
 /// A slot that does not change while it is read.
 pub struct Still {
     slot: VolumeSlot,
-    pause: Option<Pause>,
+    pause: Option<Box<dyn Paused>>,
 }
 
 impl Still {
@@ -22,15 +20,15 @@ impl Still {
 
     /// Clones the root of a running container where that takes no time, and freezes the container elsewhere.
     pub async fn begin(
-        state: &Path,
+        users: &dyn VolumeUsers,
         driver: &Driver,
         slot: VolumeSlot,
         guard: &StepGuard<'_>,
     ) -> Result<Self, HostError> {
         let is_root = slot.id.kind == VolumeKind::Container && slot.role == SlotRole::Volume;
-        let Some(container) = user_of(state, &slot.id).filter(|_| is_root) else { return Ok(Self::of(slot)) };
+        let Some(container) = users.user_of(&slot.id).filter(|_| is_root) else { return Ok(Self::of(slot)) };
         if !driver.abilities().is_copy_on_write {
-            return Ok(Self { slot, pause: Pause::begin(state, &container, driver.runner()).await? });
+            return Ok(Self { slot, pause: users.pause(&container).await? });
         }
         driver.remove(&slot.staging(), guard).await?;
         driver.copy(&slot, &slot.staging(), None, guard.context).await?;

@@ -1,14 +1,14 @@
-//! What is noted at a volume itself, where no container can read or write it: whom it was made for. It goes wherever the volume
-//! goes.
+//! The mark of a volume: an extended attribute that names the object it was made for. Containers can neither read nor
+//! write it, and it moves with the volume.
 
 use std::path::Path;
 
 use rustix::fs::{XattrFlags, lgetxattr, lsetxattr};
 use serde::{Deserialize, Serialize};
 
+use super::files::sync_names;
 use crate::Doing;
 use crate::background::in_background;
-use crate::storage::sync_names;
 use seedbed_host::{HostError, IdRange, StepContext};
 use seedbed_model::Revision;
 

@@ -1,0 +1,18 @@
+//! What volumes need from the containers that use them. Containers are built on volumes, so they implement it.
+
+use seedbed_host::{HostFuture, VolumeId};
+
+/// The running containers of this machine.
+pub trait VolumeUsers: Send + Sync {
+    /// A running container that uses the volume.
+    fn user_of(&self, volume: &VolumeId) -> Option<String>;
+
+    /// Freezes a container; `None` when it is stopped or frozen already.
+    fn pause<'a>(&'a self, container: &'a str) -> HostFuture<'a, Option<Box<dyn Paused>>>;
+}
+
+/// A container that stays frozen until this is ended or dropped.
+pub trait Paused: Send + Sync {
+    /// Thaws the container. Fails if it did not stay frozen, because somebody has stopped or restarted it.
+    fn end(self: Box<Self>) -> HostFuture<'static, ()>;
+}
