@@ -8,7 +8,7 @@
 //! # The crates
 //!
 //! Each folder of `src` is a crate of the workspace, named `seedbed-FOLDER`. It uses only crates that stand above it in this
-//! table. The crate `seedbed` has no code of its own: `public.rs` offers the items of the others under stable paths.
+//! table. The exception is `public`, the facade of the crate `seedbed`: it offers items of the others under stable paths.
 //!
 //! | crate | what it is |
 //! |---|---|
@@ -110,8 +110,8 @@
 //! Whoever builds on this crate adds kinds with [`kinds::add`]. What the cluster writes for itself is no kind, and
 //! stands in [`kinds::records`].
 
-#[macro_use]
-mod old_names;
 mod public;
 
-pub use public::*;
+pub use public::{
+    api, cli, client, daemon, host, http, kinds, manifest, model, plan, reconcile, service, status, store, ui, watch,
+};

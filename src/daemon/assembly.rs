@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use crate::loops;
 use crate::options::{DaemonOptions, HostChoice};
 use seedbed_fake::FakeHost;
-use seedbed_host::{ClusterClock, Host};
+use seedbed_host::{ClusterClock, ClusterServices, Host};
 use seedbed_http::connection::limits::ConnectionLimits;
 use seedbed_http::{Frontend, Ports};
 use seedbed_linux::{self as linux, SystemClock, limits};
@@ -16,9 +16,10 @@ use seedbed_membership::error::DaemonError;
 use seedbed_membership::state::Membership;
 use seedbed_membership::state_dir::StateDir;
 use seedbed_membership::{HttpsTransport, PeerRuntime, StoreOpener, machine, startup};
+use seedbed_service::peers::volumes::MemberVolumes;
 use seedbed_service::{Events, Operations, Peers, Replica, ServerCore, Trust};
 use seedbed_sources::{Loader, UserError};
-use seedbed_workloads::{ImageQueue, Workloads};
+use seedbed_workloads::{ImageQueue, OtherMembers, Workloads};
 
 /// The states of a member's features.
 pub struct Assembly {
@@ -43,7 +44,8 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
     let image_queue = Arc::new(ImageQueue::new(Arc::clone(&replica)));
     let (events, ports) = (Arc::new(Events::default()), Arc::new(Ports::default()));
     let server = Arc::new(ServerCore {
-        host: seedbed_workloads::in_cluster(host, &replica, &peers, Arc::clone(&image_queue)),
+        host,
+        cluster: cluster_services(&replica, &peers, Arc::clone(&image_queue)),
         replica,
         joining: watch::Sender::new(None),
         undecided: watch::Sender::new(None),
@@ -78,6 +80,15 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
     let router = seedbed_http::router(&frontend, routes(&membership, &workloads));
     ports.serve(&frontend, router.clone());
     Ok(Assembly { membership, workloads, frontend, router })
+}
+
+fn cluster_services(replica: &Arc<Replica>, peers: &Arc<Peers>, image_queue: Arc<ImageQueue>) -> ClusterServices {
+    ClusterServices {
+        volume_peers: Arc::new(MemberVolumes { replica: Arc::clone(replica), peers: Arc::clone(peers) }),
+        image_source: Arc::new(OtherMembers { replica: Arc::clone(replica), peers: Arc::clone(peers) }),
+        image_catalog: image_queue,
+        forgotten_snapshots: Arc::clone(replica) as _,
+    }
 }
 
 fn routes(membership: &Arc<Membership>, workloads: &Arc<Workloads>) -> Router {

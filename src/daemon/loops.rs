@@ -19,8 +19,8 @@ pub fn of_features(workloads: Arc<Workloads>, loader: Arc<Loader>) -> StartLoops
         let (server, store) = (&context.server, || context.node.store.clone());
         let mut driver = LoopDriver::new(store().leadership(), server.replica.loops.clone());
         let activity = Activity { tally: server.tally.clone(), under_way: server.steps.clone() };
-        let (clock, host) = (|| Arc::clone(&server.replica.clock) as Arc<dyn Clock>, server.host.clone());
-        driver.start_controller(|stop| run_member(store(), host, clock(), me, Box::new(SystemRng), activity, stop));
+        let (clock, services) = (|| Arc::clone(&server.replica.clock) as Arc<dyn Clock>, server.services());
+        driver.start_controller(|stop| run_member(store(), services, clock(), me, Box::new(SystemRng), activity, stop));
         driver.start_controller(|stop| run_leader(store(), clock(), Box::new(SystemRng), stop));
         seedbed_membership::start_loops(membership, context, &mut driver);
         driver.start(ChangeEvents::new(context.clone()));

@@ -1,5 +1,7 @@
 //! Containers in memory, with the same states as real ones.
 
+mod calls;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,11 +12,9 @@ use tokio::sync::Notify;
 use super::Faults;
 use super::files::FakeFiles;
 use super::persisted::Persisted;
-use super::programs::{self, ProgramContext};
 use seedbed_host::{
-    ContainerEntry, ContainerLog, ContainerMedium, ContainerState, ContainerStep, Containers, DesiredContainer,
-    Disturbance, Ending, Engine, ExecRequest, Execution, FoundFile, HostError, HostFuture, IdRange, Link, Mac,
-    MemoryUse, NewFile, ObservedContainer, Power, TerminalSize,
+    ContainerMedium, ContainerSettings, ContainerState, ContainerStep, DesiredContainer, Ending, HostError, IdRange,
+    Link, Mac, MemoryUse, ObservedContainer, Power,
 };
 use seedbed_model::ReasonCode;
 
@@ -37,6 +37,9 @@ struct FakeContainer {
     ended: Option<Ending>,
     files: FakeFiles,
     console: String,
+    /// `None` for a container of an earlier release.
+    #[serde(default)]
+    settings: Option<ContainerSettings>,
 }
 
 impl FakeContainers {
@@ -75,13 +78,15 @@ impl FakeContainers {
     fn observe_now(&self, desired: &DesiredContainer) -> Result<Option<ObservedContainer>, HostError> {
         self.faults.check("containers.look", &desired.name)?;
         Ok(self.containers.get().get(&desired.name).map(|container| {
-            let desired = &desired.with_ids_of(Some(&container.created_from));
+            let (settings, desired) = (&desired.settings, &as_recorded(desired, Some(container)));
+            let has_settings =
+                container.power == Power::Stopped || container.settings.as_ref().is_none_or(|it| it == settings);
             let needs = container.started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
             ObservedContainer {
                 medium: container.medium(desired),
                 root: Some(container.created_from.root.clone()),
                 power: container.power,
-                is_configured: container.created_from == *desired,
+                is_configured: container.created_from == *desired && has_settings,
                 is_limited: container.started.as_ref().is_none_or(|started| started.limits == desired.limits),
                 has_devices: container.started.as_ref().is_none_or(|started| started.devices == desired.devices),
                 needs_restart: needs.into_iter().map(str::to_owned).collect(),
@@ -97,8 +102,8 @@ impl FakeContainers {
             if let Some(container) = there {
                 container.medium(desired).refuse(&doing)?;
             }
-            let desired = &desired.with_ids_of(there.map(|container| &container.created_from));
-            match step {
+            let (settings, desired) = (&desired.settings, &as_recorded(desired, there));
+            let done = match step {
                 ContainerStep::Configure => configure(all, desired, &doing),
                 ContainerStep::Remove if all.get(&desired.name).is_some_and(|it| it.power != Power::Stopped) => {
                     Err(HostError::permanent(doing, ReasonCode::StillRunning, "it runs").hinting("stop it first"))
@@ -112,7 +117,12 @@ impl FakeContainers {
                     None if matches!(step, ContainerStep::Stop { .. } | ContainerStep::Kill) => Ok(()),
                     None => Err(HostError::transient(doing, ReasonCode::OutOfOrder, "it is not configured")),
                 },
+            };
+            let sets_them = done.is_ok() && matches!(step, ContainerStep::Configure | ContainerStep::Start);
+            if let Some(container) = all.get_mut(&desired.name).filter(|_| sets_them) {
+                container.settings = Some(settings.clone());
             }
+            done
         })
     }
 
@@ -143,6 +153,12 @@ impl FakeContainers {
     }
 }
 
+/// `desired` in the form of the recorded state: with the ids that it has already, and without its settings.
+fn as_recorded(desired: &DesiredContainer, existing: Option<&FakeContainer>) -> DesiredContainer {
+    let with_ids = desired.with_ids_of(existing.map(|container| &container.created_from));
+    DesiredContainer { settings: ContainerSettings::default(), ..with_ids }
+}
+
 fn configure(
     all: &mut BTreeMap<String, FakeContainer>,
     desired: &DesiredContainer,
@@ -164,6 +180,7 @@ fn configure(
         ended: None,
         files: FakeFiles::default(),
         console: String::new(),
+        settings: None,
     };
     all.entry(desired.name.clone()).or_insert_with(new).created_from = created_from.clone();
     Ok(())
@@ -237,127 +254,6 @@ impl FakeContainer {
             memory: MemoryUse { used: 1 << 20, peak: 1 << 20, swap: 0 },
             links: nics.chain([link("lo", "loopback", None)]).collect(),
         }
-    }
-}
-
-/// The name of a step in [`FakeHost::fail`](super::FakeHost::fail): `containers.start`.
-fn operation(step: &ContainerStep) -> &'static str {
-    match step {
-        ContainerStep::Configure => "configure",
-        ContainerStep::Limit => "limit",
-        ContainerStep::Plug => "plug",
-        ContainerStep::Start => "start",
-        ContainerStep::Stop { .. } => "stop",
-        ContainerStep::Kill => "kill",
-        ContainerStep::Freeze => "freeze",
-        ContainerStep::Unfreeze => "unfreeze",
-        ContainerStep::Remove => "remove",
-    }
-}
-
-impl Containers for FakeContainers {
-    fn engine(&self) -> HostFuture<'_, Engine> {
-        let engine = Engine { version: "fake".to_owned(), missing: None, ids: Some(IDS) };
-        Box::pin(async { self.faults.check("containers.engine", Faults::ANY).map(|()| engine) })
-    }
-
-    fn list(&self) -> HostFuture<'_, Vec<ContainerEntry>> {
-        Box::pin(async {
-            self.faults.check("containers.list", Faults::ANY)?;
-            let entry = |(name, container): (&String, &FakeContainer)| ContainerEntry {
-                name: name.clone(),
-                uid: Some(container.created_from.uid),
-                power: container.power,
-            };
-            Ok(self.containers.get().iter().map(entry).collect())
-        })
-    }
-
-    fn observe<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
-        Box::pin(async { self.observe_now(container) })
-    }
-
-    fn act<'a>(&'a self, container: &'a DesiredContainer, step: &'a ContainerStep) -> HostFuture<'a, ()> {
-        Box::pin(async {
-            self.faults.meet(&format!("containers.{}", operation(step)), &container.name).await?;
-            self.act_now(container, step)
-        })
-    }
-
-    fn users_of(&self, volume: &seedbed_host::VolumeId) -> Vec<String> {
-        let uses = |it: &FakeContainer| it.power != Power::Stopped && it.started.iter().any(|it| it.has_volume(volume));
-        self.containers.get().iter().filter(|(_, container)| uses(container)).map(|(name, _)| name.clone()).collect()
-    }
-
-    fn state<'a>(&'a self, name: &'a str) -> HostFuture<'a, ContainerState> {
-        Box::pin(async {
-            self.faults.check("containers.state", name)?;
-            Ok(self.containers.get().get(name).map(FakeContainer::state).unwrap_or_default())
-        })
-    }
-
-    fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution> {
-        Box::pin(async {
-            let FakeContainer { created_from, .. } = self.running("exec", name)?;
-            let (hostname, mut environment) = (created_from.hostname, created_from.environment);
-            environment.extend(program.environment.clone());
-            Ok(programs::run(program, ProgramContext { hostname, environment }))
-        })
-    }
-
-    fn console<'a>(&'a self, name: &'a str, size: TerminalSize) -> HostFuture<'a, Execution> {
-        Box::pin(async move {
-            let FakeContainer { created_from, .. } = self.running("console", name)?;
-            let echo = ExecRequest { command: vec!["cat".to_owned()], terminal: Some(size), ..ExecRequest::default() };
-            Ok(programs::run(&echo, ProgramContext { hostname: created_from.hostname, environment: BTreeMap::new() }))
-        })
-    }
-
-    fn log<'a>(&'a self, name: &'a str, log: ContainerLog) -> HostFuture<'a, Vec<u8>> {
-        Box::pin(async move {
-            self.faults.check("containers.log", name)?;
-            let containers = self.containers.get();
-            let text = containers.get(name).filter(|_| log == ContainerLog::Console).map(|it| it.console.clone());
-            Ok(text.unwrap_or_default().into_bytes())
-        })
-    }
-
-    fn clear_log<'a>(&'a self, name: &'a str, log: ContainerLog) -> HostFuture<'a, ()> {
-        Box::pin(async move {
-            self.containers.change(&[name.to_owned()], |all| {
-                if let Some(container) = all.get_mut(name).filter(|_| log == ContainerLog::Console) {
-                    container.console.clear();
-                }
-                Ok(())
-            })
-        })
-    }
-
-    fn read_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, FoundFile> {
-        Box::pin(async move { self.with_files("read", (name, path), |files| files.read(path)) })
-    }
-
-    fn write_file<'a>(&'a self, name: &'a str, path: &'a str, file: NewFile) -> HostFuture<'a, ()> {
-        Box::pin(async move {
-            let file = super::files::collected(file).await?;
-            self.with_files("write", (name, path), |files| files.write(path, file))
-        })
-    }
-
-    fn delete_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, ()> {
-        Box::pin(async move { self.with_files("delete", (name, path), |files| files.remove(path)) })
-    }
-
-    fn disturbed(&self) -> Disturbance<'_> {
-        Box::pin(self.disturbance.notified())
-    }
-
-    fn has_booted(&self) -> bool {
-        self.has_booted.load(Ordering::Relaxed)
-    }
-
-    fn finish_boot(&self) {
-        self.has_booted.store(false, Ordering::Relaxed);
     }
 }
 

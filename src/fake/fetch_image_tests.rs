@@ -7,8 +7,8 @@ use tokio::io::AsyncReadExt as _;
 
 use crate::{FakeHost, FakeImages};
 use seedbed_host::{
-    ByteStream, ExpectedImage, Fingerprint, Host, HostFuture, ImageFiles, ImageMetadata, ImagePart, ImageSource,
-    Images, StepContext, fetch_image,
+    ByteStream, ExpectedImage, Fingerprint, HostFuture, ImageFiles, ImageMetadata, ImagePart, ImageSource, Images,
+    MemberServices, StepContext, fetch_image,
 };
 
 fn says(text: &str) -> ImageMetadata {
@@ -39,12 +39,13 @@ impl ImageSource for Broken {
 }
 
 /// An image on another machine, and a machine that gets it from there.
-fn machines(full: u32) -> (Fingerprint, Host, Arc<Broken>) {
+fn machines(full: u32) -> (Fingerprint, MemberServices, Arc<Broken>) {
     let images = FakeHost::new().images;
     let image = images.add(says("a test "));
     let source = Arc::new(Broken { images, asked: AtomicU32::new(0), full });
-    let host = Host { image_source: Arc::clone(&source) as _, ..FakeHost::new().host() };
-    (image, host, source)
+    let mut member = FakeHost::new().member();
+    member.cluster.image_source = Arc::clone(&source) as _;
+    (image, member, source)
 }
 
 fn only(image: &Fingerprint) -> ExpectedImage {
@@ -53,31 +54,31 @@ fn only(image: &Fingerprint) -> ExpectedImage {
 
 #[tokio::test]
 async fn an_image_comes_once_however_often_its_stream_breaks_and_however_many_need_it() {
-    let (image, host, source) = machines(u32::MAX);
+    let (image, member, source) = machines(u32::MAX);
     let (expected, context) = (only(&image), StepContext::detached());
-    let fetch = || fetch_image(&host, &expected, &context);
+    let fetch = || fetch_image(&member, &expected, &context);
     let (one, other) = tokio::join!(fetch(), fetch());
     let files = one.expect("fetched");
     assert_eq!(files, other.expect("fetched"));
     assert_eq!(u64::from(source.asked.load(Ordering::Relaxed)), files.size().div_ceil(700));
-    assert_eq!(host.images.observe(&image).await, Ok(Some(files)));
+    assert_eq!(member.host.images.observe(&image).await, Ok(Some(files)));
 }
 
 #[tokio::test]
 async fn nothing_is_kept_of_what_ends_early_or_is_something_else() {
     let context = StepContext::detached();
-    let (image, host, _) = machines(2);
-    let broken = fetch_image(&host, &only(&image), &context).await.expect_err("it ends");
-    assert_eq!((broken.reason, host.images.list().await), ("TransferBroken", Ok(Vec::new())));
-    let (image, host, _) = machines(u32::MAX);
+    let (image, member, _) = machines(2);
+    let broken = fetch_image(&member, &only(&image), &context).await.expect_err("it ends");
+    assert_eq!((broken.reason, member.host.images.list().await), ("TransferBroken", Ok(Vec::new())));
+    let (image, member, _) = machines(u32::MAX);
     let wrong = ExpectedImage { metadata: Some(Fingerprint::of_digest(&[7; 32])), ..only(&image) };
-    let refused = fetch_image(&host, &wrong, &context).await.expect_err("another image");
-    assert_eq!((refused.reason, host.images.list().await), ("WrongFingerprint", Ok(Vec::new())));
+    let refused = fetch_image(&member, &wrong, &context).await.expect_err("another image");
+    assert_eq!((refused.reason, member.host.images.list().await), ("WrongFingerprint", Ok(Vec::new())));
 }
 
 #[tokio::test]
 async fn an_image_that_nobody_has_is_missing() {
-    let (host, image) = (FakeHost::new().host(), Fingerprint::of_digest(&[1; 32]));
-    let missing = fetch_image(&host, &only(&image), &StepContext::detached()).await.expect_err("nobody has it");
+    let (member, image) = (FakeHost::new().member(), Fingerprint::of_digest(&[1; 32]));
+    let missing = fetch_image(&member, &only(&image), &StepContext::detached()).await.expect_err("nobody has it");
     assert!(missing.reason == "ImageMissing" && missing.hint.is_some(), "{missing}");
 }

@@ -43,6 +43,10 @@ impl Hardware for FakeHardware {
         })))
     }
 
+    fn has_cgroup_v1(&self) -> bool {
+        false
+    }
+
     fn load(&self) -> HostFuture<'_, SystemLoad> {
         let load = SystemLoad {
             uptime: 60,

@@ -20,7 +20,7 @@ mod volumes;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use seedbed_host::{Clock, Dirs, Host, HostError, Locks, NoSource};
+use seedbed_host::{Clock, Dirs, Host, HostError, Locks, MemberServices};
 
 pub use clock::FakeClock;
 pub use containers::FakeContainers;
@@ -91,23 +91,25 @@ impl FakeHost {
         }
     }
 
-    /// The machine as an argument for the kinds.
+    /// The machine as a member without a cluster.
+    pub fn member(&self) -> MemberServices {
+        MemberServices::alone(self.host())
+    }
+
+    /// The machine behind the traits.
     pub fn host(&self) -> Host {
         let clock = Arc::clone(&self.clock) as Arc<dyn Clock>;
         self.host_with(clock)
     }
 
-    /// The machine as an argument for the kinds, with the daemon's own clock.
+    /// The machine behind the traits, with the daemon's own clock.
     pub fn host_with(&self, clock: Arc<dyn Clock>) -> Host {
         Host {
             after_step: None,
             storage: Arc::clone(&self.storage) as _,
             volumes: Arc::clone(&self.volumes) as _,
             metadata: Arc::clone(&self.volumes.metadata) as _,
-            volume_peers: Arc::new(NoSource),
             images: Arc::clone(&self.images) as _,
-            image_source: Arc::new(NoSource),
-            image_catalog: Arc::new(NoSource),
             image_locks: Arc::clone(&self.image_locks),
             containers: Arc::clone(&self.containers) as _,
             network: Arc::clone(&self.network) as _,

@@ -340,6 +340,11 @@ impl HostNetwork for FakeNetwork {
         Box::pin(async move { attachable(&self.machine(), bridge, port) })
     }
 
+    /// A simulated machine has no other firewall.
+    fn blocked_by_firewall<'a>(&'a self, _: &'a DesiredBridge) -> HostFuture<'a, Option<String>> {
+        Box::pin(async { Ok(None) })
+    }
+
     fn has_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, bool> {
         let held = self.machine().parts.iter().find(|held| is_same_part(held, bridge, part)).cloned();
         Box::pin(std::future::ready(Ok(held.map_or(part.is_empty(), |(_, held)| held == *part))))

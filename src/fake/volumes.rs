@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::metadata::{FakeMetadata, changed_by};
 use super::persisted::Persisted;
 use super::{FakeImages, FakeStorage, Faults, archives};
-use seedbed_host::transfer::{VolumeExport, VolumeImport, bad_archive};
+use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport, bad_archive};
 use seedbed_host::{
     ByteStream, DesiredVolume, HostError, HostFuture, Images, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
     VolumeKind, VolumeMedium, VolumeSource, VolumeStep, Volumes, no_quota, no_volumes,
@@ -250,7 +250,12 @@ impl Volumes for FakeVolumes {
         })
     }
 
-    fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream> {
+    fn export<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        export: VolumeExport,
+        _: ExportMode,
+    ) -> HostFuture<'a, ByteStream> {
         Box::pin(async move {
             self.faults.meet("volumes.export", &volume.id.name).await?;
             let doing = format!("pack the volume `{}`", volume.id);
@@ -269,6 +274,7 @@ impl Volumes for FakeVolumes {
         &'a self,
         volume: &'a DesiredVolume,
         import: VolumeImport,
+        _: StreamFormat,
         archive: ByteStream,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
@@ -278,6 +284,19 @@ impl Volumes for FakeVolumes {
             archives::read(&import, archive).await.map_err(bad_archive)?;
             self.import_now(volume, import)
         })
+    }
+
+    /// A simulated export reads the volume at once, so there is nothing to wait for.
+    fn wait_until_idle<'a>(&'a self, _: &'a VolumeId) -> HostFuture<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    fn native_format(&self, _: &str) -> StreamFormat {
+        StreamFormat::Tar
+    }
+
+    fn measure<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
+        self.usage(volume)
     }
 
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {

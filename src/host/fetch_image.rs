@@ -5,7 +5,10 @@ use std::time::Duration;
 use tokio::io::AsyncReadExt as _;
 use tokio::time::timeout;
 
-use super::{ExpectedImage, Fingerprint, Host, HostError, ImageFiles, ImagePart, ImageUpload, StepContext};
+use super::{
+    ExpectedImage, Fingerprint, Host, HostError, ImageFiles, ImagePart, ImageSource, ImageUpload, MemberServices,
+    StepContext,
+};
 use seedbed_model::ReasonCode;
 
 const TEXT: &str = "fetching the image";
@@ -21,7 +24,7 @@ const EMPTY_MAX: u32 = 3;
 /// # Errors
 /// When no other member has it, when it is not what was `expected`, and when it cannot be stored.
 pub async fn fetch_image(
-    host: &Host,
+    MemberServices { host, cluster }: &MemberServices,
     expected: &ExpectedImage,
     context: &StepContext,
 ) -> Result<ImageFiles, HostError> {
@@ -35,14 +38,14 @@ pub async fn fetch_image(
     if let Some(files) = here(host, image, expected).await? {
         return Ok(files);
     }
-    let Some(files) = host.image_source.find(image).await? else {
+    let Some(files) = cluster.image_source.find(image).await? else {
         let cause = "no other member that answers has its files";
         return Err(HostError::transient(doing(image), ReasonCode::ImageMissing, cause)
             .hinting("start the members that have it, or import it again"));
     };
     must_be(expected, &files, image)?;
     let mut upload = host.images.receive().await?;
-    let mut transfer = Transfer { host, image, context, done: 0, total: files.size() };
+    let mut transfer = Transfer { source: cluster.image_source.as_ref(), image, context, done: 0, total: files.size() };
     transfer.file(ImagePart::Metadata, files.metadata.size, upload.as_mut()).await?;
     if let Some(root) = &files.root {
         transfer.file(ImagePart::Root, root.size, upload.as_mut()).await?;
@@ -70,7 +73,7 @@ fn must_be(expected: &ExpectedImage, files: &ImageFiles, image: &Fingerprint) ->
 
 /// An image on its way from another member.
 struct Transfer<'a> {
-    host: &'a Host,
+    source: &'a dyn ImageSource,
     image: &'a Fingerprint,
     context: &'a StepContext,
     done: u64,
@@ -100,7 +103,7 @@ impl Transfer<'_> {
         size: u64,
         upload: &mut dyn ImageUpload,
     ) -> Result<String, HostError> {
-        let mut stream = match self.host.image_source.read(self.image, part, *at).await {
+        let mut stream = match self.source.read(self.image, part, *at).await {
             Ok(stream) => stream,
             Err(error) => return Ok(error.to_string()),
         };

@@ -1,11 +1,12 @@
 //! The operations of one machine, as traits. The crate `linux` implements them on the real machine, `fake` in memory.
-//! The kinds decide which of them run.
+//! The kinds decide which of them run. No method has a default, so a host cannot skip one by accident.
 
 pub mod archive;
 mod bridge_part;
 mod cidr;
 mod clock;
 mod cluster_clock;
+mod cluster_services;
 mod containers;
 mod error;
 mod fetch_image;
@@ -17,6 +18,7 @@ mod locks;
 mod metadata;
 mod network;
 mod rejected_setting;
+pub mod released;
 mod shutdown;
 mod step_context;
 mod storage;
@@ -40,6 +42,7 @@ pub use bridge_part::{
 pub use cidr::{Cidr, CidrError, Family, number};
 pub use clock::Clock;
 pub use cluster_clock::ClusterClock;
+pub use cluster_services::{ClusterServices, ForgottenSnapshots, MemberServices};
 pub use containers::{
     Account, Bandwidth, ContainerEntry, ContainerLog, ContainerMedium, ContainerState, ContainerStep, Containers, Cpus,
     DesiredContainer, Device, DeviceChanges, Disk, DiskSource, Ending, Engine, ExecRequest, Execution,
@@ -49,8 +52,8 @@ pub use containers::{
 };
 #[doc(hidden)]
 pub use containers::{
-    ContainerUsage, DeviceNode, DeviceQuery, DirectNic, FileSystemUsage, GuestData, GuestSocket, HaltPolicy, IdMap,
-    IdMapping, LiveSettings, NicConnection, RoutedFamily, StartOptions,
+    ContainerSettings, ContainerUsage, DeviceNode, DeviceQuery, DirectNic, FileSystemUsage, GuestData, GuestSocket,
+    HaltPolicy, IdMap, IdMapping, NicConnection, RoutedFamily, StartOptions,
 };
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;
@@ -92,39 +95,33 @@ pub type ByteSink = Pin<Box<dyn tokio::io::AsyncWrite + Send>>;
 /// A future that ends when something that the daemon made on the machine was changed or lost.
 pub type Disturbance<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
-/// What is told of a step, in words.
+/// A hook that gets the description of each finished step.
 pub type AfterStep = Arc<dyn Fn(&str) + Send + Sync>;
 
-/// One machine. Cheap to clone.
+/// One machine, without the [services of its cluster](ClusterServices). Cheap to clone.
 #[derive(Clone)]
 pub struct Host {
-    /// Its storage pools.
+    /// The storage pools.
     pub storage: Arc<dyn Storage>,
-    /// What is kept in its pools.
+    /// The volumes in the pools.
     pub volumes: Arc<dyn Volumes>,
-    /// The files beside the roots of its containers.
+    /// The metadata and templates beside the roots of containers.
     pub metadata: Arc<dyn MetadataFiles>,
-    /// Where it gets the volumes of other members.
-    pub volume_peers: Arc<dyn transfer::VolumePeers>,
-    /// Its image files.
+    /// The image files.
     pub images: Arc<dyn Images>,
-    /// Where it gets those that it does not have.
-    pub image_source: Arc<dyn ImageSource>,
-    /// Where it has images of other servers pulled.
-    pub image_catalog: Arc<dyn ImageCatalog>,
-    /// Held by the fingerprint while somebody fetches, takes in or removes the files of an image.
+    /// One lock for each fingerprint, held while the files of that image are fetched, imported or removed.
     pub image_locks: Arc<Locks>,
-    /// Its containers.
+    /// The containers.
     pub containers: Arc<dyn Containers>,
-    /// Its networks.
+    /// The bridges and other interfaces.
     pub network: Arc<dyn HostNetwork>,
-    /// Its hardware.
+    /// The hardware.
     pub hardware: Arc<dyn Hardware>,
-    /// Its time.
+    /// The clock.
     pub clock: Arc<dyn Clock>,
-    /// Its directories.
+    /// The directories of the daemon.
     pub dirs: Dirs,
-    /// Told of each step that is done. Tests let the daemon die there.
+    /// Called after each step. Tests kill the daemon there.
     pub after_step: Option<AfterStep>,
 }
 

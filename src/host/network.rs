@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::cidr::{Cidr, Family};
 use super::link::{Lease, Link, Mac, Reservation};
-use super::{BridgePart, Disturbance, HostError, HostFuture, RejectedSetting};
-use seedbed_model::{ReasonCode, Revision};
+use super::{BridgePart, Disturbance, HostFuture, RejectedSetting};
+use seedbed_model::Revision;
 
 /// The networks of one machine.
 pub trait HostNetwork: Send + Sync {
@@ -25,28 +25,15 @@ pub trait HostNetwork: Send + Sync {
     /// nothing.
     fn attachable<'a>(&'a self, bridge: &'a DesiredBridge, port: &'a str) -> HostFuture<'a, ()>;
 
-    /// The chains of other programs' firewalls that drop traffic of a bridge, with the commands that open them: `chain …
-    /// drops …; to open it: command && command`. The default is a machine without such firewalls.
-    fn blocked_by_firewall<'a>(&'a self, _bridge: &'a DesiredBridge) -> HostFuture<'a, Option<String>> {
-        Box::pin(std::future::ready(Ok(None)))
-    }
+    /// The traffic of a bridge that the firewalls of other programs drop, as an encoded
+    /// [`FirewallBlock`](seedbed_model::FirewallBlock).
+    fn blocked_by_firewall<'a>(&'a self, bridge: &'a DesiredBridge) -> HostFuture<'a, Option<String>>;
 
-    /// Whether a part of a bridge is as desired. The default is a machine without such parts.
-    #[doc(hidden)]
-    fn has_part<'a>(&'a self, _bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, bool> {
-        Box::pin(std::future::ready(Ok(part.is_empty())))
-    }
+    /// Whether a part of a bridge is as desired.
+    fn has_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, bool>;
 
     /// Replaces a part of a bridge. Doing it twice is harmless.
-    #[doc(hidden)]
-    fn set_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, ()> {
-        let error = HostError::permanent(
-            format!("{part} (bridge `{bridge}`)"),
-            ReasonCode::Unsupported,
-            "this host cannot do that",
-        );
-        Box::pin(std::future::ready(Err(error)))
-    }
+    fn set_part<'a>(&'a self, bridge: &'a str, part: &'a BridgePart) -> HostFuture<'a, ()>;
 
     /// Every interface of the machine, in the order of their names.
     fn links(&self) -> HostFuture<'_, Vec<Link>>;
@@ -64,11 +51,8 @@ pub trait HostNetwork: Send + Sync {
     /// Lets the DHCP servers keep exactly this for a container. Doing it twice is harmless.
     fn reserve<'a>(&'a self, container: &'a str, wanted: &'a [Reservation]) -> HostFuture<'a, ()>;
 
-    /// Waits until something that the daemon made was changed or lost, so that it should be observed at once. The
-    /// default, for machines without such events, waits forever.
-    fn disturbed(&self) -> Disturbance<'_> {
-        Box::pin(std::future::pending())
-    }
+    /// Waits until something that the daemon made was changed or lost, so that it should be observed at once.
+    fn disturbed(&self) -> Disturbance<'_>;
 }
 
 /// The desired state of a bridge, with all defaults filled in.

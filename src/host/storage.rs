@@ -26,11 +26,8 @@ pub trait Storage: Send + Sync {
     /// The disk usage of a pool.
     fn usage<'a>(&'a self, pool: &'a DesiredPool) -> HostFuture<'a, PoolUsage>;
 
-    /// Waits until a complete pool has lost something, so that it should be observed at once. The default, for machines
-    /// without such events, waits forever.
-    fn disturbed(&self) -> Disturbance<'_> {
-        Box::pin(std::future::pending())
-    }
+    /// Waits until a complete pool has lost something, so that it should be observed at once.
+    fn disturbed(&self) -> Disturbance<'_>;
 }
 
 /// The default of `btrfs.mount_options`: containers may delete subvolumes.

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::transfer::{StreamFormat, VolumeExport, VolumeImport};
+use super::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport};
 use super::{ByteStream, Fingerprint, HostError, HostFuture, StepContext};
 use seedbed_model::{ByteSize, ReasonCode, Revision};
 
@@ -28,60 +28,35 @@ pub trait Volumes: Send + Sync {
         context: &'a StepContext,
     ) -> HostFuture<'a, ()>;
 
-    /// Waits for the end of what is being done with a volume, such as an export.
-    fn wait_until_idle<'a>(&'a self, _volume: &'a VolumeId) -> HostFuture<'a, ()> {
-        Box::pin(async { Ok(()) })
-    }
+    /// Waits until no step or export uses a volume.
+    fn wait_until_idle<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, ()>;
 
-    /// The volume as a tar archive, which is written while it is read. A stream that is not whole ends with an error.
-    fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream>;
+    /// The volume as a stream, which is written while it is read. An incomplete stream ends with an error.
+    fn export<'a>(
+        &'a self,
+        volume: &'a DesiredVolume,
+        export: VolumeExport,
+        mode: ExportMode,
+    ) -> HostFuture<'a, ByteStream>;
 
-    /// Makes the volume of a tar archive, unless it is there. It appears as a whole and on the disk, or not at all.
+    /// Creates the volume from an export, unless it exists. It appears complete and synced, or not at all.
     fn import<'a>(
         &'a self,
         volume: &'a DesiredVolume,
         import: VolumeImport,
-        archive: ByteStream,
+        format: StreamFormat,
+        stream: ByteStream,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()>;
 
-    /// The format in which a pool sends and receives volumes best.
-    #[doc(hidden)]
-    fn native_format(&self, _pool: &str) -> StreamFormat {
-        StreamFormat::Tar
-    }
+    /// The format in which a pool exports and imports volumes best.
+    fn native_format(&self, pool: &str) -> StreamFormat;
 
-    /// [`Self::export`] for another member, as tar or in the pool's native format. A running container is sent as it is
-    /// at one moment.
-    #[doc(hidden)]
-    fn send<'a>(
-        &'a self,
-        volume: &'a DesiredVolume,
-        export: VolumeExport,
-        _format: StreamFormat,
-    ) -> HostFuture<'a, ByteStream> {
-        self.export(volume, export)
-    }
-
-    /// [`Self::import`] of what [`Self::send`] has written.
-    #[doc(hidden)]
-    fn receive<'a>(
-        &'a self,
-        volume: &'a DesiredVolume,
-        import: VolumeImport,
-        (_format, stream): (StreamFormat, ByteStream),
-        context: &'a StepContext,
-    ) -> HostFuture<'a, ()> {
-        self.import(volume, import, stream, context)
-    }
-
-    /// How many bytes are in it; `None` where only counting every file would tell.
+    /// The bytes in a volume; `None` when its pool does not count them.
     fn usage<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>>;
 
-    /// The same, but where the pool does not count, the files are added up if that takes no more than a few seconds.
-    fn measure<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> {
-        self.usage(volume)
-    }
+    /// Like [`usage`](Self::usage), but adds up the files where the pool does not count, for a few seconds at most.
+    fn measure<'a>(&'a self, volume: &'a VolumeId) -> HostFuture<'a, Option<u64>>;
 }
 
 /// A volume by its place. Only one can have it.

@@ -183,7 +183,7 @@ mod tests {
             let mut rule = json!({"action": "allow"});
             rule.as_object_mut().expect("a map").extend(fields.as_object().expect("a map").clone());
             let fault = serde_json::from_value::<AclRule>(rule).expect("a rule").entry().expect_err("a fault");
-            assert_eq!((fault.code, fault.field), (code, field), "{fields}");
+            assert_eq!((fault.code.as_str(), fault.field), (code, field), "{fields}");
         }
     }
 }

@@ -4,7 +4,7 @@
 //! and do nothing.
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use seedbed_model::{Key, Revision, Spec};
 
@@ -48,12 +48,7 @@ pub struct InstanceTurn {
 impl FollowUp {
     /// The follow-up in a stored spec.
     pub fn of(spec: &Spec) -> Option<Self> {
-        Self::read(spec.0.get(FOLLOW_UP))
-    }
-
-    /// The follow-up in the value of the field.
-    pub fn read(field: Option<&Value>) -> Option<Self> {
-        Self::deserialize(field?).ok()
+        Self::deserialize(spec.0.get(FOLLOW_UP)?).ok()
     }
 
     /// Stores it in a spec.

@@ -55,6 +55,7 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 pub use declared_object::DeclaredObject;
+pub use registry::actuator::MemberActuator;
 pub use registry::admit::admit;
 pub use registry::check::{Examined, check, edit_local, examine, is_member_specific, is_secret};
 pub use registry::effective_project::{effective_key, has_feature};

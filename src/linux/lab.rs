@@ -222,6 +222,7 @@ pub fn desired(name: &str) -> DesiredContainer {
         environment: BTreeMap::from([("GREETING".to_owned(), "it".to_owned())]),
         devices: BTreeMap::new(),
         nesting: false,
+        settings: Default::default(),
     }
 }
 

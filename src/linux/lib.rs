@@ -28,7 +28,7 @@ mod volumes;
 use std::path::Path;
 use std::sync::Arc;
 
-use seedbed_host::{Dirs, Host, HostError, NoSource};
+use seedbed_host::{Dirs, Host, HostError};
 
 pub use clock::SystemClock;
 pub use confine::{Bounds, confine};
@@ -59,10 +59,7 @@ pub fn host_with(state_dir: &Path, runner: Arc<dyn Runner>) -> Host {
         storage: Arc::new(storage::LinuxStorage::new(state_dir, Arc::clone(&runner))),
         volumes: Arc::new(volumes::LinuxVolumes::new(state_dir, Arc::clone(&drivers), users)),
         metadata: Arc::new(volumes::LinuxMetadata::new(state_dir)),
-        volume_peers: Arc::new(NoSource),
         images: Arc::new(images::LinuxImages::new(state_dir)),
-        image_source: Arc::new(NoSource),
-        image_catalog: Arc::new(NoSource),
         image_locks: Arc::default(),
         containers: Arc::new(containers::LinuxContainers::new(
             state_dir,

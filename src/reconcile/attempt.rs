@@ -1,8 +1,8 @@
 //! One attempt to reconcile one object: the kind observes the host, decides and acts. This file decides nothing.
 
 use super::task::{Actor, Task};
-use seedbed_host::{Host, HostError, StepContext};
-use seedbed_kinds::{ActOutcome, Intent};
+use seedbed_host::{HostError, MemberServices, StepContext};
+use seedbed_kinds::{ActOutcome, Intent, MemberActuator};
 use seedbed_model::{Config, ReasonCode};
 
 /// A finished attempt.
@@ -13,22 +13,26 @@ pub(super) struct FinishedAttempt {
 }
 
 /// Runs one attempt.
-pub(super) async fn attempt(host: Host, task: Task, context: StepContext) -> FinishedAttempt {
-    let begun = host.clock.now();
+pub(super) async fn attempt(services: MemberServices, task: Task, context: StepContext) -> FinishedAttempt {
+    let (member, clock) = (&services, &services.host.clock);
+    let begun = clock.now();
     let outcome = match task.actor {
-        Actor::Node(node) if task.left.is_some() => match node.dry_run(&host, &task.work).await {
+        Actor::Node(actuator) if task.left.is_some() => match MemberActuator::new(actuator, member)
+            .dry_run(&task.work)
+            .await
+        {
             Ok(steps) if steps.is_empty() => ActOutcome::Converged { computed: Config::default(), steps, notice: None },
             Ok(steps) => ActOutcome::Drifted { steps },
             Err(error) => ActOutcome::Failed(error),
         },
-        Actor::Node(node) => node.converge(&host, &task.work, &context).await,
+        Actor::Node(actuator) => MemberActuator::new(actuator, member).converge(&task.work, &context).await,
         Actor::Nothing => match task.work.intent {
             Intent::Present => ActOutcome::Converged { computed: Config::default(), steps: Vec::new(), notice: None },
             Intent::Absent => ActOutcome::Gone,
         },
         Actor::Unknown => ActOutcome::Failed(unknown_kind(&task)),
     };
-    FinishedAttempt { took_ms: host.clock.now().since_ms(begun), task, outcome }
+    FinishedAttempt { took_ms: clock.now().since_ms(begun), task, outcome }
 }
 
 fn unknown_kind(task: &Task) -> HostError {

@@ -22,7 +22,7 @@ use super::lister::Lister;
 use super::status_update::StatusUpdate;
 use super::task::{Decider, Registry, Task, TaskVersion, put_in_start_order};
 use super::work_queue::{Trigger, WorkQueue};
-use seedbed_host::{Host, StepContext, StepsUnderWay};
+use seedbed_host::{MemberServices, StepContext, StepsUnderWay};
 use seedbed_kinds::{self as kinds, ActOutcome, Rng};
 use seedbed_model::{AttemptMetrics, AttemptResult, Key, KindName, MemberName, Object, PlacementReport, Timestamp};
 use seedbed_plan::RolloutProgress;
@@ -31,7 +31,7 @@ use seedbed_store::StoreError;
 /// Reconciles the objects of one member.
 pub struct Controller {
     me: MemberName,
-    host: Host,
+    services: MemberServices,
     registry: Registry,
     queue: WorkQueue<Task>,
     at_work: BTreeMap<Key, AtWork>,
@@ -62,21 +62,21 @@ struct AtWork {
 
 impl Controller {
     /// A controller without any memory. Long steps publish their progress in `under_way`.
-    pub fn new(me: MemberName, host: Host, under_way: watch::Sender<StepsUnderWay>) -> Self {
-        Self::with_kinds(me, host, under_way, kinds::find)
+    pub fn new(me: MemberName, services: MemberServices, under_way: watch::Sender<StepsUnderWay>) -> Self {
+        Self::with_kinds(me, services, under_way, kinds::find)
     }
 
     /// The same with the kinds of a test.
     pub(super) fn with_kinds(
         me: MemberName,
-        host: Host,
+        services: MemberServices,
         under_way: watch::Sender<StepsUnderWay>,
         registry: Registry,
     ) -> Self {
         Self {
             me,
-            after_boot: AfterBoot::new(host.containers.as_ref()),
-            host,
+            after_boot: AfterBoot::new(services.host.containers.as_ref()),
+            services,
             registry,
             queue: WorkQueue::default(),
             at_work: BTreeMap::new(),
@@ -112,7 +112,7 @@ impl Controller {
     pub fn sync(&mut self, state: &dyn Lister, trigger: Trigger) -> Result<(), StoreError> {
         let objects = self.objects(state, trigger)?;
         self.cancel_removed(&objects, state)?;
-        let now = self.host.clock.now();
+        let now = self.services.host.clock.now();
         self.attempts.keep(&self.me, &objects, trigger);
         if trigger == Trigger::Resync {
             self.after_boot.list(&objects);
@@ -144,10 +144,10 @@ impl Controller {
             let (cancel, cancelled) = watch::channel(false);
             let context = StepContext::new(key.clone(), self.under_way.clone(), cancelled);
             self.at_work.insert(key, AtWork { version: task.version.clone(), since: Instant::now(), cancel });
-            self.running.push(Box::pin(attempt(self.host.clone(), task, context)));
+            self.running.push(Box::pin(attempt(self.services.clone(), task, context)));
         }
         if !self.is_starting && !self.is_working() {
-            self.after_boot.finish(self.host.containers.as_ref());
+            self.after_boot.finish(self.services.host.containers.as_ref());
         }
     }
 
@@ -284,7 +284,7 @@ impl Controller {
         }
         // If the object has failed meanwhile, its next attempt waits until it is due.
         let key = &task.object.key;
-        if !self.attempts.is_due(key, &task.version, Trigger::Resync, self.host.clock.now()) {
+        if !self.attempts.is_due(key, &task.version, Trigger::Resync, self.services.host.clock.now()) {
             return false;
         }
         if task.as_of == state.revision() {
@@ -297,7 +297,7 @@ impl Controller {
 
     fn end(&mut self, ended: FinishedAttempt, rng: &mut dyn Rng) {
         let FinishedAttempt { task, outcome, took_ms } = ended;
-        let (key, now) = (task.object.key.clone(), self.host.clock.now());
+        let (key, now) = (task.object.key.clone(), self.services.host.clock.now());
         self.queue.done(&key);
         self.at_work.remove(&key);
         let ending = if matches!(outcome, ActOutcome::Failed(_)) { AttemptResult::Failed } else { AttemptResult::Done };

@@ -13,7 +13,7 @@ use super::backoff::store_wait_ms;
 use super::controller::Controller;
 use super::reporter::{self, COALESCE, ReportBatch};
 use super::work_queue::Trigger;
-use seedbed_host::{Clock, Host, StepsUnderWay};
+use seedbed_host::{Clock, Host, MemberServices, StepsUnderWay};
 use seedbed_kinds::{self as kinds, Resource as _, Rng, SeededRng};
 use seedbed_model::{AttemptMetrics, KindName, MemberName};
 use seedbed_store::{Store, StoreError, TopicSubscription};
@@ -47,7 +47,7 @@ pub struct Activity {
 /// reboot.
 pub async fn run_member(
     store: Store,
-    host: Host,
+    services: MemberServices,
     clock: Arc<dyn Clock>,
     mut me: watch::Receiver<MemberName>,
     mut rng: Box<dyn Rng + Send>,
@@ -56,14 +56,14 @@ pub async fn run_member(
 ) {
     let (outbox, queued) = mpsc::unbounded_channel();
     let jitter = Box::new(SeededRng::new(rng.below(u64::MAX)));
-    let reporter = reporter::run(store.clone(), Arc::clone(&host.clock), queued, jitter);
+    let reporter = reporter::run(store.clone(), Arc::clone(&services.host.clock), queued, jitter);
     let name = me.borrow_and_update().clone();
-    let controller = Controller::new(name.clone(), host.clone(), activity.under_way.clone());
+    let controller = Controller::new(name.clone(), services.clone(), activity.under_way.clone());
     let changes = WatchedChanges::new(&store, name);
     let now = Instant::now();
     let member = MemberLoop {
         store,
-        host,
+        services,
         clock,
         controller,
         changes,
@@ -121,7 +121,7 @@ impl WatchedChanges {
 
 struct MemberLoop {
     store: Store,
-    host: Host,
+    services: MemberServices,
     clock: Arc<dyn Clock>,
     controller: Controller,
     changes: WatchedChanges,
@@ -150,7 +150,7 @@ impl MemberLoop {
             _ = shutdown.wait_for(|stop| *stop) => {}
         }
         self.controller.confirm(self.is_confirmed);
-        let Host { network, storage, containers, .. } = self.host.clone();
+        let Host { network, storage, containers, .. } = self.services.host.clone();
         let mut has_moved = true;
         while !*shutdown.borrow_and_update() {
             let next_resync = self.next_resync(has_moved);
@@ -169,7 +169,7 @@ impl MemberLoop {
                 Ok(()) = me.changed() => {
                     let name = me.borrow_and_update().clone();
                     self.changes = WatchedChanges::new(&self.store, name.clone());
-                    self.controller = Controller::new(name, self.host.clone(), self.activity.under_way.clone());
+                    self.controller = Controller::new(name, self.services.clone(), self.activity.under_way.clone());
                     self.controller.confirm(self.is_confirmed);
                     self.resync_at = Instant::now();
                 }
@@ -195,7 +195,7 @@ impl MemberLoop {
     fn next_resync(&self, has_moved: bool) -> Instant {
         let now = Instant::now();
         let due = self.controller.next_due();
-        let due = due.map(|due| now + Duration::from_millis(due.since_ms(self.host.clock.now())));
+        let due = due.map(|due| now + Duration::from_millis(due.since_ms(self.services.host.clock.now())));
         let moved = has_moved.then_some(now);
         [due, moved].into_iter().flatten().fold(self.resync_at, Instant::min).max(self.rest_until)
     }

@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::error::store_failed;
 use seedbed_api::ApiError;
-use seedbed_host::{Host, HostError};
-use seedbed_kinds::Kind;
+use seedbed_host::{HostError, MemberServices};
+use seedbed_kinds::{Kind, MemberActuator};
 use seedbed_model::{Key, Object};
 use seedbed_store::Store;
 
@@ -23,9 +23,13 @@ pub fn stored(store: &Store, key: &Key, missing: &str) -> Result<Object, ApiErro
 ///
 /// # Errors
 /// When the host cannot be inspected.
-pub async fn unmanaged(host: &Host, kind: &dyn Kind, managed: &[Key]) -> Result<BTreeMap<String, Value>, ApiError> {
-    let Some(node) = kind.actuator() else { return Ok(BTreeMap::new()) };
-    let mut beside = node.unmanaged(host).await.map_err(failed)?;
+pub async fn unmanaged(
+    member: &MemberServices,
+    kind: &dyn Kind,
+    managed: &[Key],
+) -> Result<BTreeMap<String, Value>, ApiError> {
+    let Some(actuator) = kind.actuator() else { return Ok(BTreeMap::new()) };
+    let mut beside = MemberActuator::new(actuator, member).unmanaged().await.map_err(failed)?;
     managed.iter().for_each(|key| drop(beside.remove(&key.name)));
     Ok(beside)
 }

@@ -18,7 +18,7 @@ use super::projects::admission::ProjectAdmission;
 use super::replica::{LocalMember, Replica};
 use super::telemetry::traces::TraceExporter;
 use seedbed_api::{ApiError, Environment};
-use seedbed_host::{Host, StepsUnderWay};
+use seedbed_host::{ClusterServices, Host, MemberServices, StepsUnderWay};
 use seedbed_model::{AttemptMetrics, Config};
 
 /// Opens and closes the ports of this member.
@@ -63,6 +63,8 @@ pub struct ServerCore {
     pub steps: watch::Sender<StepsUnderWay>,
     /// The host.
     pub host: Host,
+    /// What the actuators of this member need from the cluster.
+    pub cluster: ClusterServices,
     /// The machine as the API describes it.
     pub environment: Environment,
     /// The failpoint of tests.
@@ -70,6 +72,11 @@ pub struct ServerCore {
 }
 
 impl ServerCore {
+    /// The host together with the services of the cluster, for actuators.
+    pub fn services(&self) -> MemberServices {
+        MemberServices { host: self.host.clone(), cluster: self.cluster.clone() }
+    }
+
     /// The subject of an operation that this member runs. It concerns no object, belongs to no project and cannot be
     /// cancelled unless the caller changes that.
     pub fn subject(&self, description: &'static str) -> Subject {

@@ -1,7 +1,6 @@
 //! Workloads: instances, images, volumes, snapshots and backups, with their requests, routes and loops. What a member does to
 //! its host for them is in `kinds`.
 
-mod cluster_host;
 mod follow_ups;
 mod guest;
 mod images;
@@ -13,8 +12,8 @@ mod state;
 mod transfer;
 mod volumes;
 
-pub use cluster_host::in_cluster;
 pub use guest::serve_guests;
+pub use images::other_members::OtherMembers;
 pub use images::queue::ImageQueue;
 pub use instances::recordings::Recordings;
 pub use loops::start_loops;

@@ -4,11 +4,11 @@ use std::fs;
 use std::path::Path;
 
 use seedbed::kinds;
-use seedbed::kinds::tables::capability::has_kind;
 use seedbed::manifest::{self, Loaded, Options, Source};
 use seedbed::model::Key;
 use seedbed::plan::Mode;
 use seedbed::plan::join::compare;
+use seedbed_kinds::tables::capability::has_kind;
 
 use crate::world::World;
 

@@ -47,8 +47,9 @@ fn in_the_manifest() -> Vec<(&'static str, &'static str)> {
         // Members, trust and sources are there by other ways.
         let is_plain = kind.handling().prune != Prune::Never && kind.owner(&Key::new("", "")).is_none();
         // Images are pulled by the service, which does not run here.
-        let is_plain =
-            is_plain && kind.words().kind != "remote-image" && kinds::tables::capability::has_kind(kind.words().kind);
+        let is_plain = is_plain
+            && kind.words().kind != "remote-image"
+            && seedbed_kinds::tables::capability::has_kind(kind.words().kind);
         // A forward needs a bridge with a subnet, and an address in its name.
         let is_plain = is_plain && kind.words().kind != "network-forward";
         is_plain && !kind.words().section.is_empty() && !is_known(kind.words().kind)

@@ -14,7 +14,8 @@ use tokio::sync::{Mutex, Notify, watch};
 
 use crate::assembly::Assembly;
 use seedbed_api::{ApiError, Environment};
-use seedbed_host::{ByteStream, Host, Locks, StepsUnderWay};
+use seedbed_host::released::Host;
+use seedbed_host::{ByteStream, Locks, StepsUnderWay};
 use seedbed_http::connection::limits::ConnectionLimits;
 use seedbed_http::server::bodies::Bodies;
 use seedbed_http::{Frontend, Sessions};
@@ -120,7 +121,7 @@ impl Server {
             traces: core.traces.clone(),
             tally: core.tally.clone(),
             steps: core.steps.clone(),
-            host: core.host.clone(),
+            host: core.services().into(),
             environment: core.environment.clone(),
             crash: core.crash,
             members_changed: Arc::clone(&membership.members_changed),

@@ -5,8 +5,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::super::FakeHost;
 use super::*;
 use seedbed_host::{
-    DesiredPool, DesiredVolume, Host, ImageMetadata, Limits, NewContent, PoolStep, StepContext, VolumeId, VolumeKind,
-    VolumeSource, VolumeStep,
+    DesiredPool, DesiredVolume, ExecRequest, Host, ImageMetadata, Limits, NewContent, NewFile, PoolStep, StepContext,
+    VolumeId, VolumeKind, VolumeSource, VolumeStep,
 };
 use seedbed_model::{Config, Revision};
 
@@ -22,6 +22,7 @@ fn desired(name: &str, first: u32) -> DesiredContainer {
         environment: [("A".to_owned(), "b".to_owned())].into(),
         devices: BTreeMap::new(),
         nesting: false,
+        settings: Default::default(),
     }
 }
 

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::id_range::IdRange;
 use super::limits::Limits;
 use super::proxy::Proxy;
+use super::settings::ContainerSettings;
 use crate::{Mac, VolumeId, VolumeKind};
 use seedbed_model::Revision;
 
@@ -36,6 +37,9 @@ pub struct DesiredContainer {
     pub devices: BTreeMap<String, Device>,
     /// Whether it may have containers of its own: `security.nesting`.
     pub nesting: bool,
+    /// Its guest API, halt policy, start options and host devices. A machine records them separately.
+    #[serde(skip)]
+    pub settings: ContainerSettings,
 }
 
 /// A device of a container.
@@ -136,7 +140,7 @@ pub struct Nic {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ContainerStep {
-    /// Writes down its desired state. What runs goes on as it was until it is started again.
+    /// Records the desired state. Of a running container, only the guest API and the halt policy change at once.
     Configure,
     /// Lets a running container have what [`DesiredContainer::limits`] say.
     Limit,
@@ -173,6 +177,7 @@ impl DesiredContainer {
             environment: BTreeMap::new(),
             devices: BTreeMap::new(),
             nesting: false,
+            settings: ContainerSettings::default(),
         }
     }
 
@@ -199,13 +204,11 @@ impl DesiredContainer {
     }
 
     /// Whether its root is the machine's.
-    #[doc(hidden)]
     pub fn is_privileged(&self) -> bool {
         self.ids == IdRange::MACHINE
     }
 
     /// Whether a volume is its root or one of its disks.
-    #[doc(hidden)]
     pub fn has_volume(&self, volume: &VolumeId) -> bool {
         let is_it = |disk: &Disk| matches!(&disk.source, DiskSource::Volume(id) if id == volume);
         self.root == *volume || self.devices.values().any(|device| matches!(device, Device::Disk(disk) if is_it(disk)))

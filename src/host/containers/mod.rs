@@ -36,7 +36,7 @@ pub use observed::{ContainerUsage, FileSystemUsage};
 pub use proxy::{Account, Proxy, ProxyMode};
 pub use proxy_address::{NoProxyAddress, Protocol, ProxyAddress, ProxySocket};
 #[doc(hidden)]
-pub use settings::{GuestData, GuestSocket, HaltPolicy, LiveSettings};
+pub use settings::{ContainerSettings, GuestData, GuestSocket, HaltPolicy};
 pub use start_options::{DeviceNode, DeviceQuery, StartOptions};
 
 /// The containers of one machine. Their roots are [volumes](super::Volumes), which are made before and removed after them.
@@ -58,11 +58,8 @@ pub trait Containers: Send + Sync {
     /// What the container uses and where it can be reached. One that does not run uses nothing.
     fn state<'a>(&'a self, name: &'a str) -> HostFuture<'a, ContainerState>;
 
-    /// The power state alone. A machine may know it without measuring the container.
-    #[doc(hidden)]
-    fn power_of<'a>(&'a self, name: &'a str) -> HostFuture<'a, Power> {
-        Box::pin(async { Ok(self.state(name).await?.power) })
-    }
+    /// The power state alone, which costs less than [`state`](Self::state).
+    fn power_of<'a>(&'a self, name: &'a str) -> HostFuture<'a, Power>;
 
     /// Runs a program in a running container.
     fn exec<'a>(&'a self, name: &'a str, program: &'a ExecRequest) -> HostFuture<'a, Execution>;
@@ -88,61 +85,35 @@ pub trait Containers: Send + Sync {
     fn delete_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, ()>;
 
     /// Whether [`serve_sftp`](Self::serve_sftp) answers.
-    fn has_sftp(&self) -> bool {
-        false
-    }
+    fn has_sftp(&self) -> bool;
 
     /// Answers SFTP requests for the files of a container, running or not, until they end. No link leads out of it.
-    fn serve_sftp<'a>(&'a self, _name: &'a str, _requests: ByteStream, _replies: ByteSink) -> HostFuture<'a, ()> {
-        Box::pin(async { Ok(()) })
-    }
+    fn serve_sftp<'a>(&'a self, name: &'a str, requests: ByteStream, replies: ByteSink) -> HostFuture<'a, ()>;
 
-    /// What a container uses, in detail; `None` when it does not run, and where the machine does not measure it.
-    fn usage<'a>(&'a self, _name: &'a str) -> HostFuture<'a, Option<ContainerUsage>> {
-        Box::pin(async { Ok(None) })
-    }
+    /// The resource usage of a container; `None` when it is stopped, or the machine does not measure it.
+    fn usage<'a>(&'a self, name: &'a str) -> HostFuture<'a, Option<ContainerUsage>>;
 
-    /// Waits until a container has ended, and it is worth looking at once. A machine that cannot tell waits for ever.
-    fn disturbed(&self) -> Disturbance<'_> {
-        Box::pin(std::future::pending())
-    }
+    /// Waits until a container has ended, so that it should be observed at once.
+    fn disturbed(&self) -> Disturbance<'_>;
 
-    /// Whether a running container has these settings.
-    fn has_settings(&self, _name: &str, _settings: &LiveSettings) -> bool {
-        true
-    }
-
-    /// Gives a configured container these settings, for now and for its next start.
-    fn set_settings<'a>(&'a self, _name: &'a str, _settings: &'a LiveSettings) -> HostFuture<'a, ()> {
-        Box::pin(async { Ok(()) })
-    }
+    /// The desired state that a container was last configured with; `None` when it has none.
+    fn configured(&self, name: &str) -> Option<DesiredContainer>;
 
     /// How long a container gets to shut down before it is killed: `boot.host_shutdown_timeout`.
-    fn shutdown_timeout(&self, _name: &str) -> Duration {
-        Duration::from_secs(HaltPolicy::default().timeout_s.into())
-    }
+    fn shutdown_timeout(&self, name: &str) -> Duration;
 
     /// Whether a container has this interface of the machine as a physical one.
-    #[doc(hidden)]
-    fn has_taken(&self, _interface: &str) -> bool {
-        false
-    }
+    fn has_taken(&self, interface: &str) -> bool;
 
     /// The names of the running containers that have a volume.
-    fn users_of(&self, _volume: &VolumeId) -> Vec<String> {
-        Vec::new()
-    }
+    fn users_of(&self, volume: &VolumeId) -> Vec<String>;
 
     /// The guest API sockets of all containers that run now or start later. Only the first call gets them.
-    fn guest_sockets(&self) -> Option<mpsc::UnboundedReceiver<GuestSocket>> {
-        None
-    }
+    fn guest_sockets(&self) -> Option<mpsc::UnboundedReceiver<GuestSocket>>;
 
     /// Whether the machine has booted, or its containers were stopped as for a halt, since [`finish_boot`](Self::finish_boot).
-    fn has_booted(&self) -> bool {
-        false
-    }
+    fn has_booted(&self) -> bool;
 
     /// Records that the member has tried to bring back everything that it had before the boot.
-    fn finish_boot(&self) {}
+    fn finish_boot(&self);
 }

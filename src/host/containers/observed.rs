@@ -39,7 +39,7 @@ pub struct ObservedContainer {
     pub root: Option<VolumeId>,
     /// Whether it runs.
     pub power: Power,
-    /// Whether what is written down is what is asked for: otherwise it is to be configured.
+    /// Whether the recorded state is the desired one. The settings count only while it runs: a start records them.
     pub is_configured: bool,
     /// Whether it has the limits that are asked for. One that does not run has them.
     pub is_limited: bool,

@@ -1,4 +1,4 @@
-//! The settings of a container beside its desired state: what its guest API shows, how it stops at a halt, and how it starts.
+//! The settings in a desired container: its guest API, its halt policy, its start options and its host devices.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,10 +11,10 @@ use super::direct_nic::DirectNic;
 use super::start_options::{DeviceNode, DeviceQuery, StartOptions};
 use seedbed_model::Config;
 
-/// The settings of one container. The machine records them, so that they are available without the cluster.
+/// The settings of one container. A machine records them in a file of their own, which it reads without the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct LiveSettings {
+pub struct ContainerSettings {
     /// How it is stopped when the machine halts.
     pub halt: HaltPolicy,
     /// What its guest API shows; `None` when it has none.
@@ -29,8 +29,19 @@ pub struct LiveSettings {
     pub interfaces: BTreeMap<String, DirectNic>,
     /// How much swap it may use; `None` for no limit.
     pub swap_bytes: Option<u64>,
-    /// Whether other containers that say so may have the same range of ids. It is recorded before the container is configured.
+    /// Whether other containers with this setting may have the same range of ids.
     pub shares_ids: bool,
+}
+
+impl ContainerSettings {
+    /// Whether a running container with the `recorded` settings has these. Release a5b9871b recorded none: such a container
+    /// gets its guest API with its next start, which is no drift.
+    pub fn are_met_by(&self, recorded: Option<&Self>) -> bool {
+        match recorded {
+            Some(recorded) => recorded == self,
+            None => *self == Self { guest: self.guest.clone(), ..Self::default() },
+        }
+    }
 }
 
 /// How a container is stopped when the machine halts.

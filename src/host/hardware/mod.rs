@@ -33,9 +33,7 @@ pub trait Hardware: Send + Sync {
     fn disk_space(&self, path: PathBuf) -> HostFuture<'_, DiskSpace>;
 
     /// Whether the machine has the hierarchy of cgroup v1 that old versions of systemd need.
-    fn has_cgroup_v1(&self) -> bool {
-        false
-    }
+    fn has_cgroup_v1(&self) -> bool;
 }
 
 /// The hardware of a machine.

@@ -7,11 +7,9 @@ mod stream;
 mod types;
 
 pub use backup_files::BackupFiles;
-#[doc(hidden)]
-pub use stream::send_to_member;
 pub use stream::{receive_volume, send_volume};
 #[doc(hidden)]
 pub use types::TransferRequest;
 pub use types::{
-    RemoteVolume, StreamFormat, Transfer, VolumeExport, VolumeImport, VolumePart, VolumePeers, bad_archive,
+    ExportMode, RemoteVolume, StreamFormat, Transfer, VolumeExport, VolumeImport, VolumePart, VolumePeers, bad_archive,
 };

@@ -8,9 +8,12 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::time::timeout;
 
-use super::{BackupFiles, RemoteVolume, StreamFormat, Transfer, VolumeExport, VolumeImport, VolumePart};
+use super::{
+    BackupFiles, ExportMode, RemoteVolume, StreamFormat, Transfer, TransferRequest, VolumeExport, VolumeImport,
+    VolumePart, VolumePeers,
+};
 use crate::archive::Section;
-use crate::{ByteStream, DesiredVolume, Host, HostError, StepContext};
+use crate::{ByteStream, DesiredVolume, HostError, MemberServices, StepContext};
 use seedbed_model::{Key, ReasonCode, Revision};
 
 const VOLUME: &str = "volume";
@@ -26,24 +29,19 @@ struct Head {
     format: StreamFormat,
 }
 
-/// A volume of this machine, for another member. The volume stays.
+/// Exports a volume for another member, which `accepts` a format besides tar. The volume stays.
 ///
 /// # Errors
-/// When it is not here, and when a container runs with it.
-pub async fn send_volume(host: &Host, volume: &DesiredVolume, part: VolumePart) -> Result<ByteStream, HostError> {
-    send_to_member(host, volume, part, StreamFormat::Tar, false).await
-}
-
-/// [`send_volume`] for a member that `accepts` a format. With `may_run`, a container may run with the volume.
-pub async fn send_to_member(
-    host: &Host,
+/// When the volume is missing, and when a container runs with it, unless that `may_run`.
+pub async fn send_volume(
+    member: &MemberServices,
     volume: &DesiredVolume,
     part: VolumePart,
     accepts: StreamFormat,
     may_run: bool,
 ) -> Result<ByteStream, HostError> {
-    let doing = format!("send the volume `{}`", volume.id);
-    let Some(observed) = host.volumes.observe(volume).await?.filter(|observed| observed.is_made) else {
+    let (host, doing) = (&member.host, format!("send the volume `{}`", volume.id));
+    let Some(observed) = member.observe_volume(volume).await?.filter(|observed| observed.is_made) else {
         return Err(HostError::permanent(doing, ReasonCode::VolumeMissing, "it is not on this member"));
     };
     let snapshots = observed.snapshots.iter().filter(|_| part == VolumePart::WithSnapshots);
@@ -58,53 +56,52 @@ pub async fn send_to_member(
         VolumePart::Alone | VolumePart::WithSnapshots => (head.sections.clone(), !may_run),
     };
     let export = VolumeExport { sections, must_be_unused, ..VolumeExport::default() };
-    let archive = host.volumes.send(volume, export, format).await?;
+    let archive = host.volumes.export(volume, export, ExportMode::Consistent(format)).await?;
     let line =
         serde_json::to_string(&head).map_err(|cause| HostError::permanent(doing, ReasonCode::InvalidName, cause))?;
     Ok(Box::pin(Cursor::new(line + "\n").chain(archive)))
 }
 
-/// Makes the volume of the object `key` of files that are not in a pool of this machine.
+/// Creates the volume of the object `key` from another member or from a backup.
 ///
 /// # Errors
-/// When they cannot be had, or not all of them. Nothing is left of the attempt.
+/// When the files cannot be read completely. Nothing is left of the attempt.
 pub async fn receive_volume(
-    host: &Host,
-    (key, volume): (&Key, &DesiredVolume),
+    MemberServices { host, cluster }: &MemberServices,
+    key: &Key,
+    volume: &DesiredVolume,
     transfer: &Transfer,
     context: &StepContext,
 ) -> Result<(), HostError> {
     let accepts = host.volumes.native_format(&volume.id.pool);
-    let (import, stream) = match transfer {
+    let from_member = |volume| from_member(cluster.volume_peers.as_ref(), TransferRequest { volume, accepts });
+    let (import, format, stream) = match transfer {
         Transfer::Move => {
-            let own = RemoteVolume { of: key.clone(), uid: volume.uid, part: VolumePart::WithSnapshots };
-            from_member(host, &own, accepts).await?
+            from_member(RemoteVolume { of: key.clone(), uid: volume.uid, part: VolumePart::WithSnapshots }).await?
         }
-        Transfer::Copy(other) => from_member(host, other, accepts).await?,
+        Transfer::Copy(other) => from_member(other.clone()).await?,
         Transfer::Backup { file, sections } => {
             let (archive, size) = BackupFiles::of(host).read(file).await?;
             let fulfilled = Revision(sections.iter().filter(|section| section.snapshot.is_some()).count() as u64);
             let bytes_max = BackupFiles::unpacked_max(size);
-            (VolumeImport { sections: sections.clone(), fulfilled, bytes_max }, (StreamFormat::Tar, archive))
+            (VolumeImport { sections: sections.clone(), fulfilled, bytes_max }, StreamFormat::Tar, archive)
         }
     };
-    host.volumes.receive(volume, import, stream, context).await
+    host.volumes.import(volume, import, format, stream, context).await
 }
 
 async fn from_member(
-    host: &Host,
-    volume: &RemoteVolume,
-    accepts: StreamFormat,
-) -> Result<(VolumeImport, (StreamFormat, ByteStream)), HostError> {
-    let broken = |cause: String| {
-        HostError::transient(format!("get the files of {}", volume.of), ReasonCode::TransferBroken, cause)
-    };
-    let mut stream = BufReader::new(host.volume_peers.open_accepting(volume, accepts).await?);
+    peers: &dyn VolumePeers,
+    request: TransferRequest,
+) -> Result<(VolumeImport, StreamFormat, ByteStream), HostError> {
+    let doing = format!("get the files of {}", request.volume.of);
+    let broken = |cause: String| HostError::transient(&doing, ReasonCode::TransferBroken, cause);
+    let mut stream = BufReader::new(peers.open(&request).await?);
     let mut line = String::new();
     let read = timeout(HEAD_TIME_MAX, (&mut stream).take(HEAD_BYTES_MAX).read_line(&mut line)).await;
     read.map_err(|_| broken("the other member is silent".to_owned()))?.map_err(|cause| broken(cause.to_string()))?;
     let Head { sections, fulfilled, format } =
         serde_json::from_str(&line).map_err(|cause| broken(cause.to_string()))?;
-    // It is not compressed, and has fitted into a pool before.
-    Ok((VolumeImport { sections, fulfilled, bytes_max: u64::MAX }, (format, Box::pin(stream))))
+    // The stream is not compressed, and has fitted into a pool before.
+    Ok((VolumeImport { sections, fulfilled, bytes_max: u64::MAX }, format, Box::pin(stream)))
 }

@@ -62,6 +62,15 @@ pub enum StreamFormat {
     Tar,
 }
 
+/// How a volume is read while a container may run with it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExportMode {
+    /// As a tar archive, while the container may write.
+    Live,
+    /// As it is at one moment, in this format.
+    Consistent(StreamFormat),
+}
+
 /// The request of a member for a volume of another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TransferRequest {
@@ -73,21 +82,15 @@ pub struct TransferRequest {
     pub accepts: StreamFormat,
 }
 
-/// Where a machine gets the volumes of other members.
+/// The volumes of other members.
 pub trait VolumePeers: Send + Sync {
-    /// What [`send_volume`](super::send_volume) writes on a member that has the volume.
-    fn open<'a>(&'a self, volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream>;
-
-    /// The same for a pool that takes another format besides tar. The other member chooses.
-    #[doc(hidden)]
-    fn open_accepting<'a>(&'a self, volume: &'a RemoteVolume, _format: StreamFormat) -> HostFuture<'a, ByteStream> {
-        self.open(volume)
-    }
+    /// The output of [`send_volume`](super::send_volume) on a member that has the volume.
+    fn open<'a>(&'a self, request: &'a TransferRequest) -> HostFuture<'a, ByteStream>;
 }
 
 impl VolumePeers for NoSource {
-    fn open<'a>(&'a self, volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream> {
-        let doing = format!("get the files of {}", volume.of);
+    fn open<'a>(&'a self, request: &'a TransferRequest) -> HostFuture<'a, ByteStream> {
+        let doing = format!("get the files of {}", request.volume.of);
         Box::pin(async move { Err(HostError::transient(doing, ReasonCode::SourceMissing, "there is no other member")) })
     }
 }

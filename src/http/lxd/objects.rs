@@ -75,7 +75,7 @@ async fn list(
     };
     let mut keys = server.replica.store().keys(words.kind, project.as_ref()).map_err(store_failed)?;
     let mut unmanaged = match with_unmanaged {
-        true => unmanaged(&server.host, kind, &keys).await?,
+        true => unmanaged(&server.services(), kind, &keys).await?,
         false => BTreeMap::new(),
     };
     keys.retain(is_listed);
@@ -122,7 +122,7 @@ async fn show(kind: &'static dyn Kind, one: ObjectRequest, request: Request) -> 
             if let Some(target) = target.filter(|target| *target != server.replica.node().name) {
                 return forwarding::to_member(&server, &target, &caller, request).await;
             }
-            let shown = unmanaged(&server.host, kind, &[]).await?.remove(&path.name).ok_or(missing)?;
+            let shown = unmanaged(&server.services(), kind, &[]).await?.remove(&path.name).ok_or(missing)?;
             return tagged(&shown);
         }
         found => found?,

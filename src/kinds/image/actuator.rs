@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::{ImageSpec, expected};
 use crate::registry::{Actuator, Intent, Local};
-use seedbed_host::{ExpectedImage, Host, HostError, ImageFiles, StepContext, fetch_image};
+use seedbed_host::{ExpectedImage, HostError, ImageFiles, MemberServices, StepContext, fetch_image};
 use seedbed_model::ByteSize;
 
 /// So many images come to a member at the same time. More would take longer together.
@@ -24,12 +24,16 @@ impl fmt::Display for Fetch {
     }
 }
 
-impl Actuator for ImageActuator {
+impl Actuator<MemberServices> for ImageActuator {
     type Spec = ImageSpec;
     type Observed = ImageFiles;
     type Step = Fetch;
 
-    async fn observe(&self, host: &Host, local: &Local<ImageSpec>) -> Result<Option<ImageFiles>, HostError> {
+    async fn observe(
+        &self,
+        MemberServices { host, .. }: &MemberServices,
+        local: &Local<ImageSpec>,
+    ) -> Result<Option<ImageFiles>, HostError> {
         match &expected_image(local)?.fingerprint {
             Some(image) => host.images.observe(image).await,
             None => Ok(None),
@@ -53,12 +57,12 @@ impl Actuator for ImageActuator {
 
     async fn act(
         &self,
-        host: &Host,
+        member: &MemberServices,
         local: &Local<ImageSpec>,
         _: &Fetch,
         context: &StepContext,
     ) -> Result<(), HostError> {
-        fetch_image(host, &expected_image(local)?, context).await.map(|_| ())
+        fetch_image(member, &expected_image(local)?, context).await.map(|_| ())
     }
 
     fn is_cancellable(&self, _: &Fetch) -> bool {
@@ -108,10 +112,10 @@ mod tests {
         }
     }
 
-    async fn converge(host: &Host, object: &Object, intent: Intent) -> ActOutcome {
+    async fn converge(member: &MemberServices, object: &Object, intent: Intent) -> ActOutcome {
         let local = Local::of(object, &"node1".into()).expect("a placement");
         let actuator = Kind::actuator(&Image).expect("an actuator");
-        actuator.converge(host, &Work { local, intent }, &StepContext::detached()).await
+        crate::MemberActuator::new(actuator, member).converge(&Work { local, intent }, &StepContext::detached()).await
     }
 
     #[tokio::test]
@@ -119,7 +123,8 @@ mod tests {
         let (first, second) = (FakeHost::new(), FakeHost::new());
         let image = first.images.add(ImageMetadata { architecture: "x86_64".to_owned(), ..ImageMetadata::default() });
         let files = first.images.observe(&image).await.expect("looked").expect("files");
-        let host = Host { image_source: Arc::clone(&first.images) as _, ..second.host() };
+        let mut host = second.member();
+        host.cluster.image_source = Arc::clone(&first.images) as _;
         for fetches in [1, 0] {
             let outcome = converge(&host, &object(&files), Intent::Present).await;
             let ActOutcome::Converged { steps, .. } = outcome else { panic!("{outcome:?}") };
@@ -138,7 +143,7 @@ mod tests {
         let image = host.images.add(ImageMetadata { architecture: "x86_64".to_owned(), ..ImageMetadata::default() });
         let mut files = host.images.observe(&image).await.expect("looked").expect("files");
         files.metadata.sha256 = seedbed_host::Fingerprint::of_digest(&[7; 32]);
-        let outcome = converge(&host.host(), &object(&files), Intent::Present).await;
+        let outcome = converge(&host.member(), &object(&files), Intent::Present).await;
         assert!(matches!(&outcome, ActOutcome::Failed(error) if error.reason == "WrongFingerprint"), "{outcome:?}");
     }
 }

@@ -1,11 +1,10 @@
-//! The actuator of instances: it finds the observed state of one, and does the steps.
+//! The actuator of instances: it observes one, and executes its steps.
 
 use super::InstanceSpec;
 use super::autostart::Autostart;
 use super::desired::{bare, bare_other, desired, doing, reservations, root};
 use super::expand::expand;
 use super::image_keys::check_requirements;
-use super::live_settings::{live_settings, shares_ids};
 use super::names::machine_name;
 use super::networking::interfaces;
 use super::origin::RootOrigin;
@@ -20,14 +19,15 @@ use crate::snapshots::lost_notice;
 use seedbed_host::transfer::{Transfer, receive_volume};
 use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredContainer, DesiredVolume, ExpectedImage, Fingerprint, Host, HostError,
-    ObservedContainer, Power, Reservation, ServiceState, StepContext, VolumeId, VolumeStep, fetch_image, shut_down,
+    MemberServices, ObservedContainer, Power, Reservation, ServiceState, StepContext, VolumeId, VolumeStep,
+    fetch_image, shut_down,
 };
 use seedbed_model::{Config, Key, MemberName, Object, ReasonCode, Spec};
 
 /// Creates, changes and removes instances on one member.
 pub struct InstanceActuator;
 
-impl Actuator for InstanceActuator {
+impl Actuator<MemberServices> for InstanceActuator {
     type Spec = InstanceSpec;
     type Observed = ObservedInstance;
     type Step = Step;
@@ -43,7 +43,11 @@ impl Actuator for InstanceActuator {
         interfaces::can_change_container(input)
     }
 
-    async fn observe(&self, host: &Host, local: &Local<InstanceSpec>) -> Result<Option<ObservedInstance>, HostError> {
+    async fn observe(
+        &self,
+        member @ MemberServices { host, .. }: &MemberServices,
+        local: &Local<InstanceSpec>,
+    ) -> Result<Option<ObservedInstance>, HostError> {
         let container = host.containers.observe(&findable(local)).await?;
         // The configuration is written down first and removed last: without it there is no root either, unless the member has
         // had one.
@@ -66,7 +70,7 @@ impl Actuator for InstanceActuator {
         // a later move to this member would take these old files for its own.
         let is_moved = local.inputs.is_moving() || local.spec.transfer == Some(Transfer::Move);
         let is_new = !local.known && !is_moved && !matches!(local.spec.origin, Some(RootOrigin::Renamed { .. }));
-        let root = match observe_volume(host, &volume, is_new).await {
+        let root = match observe_volume(member, &volume, is_new).await {
             // The root is removed before the configuration, so a pool that cannot be read holds nothing of the instance.
             Err(_) if container.is_none() => None,
             found => found?,
@@ -78,7 +82,6 @@ impl Actuator for InstanceActuator {
         let abilities = host.volumes.abilities(&volume.id.pool).await.unwrap_or_default();
         let is_copy_on_write = abilities.is_copy_on_write;
         let runs = container.as_ref().is_some_and(|container| container.power != Power::Stopped);
-        let has_stale_settings = runs && has_stale_settings(host, local);
         let is_unready = match local.spec.due_turn().filter(|_| runs) {
             Some(turn) => readiness::unready(host, &machine_name(&local.key), turn.needs_address).await?.is_some(),
             None => false,
@@ -91,7 +94,6 @@ impl Actuator for InstanceActuator {
             has_quotas: abilities.has_quotas,
             other,
             reserved,
-            has_stale_settings,
             is_unready,
         }))
     }
@@ -110,7 +112,7 @@ impl Actuator for InstanceActuator {
 
     async fn act(
         &self,
-        host: &Host,
+        member @ MemberServices { host, cluster }: &MemberServices,
         local: &Local<InstanceSpec>,
         step: &Step,
         context: &StepContext,
@@ -118,17 +120,17 @@ impl Actuator for InstanceActuator {
         match step {
             Step::Resolve => {
                 let next = local.spec.due_turn().and_then(|turn| turn.rebuild);
-                host.image_catalog.resolve(&local.key, next.as_ref().unwrap_or(&local.spec.image), context).await
+                cluster.image_catalog.resolve(&local.key, next.as_ref().unwrap_or(&local.spec.image), context).await
             }
-            Step::Fetch(image) => fetch(host, image, context).await,
+            Step::Fetch(image) => fetch(member, image, context).await,
             Step::Root(volume, step @ VolumeStep::Rebuild { image, .. }) => {
                 let failed = |error| HostError { reason: ReasonCode::RebuildFailed.as_str(), ..error };
                 if let Some(image) = image {
-                    fetch(host, image, context).await.map_err(failed)?;
+                    fetch(member, image, context).await.map_err(failed)?;
                 }
                 host.volumes.act(volume, step, context).await.map_err(failed)
             }
-            Step::Receive(volume, transfer) => receive_volume(host, (&local.key, volume), transfer, context).await,
+            Step::Receive(volume, transfer) => receive_volume(member, &local.key, volume, transfer, context).await,
             Step::Root(volume, step) => host.volumes.act(volume, step, context).await,
             Step::StillRoot(volume, step) => {
                 let container = findable(local);
@@ -140,22 +142,14 @@ impl Actuator for InstanceActuator {
                 host.containers.act(&container, &ContainerStep::Unfreeze).await.and(done)
             }
             Step::Reserve(addresses) => host.network.reserve(&machine_name(&local.key), addresses).await,
-            Step::UpdateSettings => update_settings(host, local, &findable(local)).await,
             Step::Container(step @ ContainerStep::Start) => {
                 let config = expand(&local.spec, &local.inputs).config;
                 check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
                 let container = findable(local);
                 templates::apply(host, local, &container).await?;
-                update_settings(host, local, &container).await?;
                 host.containers.act(&container, step).await
             }
-            Step::Container(step) => {
-                let container = findable(local);
-                if *step == ContainerStep::Configure && shares_ids(&container) {
-                    update_settings(host, local, &container).await?;
-                }
-                host.containers.act(&container, step).await
-            }
+            Step::Container(step) => host.containers.act(&findable(local), step).await,
             Step::Delay(delay) => {
                 let _a_change_ends_it_early = tokio::time::timeout(*delay, context.cancelled()).await;
                 Ok(())
@@ -230,21 +224,9 @@ fn ignored_keys(local: &Local<InstanceSpec>, have: &ObservedInstance) -> Option<
     (!notes.is_empty()).then(|| Notice { reason: ReasonCode::KeysIgnored.as_str(), message: notes.join("; ") })
 }
 
-fn has_stale_settings(host: &Host, local: &Local<InstanceSpec>) -> bool {
-    desired(local).is_ok_and(|it| !host.containers.has_settings(&it.name, &live_settings(local, &it)))
-}
-
-async fn update_settings(
-    host: &Host,
-    local: &Local<InstanceSpec>,
-    container: &DesiredContainer,
-) -> Result<(), HostError> {
-    host.containers.set_settings(&container.name, &live_settings(local, container)).await
-}
-
-async fn fetch(host: &Host, image: &Fingerprint, context: &StepContext) -> Result<(), HostError> {
+async fn fetch(member: &MemberServices, image: &Fingerprint, context: &StepContext) -> Result<(), HostError> {
     let expected = ExpectedImage { fingerprint: Some(image.clone()), ..ExpectedImage::default() };
-    fetch_image(host, &expected, context).await.map(drop)
+    fetch_image(member, &expected, context).await.map(drop)
 }
 
 /// The volume that a member has made for the root of an instance, whatever its profiles say by now.
@@ -253,19 +235,19 @@ async fn fetch(host: &Host, image: &Fingerprint, context: &StepContext) -> Resul
 /// When the machine cannot be asked.
 pub async fn written_root(host: &Host, instance: &Object, member: &MemberName) -> Result<Option<VolumeId>, HostError> {
     let Some(local) = Local::of(instance, member) else { return Ok(None) };
-    let found = host.containers.observe(&bare(&typed::<InstanceActuator>(&local)?)).await?;
+    let found = host.containers.observe(&bare(&typed::<InstanceSpec>(&local)?)).await?;
     Ok(found.filter(|found| found.medium == ContainerMedium::Ours).and_then(|found| found.root))
 }
 
 /// The ID by which cloud-init tells whether it has run in an instance before; `None` without a guest API.
 pub fn cloud_init_id(local: &Local<Spec>) -> Option<String> {
-    let local = typed::<InstanceActuator>(local).ok()?;
-    live_settings(&local, &desired(&local).ok()?).guest.map(|guest| guest.instance_id)
+    let local = typed::<InstanceSpec>(local).ok()?;
+    desired(&local).ok()?.settings.guest.map(|guest| guest.instance_id)
 }
 
 /// What the DHCP servers of its member are to keep for an instance.
 pub fn reserved_addresses(local: &Local<Spec>) -> Vec<Reservation> {
-    typed::<InstanceActuator>(local).and_then(|local| reservations(&local)).unwrap_or_default()
+    typed::<InstanceSpec>(local).and_then(|local| reservations(&local)).unwrap_or_default()
 }
 
 /// The container of the instance that the root comes from. That of a copy does not matter once the copy is made.

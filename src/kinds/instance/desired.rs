@@ -13,6 +13,7 @@ use super::names::{dns_name, host_name, hwaddr, machine_name};
 use super::networking::interfaces::{self, has_peer, is_bridged};
 use super::networking::traffic::{self, Fault};
 use super::origin::OtherInstance;
+use super::settings::settings;
 use super::volumes::is_required;
 use crate::custom_volume::VolumeName;
 use crate::device::unsupported::{ENVIRONMENT, unsupported};
@@ -57,13 +58,13 @@ pub fn desired(local: &Local<InstanceSpec>) -> Result<DesiredContainer, HostErro
         let hint = format!("leave `{}` out, in the instance or in its profile", parts.join("`, `"));
         return Err(HostError::permanent(doing(local), ReasonCode::Unsupported, causes.join("; ")).hinting(hint));
     }
-    direct_nics(local, &all)?;
+    let interfaces = direct_nics(local, &all)?;
     let architecture = match local.spec.architecture.as_str() {
         "" => std::env::consts::ARCH,
         architecture => architecture,
     };
     let environment = all.config.iter().filter_map(|(name, value)| Some((name.strip_prefix(ENVIRONMENT)?, value)));
-    Ok(DesiredContainer {
+    let container = DesiredContainer {
         root: root_in(local, &all)?.id,
         ids: ids(local, &all.config)?,
         limits: limits(local, &all.config)?,
@@ -72,7 +73,8 @@ pub fn desired(local: &Local<InstanceSpec>) -> Result<DesiredContainer, HostErro
         nesting: is_on(&all.config, "security.nesting"),
         architecture: architecture.to_owned(),
         ..bare(local)
-    })
+    };
+    Ok(DesiredContainer { settings: settings(local, all, &container, interfaces), ..container })
 }
 
 /// The minimum that is needed to find and remove a container, whatever its settings are.
@@ -115,7 +117,7 @@ pub fn reservations(local: &Local<InstanceSpec>) -> Result<Vec<Reservation>, Hos
 ///
 /// # Errors
 /// When one has an impossible address.
-pub fn direct_nics(local: &Local<InstanceSpec>, all: &Expanded) -> Result<BTreeMap<String, DirectNic>, HostError> {
+fn direct_nics(local: &Local<InstanceSpec>, all: &Expanded) -> Result<BTreeMap<String, DirectNic>, HostError> {
     let mut found = BTreeMap::new();
     for (name, device) in interfaces::resolved(all, &local.inputs) {
         let direct = interfaces::direct(&device, nic(local, &all.config, (&name, &device))?);

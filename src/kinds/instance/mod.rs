@@ -32,7 +32,6 @@ mod evacuation;
 mod expand;
 mod host_paths;
 mod image_keys;
-mod live_settings;
 mod moving;
 mod names;
 mod networking;
@@ -40,6 +39,7 @@ mod oci;
 mod origin;
 pub mod power;
 mod readiness;
+mod settings;
 pub mod snapshots;
 mod start_keys;
 mod steps;
@@ -57,6 +57,7 @@ use serde_json::json;
 use super::declared_object::DeclaredObject;
 use super::device;
 use super::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
+use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
     Resource, Routes, Scope, Texts, UnknownFields, lenient,
@@ -108,11 +109,15 @@ pub const CLUSTER_GROUP: &str = "volatile.cluster.group";
 
 /// What is stored of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(deny_unknown_fields, rename = "instance", transform = with_type)]
+#[schemars(deny_unknown_fields, rename = "instance")]
 pub struct InstanceSpec {
     /// Free text.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub description: String,
+    /// What it is. Only LXD and Incus run virtual machines.
+    #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "types")]
+    pub instance_type: Option<String>,
     /// The processor that its programs are made for: `x86_64`. That of the image when it is left out.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub architecture: String,
@@ -157,30 +162,40 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub transfer: Option<Transfer>,
+    /// The identity that it has taken over from an earlier name, pool or member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub identity: Option<InstanceIdentity>,
+    /// The description and keys of its root volume.
+    #[serde(default, skip_serializing_if = "RootVolume::is_empty")]
+    #[schemars(skip)]
+    pub root_volume: RootVolume,
+    /// The restart or rebuild that an apply has left to do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub follow_up: Option<FollowUp>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
     pub unknown: UnknownFields,
 }
 
-/// The field with the type of an instance. It is among the unknown fields, because programs construct an [`InstanceSpec`].
+/// The stored name of [`InstanceSpec::instance_type`].
 const TYPE: &str = "type";
 const CONTAINER: &str = "container";
 
-fn with_type(schema: &mut Schema) {
-    let description = "What it is. Only LXD and Incus run virtual machines.";
-    let field = json!({ "type": "string", "enum": [CONTAINER, "virtual-machine"], "default": CONTAINER, "description": description });
-    schema.get_mut("properties").into_iter().for_each(|properties| properties[TYPE] = field.clone());
+fn types(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({ "type": "string", "enum": [CONTAINER, "virtual-machine"], "default": CONTAINER })
 }
 
 impl InstanceSpec {
     fn instance_type(&self) -> &str {
-        self.unknown.get(TYPE).and_then(serde_json::Value::as_str).unwrap_or(CONTAINER)
+        self.instance_type.as_deref().unwrap_or(CONTAINER)
     }
 
-    /// Its turn in a rollout, once that has come.
+    /// The turn of the instance in a rollout, once it is due.
     fn due_turn(&self) -> Option<InstanceTurn> {
-        FollowUp::read(self.unknown.get(FOLLOW_UP))?.turn().filter(|turn| turn.is_due)
+        self.follow_up.clone()?.turn().filter(|turn| turn.is_due)
     }
 }
 
@@ -318,6 +333,6 @@ impl Resource for Instance {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&actuator::InstanceActuator)
+        Some(&BuiltIn(&actuator::InstanceActuator))
     }
 }

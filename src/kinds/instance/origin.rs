@@ -59,7 +59,7 @@ pub struct InstanceIdentity {
 }
 
 impl InstanceIdentity {
-    /// The field of the spec. It is among the unknown fields, because programs construct an [`InstanceSpec`].
+    /// The stored name of [`InstanceSpec::identity`].
     pub const FIELD: &'static str = "identity";
 
     /// That of a stored instance.
@@ -71,7 +71,6 @@ impl InstanceIdentity {
 
     /// Lets the `next` spec of an instance that was never started keep its [pending trigger](InstanceSpec::pending_trigger),
     /// which a move or a rename would hide.
-    #[doc(hidden)]
     pub fn keep_trigger(stored: &Object, next: &mut Spec) {
         let identity = stored.spec.read().ok().map(|spec| Self::of(stored, &spec));
         if let Some(identity) = identity.filter(|identity| identity.trigger.is_some()) {
@@ -82,7 +81,6 @@ impl InstanceIdentity {
 
 impl RootOrigin {
     /// The origin of an instance that takes over from this stored one under another name.
-    #[doc(hidden)]
     pub fn renamed(stored: &Object, spec: &InstanceSpec) -> Self {
         let from = OtherInstance { name: machine_name(&stored.key), uid: stored.uid };
         let first_name = spec.first_name(&from.name).to_owned();
@@ -105,7 +103,7 @@ impl RootOrigin {
         &self,
         spec: &InstanceSpec,
         wanted: &DesiredVolume,
-        (other, _is_copy_on_write): (Option<&ObservedContainer>, bool),
+        other: Option<&ObservedContainer>,
         doing: String,
     ) -> Result<VolumeStep, HostError> {
         let name = &self.other().name;
@@ -136,15 +134,14 @@ fn with_snapshots(of: VolumeId, spec: &InstanceSpec) -> VolumeSource {
 impl InstanceSpec {
     /// Whether it leaves its addresses to the instance whose place it takes. That ends with its first start at the latest.
     pub(super) fn leaves_addresses(&self) -> bool {
-        self.state.is_none() && self.unknown.get(InstanceIdentity::FIELD).is_some_and(|it| it["is_waiting"] == true)
+        self.state.is_none() && self.identity.as_ref().is_some_and(|identity| identity.is_waiting)
     }
 
     /// The templates that wait for its first start, in LXD's words; `None` after that, and where it is not known.
-    #[doc(hidden)]
     pub fn pending_trigger(&self) -> Option<&str> {
-        match (self.unknown.get(InstanceIdentity::FIELD), &self.origin, &self.transfer) {
+        match (&self.identity, &self.origin, &self.transfer) {
             _ if self.state.is_some() => None,
-            (Some(identity), ..) => identity["trigger"].as_str(),
+            (Some(identity), ..) => identity.trigger.as_deref(),
             (None, Some(RootOrigin::Copy { .. }), _) | (None, _, Some(Transfer::Copy(_))) => Some("copy"),
             (None, None, None) if !self.image.is_empty() => Some("create"),
             _ => None,
@@ -153,8 +150,8 @@ impl InstanceSpec {
 
     /// The name that its container had before it was renamed; `name` is the present one.
     pub fn first_name<'a>(&'a self, name: &'a str) -> &'a str {
-        if let Some(first) = self.unknown.get(InstanceIdentity::FIELD).and_then(|identity| identity["name"].as_str()) {
-            return first;
+        if let Some(identity) = &self.identity {
+            return &identity.name;
         }
         match &self.origin {
             Some(RootOrigin::Renamed { first_name, .. }) => first_name,
@@ -164,8 +161,8 @@ impl InstanceSpec {
 
     /// The uid that an instance had before it was renamed; `uid` is its present one.
     pub fn first_uid(&self, uid: Revision) -> Revision {
-        if let Some(first) = self.unknown.get(InstanceIdentity::FIELD).and_then(|identity| identity["uid"].as_u64()) {
-            return Revision(first);
+        if let Some(identity) = &self.identity {
+            return identity.uid;
         }
         match self.origin {
             Some(RootOrigin::Renamed { first, .. }) => first,

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{InstanceIdentity, InstanceSpec};
-use crate::follow_up::FOLLOW_UP;
+use super::InstanceSpec;
 use crate::snapshots::{self, RestoreRequest, is_lost};
 use seedbed_host::{HostError, ObservedVolume, VolumeStep};
 use seedbed_model::{Config, Revision, Timestamp};
@@ -35,7 +34,8 @@ impl InstanceSpec {
             restore: None,
             origin: None,
             transfer: None,
-            unknown: self.unknown.without(FOLLOW_UP).without(InstanceIdentity::FIELD),
+            identity: None,
+            follow_up: None,
             ..self.clone()
         }
     }
@@ -54,6 +54,10 @@ impl InstanceSpec {
             restore: Some(RestoreRequest { snapshot: snapshot.request, request }),
             origin: self.origin.clone(),
             transfer: self.transfer.clone(),
+            instance_type: self.instance_type.clone(),
+            identity: self.identity.clone(),
+            root_volume: self.root_volume.clone(),
+            follow_up: self.follow_up.clone(),
             unknown: self.unknown.clone(),
             ..snapshot.instance.clone()
         }

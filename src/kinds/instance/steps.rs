@@ -39,8 +39,6 @@ pub struct ObservedInstance {
     pub other: Option<ObservedContainer>,
     /// What the DHCP servers of the machine keep for it.
     pub reserved: ServiceState,
-    /// Whether it runs with other live settings than it should have.
-    pub has_stale_settings: bool,
     /// Whether it is its turn in a rollout, and it is not ready.
     pub is_unready: bool,
 }
@@ -60,8 +58,6 @@ pub enum Step {
     StillRoot(DesiredVolume, VolumeStep),
     /// Lets the DHCP servers of the machine keep exactly this for it.
     Reserve(Vec<Reservation>),
-    /// Gives the running container its live settings.
-    UpdateSettings,
     /// Changes the container.
     Container(ContainerStep),
     /// Lets the instances wait that start after it.
@@ -86,7 +82,6 @@ impl fmt::Display for Step {
             Self::StillRoot(_, step) => write!(f, "root: {step} while it stands still"),
             Self::Reserve(all) if all.is_empty() => f.write_str("release its addresses"),
             Self::Reserve(_) => f.write_str("reserve its addresses"),
-            Self::UpdateSettings => f.write_str("update its settings"),
             Self::Container(step) => step.fmt(f),
             Self::Delay(delay) => write!(f, "let the next one wait {} s", delay.as_secs()),
             Self::RemoveEarlier => f.write_str("remove what is left under its earlier name"),
@@ -177,7 +172,6 @@ fn to_declared(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     if container.is_none_or(|container| !container.is_configured) {
         steps.push(Step::Container(ContainerStep::Configure));
     }
-    steps.extend(have.filter(|have| have.has_stale_settings).map(|_| Step::UpdateSettings));
     let earlier = have.and_then(|have| have.earlier(&local.spec));
     steps.extend(earlier.filter(|earlier| earlier.power != Power::Stopped).map(|_| Step::ShutDownEarlier));
     steps.extend(root_steps(local, wanted.clone(), have)?);
@@ -213,8 +207,7 @@ fn to_declared(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
         steps.extend(Autostart::of(local).delay.map(Step::Delay));
     }
     // Last, so that a device that cannot be had does not keep it from being stopped. A start and an end see to devices themselves.
-    // Device nodes are among the settings.
-    let is_plugged = container.is_none_or(|it| it.has_devices) && !steps.contains(&Step::UpdateSettings);
+    let is_plugged = container.is_none_or(|it| it.has_devices);
     if !is_plugged && !steps.iter().any(Step::starts_or_ends) {
         steps.push(Step::Container(ContainerStep::Plug));
     }
@@ -285,7 +278,7 @@ fn root_steps(
         return Ok(vec![Step::Receive(wanted, transfer)]);
     }
     if let Some(origin) = &local.spec.origin {
-        let other = have.map(|have| (have.other.as_ref(), have.is_copy_on_write)).unwrap_or_default();
+        let other = have.and_then(|have| have.other.as_ref());
         let step = origin.root_step(&local.spec, &wanted, other, doing(local))?;
         return Ok(vec![Step::Root(wanted, step)]);
     }

@@ -27,20 +27,20 @@ pub struct RootVolume {
 }
 
 impl RootVolume {
-    /// The field of the spec. It is among the unknown fields, because programs construct an [`InstanceSpec`].
+    /// The stored name of [`InstanceSpec::root_volume`].
     pub const FIELD: &'static str = "root_volume";
     /// How its keys begin.
     pub const KEYS: &'static str = "user.";
 
-    /// That of an instance or a snapshot.
-    pub fn of(spec: &InstanceSpec) -> Self {
-        spec.unknown.get(Self::FIELD).and_then(|field| Self::deserialize(field).ok()).unwrap_or_default()
+    /// Whether it has neither a description nor keys.
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
     }
 
     /// Stores it in the spec of an instance.
     pub fn write(&self, spec: &mut Spec) {
         spec.0.remove(Self::FIELD);
-        spec.0.extend((*self != Self::default()).then(|| (Self::FIELD.to_owned(), json!(self))));
+        spec.0.extend((!self.is_empty()).then(|| (Self::FIELD.to_owned(), json!(self))));
     }
 }
 

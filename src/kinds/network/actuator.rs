@@ -11,8 +11,8 @@ use super::steps::{NetworkStep, steps, with_parts};
 use super::{NetworkSpec, NetworkType, acls, fan};
 use crate::registry::{Actuator, Inputs, Intent, Local, Notice};
 use seedbed_host::{
-    BridgeMedium, BridgePart, BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, ObservedBridge,
-    RejectedSetting, StepContext,
+    BridgeMedium, BridgePart, BridgeStep, DesiredBridge, Host, HostError, Lasting, Link, MemberServices,
+    ObservedBridge, RejectedSetting, StepContext,
 };
 use seedbed_model::{Config, Key, ReasonCode};
 
@@ -38,7 +38,7 @@ pub struct BridgeOnHost {
     differing: Vec<BridgePart>,
 }
 
-impl Actuator for NetworkActuator {
+impl Actuator<MemberServices> for NetworkActuator {
     type Spec = NetworkSpec;
     type Observed = ObservedNetwork;
     type Step = NetworkStep;
@@ -49,7 +49,11 @@ impl Actuator for NetworkActuator {
         acls::named(key, Settings(&spec.config)).into_iter().chain(own).collect()
     }
 
-    async fn observe(&self, host: &Host, local: &Local<NetworkSpec>) -> Result<Option<ObservedNetwork>, HostError> {
+    async fn observe(
+        &self,
+        MemberServices { host, .. }: &MemberServices,
+        local: &Local<NetworkSpec>,
+    ) -> Result<Option<ObservedNetwork>, HostError> {
         if local.spec.kind == NetworkType::Bridge {
             return Ok(Some(ObservedNetwork::Bridge(Box::new(observe_bridge(host, local).await?))));
         }
@@ -82,7 +86,7 @@ impl Actuator for NetworkActuator {
 
     async fn rejected_setting(
         &self,
-        host: &Host,
+        MemberServices { host, .. }: &MemberServices,
         local: &Local<NetworkSpec>,
         steps: &[NetworkStep],
     ) -> Result<Option<RejectedSetting>, HostError> {
@@ -94,7 +98,7 @@ impl Actuator for NetworkActuator {
 
     async fn conflict(
         &self,
-        host: &Host,
+        MemberServices { host, .. }: &MemberServices,
         local: &Local<NetworkSpec>,
         before: Option<&Local<NetworkSpec>>,
     ) -> Result<Option<RejectedSetting>, HostError> {
@@ -114,14 +118,17 @@ impl Actuator for NetworkActuator {
         Ok(None)
     }
 
-    async fn unmanaged(&self, host: &Host) -> Result<BTreeMap<String, Value>, HostError> {
+    async fn unmanaged(
+        &self,
+        MemberServices { host, .. }: &MemberServices,
+    ) -> Result<BTreeMap<String, Value>, HostError> {
         let links = host.network.links().await?;
         Ok(links.into_iter().map(|link| (link.name.clone(), unmanaged(&link))).collect())
     }
 
     async fn act(
         &self,
-        host: &Host,
+        MemberServices { host, .. }: &MemberServices,
         local: &Local<NetworkSpec>,
         step: &NetworkStep,
         _: &StepContext,

@@ -26,6 +26,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::declared_object::DeclaredObject;
+use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, MemberAddress, Need, ObjectChange, OtherObjects,
     Problem, Rename, Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
@@ -225,6 +226,6 @@ impl Resource for Network {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&actuator::NetworkActuator)
+        Some(&BuiltIn(&actuator::NetworkActuator))
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{NetworkForward, NetworkForwardSpec, check};
 use crate::registry::{Actuator, Inputs, Intent, Local, Problem};
-use seedbed_host::{BridgePart, Host, HostError, StepContext};
+use seedbed_host::{BridgePart, HostError, MemberServices, StepContext};
 use seedbed_model::{Key, ReasonCode};
 
 /// Loads and removes the rules of forwards on one member.
@@ -13,7 +13,7 @@ pub struct ObservedForward {
     is_as_desired: bool,
 }
 
-impl Actuator for ForwardActuator {
+impl Actuator<MemberServices> for ForwardActuator {
     type Spec = NetworkForwardSpec;
     type Observed = ObservedForward;
     type Step = BridgePart;
@@ -22,7 +22,11 @@ impl Actuator for ForwardActuator {
         NetworkForward::split(key).map(|(name, _)| Key::in_project("network", &key.project, name)).into_iter().collect()
     }
 
-    async fn observe(&self, host: &Host, local: &Local<Self::Spec>) -> Result<Option<ObservedForward>, HostError> {
+    async fn observe(
+        &self,
+        MemberServices { host, .. }: &MemberServices,
+        local: &Local<Self::Spec>,
+    ) -> Result<Option<ObservedForward>, HostError> {
         let Some((bridge, listen)) = NetworkForward::split(&local.key) else { return Ok(None) };
         if let Ok(part) = desired(local)
             && host.network.has_part(bridge, &part).await?
@@ -51,7 +55,7 @@ impl Actuator for ForwardActuator {
 
     async fn act(
         &self,
-        host: &Host,
+        MemberServices { host, .. }: &MemberServices,
         local: &Local<Self::Spec>,
         part: &BridgePart,
         _: &StepContext,

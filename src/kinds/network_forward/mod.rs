@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::listen_address;
+use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, Handling, KindNames, Need, OtherObjects, Parent, Problem, Resource, Routes, Scope, UnknownFields,
     lenient,
@@ -109,7 +110,7 @@ impl Resource for NetworkForward {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&actuator::ForwardActuator)
+        Some(&BuiltIn(&actuator::ForwardActuator))
     }
 
     fn needs(&self, key: &Key, _: &NetworkForwardSpec) -> Vec<Need> {

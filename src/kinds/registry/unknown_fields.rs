@@ -18,21 +18,10 @@ use seedbed_model::{Code, Spec};
 pub struct UnknownFields(Map<String, Value>);
 
 impl UnknownFields {
+    /// The value of a field.
     #[doc(hidden)]
     pub fn get(&self, field: &str) -> Option<&Value> {
         self.0.get(field)
-    }
-
-    /// The same without one field.
-    #[doc(hidden)]
-    pub fn without(&self, field: &str) -> Self {
-        Self(
-            self.0
-                .iter()
-                .filter(|(name, _)| *name != field)
-                .map(|(name, value)| (name.clone(), value.clone()))
-                .collect(),
-        )
     }
 }
 

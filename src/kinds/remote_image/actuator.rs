@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::image_spec::DeclaredImageSpec;
 use crate::registry::{Actuator, Intent, Local};
-use seedbed_host::{Host, HostError, ImageDeclaration, StepContext};
+use seedbed_host::{HostError, ImageDeclaration, MemberServices, StepContext};
 use seedbed_model::ReasonCode;
 
 /// Pulls declared images.
@@ -27,13 +27,17 @@ impl fmt::Display for ImageStep {
     }
 }
 
-impl Actuator for DeclaredImageActuator {
+impl Actuator<MemberServices> for DeclaredImageActuator {
     type Spec = DeclaredImageSpec;
     type Observed = ImageDeclaration;
     type Step = ImageStep;
 
-    async fn observe(&self, host: &Host, local: &Local<Self::Spec>) -> Result<Option<ImageDeclaration>, HostError> {
-        host.image_catalog.declared(&local.key).await
+    async fn observe(
+        &self,
+        MemberServices { cluster, .. }: &MemberServices,
+        local: &Local<Self::Spec>,
+    ) -> Result<Option<ImageDeclaration>, HostError> {
+        cluster.image_catalog.declared(&local.key).await
     }
 
     fn steps(
@@ -52,14 +56,14 @@ impl Actuator for DeclaredImageActuator {
 
     async fn act(
         &self,
-        host: &Host,
+        MemberServices { cluster, .. }: &MemberServices,
         local: &Local<Self::Spec>,
         step: &ImageStep,
         context: &StepContext,
     ) -> Result<(), HostError> {
         match step {
-            ImageStep::Pull(wanted) => host.image_catalog.pull(&local.key, wanted, context).await,
-            ImageStep::Release => host.image_catalog.release(&local.key).await,
+            ImageStep::Pull(wanted) => cluster.image_catalog.pull(&local.key, wanted, context).await,
+            ImageStep::Release => cluster.image_catalog.release(&local.key).await,
         }
     }
 

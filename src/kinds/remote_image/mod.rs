@@ -8,6 +8,7 @@ mod actuator;
 use std::collections::BTreeMap;
 
 use super::image_spec::{DeclaredImageSpec, alias_fault};
+use super::registry::actuator::BuiltIn;
 use super::registry::{AnyActuator, CellFormat, Column, Handling, KindNames, Problem, Resource, Scope};
 use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, Spec};
 
@@ -54,6 +55,6 @@ impl Resource for DeclaredImage {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&actuator::DeclaredImageActuator)
+        Some(&BuiltIn(&actuator::DeclaredImageActuator))
     }
 }

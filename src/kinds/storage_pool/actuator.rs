@@ -4,7 +4,8 @@ use super::disk_filter::filter_in;
 use super::{StoragePoolSpec, find_disk};
 use crate::registry::{Actuator, Intent, Local};
 use seedbed_host::{
-    BTRFS_MOUNT_OPTIONS, DesiredPool, Host, HostError, ObservedPool, PoolMedium, PoolStep, RejectedSetting, StepContext,
+    BTRFS_MOUNT_OPTIONS, DesiredPool, HostError, MemberServices, ObservedPool, PoolMedium, PoolStep, RejectedSetting,
+    StepContext,
 };
 use seedbed_model::{ByteSize, Config, ReasonCode};
 
@@ -14,12 +15,16 @@ const OCCUPIED: [ReasonCode; 2] = [ReasonCode::SourceInUse, ReasonCode::SourceNo
 /// Creates, changes and removes storage pools on one member.
 pub struct PoolActuator;
 
-impl Actuator for PoolActuator {
+impl Actuator<MemberServices> for PoolActuator {
     type Spec = StoragePoolSpec;
     type Observed = ObservedPool;
     type Step = PoolStep;
 
-    async fn observe(&self, host: &Host, local: &Local<StoragePoolSpec>) -> Result<Option<ObservedPool>, HostError> {
+    async fn observe(
+        &self,
+        MemberServices { host, .. }: &MemberServices,
+        local: &Local<StoragePoolSpec>,
+    ) -> Result<Option<ObservedPool>, HostError> {
         host.storage.observe(&desired(local)).await
     }
 
@@ -38,7 +43,7 @@ impl Actuator for PoolActuator {
 
     async fn conflict(
         &self,
-        host: &Host,
+        MemberServices { host, .. }: &MemberServices,
         local: &Local<StoragePoolSpec>,
         before: Option<&Local<StoragePoolSpec>>,
     ) -> Result<Option<RejectedSetting>, HostError> {
@@ -56,7 +61,7 @@ impl Actuator for PoolActuator {
 
     async fn act(
         &self,
-        host: &Host,
+        MemberServices { host, .. }: &MemberServices,
         local: &Local<StoragePoolSpec>,
         step: &PoolStep,
         _: &StepContext,

@@ -1,6 +1,7 @@
 //! Storage pools on a machine that is about to join a cluster.
 
-use super::actuator::{PoolActuator, desired, open_filter};
+use super::StoragePoolSpec;
+use super::actuator::{desired, open_filter};
 use super::find_disk;
 use crate::registry::Local;
 use crate::registry::actuator::typed;
@@ -18,7 +19,7 @@ const ASIDE: &str = ".removed-";
 /// # Errors
 /// When the machine cannot be asked.
 pub async fn lacking(host: &Host, pool: &Local<Spec>, taken: &mut Vec<String>) -> Result<Vec<HostError>, HostError> {
-    let local = typed::<PoolActuator>(pool)?;
+    let local = typed::<StoragePoolSpec>(pool)?;
     let (pool, mut lacks) = (desired(&local), Vec::new());
     // Asking for the drivers runs their tools, and directories need none.
     if pool.driver == "dir" {
@@ -47,7 +48,7 @@ pub async fn lacking(host: &Host, pool: &Local<Spec>, taken: &mut Vec<String>) -
 /// # Errors
 /// When the pool cannot be mounted, or a volume cannot be renamed.
 pub async fn set_volumes_aside(host: &Host, pool: &Local<Spec>, id: MemberId) -> Result<(), HostError> {
-    let pool = desired(&typed::<PoolActuator>(pool)?);
+    let pool = desired(&typed::<StoragePoolSpec>(pool)?);
     let Some(observed) = host.storage.observe(&pool).await?.filter(|observed| observed.medium == PoolMedium::Ours)
     else {
         return Ok(());

@@ -4,15 +4,15 @@ use std::fmt;
 
 use super::{StorageVolumeSpec, VolumeOrigin};
 use crate::custom_volume::VolumeName;
-use crate::follow_up::{FOLLOW_UP, FollowUp};
+use crate::follow_up::FollowUp;
 use crate::never_created::observe_volume;
 use crate::registry::{Actuator, Intent, Local, Notice};
 use crate::snapshots;
 use crate::tables::value::read_size;
 use seedbed_host::transfer::{Transfer, receive_volume};
 use seedbed_host::{
-    DesiredVolume, Host, HostError, ObservedVolume, RejectedSetting, StepContext, VolumeId, VolumeMedium, VolumeSource,
-    VolumeStep, no_quota, shut_down_users,
+    DesiredVolume, Host, HostError, MemberServices, ObservedVolume, RejectedSetting, StepContext, VolumeId,
+    VolumeMedium, VolumeSource, VolumeStep, no_quota, shut_down_users,
 };
 use seedbed_model::ReasonCode;
 
@@ -49,19 +49,19 @@ impl fmt::Display for StepOn {
     }
 }
 
-impl Actuator for VolumeActuator {
+impl Actuator<MemberServices> for VolumeActuator {
     type Spec = StorageVolumeSpec;
     type Observed = ObservedCustomVolume;
     type Step = StepOn;
 
     async fn observe(
         &self,
-        host: &Host,
+        member @ MemberServices { host, .. }: &MemberServices,
         local: &Local<StorageVolumeSpec>,
     ) -> Result<Option<ObservedCustomVolume>, HostError> {
         // A renamed volume has the data of its earlier name.
         let is_new = !local.known && !matches!(local.spec.origin, Some(VolumeOrigin::Renamed { .. }));
-        let own = observe_volume(host, &desired(local)?, is_new).await?;
+        let own = observe_volume(member, &desired(local)?, is_new).await?;
         let is_made = own.as_ref().is_some_and(|own| own.is_made && own.medium == VolumeMedium::Ours);
         let other = if is_made { None } else { other(host, local).await? };
         Ok((own.is_some() || other.is_some()).then_some(ObservedCustomVolume { own, other }))
@@ -96,7 +96,7 @@ impl Actuator for VolumeActuator {
 
     async fn conflict(
         &self,
-        host: &Host,
+        MemberServices { host, .. }: &MemberServices,
         local: &Local<StorageVolumeSpec>,
         _: Option<&Local<StorageVolumeSpec>>,
     ) -> Result<Option<RejectedSetting>, HostError> {
@@ -108,14 +108,14 @@ impl Actuator for VolumeActuator {
 
     async fn act(
         &self,
-        host: &Host,
+        member @ MemberServices { host, .. }: &MemberServices,
         local: &Local<StorageVolumeSpec>,
         step: &StepOn,
         context: &StepContext,
     ) -> Result<(), HostError> {
         match step {
             StepOn::Local(volume, step) => host.volumes.act(volume, step, context).await,
-            StepOn::Receive(volume, transfer) => receive_volume(host, (&local.key, volume), transfer, context).await,
+            StepOn::Receive(volume, transfer) => receive_volume(member, &local.key, volume, transfer, context).await,
             StepOn::ShutDownUsers(volume) => shut_down_users(host, volume).await,
         }
     }
@@ -139,7 +139,7 @@ impl Actuator for VolumeActuator {
 /// Whether the volume that its files come from is renamed or moved. What is written to that one afterwards would be lost.
 fn takes_its_place(spec: &StorageVolumeSpec) -> bool {
     matches!(spec.origin, Some(VolumeOrigin::Renamed { .. }))
-        || matches!(FollowUp::read(spec.unknown.get(FOLLOW_UP)), Some(FollowUp::Replaces { .. }))
+        || matches!(spec.follow_up, Some(FollowUp::Replaces { .. }))
 }
 
 /// The volume that the files come from. A later volume may have its name by now, and is never taken for it.
@@ -239,7 +239,7 @@ mod tests {
     }
 
     async fn converge(fake: &FakeHost, work: &Work) -> ActOutcome {
-        AnyActuator::converge(&VolumeActuator, &fake.host(), work, &StepContext::detached()).await
+        AnyActuator::converge(&VolumeActuator, &fake.member(), work, &StepContext::detached()).await
     }
 
     #[track_caller]
@@ -320,13 +320,13 @@ mod tests {
     async fn a_size_is_refused_by_name_where_the_driver_cannot_limit() {
         let fake = machine().await;
         let limited = volume("dir", json!({"size": "1GiB"}));
-        let refused = VolumeActuator.preflight(&fake.host(), &limited.local, None).await.expect("an answer");
+        let refused = VolumeActuator.preflight(&fake.member(), &limited.local, None).await.expect("an answer");
         let refused = refused.expect("a refusal");
         assert_eq!(refused.setting, "size");
         assert_eq!(refused.why, "a storage pool of the driver `dir` cannot limit a volume to 1GiB");
         assert_eq!(reason(converge(&fake, &limited).await), "QuotaUnsupported");
         for fits in [volume("dir", json!({})), volume("btrfs", json!({"size": "1GiB"}))] {
-            assert_eq!(VolumeActuator.preflight(&fake.host(), &fits.local, None).await.expect("an answer"), None);
+            assert_eq!(VolumeActuator.preflight(&fake.member(), &fits.local, None).await.expect("an answer"), None);
         }
     }
 

@@ -12,7 +12,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::custom_volume::VolumeName;
-use super::follow_up::FOLLOW_UP;
+use super::follow_up::{FOLLOW_UP, FollowUp};
+use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, Completion, Handling, KindNames, Need, Parent, Problem, Prune, Resource, Routes, Scope, Spot, Texts,
     UnknownFields, lenient,
@@ -48,7 +49,7 @@ pub struct StorageVolumeSpec {
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
     pub source: BTreeMap<String, String>,
     /// Its snapshots by name.
-    // These four are in no schema, so that nobody but the requests for them can write them.
+    // These five are in no schema, so that nobody but the requests for them can write them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub snapshots: BTreeMap<String, SnapshotRecord>,
@@ -64,6 +65,10 @@ pub struct StorageVolumeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub transfer: Option<Transfer>,
+    /// The replacement of a volume that an apply has left to finish.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub follow_up: Option<FollowUp>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -157,7 +162,7 @@ impl Resource for StorageVolume {
     }
 
     fn actuator(&self) -> Option<&'static dyn AnyActuator> {
-        Some(&actuator::VolumeActuator)
+        Some(&BuiltIn(&actuator::VolumeActuator))
     }
 }
 

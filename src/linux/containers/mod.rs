@@ -45,8 +45,8 @@ use record::{Folder, Running};
 use seedbed_host::Locks;
 use seedbed_host::{
     ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers, DesiredContainer, Disturbance,
-    Engine, ExecRequest, Execution, FoundContent, FoundFile, GuestSocket, HostError, HostFuture, IdRange, LiveSettings,
-    NewContent, NewFile, ObservedContainer, Power, TerminalSize,
+    Engine, ExecRequest, Execution, FoundContent, FoundFile, GuestSocket, HostError, HostFuture, IdRange, NewContent,
+    NewFile, ObservedContainer, Power, TerminalSize,
 };
 use seedbed_model::ReasonCode;
 
@@ -106,7 +106,12 @@ impl LinuxContainers {
         let _held = self.locks.hold(&desired.name).await;
         let (recorded, running) = (folder.desired(), folder.running());
         medium(desired, recorded.as_ref(), &folder).refuse(&doing)?;
-        let desired = &desired.with_ids_of(recorded.as_ref().filter(|_| !folder.shares_ids()));
+        // The range of ids depends on the settings, so they come first.
+        if matches!(step, ContainerStep::Configure | ContainerStep::Start) {
+            folder.set_settings(&desired.settings)?;
+            running.map_or(Ok(()), |_| self.guest_sockets.update(&folder))?;
+        }
+        let desired = &folder.as_recorded(desired, recorded.as_ref());
         match (step, running) {
             (ContainerStep::Configure, _) => self.configure(&folder, desired, &doing),
             (ContainerStep::Start | ContainerStep::Plug, Some(running)) => self.plug(&folder, desired, running).await,
@@ -345,17 +350,9 @@ impl Containers for LinuxContainers {
         Box::pin(self.exit_watch.next())
     }
 
-    fn has_settings(&self, name: &str, settings: &LiveSettings) -> bool {
-        Folder::of(&self.state, name).is_ok_and(|folder| folder.has_settings(settings))
-    }
-
-    fn set_settings<'a>(&'a self, name: &'a str, settings: &'a LiveSettings) -> HostFuture<'a, ()> {
-        Box::pin(async move {
-            let folder = Folder::of(&self.state, name)?;
-            let _held = self.locks.hold(name).await;
-            folder.set_settings(settings)?;
-            folder.running().map_or(Ok(()), |_| self.guest_sockets.update(&folder))
-        })
+    fn configured(&self, name: &str) -> Option<DesiredContainer> {
+        let folder = Folder::of(&self.state, name).ok()?;
+        Some(DesiredContainer { settings: folder.settings().unwrap_or_default(), ..folder.desired()? })
     }
 
     fn shutdown_timeout(&self, name: &str) -> std::time::Duration {

@@ -35,18 +35,19 @@ impl LinuxContainers {
             self.exit_watch.watch(running.monitor);
         }
         let (recorded, started) = (folder.desired(), folder.started().filter(|_| running.is_some()));
-        let desired = &desired.with_ids_of(recorded.as_ref().filter(|_| !folder.shares_ids()));
+        let (settings, desired) = (&desired.settings, &folder.as_recorded(desired, recorded.as_ref()));
+        let has_settings = running.is_none() || settings.are_met_by(folder.settings().as_ref());
         let mut needs_restart = started.as_ref().map(|started| desired.needs_restart(started)).unwrap_or_default();
         if started.is_some() {
-            needs_restart.extend(folder.settings().unwrap_or_default().start.differences(&folder.started_options()));
+            needs_restart.extend(settings.start.differences(&folder.started_options()));
         }
         Ok(Some(ObservedContainer {
             medium: medium(desired, recorded.as_ref(), &folder),
             root: recorded.as_ref().map(|recorded| recorded.root.clone()),
             power: if running.is_some() && pause::is_paused(&folder) { Power::Running } else { self.power(running) },
-            is_configured: recorded.as_ref() == Some(desired),
+            is_configured: recorded.as_ref() == Some(desired) && has_settings,
             is_limited: started.is_none_or(|started| started.limits == desired.limits),
-            has_devices: self.has_devices(&folder, desired, running.is_some()).await,
+            has_devices: self.has_devices(&folder, desired, settings, running.is_some()).await,
             needs_restart: needs_restart.into_iter().map(str::to_owned).collect(),
             ended: if running.is_none() { folder.ended() } else { None },
         }))

@@ -12,7 +12,7 @@ use crate::Doing;
 use crate::files::Files;
 use crate::process::Process;
 use seedbed_host::{
-    DesiredContainer, Device, DeviceNode, DirectNic, Ending, HostError, IdRange, LiveSettings, Mac, StartOptions,
+    ContainerSettings, DesiredContainer, Device, DeviceNode, DirectNic, Ending, HostError, IdRange, Mac, StartOptions,
     VolumeId,
 };
 use seedbed_model::ReasonCode;
@@ -127,7 +127,7 @@ impl Folder {
         self.files.exist()
     }
 
-    /// The desired state of the container.
+    /// The desired state of the container, without its settings.
     pub fn desired(&self) -> Option<DesiredContainer> {
         self.files.read(DESIRED)
     }
@@ -137,17 +137,17 @@ impl Folder {
         self.files.write(DESIRED, desired)
     }
 
-    /// Its live settings; `None` for a container that an earlier version has started.
-    pub fn settings(&self) -> Option<LiveSettings> {
+    /// The settings; `None` for a container that release a5b9871b has started.
+    pub fn settings(&self) -> Option<ContainerSettings> {
         self.files.read(SETTINGS)
     }
 
-    /// Records its live settings.
-    pub fn set_settings(&self, settings: &LiveSettings) -> Result<(), HostError> {
+    /// Records the settings.
+    pub fn set_settings(&self, settings: &ContainerSettings) -> Result<(), HostError> {
         if settings.shares_ids {
             self.write(SHARED, "")?;
         }
-        self.files.write(SETTINGS, settings)
+        if self.settings().as_ref() == Some(settings) { Ok(()) } else { self.files.write(SETTINGS, settings) }
     }
 
     /// Whether others may have its range of ids. That ends when it is given a range of its own, not with its settings.
@@ -160,10 +160,10 @@ impl Folder {
         self.files.remove(SHARED)
     }
 
-    /// Whether it has these live settings. Without a record it has no guest API until its next start, which is no difference.
-    pub fn has_settings(&self, settings: &LiveSettings) -> bool {
-        let unrecorded = || LiveSettings { guest: settings.guest.clone(), ..LiveSettings::default() };
-        self.settings().unwrap_or_else(unrecorded) == *settings
+    /// `desired` in the form of the `recorded` state: with the ids that it has already, and without its settings.
+    pub fn as_recorded(&self, desired: &DesiredContainer, recorded: Option<&DesiredContainer>) -> DesiredContainer {
+        let with_ids = desired.with_ids_of(recorded.filter(|_| !self.shares_ids()));
+        DesiredContainer { settings: ContainerSettings::default(), ..with_ids }
     }
 
     /// The numbers of its next start, and those that it runs with.

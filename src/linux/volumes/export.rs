@@ -18,24 +18,13 @@ use crate::io_failure;
 use crate::storage::mark::{Mark, Owners};
 use seedbed_host::Held;
 use seedbed_host::archive::{ArchiveEntry, EntryKind, Section, Writer};
-use seedbed_host::transfer::VolumeExport;
+use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport};
 use seedbed_host::{
     ByteStream, DesiredVolume, HostError, ImageMetadata, MetadataFile, StepContext, VolumeId, VolumeKind,
 };
 use seedbed_model::ReasonCode;
 
 const METADATA: &str = "metadata.yaml";
-
-/// How the files of a volume are read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ExportMode {
-    /// As an archive, while a container may write them.
-    Live,
-    /// As an archive of one moment.
-    Still,
-    /// As streams of `zfs send`.
-    Datasets,
-}
 
 /// Begins to write the stream. `held` keeps the volume and its snapshots where they are until it is written.
 pub async fn export(
@@ -90,13 +79,14 @@ impl Export {
         guard: &StepGuard<'_>,
     ) -> Result<(), HostError> {
         let names: Vec<String> = self.export.sections.iter().filter_map(|section| section.snapshot.clone()).collect();
-        if let Some(pool) = driver.zfs().filter(|_| mode == ExportMode::Datasets) {
+        if let Some(pool) = driver.zfs().filter(|_| mode == ExportMode::Consistent(StreamFormat::Zfs)) {
             return pool.send(&self.root, &names, into, || self.must_be_unused()).await;
         }
         for name in &names {
             driver.open(&self.place.snapshot(name)?).await?;
         }
-        let still = match mode == ExportMode::Still && names.len() < self.export.sections.len() {
+        let still = match mode == ExportMode::Consistent(StreamFormat::Tar) && names.len() < self.export.sections.len()
+        {
             true => Still::begin(self.users.as_ref(), driver, self.root, guard).await?,
             false => Still::of(self.root),
         };

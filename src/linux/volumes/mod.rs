@@ -24,10 +24,9 @@ use std::sync::Arc;
 use crate::storage::mark::Mark;
 use crate::{Runner as _, ToolCommand, Tools};
 use drivers::Driver;
-use export::ExportMode;
 use place::{VolumePaths, VolumeSlot};
 use seedbed_host::Locks;
-use seedbed_host::transfer::{StreamFormat, VolumeExport, VolumeImport};
+use seedbed_host::transfer::{ExportMode, StreamFormat, VolumeExport, VolumeImport};
 use seedbed_host::{
     ByteStream, DesiredVolume, HostError, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId,
     VolumeKind, VolumeMedium, VolumeStep, Volumes,
@@ -253,39 +252,25 @@ impl Volumes for LinuxVolumes {
         Box::pin(self.act_now(volume, step, context))
     }
 
-    fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream> {
-        Box::pin(self.export_now(volume, export, ExportMode::Live))
-    }
-
-    fn import<'a>(
+    fn export<'a>(
         &'a self,
         volume: &'a DesiredVolume,
-        import: VolumeImport,
-        archive: ByteStream,
-        context: &'a StepContext,
-    ) -> HostFuture<'a, ()> {
-        self.receive(volume, import, (StreamFormat::Tar, archive), context)
+        export: VolumeExport,
+        mode: ExportMode,
+    ) -> HostFuture<'a, ByteStream> {
+        Box::pin(self.export_now(volume, export, mode))
     }
 
     fn native_format(&self, pool: &str) -> StreamFormat {
         if self.drivers.of(pool).is_ok_and(|it| it.zfs().is_some()) { StreamFormat::Zfs } else { StreamFormat::Tar }
     }
 
-    fn send<'a>(
-        &'a self,
-        volume: &'a DesiredVolume,
-        export: VolumeExport,
-        format: StreamFormat,
-    ) -> HostFuture<'a, ByteStream> {
-        let mode = if format == StreamFormat::Zfs { ExportMode::Datasets } else { ExportMode::Still };
-        Box::pin(self.export_now(volume, export, mode))
-    }
-
-    fn receive<'a>(
+    fn import<'a>(
         &'a self,
         volume: &'a DesiredVolume,
         import: VolumeImport,
-        (format, stream): (StreamFormat, ByteStream),
+        format: StreamFormat,
+        stream: ByteStream,
         context: &'a StepContext,
     ) -> HostFuture<'a, ()> {
         Box::pin(async move { import::import(&self.site(volume, context).await?, import, format, stream).await })

@@ -83,7 +83,7 @@ async fn examine(
 ) -> Result<(JoinClient, JoinRequest, JoinPreview), ApiError> {
     refuse_if_not_empty(server)?;
     let (contact, request, mut preview) = preview(server, part, endpoints, desired).await?;
-    let lacking = preflight::check(&server.host, &part.name, &preview.placements).await;
+    let lacking = preflight::check(&server.services(), &part.name, &preview.placements).await;
     preview.preflight.findings.extend(lacking);
     let own = request.desired.objects.get(&Key::server()).map(|server| server.of(&part.name)).unwrap_or_default();
     if let Err(error) = listen_on(server, &own).await {

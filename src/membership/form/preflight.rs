@@ -3,19 +3,19 @@
 use crate::cluster::agreement::CANNOT_JOIN;
 use seedbed_api::ApiError;
 use seedbed_api::joining::JoinPlacement;
-use seedbed_host::{Host, HostError, Lasting};
+use seedbed_host::{HostError, Lasting, MemberServices};
 use seedbed_kinds::storage_pool::{StoragePool, joining};
-use seedbed_kinds::{self as kinds, Inputs, Local, Resource};
+use seedbed_kinds::{self as kinds, Inputs, Local, MemberActuator, Resource};
 use seedbed_model::{Code, Finding, MemberName, Spec};
 
 /// Everything that the host lacks. Nothing is changed.
-pub async fn check(host: &Host, me: &MemberName, placements: &[JoinPlacement]) -> Vec<Finding> {
+pub async fn check(member: &MemberServices, me: &MemberName, placements: &[JoinPlacement]) -> Vec<Finding> {
     let (mut findings, mut disks) = (Vec::new(), Vec::new());
     for placement in placements {
         if !placement.is_required {
             continue;
         }
-        for error in lacking(host, &local(placement, me), &mut disks).await {
+        for error in lacking(member, &local(placement, me), &mut disks).await {
             let finding = Code::JoinerLacks.error(format!("{}: {}", placement.key, error.cause));
             findings.push(Finding { help: error.hint.into_iter().collect(), ..finding });
         }
@@ -23,13 +23,13 @@ pub async fn check(host: &Host, me: &MemberName, placements: &[JoinPlacement]) -
     findings
 }
 
-async fn lacking(host: &Host, local: &Local<Spec>, disks: &mut Vec<String>) -> Vec<HostError> {
+async fn lacking(member: &MemberServices, local: &Local<Spec>, disks: &mut Vec<String>) -> Vec<HostError> {
     let Some(actuator) = kinds::of(&local.key).and_then(|kind| kind.actuator()) else { return Vec::new() };
     let mut errors = Vec::new();
     if is_pool(local) {
-        errors = joining::lacking(host, local, disks).await.unwrap_or_else(|error| vec![error]);
+        errors = joining::lacking(&member.host, local, disks).await.unwrap_or_else(|error| vec![error]);
     }
-    match actuator.preflight(host, local, None).await {
+    match MemberActuator::new(actuator, member).preflight(local, None).await {
         Ok(rejected) => errors.extend(rejected.map(HostError::from)),
         Err(error) if errors.iter().any(|known| known.reason == error.reason) => {}
         Err(error) => errors.push(error),

@@ -20,7 +20,7 @@ pub fn annotate_root(request: &ApiRequest<'_>, root: &RootVolume) -> Result<Comm
         return Err(Refusal::new(400, format!("`{key}` cannot be set on the volume of {}", request.key))
             .hinting("it takes the keys user.*; set `size` on the root disk, and snapshots.* on the instance"));
     }
-    if RootVolume::of(&typed(stored)?) == *root {
+    if typed(stored)?.root_volume == *root {
         return Ok(request.command(Vec::new(), Vec::new()));
     }
     let mut spec = stored.spec.clone();
@@ -45,7 +45,7 @@ pub fn annotate_snapshot(
     if let Some(then) = snapshot.content.0.get_mut("instance") {
         let instance = InstanceSpec::deserialize(&*then).map_err(|cause| Refusal::new(500, cause.to_string()))?;
         let mut content = stored_form(&instance)?;
-        RootVolume { description: description.to_owned(), ..RootVolume::of(&instance) }.write(&mut content);
+        RootVolume { description: description.to_owned(), ..instance.root_volume.clone() }.write(&mut content);
         *then = json!(content);
     } else if snapshot.content.text("description") != description {
         snapshot.content.0.insert("description".to_owned(), json!(description));

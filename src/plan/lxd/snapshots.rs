@@ -10,8 +10,8 @@ use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
 use crate::rules::restricted::restrict;
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::InstanceSpec;
 use seedbed_kinds::instance::power::started_again;
-use seedbed_kinds::instance::{InstanceSpec, RootVolume};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::snapshots::{RestoreRequest, SnapshotRecord, WithSnapshots};
 use seedbed_model::{Command, Object, Spec, Stage, Timestamp, read_bool};
@@ -132,7 +132,7 @@ pub fn restore_snapshot(request: &ApiRequest<'_>, name: &str) -> Result<Command,
         spec.state = started_again(spec.state, own);
     }
     let mut spec = stored_form(&spec)?;
-    RootVolume::of(&snapshot.instance).write(&mut spec);
+    snapshot.instance.root_volume.write(&mut spec);
     guard::validate(request, kind, &spec, &placements)?;
     guard::accept(restrict(request.key, &spec, request.state, &BTreeMap::new()))?;
     let relied_upon = guard::references(request, Some(&stored.spec), &spec)?;

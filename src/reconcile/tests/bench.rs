@@ -30,7 +30,7 @@ pub struct Bench {
 impl Bench {
     pub fn new() -> Self {
         let (machine, under_way) = (FakeHost::new(), watch::Sender::default());
-        let controller = Controller::with_kinds(me(), machine.host(), under_way.clone(), guest::registry);
+        let controller = Controller::with_kinds(me(), machine.member(), under_way.clone(), guest::registry);
         let (store, begun, converged) = (MemoryState::default(), Instant::now(), BTreeMap::new());
         Self { machine, store, controller, under_way, begun, converged }
     }

@@ -22,7 +22,7 @@ struct Bench {
 impl Bench {
     fn new() -> Self {
         let machine = FakeHost::new();
-        let controller = Controller::new(me(), machine.host(), watch::Sender::default());
+        let controller = Controller::new(me(), machine.member(), watch::Sender::default());
         Self { machine, controller, revision: Revision(0) }
     }
 
@@ -214,7 +214,7 @@ async fn what_a_boot_has_undone_is_no_drift_and_comes_back_also_without_healing(
         let object = stored(object.clone(), &bench.change(&object).await);
         let restart_daemon = |bench: &mut Bench| {
             bench.machine.storage.disturb("data", |seen| seen.mounted = false);
-            bench.controller = Controller::new(me(), bench.machine.host(), watch::Sender::default());
+            bench.controller = Controller::new(me(), bench.machine.member(), watch::Sender::default());
         };
         bench.machine.reboot();
         restart_daemon(&mut bench);
@@ -239,7 +239,7 @@ async fn a_hold_outlasts_a_boot() {
     let object = stored(object.clone(), &bench.change(&object).await);
     bench.machine.reboot();
     bench.machine.storage.disturb("data", |seen| seen.mounted = false);
-    bench.controller = Controller::new(me(), bench.machine.host(), watch::Sender::default());
+    bench.controller = Controller::new(me(), bench.machine.member(), watch::Sender::default());
     bench.controller.hold([object.key.clone()].into());
     assert_eq!(bench.sync(&object, Trigger::Resync).await[0].condition.reason, "Held");
 }

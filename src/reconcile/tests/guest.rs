@@ -8,7 +8,8 @@ use parking_lot::{Mutex, MutexGuard};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use seedbed_host::{Host, HostError, StepContext};
+use seedbed_host::released::Host;
+use seedbed_host::{HostError, StepContext};
 use seedbed_kinds::{self as kinds, Actuator, AnyActuator, Inputs, Intent, Kind, KindNames, Local, Need, Resource};
 use seedbed_model::{Key, PlacementPolicy};
 

@@ -31,7 +31,7 @@ async fn a_change_of_an_input_is_taken_up_by_its_users() {
     let remembered = object.placements[&me()].inputs.clone();
     assert_eq!((object.generation, remembered.len()), (Generation(1), 64));
     // A change while the daemon is down is found by its first resync.
-    bench.controller = Controller::with_kinds(me(), bench.machine.host(), bench.under_way.clone(), guest::registry);
+    bench.controller = Controller::with_kinds(me(), bench.machine.member(), bench.under_way.clone(), guest::registry);
     describe(&mut bench, "three");
     bench.sync(Trigger::Resync);
     bench.settle().await;

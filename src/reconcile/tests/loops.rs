@@ -72,8 +72,8 @@ impl Alone {
         let machine = FakeHost::new();
         let (stop, stopped) = watch::channel(false);
         let (name, named) = watch::channel(me());
-        let host = machine.host();
-        let clock = Arc::clone(&host.clock);
+        let host = machine.member();
+        let clock = Arc::clone(&host.host.clock);
         let activity = Activity::default();
         let loops = vec![
             tokio::spawn(run_member(

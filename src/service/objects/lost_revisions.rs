@@ -5,8 +5,10 @@ use serde::Deserialize as _;
 use serde_json::json;
 
 use crate::objects::records;
+use crate::replica::Replica;
+use seedbed_host::{ForgottenSnapshots, HostError};
 use seedbed_kinds::records::RECOVERY;
-use seedbed_model::{Change, ClusterState, Key, Object, Revision, Spec};
+use seedbed_model::{Change, ClusterState, Key, Object, ReasonCode, Revision, Spec};
 use seedbed_store::{Store, StoreError};
 
 const FIELD: &str = "ranges";
@@ -48,5 +50,15 @@ impl LostRevisions {
     /// Whether a request that was decided on this revision is forgotten.
     pub fn contains(&self, revision: Revision) -> bool {
         self.0.iter().any(|(from, to)| (*from..*to).contains(&revision))
+    }
+}
+
+/// The name of a snapshot on a host is the revision of its request.
+impl ForgottenSnapshots for Replica {
+    fn exclude_from(&self, snapshots: &mut Vec<String>) -> Result<(), HostError> {
+        let unreadable = |cause| HostError::transient("list the snapshots", ReasonCode::Unreadable, cause);
+        let lost = LostRevisions::read(&self.store()).map_err(unreadable)?;
+        snapshots.retain(|name| !name.parse().is_ok_and(|request| lost.contains(Revision(request))));
+        Ok(())
     }
 }

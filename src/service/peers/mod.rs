@@ -6,3 +6,4 @@ pub mod fanout;
 pub mod forward;
 pub mod headers;
 pub mod request_origin;
+pub mod volumes;

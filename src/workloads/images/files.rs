@@ -10,7 +10,8 @@ use tokio::time::{sleep, timeout};
 
 use seedbed_api::ApiError;
 use seedbed_host::{
-    ByteStream, DesiredVolume, Fingerprint, Host, HostError, ImagePart, StepContext, VolumeId, VolumeKind, VolumeStep,
+    ByteStream, DesiredVolume, Fingerprint, Host, HostError, ImagePart, MemberServices, StepContext, VolumeId,
+    VolumeKind, VolumeStep,
 };
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::Image;
@@ -27,11 +28,15 @@ const REMOVAL_POLL_EVERY: Duration = Duration::from_millis(50);
 ///
 /// # Errors
 /// When no member that answers has it.
-pub async fn read(host: &Host, image: &Fingerprint, part: ImagePart) -> Result<ByteStream, ApiError> {
+pub async fn read(
+    MemberServices { host, cluster }: &MemberServices,
+    image: &Fingerprint,
+    part: ImagePart,
+) -> Result<ByteStream, ApiError> {
     let is_here = host.images.observe(image).await.map_err(failed)?.is_some();
     let stream = match is_here {
         true => host.images.read(image, part, 0).await,
-        false => host.image_source.read(image, part, 0).await,
+        false => cluster.image_source.read(image, part, 0).await,
     };
     stream.map_err(failed)
 }
@@ -77,10 +82,10 @@ pub async fn remove_unused(host: &Host, store: &Store, me: &MemberName, image: &
 
 /// Waits until the members have removed the files of a deleted image, unless another project has it. Those that take
 /// longer than [`REMOVAL_WAIT_MAX`] remove them afterwards.
-pub async fn wait_until_removed(host: &Host, store: &Store, image: &Fingerprint) {
+pub async fn wait_until_removed(MemberServices { host, cluster }: &MemberServices, store: &Store, image: &Fingerprint) {
     let is_held = async || {
         matches!(host.images.observe(image).await, Ok(Some(_)))
-            || matches!(host.image_source.find(image).await, Ok(Some(_)))
+            || matches!(cluster.image_source.find(image).await, Ok(Some(_)))
     };
     let removed = async {
         while is_used(store, image) == Ok(false) && is_held().await {

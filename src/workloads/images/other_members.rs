@@ -20,7 +20,9 @@ const ANSWER_MAX: Duration = Duration::from_secs(5);
 
 /// The other members of the cluster.
 pub struct OtherMembers {
+    /// The replica, which knows who has an image.
     pub replica: Arc<Replica>,
+    /// The connections to the members.
     pub peers: Arc<Peers>,
 }
 

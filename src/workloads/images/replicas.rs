@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{add, catalog};
 use seedbed_api::ApiError;
-use seedbed_host::Host;
+use seedbed_host::MemberServices;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::image::Image;
 use seedbed_kinds::remote_image::DeclaredImage;
@@ -23,18 +23,18 @@ use seedbed_service::server::ServerCore;
 pub async fn restore(server: &ServerCore, by: &str) -> Result<(), ApiError> {
     let mut found_again = BTreeSet::new();
     for image in server.replica.store().list(Image::KIND).map_err(store_failed)? {
-        if image.is_lost() && is_anywhere(&server.host, &image.key).await {
+        if image.is_lost() && is_anywhere(&server.services(), &image.key).await {
             found_again.insert(image.key);
         }
     }
     commit_changes(server, by, || decide(server, &found_again)).await.map(drop)
 }
 
-/// Whether a member has the files without having to: it has fetched them for an instance.
-async fn is_anywhere(host: &Host, image: &Key) -> bool {
+/// Whether any member has a cached copy: it has fetched them for an instance.
+async fn is_anywhere(MemberServices { host, cluster }: &MemberServices, image: &Key) -> bool {
     let Ok(image) = image.name.parse() else { return false };
     matches!(host.images.observe(&image).await, Ok(Some(_)))
-        || matches!(host.image_source.find(&image).await, Ok(Some(_)))
+        || matches!(cluster.image_source.find(&image).await, Ok(Some(_)))
 }
 
 fn decide(server: &ServerCore, found_again: &BTreeSet<Key>) -> Result<Changes, ApiError> {

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::place;
 use seedbed_api::{ApiError, InstanceSource, InstancesPost};
-use seedbed_kinds::instance::{InstanceSpec, RootVolume};
+use seedbed_kinds::instance::InstanceSpec;
 use seedbed_model::{Config, Key, MemberName, Object, PartialState, ProjectName, Spec};
 use seedbed_plan::lxd::{self, ApiRequest, CopiedPart};
 use seedbed_plan::read_set;
@@ -55,7 +55,7 @@ impl NewCopy {
             }
         };
         let mut carried = Spec::default();
-        RootVolume::of(&then).write(&mut carried);
+        then.root_volume.write(&mut carried);
         Ok(Self { of, part, spec: spec_of(post, &then)?, carried, target })
     }
 

@@ -167,6 +167,6 @@ fn settings_of(instance: &InstanceSpec) -> Result<Spec, ApiError> {
 fn carried(identity: InstanceIdentity, instance: &InstanceSpec) -> Spec {
     let identity = InstanceIdentity { is_waiting: true, ..identity };
     let mut fields = Spec([(InstanceIdentity::FIELD.to_owned(), json!(identity))].into_iter().collect());
-    RootVolume::of(instance).write(&mut fields);
+    instance.root_volume.write(&mut fields);
     fields
 }

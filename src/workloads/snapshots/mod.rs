@@ -1,7 +1,6 @@
 //! Snapshots of instances and of custom volumes: a request is committed, and the member that has the object carries it out.
 
 pub mod expiry;
-pub mod kept;
 pub mod schedule;
 pub mod unattended;
 

@@ -12,7 +12,7 @@ use crate::instances::view::NEVER;
 use crate::snapshots::moment;
 use crate::state::Workloads;
 use seedbed_api::{ApiError, Backup, BackupsPost};
-use seedbed_host::transfer::{BackupFiles, VolumeExport};
+use seedbed_host::transfer::{BackupFiles, ExportMode, VolumeExport};
 use seedbed_host::{DesiredVolume, Held};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::InstanceIdentity;
@@ -106,7 +106,7 @@ impl NewBackup {
         let (files, file) = (BackupFiles::of(&server.host), &self.record.file);
         let _not_left_over = workloads.backup_locks.hold(file).await;
         let written = async {
-            files.write(file, server.host.volumes.export(&self.volume, self.export).await?).await?;
+            files.write(file, server.host.volumes.export(&self.volume, self.export, ExportMode::Live).await?).await?;
             files.write(&format!("{file}{RECORD}"), Box::pin(Cursor::new(json!(self.record).to_string()))).await
         };
         let Err(error) = written.await else { return Ok(()) };

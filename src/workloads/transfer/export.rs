@@ -12,7 +12,7 @@ use seedbed_host::archive::Compressor;
 use seedbed_host::transfer::VolumeExport;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::instance::RootVolume;
+use seedbed_kinds::instance::InstanceSpec;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::snapshots::WithSnapshots;
 use seedbed_kinds::storage_pool::StoragePool;
@@ -99,7 +99,7 @@ async fn describe_instance(server: &ServerCore, instance: &Object, pool: &Object
             "name": name, "type": "container", "content_type": "filesystem", "description": description, "config": config,
         })
     };
-    let (root, of_snapshots) = (RootVolume::of(&typed(instance)?), volumes::snapshots::list(instance)?);
+    let (root, of_snapshots) = (typed::<InstanceSpec>(instance)?.root_volume, volumes::snapshots::list(instance)?);
     Ok(json!({
         "container": shown,
         "snapshots": snapshots,

@@ -9,7 +9,7 @@ use crate::images::update::check_profiles;
 use crate::snapshots::moment;
 use seedbed_api::{ApiError, PublishPost};
 use seedbed_host::archive::Section;
-use seedbed_host::transfer::VolumeExport;
+use seedbed_host::transfer::{ExportMode, VolumeExport};
 use seedbed_host::{DesiredVolume, ImageMetadata, ImagePart};
 use seedbed_kinds::instance::InstanceSpec;
 use seedbed_model::{ByteSize, Object, ProjectName};
@@ -88,7 +88,8 @@ impl Publication {
     /// # Errors
     /// When the instance runs, and those of new images. Nothing is left then.
     pub async fn run(self, server: &ServerCore, by: &str, handle: &OperationHandle) -> Outcome {
-        let mut archive = server.host.volumes.export(&self.volume, self.export).await.map_err(failed)?;
+        let mut archive =
+            server.host.volumes.export(&self.volume, self.export, ExportMode::Live).await.map_err(failed)?;
         let mut upload = server.host.images.receive().await.map_err(failed)?;
         let (mut chunk, mut done) = (vec![0; CHUNK_BYTES], 0);
         while let count @ 1.. = archive.read(&mut chunk).await.map_err(|cause| ApiError::failed(cause.to_string()))? {

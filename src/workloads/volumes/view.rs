@@ -6,7 +6,7 @@ use crate::instances::view::View;
 use seedbed_api::{ApiError, StorageVolume, StorageVolumeSnapshot};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::instance::{Instance, RootVolume};
+use seedbed_kinds::instance::{Instance, InstanceSpec, RootVolume};
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::storage_volume::StorageVolume as Kind;
 use seedbed_model::{MemberName, Object, ProjectName};
@@ -113,7 +113,7 @@ pub fn root_of(
 ) -> Result<Option<StorageVolume>, ApiError> {
     let expanded = view.expanded(instance)?;
     let Some(disk) = expanded.roots().find(|root| root.value("pool") == Some(pool)) else { return Ok(None) };
-    let RootVolume { description, mut config } = RootVolume::of(&typed(instance)?);
+    let RootVolume { description, mut config } = typed::<InstanceSpec>(instance)?.root_volume;
     config.extend(disk.value("size").map(|size| ("size".to_owned(), size.to_owned())));
     Ok(Some(StorageVolume {
         config,

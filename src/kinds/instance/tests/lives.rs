@@ -15,7 +15,7 @@ fn typed(work: &Work) -> Local<InstanceSpec> {
 
 /// Does the first `count` steps and stops there, as a daemon that is killed. Returns how many there are.
 async fn begin(fake: &FakeHost, work: &Work, count: usize) -> usize {
-    let (host, local) = (fake.host(), typed(work));
+    let (host, local) = (fake.member(), typed(work));
     let have = Actuator::observe(&InstanceActuator, &host, &local).await.expect("looked");
     let steps = Actuator::steps(&InstanceActuator, &local, work.intent, have.as_ref()).expect("steps");
     for step in steps.iter().take(count) {

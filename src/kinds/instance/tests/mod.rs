@@ -1,10 +1,10 @@
 //! Tests of instances on fake machines: their lives, crashes in the middle, and what is refused.
 
 mod checks;
-mod live_settings;
 mod lives;
 mod origin;
 mod power;
+mod settings;
 mod snapshots;
 mod volumes;
 
@@ -62,7 +62,7 @@ fn absent(work: &Work) -> Work {
 }
 
 async fn converge(fake: &FakeHost, work: &Work) -> ActOutcome {
-    AnyActuator::converge(&InstanceActuator, &fake.host(), work, &StepContext::detached()).await
+    AnyActuator::converge(&InstanceActuator, &fake.member(), work, &StepContext::detached()).await
 }
 
 /// Converges, and remembers what the store would remember. Returns the steps.

@@ -88,12 +88,16 @@ struct Machine {
 }
 
 impl Machine {
+    fn member(&self) -> seedbed_host::MemberServices {
+        seedbed_host::MemberServices::alone(self.host.clone())
+    }
+
     fn restart(&mut self) {
         self.host = linux::host(self.state.path());
     }
 
     async fn converge(&self, work: &Work) -> ActOutcome {
-        NetworkActuator.converge(&self.host, work, &StepContext::detached()).await
+        NetworkActuator.converge(&self.member(), work, &StepContext::detached()).await
     }
 
     async fn steps(&self, pairs: &[(&str, &str)]) -> Vec<String> {

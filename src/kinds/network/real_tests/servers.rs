@@ -61,7 +61,7 @@ fn a_setting_that_the_server_does_not_take_leaves_the_one_that_runs_alone() {
         let other = [("ipv4.address", "10.213.8.1/24"), ("ipv6.address", "none"), ("raw.dnsmasq", "domain=x\nno-such")];
         let wanted = work(&other, Intent::Present);
         let rejected = NetworkActuator
-            .preflight(&machine.host, &wanted.local, None)
+            .preflight(&machine.member(), &wanted.local, None)
             .await
             .expect("a judgement")
             .expect("it is wrong");
@@ -73,7 +73,7 @@ fn a_setting_that_the_server_does_not_take_leaves_the_one_that_runs_alone() {
         assert_eq!(machine.server(), server);
         assert_eq!(
             NetworkActuator
-                .preflight(&machine.host, &work(NAT, Intent::Present).local, None)
+                .preflight(&machine.member(), &work(NAT, Intent::Present).local, None)
                 .await
                 .expect("a judgement"),
             None

@@ -15,7 +15,7 @@ fn work(pairs: &[(&str, &str)], intent: Intent) -> Work {
 }
 
 async fn converge(fake: &FakeHost, work: &Work) -> ActOutcome {
-    NetworkActuator.converge(&fake.host(), work, &StepContext::detached()).await
+    NetworkActuator.converge(&fake.member(), work, &StepContext::detached()).await
 }
 
 #[tokio::test]
@@ -61,7 +61,7 @@ async fn what_stands_in_the_way_is_told_before_it_is_stored_when_it_is_asked_for
     let fake = FakeHost::new();
     let with = |port: &str| work(&[NAT, &[("bridge.external_interfaces", port)]].concat(), Intent::Present).local;
     let judge = async |wanted: &Local<Spec>, before: Option<&Local<Spec>>| {
-        let rejected = NetworkActuator.preflight(&fake.host(), wanted, before).await.expect("a judgement");
+        let rejected = NetworkActuator.preflight(&fake.member(), wanted, before).await.expect("a judgement");
         rejected.map(|rejected| rejected.to_string()).unwrap_or_default()
     };
     let missing = "bridge.external_interfaces was not taken: there is no interface `eth9`";
@@ -75,7 +75,7 @@ async fn what_stands_in_the_way_is_told_before_it_is_stored_when_it_is_asked_for
     let taken = judge(&with("eth1"), None).await;
     assert!(taken.contains("`br0` exists already: an interface of kind dummy"), "{taken}");
     let known = Local { known: true, ..with("eth1") };
-    let checked = NetworkActuator.preflight(&fake.host(), &with("eth1"), Some(&known)).await;
+    let checked = NetworkActuator.preflight(&fake.member(), &with("eth1"), Some(&known)).await;
     assert_eq!(checked.expect_err("its member says so when it acts").reason, "InterfaceTaken");
 }
 

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::future::Future;
 use std::pin::Pin;
 
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{ActOutcome, Actuator, Intent, Local, Work};
 use crate::registry::inputs::{ContentInput, Inputs};
 use crate::registry::start_order::StartOrder;
-use seedbed_host::{Host, HostError, Lasting, RejectedSetting, StepContext};
+use seedbed_host::{AfterStep, HostError, Lasting, MemberServices, RejectedSetting, StepContext, released};
 use seedbed_model::{Config, Key, ReasonCode, Spec};
 
 /// The future of [`AnyActuator::converge`].
@@ -25,7 +26,7 @@ pub type UnmanagedFuture<'a> = Pin<Box<dyn Future<Output = Result<BTreeMap<Strin
 pub type DryRunFuture<'a> = Pin<Box<dyn Future<Output = Result<Vec<String>, HostError>> + Send + 'a>>;
 
 /// An actuator with its types erased.
-pub trait AnyActuator: Send + Sync {
+pub trait AnyActuator<H = released::Host>: Send + Sync {
     /// See [`Actuator::inputs`]; empty for a spec that does not parse.
     fn inputs(&self, key: &Key, spec: &Spec, found: &Inputs) -> Vec<Key>;
 
@@ -36,22 +37,22 @@ pub trait AnyActuator: Send + Sync {
     }
 
     /// Observes and computes the steps without executing them. Empty when the host is as desired.
-    fn dry_run<'a>(&'a self, host: &'a Host, work: &'a Work) -> DryRunFuture<'a>;
+    fn dry_run<'a>(&'a self, host: &'a H, work: &'a Work) -> DryRunFuture<'a>;
 
     /// Observes, computes the steps, and checks whether the host would accept them instead of the configuration in
     /// `before`. Nothing is changed.
     fn preflight<'a>(
         &'a self,
-        host: &'a Host,
+        host: &'a H,
         wanted: &'a Local<Spec>,
         before: Option<&'a Local<Spec>>,
     ) -> PreflightFuture<'a>;
 
     /// See [`Actuator::unmanaged`].
-    fn unmanaged<'a>(&'a self, host: &'a Host) -> UnmanagedFuture<'a>;
+    fn unmanaged<'a>(&'a self, host: &'a H) -> UnmanagedFuture<'a>;
 
     /// Observes, computes the steps, executes them once, and observes again.
-    fn converge<'a>(&'a self, host: &'a Host, work: &'a Work, context: &'a StepContext) -> OutcomeFuture<'a>;
+    fn converge<'a>(&'a self, host: &'a H, work: &'a Work, context: &'a StepContext) -> OutcomeFuture<'a>;
 
     /// See [`Actuator::occupies`]; nothing for a spec that does not parse.
     fn occupies(&self, local: &Local<Spec>) -> Vec<String>;
@@ -61,9 +62,33 @@ pub trait AnyActuator: Send + Sync {
 
     /// See [`Actuator::parallel_max`].
     fn parallel_max(&self) -> usize;
+
+    /// The actuator behind [`BuiltIn`](super::BuiltIn), which needs no conversion of the host.
+    #[doc(hidden)]
+    fn built_in(&self) -> Option<&'static dyn AnyActuator<MemberServices>> {
+        None
+    }
 }
 
-impl<A: Actuator> AnyActuator for A {
+/// What an actuator works on.
+pub trait ActuatorHost: Sync + 'static {
+    /// The hook that is called after each step.
+    fn after_step(&self) -> Option<&AfterStep>;
+}
+
+impl ActuatorHost for MemberServices {
+    fn after_step(&self) -> Option<&AfterStep> {
+        self.host.after_step.as_ref()
+    }
+}
+
+impl ActuatorHost for released::Host {
+    fn after_step(&self) -> Option<&AfterStep> {
+        self.after_step.as_ref()
+    }
+}
+
+impl<H: ActuatorHost, A: Actuator<H>> AnyActuator<H> for A {
     fn inputs(&self, key: &Key, spec: &Spec, found: &Inputs) -> Vec<Key> {
         spec.read().map(|spec| Actuator::inputs(self, key, &spec, found)).unwrap_or_default()
     }
@@ -72,9 +97,9 @@ impl<A: Actuator> AnyActuator for A {
         Actuator::depends_on(self, input)
     }
 
-    fn dry_run<'a>(&'a self, host: &'a Host, work: &'a Work) -> DryRunFuture<'a> {
+    fn dry_run<'a>(&'a self, host: &'a H, work: &'a Work) -> DryRunFuture<'a> {
         Box::pin(async move {
-            let local = typed::<A>(&work.local)?;
+            let local = typed::<A::Spec>(&work.local)?;
             let have = self.observe(host, &local).await?;
             let steps = self.steps(&local, work.intent, have.as_ref())?;
             Ok(steps.iter().map(ToString::to_string).collect())
@@ -83,12 +108,12 @@ impl<A: Actuator> AnyActuator for A {
 
     fn preflight<'a>(
         &'a self,
-        host: &'a Host,
+        host: &'a H,
         wanted: &'a Local<Spec>,
         before: Option<&'a Local<Spec>>,
     ) -> PreflightFuture<'a> {
         Box::pin(async move {
-            let (local, before) = (typed::<A>(wanted)?, before.map(typed::<A>).transpose()?);
+            let (local, before) = (typed::<A::Spec>(wanted)?, before.map(typed::<A::Spec>).transpose()?);
             let have = self.observe(host, &local).await?;
             let steps = match self.steps(&local, Intent::Present, have.as_ref()) {
                 Ok(steps) => steps,
@@ -107,11 +132,11 @@ impl<A: Actuator> AnyActuator for A {
         })
     }
 
-    fn unmanaged<'a>(&'a self, host: &'a Host) -> UnmanagedFuture<'a> {
+    fn unmanaged<'a>(&'a self, host: &'a H) -> UnmanagedFuture<'a> {
         Box::pin(Actuator::unmanaged(self, host))
     }
 
-    fn converge<'a>(&'a self, host: &'a Host, work: &'a Work, context: &'a StepContext) -> OutcomeFuture<'a> {
+    fn converge<'a>(&'a self, host: &'a H, work: &'a Work, context: &'a StepContext) -> OutcomeFuture<'a> {
         Box::pin(async move {
             match drive(self, host, work, context).await {
                 Ok(outcome) => outcome,
@@ -121,11 +146,11 @@ impl<A: Actuator> AnyActuator for A {
     }
 
     fn occupies(&self, local: &Local<Spec>) -> Vec<String> {
-        typed::<A>(local).map(|local| Actuator::occupies(self, &local)).unwrap_or_default()
+        typed::<A::Spec>(local).map(|local| Actuator::occupies(self, &local)).unwrap_or_default()
     }
 
     fn start_order(&self, local: &Local<Spec>) -> Option<StartOrder> {
-        Actuator::start_order(self, &typed::<A>(local).ok()?)
+        Actuator::start_order(self, &typed::<A::Spec>(local).ok()?)
     }
 
     fn parallel_max(&self) -> usize {
@@ -133,13 +158,13 @@ impl<A: Actuator> AnyActuator for A {
     }
 }
 
-async fn drive<A: Actuator>(
+async fn drive<H: ActuatorHost, A: Actuator<H>>(
     actuator: &A,
-    host: &Host,
+    host: &H,
     work: &Work,
     context: &StepContext,
 ) -> Result<ActOutcome, HostError> {
-    let local = typed::<A>(&work.local)?;
+    let local = typed::<A::Spec>(&work.local)?;
     let mut have = actuator.observe(host, &local).await?;
     let steps = actuator.steps(&local, work.intent, have.as_ref())?;
     // The existing configuration stays in use while the new one is invalid.
@@ -154,7 +179,7 @@ async fn drive<A: Actuator>(
             done = acting => done?,
             () = context.cancelled(), if actuator.is_cancellable(step) => return Ok(ActOutcome::Cancelled),
         }
-        host.after_step.iter().for_each(|hook| hook(&format!("{}: {step}", local.key)));
+        host.after_step().iter().for_each(|hook| hook(&format!("{}: {step}", local.key)));
         if actuator.changes_object(step) {
             return Ok(ActOutcome::Cancelled);
         }
@@ -175,7 +200,7 @@ async fn drive<A: Actuator>(
 }
 
 // Steps that remain after the attempt would keep the loop acting forever.
-fn must_be_done<A: Actuator>(
+fn must_be_done<H, A: Actuator<H>>(
     actuator: &A,
     local: &Local<A::Spec>,
     intent: Intent,
@@ -191,7 +216,7 @@ fn must_be_done<A: Actuator>(
     }
 }
 
-pub(crate) fn typed<A: Actuator>(local: &Local<Spec>) -> Result<Local<A::Spec>, HostError> {
+pub(crate) fn typed<S: DeserializeOwned>(local: &Local<Spec>) -> Result<Local<S>, HostError> {
     let spec = local.spec.read().map_err(|cause| {
         HostError::permanent(format!("read the spec of {}", local.key), ReasonCode::UnreadableSpec, cause)
             .hinting("a newer version may have written it: upgrade this member")

@@ -1,6 +1,7 @@
 //! Actuators: the part of a kind that changes hosts. Each member runs a loop of observe, compare and act; only `steps`
 //! decides, and it is pure.
 
+mod dispatch;
 mod erased;
 
 use std::collections::BTreeMap;
@@ -10,15 +11,19 @@ use std::future::Future;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+pub use self::dispatch::{BuiltIn, MemberActuator};
 pub(crate) use self::erased::typed;
 pub use self::erased::{AnyActuator, DryRunFuture, OutcomeFuture, PreflightFuture, UnmanagedFuture};
 use super::inputs::{ContentInput, Inputs};
 use super::start_order::StartOrder;
-use seedbed_host::{Host, HostError, RejectedSetting, StepContext};
+use seedbed_host::{HostError, RejectedSetting, StepContext, released};
 use seedbed_model::{Config, Generation, Key, MemberName, Object, Revision, Spec};
 
 /// The actuator of a kind, with the kind's spec as a type.
-pub trait Actuator: Send + Sync + 'static {
+///
+/// `H` is what it works on. The built-in kinds use [`MemberServices`](seedbed_host::MemberServices). The default is for
+/// the kinds of other programs.
+pub trait Actuator<H = released::Host>: Send + Sync + 'static {
     /// The kind's spec.
     type Spec: DeserializeOwned + Send + Sync;
     /// The observed state of the host.
@@ -44,7 +49,7 @@ pub trait Actuator: Send + Sync + 'static {
     /// Observes the object on the host under its deterministic names; `None` when nothing exists.
     fn observe(
         &self,
-        host: &Host,
+        host: &H,
         local: &Local<Self::Spec>,
     ) -> impl Future<Output = Result<Option<Self::Observed>, HostError>> + Send;
 
@@ -62,7 +67,7 @@ pub trait Actuator: Send + Sync + 'static {
     /// Validates these steps on the host without changing anything, and returns a setting that the host would refuse.
     fn rejected_setting(
         &self,
-        host: &Host,
+        host: &H,
         local: &Local<Self::Spec>,
         steps: &[Self::Step],
     ) -> impl Future<Output = Result<Option<RejectedSetting>, HostError>> + Send {
@@ -74,7 +79,7 @@ pub trait Actuator: Send + Sync + 'static {
     /// Nothing is changed.
     fn conflict(
         &self,
-        host: &Host,
+        host: &H,
         local: &Local<Self::Spec>,
         before: Option<&Local<Self::Spec>>,
     ) -> impl Future<Output = Result<Option<RejectedSetting>, HostError>> + Send {
@@ -84,7 +89,7 @@ pub trait Actuator: Send + Sync + 'static {
 
     /// Unmanaged resources of this kind on the host, by name, in the form of LXD's API. LXD lists them beside the
     /// managed ones.
-    fn unmanaged(&self, host: &Host) -> impl Future<Output = Result<BTreeMap<String, Value>, HostError>> + Send {
+    fn unmanaged(&self, host: &H) -> impl Future<Output = Result<BTreeMap<String, Value>, HostError>> + Send {
         let _ = host;
         std::future::ready(Ok(BTreeMap::new()))
     }
@@ -92,7 +97,7 @@ pub trait Actuator: Send + Sync + 'static {
     /// Executes one step. A long step reports its progress through `context`.
     fn act(
         &self,
-        host: &Host,
+        host: &H,
         local: &Local<Self::Spec>,
         step: &Self::Step,
         context: &StepContext,

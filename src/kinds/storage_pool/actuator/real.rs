@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::*;
 use crate::registry::{ActOutcome, AnyActuator, Work};
-use seedbed_host::StepContext;
+use seedbed_host::{MemberServices, StepContext};
 use seedbed_linux::{self as linux, Runner, Tools};
 use seedbed_model::{Key, MemberName, Revision, Spec};
 
@@ -72,7 +72,7 @@ impl Lab {
         config: &[(&str, &str)],
         intent: Intent,
     ) -> ActOutcome {
-        let host = linux::host_with(&self.state(), runner);
+        let host = MemberServices::alone(linux::host_with(&self.state(), runner));
         // `ip netns exec` in a parallel test copies all mounts, so the device stays busy until it ends.
         for _ in 0..600 {
             let outcome =
@@ -235,7 +235,7 @@ async fn a_directory_that_is_missing_full_or_taken_is_left_alone() {
 #[tokio::test]
 async fn a_source_of_others_is_told_before_anything_is_stored() {
     let Some(lab) = Lab::open(&["mkfs.ext4", "blkid"]) else { return };
-    let host = linux::host(&lab.state());
+    let host = MemberServices::alone(linux::host(&lab.state()));
     let judge = async |driver: &str, source: &str, is_known: bool| {
         let wanted = work(driver, &[("source", source)], Intent::Present).local;
         let before = is_known.then(|| Local { known: true, ..wanted.clone() });
@@ -376,7 +376,10 @@ async fn a_btrfs_pool_takes_a_place_on_a_file_system_that_is_there() {
         assert!(done(lab.present("btrfs", &config).await).1.is_empty(), "{name}");
         // An open directory makes the first attempt fail to unmount. The next one must still know the pool.
         let open = std::fs::File::open(lab.pool()).expect("the mount point");
-        let (host, removal) = (linux::host_with(&lab.state(), Arc::new(Tools)), work("btrfs", &config, Intent::Absent));
+        let (host, removal) = (
+            MemberServices::alone(linux::host_with(&lab.state(), Arc::new(Tools))),
+            work("btrfs", &config, Intent::Absent),
+        );
         failed(AnyActuator::converge(&PoolActuator, &host, &removal, &StepContext::detached()).await);
         drop(open);
         gone(lab.absent("btrfs", &config).await);

@@ -124,7 +124,7 @@ fn work(driver: &str, config: Config, intent: Intent) -> Work {
 }
 
 async fn converge(fake: &FakeHost, driver: &str, config: Config, intent: Intent) -> ActOutcome {
-    AnyActuator::converge(&PoolActuator, &fake.host(), &work(driver, config, intent), &StepContext::detached()).await
+    AnyActuator::converge(&PoolActuator, &fake.member(), &work(driver, config, intent), &StepContext::detached()).await
 }
 
 #[tokio::test]

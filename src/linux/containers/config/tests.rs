@@ -33,6 +33,7 @@ fn desired() -> DesiredContainer {
         environment: [("A".to_owned(), " b \" ".to_owned())].into(),
         devices: [("d".to_owned(), Device::Disk(disk)), ("eth0".to_owned(), Device::Nic(nic))].into(),
         nesting: false,
+        settings: Default::default(),
     }
 }
 

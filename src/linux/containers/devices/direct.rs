@@ -3,6 +3,7 @@
 //! Each is written down before it is attached. The network namespace is mounted in the container's folder, so that it outlives
 //! the container until the daemon has taken its interfaces out: the kernel would return a physical one under another name.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::fd::AsRawFd;
 
@@ -63,9 +64,9 @@ impl GuestNetwork {
 }
 
 /// Whether a running container has the interfaces of its settings.
-pub fn has_interfaces(folder: &Folder) -> bool {
+pub fn has_interfaces(folder: &Folder, wanted: &BTreeMap<String, DirectNic>) -> bool {
     let attached = folder.interfaces().into_iter().map(|(name, it)| (name, it.is_complete.then_some(it.nic)));
-    attached.eq(folder.settings().unwrap_or_default().interfaces.into_iter().map(|(name, nic)| (name, Some(nic))))
+    attached.eq(wanted.iter().map(|(name, nic)| (name.clone(), Some(nic.clone()))))
 }
 
 impl LinuxContainers {

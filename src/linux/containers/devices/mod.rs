@@ -15,7 +15,7 @@ mod routed;
 use super::LinuxContainers;
 use super::record::{Folder, Running};
 use crate::process::Process;
-use seedbed_host::{DesiredContainer, Device, DeviceChanges, HostError, IdRange, ProxyMode};
+use seedbed_host::{ContainerSettings, DesiredContainer, Device, DeviceChanges, HostError, IdRange, ProxyMode};
 use seedbed_model::ReasonCode;
 
 pub use disk::{MountSource, PreparedDisk};
@@ -23,7 +23,13 @@ pub use node::{device_rules, wanted_nodes};
 
 impl LinuxContainers {
     /// Whether a running container has the devices that are asked for, and nothing is left of those of one that has ended.
-    pub(super) async fn has_devices(&self, folder: &Folder, desired: &DesiredContainer, runs: bool) -> bool {
+    pub(super) async fn has_devices(
+        &self,
+        folder: &Folder,
+        desired: &DesiredContainer,
+        settings: &ContainerSettings,
+        runs: bool,
+    ) -> bool {
         match folder.started() {
             Some(started) if runs => {
                 for nic in started.nics() {
@@ -31,11 +37,10 @@ impl LinuxContainers {
                         return false;
                     }
                 }
-                let settings = folder.settings().unwrap_or_default();
                 started.devices == desired.devices
-                    && wanted_nodes(&settings, "") == (folder.nodes(), Ok(()))
+                    && wanted_nodes(settings, "") == (folder.nodes(), Ok(()))
                     && folder.swap_bytes() == settings.swap_bytes
-                    && direct::has_interfaces(folder)
+                    && direct::has_interfaces(folder, &settings.interfaces)
                     && self.broken(folder, &started).await.is_empty()
             }
             Some(started) => started.devices.values().all(Device::is_of_engine) && folder.interfaces().is_empty(),

@@ -22,14 +22,17 @@ use crate::hardware::nodes::matching_nodes;
 use crate::process::Process;
 use crate::process_ids::account_outside;
 use crate::{Doing, ToolCommand, io_failure};
-use seedbed_host::{Account, DeviceNode, HostError, IdRange, LiveSettings};
+use seedbed_host::{Account, ContainerSettings, DeviceNode, HostError, IdRange};
 use seedbed_model::ReasonCode;
 
 /// In the container's folder. Only the machine's root may enter it.
 const DIRECTORY: &str = "nodes";
 
 /// The nodes that a container is to have now, and the error for a required GPU or USB device that the machine lacks.
-pub fn wanted_nodes(settings: &LiveSettings, doing: &str) -> (BTreeMap<String, DeviceNode>, Result<(), HostError>) {
+pub fn wanted_nodes(
+    settings: &ContainerSettings,
+    doing: &str,
+) -> (BTreeMap<String, DeviceNode>, Result<(), HostError>) {
     let (mut nodes, mut outcome) = (settings.nodes.clone(), Ok(()));
     for (name, query) in &settings.queries {
         let found = matching_nodes("/", query);

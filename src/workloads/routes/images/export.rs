@@ -15,7 +15,7 @@ use super::sharing;
 use crate::images::files;
 use seedbed_api::ApiError;
 use seedbed_api::multipart::{FORM, PartHead, end_text};
-use seedbed_host::{ByteStream, Fingerprint, Host, ImagePart, archive};
+use seedbed_host::{ByteStream, Fingerprint, ImagePart, MemberServices, archive};
 use seedbed_http::server::requests::ObjectRequest;
 use seedbed_http::server::streaming::body_of;
 use seedbed_kinds::image::ImageSpec;
@@ -33,14 +33,14 @@ pub async fn export(
     let object = sharing::visible(&server, &caller, (&query, &digits), of_secret)?;
     let spec: ImageSpec = typed(&object)?;
     let image = object.key.name.parse::<Fingerprint>().map_err(|cause| unusable(&cause))?;
-    let first = File::open(&server.host, &image, ImagePart::Metadata, spec.metadata.size).await?;
+    let first = File::open(&server.services(), &image, ImagePart::Metadata, spec.metadata.size).await?;
     let Some(root) = &spec.root else {
         let disposition = format!("inline;filename={image}{}", first.extension);
         let length = first.size;
         let headers = [(CONTENT_TYPE, BINARY.to_owned()), (CONTENT_DISPOSITION, disposition)];
         return response(body_of(first.content), length, headers);
     };
-    let second = File::open(&server.host, &image, ImagePart::Root, root.size).await?;
+    let second = File::open(&server.services(), &image, ImagePart::Root, root.size).await?;
     let boundary = uuid::Uuid::new_v4().simple().to_string();
     let (content, length) = form(&image, &boundary, first, second);
     response(body_of(content), length, [(CONTENT_TYPE, format!("{FORM}; boundary={boundary}"))])
@@ -55,8 +55,8 @@ struct File {
 }
 
 impl File {
-    async fn open(host: &Host, image: &Fingerprint, part: ImagePart, size: u64) -> Result<Self, ApiError> {
-        let mut content = files::read(host, image, part).await?;
+    async fn open(member: &MemberServices, image: &Fingerprint, part: ImagePart, size: u64) -> Result<Self, ApiError> {
+        let mut content = files::read(member, image, part).await?;
         let mut head = Vec::new();
         (&mut content).take(HEAD_BYTES).read_to_end(&mut head).await.map_err(|cause| unusable(&cause))?;
         let form = archive::form(&mut head.as_slice()).map_err(|cause| unusable(&cause))?;

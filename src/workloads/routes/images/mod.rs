@@ -103,7 +103,7 @@ async fn remove((State(server), Extension(caller), Path(digits), query): ObjectR
     let path = ObjectPath::new(&Image, project, &name);
     change::delete(&server, &caller, &path).await?;
     if let Ok(image) = name.parse() {
-        files::wait_until_removed(&server.host, &server.replica.store(), &image).await;
+        files::wait_until_removed(&server.services(), &server.replica.store(), &image).await;
     }
     // It is gone: the operation only exists because clients expect one.
     let subject = Subject { resources, project: Some(query.project()), ..server.subject("Deleting image") };

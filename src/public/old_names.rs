@@ -1,13 +1,13 @@
 //! The names of release bc97785 for items that were moved or renamed since.
 //!
-//! A path can only be added from within its module, so each of these modules in `public.rs` has a line `old_names!(…)`.
+//! A path can only be added from within its module, so each of these modules of the facade has a line `old_names!(…)`.
 
 /// Re-exports items under their old names. The documentation shows only the new ones.
 macro_rules! aliases {
     ($($($path:ident)::+ as $old:ident,)+) => {
         $(
             #[doc(hidden)]
-            #[deprecated(since = "0.2.0", note = "renamed or moved: see src/old_names.rs")]
+            #[deprecated(since = "0.2.0", note = "renamed or moved: see src/public/old_names.rs")]
             pub use $crate::$($path)::+ as $old;
         )+
     };

@@ -1,4 +1,4 @@
-//! The live settings of an instance: what its guest API shows, how it stops at a halt, and how it starts. Pure.
+//! Translates the keys of an instance into the settings of its container. Pure.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -8,40 +8,39 @@ use sha2::{Digest, Sha256};
 
 use super::InstanceSpec;
 use super::check::{is_off, is_on};
-use super::desired::direct_nics;
 use super::evacuation::shutdown_timeout_s;
-use super::expand::{Expanded, expand};
+use super::expand::Expanded;
 use super::names::machine_name;
 use crate::device::unsupported::{NODE_TYPES, QUERY_TYPES};
 use crate::registry::Local;
 use crate::tables::value::read_size;
 use seedbed_host::{
-    Account, DesiredContainer, Device, DeviceNode, DeviceQuery, GuestData, HaltPolicy, IdMap, LiveSettings,
-    StartOptions,
+    Account, ContainerSettings, DesiredContainer, Device, DeviceNode, DeviceQuery, DirectNic, GuestData, HaltPolicy,
+    IdMap, StartOptions,
 };
 use seedbed_model::Config;
 
 /// The keys that cloud-init acts on, after either prefix.
 const CLOUD_INIT_KEYS: [&str; 3] = ["network-config", "user-data", "vendor-data"];
 
-/// The settings of an instance whose container is `container`.
-pub fn live_settings(local: &Local<InstanceSpec>, container: &DesiredContainer) -> LiveSettings {
-    let all = expand(&local.spec, &local.inputs);
+/// The settings for `container`, which has all its other fields.
+pub fn settings(
+    local: &Local<InstanceSpec>,
+    all: Expanded,
+    container: &DesiredContainer,
+    interfaces: BTreeMap<String, DirectNic>,
+) -> ContainerSettings {
     let priority = all.config.value("boot.stop.priority").and_then(|text| text.parse().ok()).unwrap_or(0);
     let halt = HaltPolicy { priority, timeout_s: shutdown_timeout_s(&all.config) };
     let has_guest_api = !is_off(&all.config, "security.devlxd") && !is_off(&all.config, "security.guestapi");
     let start = start_options(&all.config);
     let nodes = all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_node(device)?))).collect();
     let queries = all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_query(device)?))).collect();
-    let (interfaces, swap_bytes) = (direct_nics(local, &all).unwrap_or_default(), swap_bytes(&all.config));
+    let swap_bytes = swap_bytes(&all.config);
     let guest = has_guest_api.then(|| guest_data(local, all, container));
-    let shares_ids = shares_ids(container);
-    LiveSettings { shares_ids, halt, guest, start, nodes, queries, interfaces, swap_bytes }
-}
-
-/// Whether `security.idmap.base` has given the container its range.
-pub fn shares_ids(container: &DesiredContainer) -> bool {
-    container.ids.first != 0
+    // Only `security.idmap.base` gives a range its start.
+    let shares_ids = container.ids.first != 0;
+    ContainerSettings { shares_ids, halt, guest, start, nodes, queries, interfaces, swap_bytes }
 }
 
 /// `1` is true, not one byte.

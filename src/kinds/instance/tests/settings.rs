@@ -1,17 +1,17 @@
 //! What the guest API of an instance shows, and how it stops at a halt.
 
 use super::*;
+use crate::instance::InstanceSpec;
 use crate::instance::desired::desired;
-use crate::instance::live_settings::live_settings;
 use crate::registry::actuator::typed;
-use seedbed_host::{HaltPolicy, LiveSettings};
+use seedbed_host::{ContainerSettings, HaltPolicy};
 
-fn settings_of(work: &Work) -> LiveSettings {
-    let local = typed::<InstanceActuator>(&work.local).expect("an instance");
-    live_settings(&local, &desired(&local).expect("a container"))
+fn settings_of(work: &Work) -> ContainerSettings {
+    let local = typed::<InstanceSpec>(&work.local).expect("an instance");
+    desired(&local).expect("a container").settings
 }
 
-fn with_keys(config: Value) -> LiveSettings {
+fn with_keys(config: Value) -> ContainerSettings {
     settings_of(&instance(json!({"config": config})))
 }
 

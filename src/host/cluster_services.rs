@@ -1,0 +1,68 @@
+//! What a member needs from its cluster while it changes its machine.
+
+use std::sync::Arc;
+
+use super::transfer::VolumePeers;
+use super::{DesiredVolume, Host, HostError, ImageCatalog, ImageSource, NoSource, ObservedVolume};
+
+/// Everything that an actuator works with. Cheap to clone.
+#[derive(Clone)]
+pub struct MemberServices {
+    /// The machine of the member.
+    pub host: Host,
+    /// The rest of the cluster.
+    pub cluster: ClusterServices,
+}
+
+/// The services of a cluster for one member. The default is a member without a cluster.
+#[derive(Clone)]
+pub struct ClusterServices {
+    /// The volumes of the other members.
+    pub volume_peers: Arc<dyn VolumePeers>,
+    /// The image files of the other members.
+    pub image_source: Arc<dyn ImageSource>,
+    /// Pulls images from other servers.
+    pub image_catalog: Arc<dyn ImageCatalog>,
+    /// The snapshots that the database has lost.
+    pub forgotten_snapshots: Arc<dyn ForgottenSnapshots>,
+}
+
+/// The snapshots that were taken in a history which a recovery has discarded. Nobody has asked to delete them.
+pub trait ForgottenSnapshots: Send + Sync {
+    /// Removes their names from the snapshots of a volume.
+    fn exclude_from(&self, snapshots: &mut Vec<String>) -> Result<(), HostError>;
+}
+
+impl ForgottenSnapshots for NoSource {
+    fn exclude_from(&self, _: &mut Vec<String>) -> Result<(), HostError> {
+        Ok(())
+    }
+}
+
+impl Default for ClusterServices {
+    fn default() -> Self {
+        Self {
+            volume_peers: Arc::new(NoSource),
+            image_source: Arc::new(NoSource),
+            image_catalog: Arc::new(NoSource),
+            forgotten_snapshots: Arc::new(NoSource),
+        }
+    }
+}
+
+impl MemberServices {
+    /// A machine without a cluster.
+    pub fn alone(host: Host) -> Self {
+        Self { host, cluster: ClusterServices::default() }
+    }
+
+    /// Observes a volume without its forgotten snapshots. A member deletes every snapshot that it observes and that the
+    /// database does not list, so these stay until their volume is deleted.
+    pub async fn observe_volume(&self, volume: &DesiredVolume) -> Result<Option<ObservedVolume>, HostError> {
+        let mut observed = self.host.volumes.observe(volume).await?;
+        if let Some(observed) = observed.as_mut().filter(|observed| !observed.snapshots.is_empty()) {
+            self.cluster.forgotten_snapshots.exclude_from(&mut observed.snapshots)?;
+        }
+        Ok(observed)
+    }
+}

@@ -1,0 +1,76 @@
+//! The frozen traits of volumes. They export and import tar archives only.
+
+use std::future::ready;
+use std::sync::Arc;
+
+use super::frozen_trait::{Adapted, Shared};
+use crate::transfer::{ExportMode, RemoteVolume, StreamFormat, TransferRequest, VolumeExport, VolumeImport};
+use crate::{
+    ByteStream, DesiredVolume, HostFuture, ObservedVolume, StepContext, VolumeAbilities, VolumeId, VolumeStep,
+};
+
+frozen_trait! {
+    /// The volumes of one machine.
+    Volumes = crate::Volumes;
+    unchanged {
+        /// What a pool can do with volumes.
+        fn abilities(pool: &'a str) -> HostFuture<'a, VolumeAbilities>;
+        /// Every volume of a pool.
+        fn list(pool: &'a str) -> HostFuture<'a, Vec<VolumeId>>;
+        /// The state of a volume; `None` when nothing of this name exists.
+        fn observe(volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>>;
+        /// Does one step, which may be repeated after a crash.
+        fn act(volume: &'a DesiredVolume, step: &'a VolumeStep, context: &'a StepContext) -> HostFuture<'a, ()>;
+        /// Waits until no step or export uses a volume. The default does not wait.
+        fn wait_until_idle(volume: &'a VolumeId) -> HostFuture<'a, ()> = Box::pin(ready(Ok(())));
+        /// The bytes in a volume; `None` when its pool does not count them.
+        fn usage(volume: &'a VolumeId) -> HostFuture<'a, Option<u64>>;
+        /// Like `usage`, which is the default, but may add up the files.
+        fn measure(volume: &'a VolumeId) -> HostFuture<'a, Option<u64>> = this.usage(volume);
+    }
+    changed(this) {
+        /// The volume as a tar archive. An incomplete stream ends with an error.
+        fn export(volume: &'a DesiredVolume, export: VolumeExport) -> HostFuture<'a, ByteStream>
+            => this.export(volume, export, ExportMode::Live);
+        /// Creates the volume from a tar archive, unless it exists.
+        fn import(volume: &'a DesiredVolume, import: VolumeImport, archive: ByteStream, context: &'a StepContext) -> HostFuture<'a, ()>
+            => this.import(volume, import, StreamFormat::Tar, archive, context);
+    }
+    adapted {
+        fn export<'a>(&'a self, volume: &'a DesiredVolume, export: VolumeExport, _: ExportMode) -> HostFuture<'a, ByteStream> {
+            self.0.export(volume, export)
+        }
+
+        fn import<'a>(
+            &'a self,
+            volume: &'a DesiredVolume,
+            import: VolumeImport,
+            _: StreamFormat,
+            archive: ByteStream,
+            context: &'a StepContext,
+        ) -> HostFuture<'a, ()> {
+            self.0.import(volume, import, archive, context)
+        }
+
+        fn native_format(&self, _: &str) -> StreamFormat {
+            StreamFormat::Tar
+        }
+    }
+}
+
+frozen_trait! {
+    /// The volumes of other members.
+    VolumePeers = crate::transfer::VolumePeers;
+    unchanged {}
+    changed(this) {
+        /// The output of `send_volume` on a member that has the volume.
+        fn open(volume: &'a RemoteVolume) -> HostFuture<'a, ByteStream> => Box::pin(async move {
+            this.open(&TransferRequest { volume: volume.clone(), accepts: StreamFormat::Tar }).await
+        });
+    }
+    adapted {
+        fn open<'a>(&'a self, request: &'a TransferRequest) -> HostFuture<'a, ByteStream> {
+            self.0.open(&request.volume)
+        }
+    }
+}
