@@ -26,6 +26,7 @@ macro_rules! associated {
     };
 }
 
+include!("../fixtures/47866fb4/library.txt");
 include!("../fixtures/a5b9871b/library.txt");
 include!("../fixtures/bc97785/library.txt");
 

@@ -1,6 +1,9 @@
 //! What the releases offered is still offered, and the files that they shipped are unchanged: see README.md.
 
+mod facade;
+mod frozen;
 mod library;
+mod programs;
 
 use std::process::Command;
 
