@@ -134,7 +134,7 @@ impl Session {
     /// The reminder that follows advice on an LXD or Incus: without `--remote`, commands address the daemon of this machine.
     pub fn remote_reminder(&self) -> Option<String> {
         let remote = self.remote.remote_url.as_deref().filter(|_| self.lxd.is_some())?;
-        Some(format!("every seedbed command for this server needs `--remote {remote}`"))
+        Some(format!("add `--remote {remote}` to every seedbed command for this server"))
     }
 
     /// What manifests are applied to.

@@ -49,7 +49,7 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
             }
             Err(error) => return Err(refused(error, &invocation.sources)),
             Ok(plan) => {
-                let has_advice = plan.notes.iter().any(|note| !note.help.is_empty());
+                let has_advice = plan.notes.iter().any(|note| !note.help.is_empty() || note.code == Code::NotPruned);
                 if let Some(reminder) = session.remote_reminder().filter(|_| has_advice) {
                     session.screen.say(&format!("hint: {reminder}"));
                 }

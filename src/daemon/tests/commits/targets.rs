@@ -5,10 +5,13 @@ use std::time::Duration;
 use crate::tests::Machine;
 use seedbed_api::{ApplyRequest, DriftRequest, PlanRequest};
 use seedbed_manifest::{Options, Source, load};
-use seedbed_model::{Desired, Key};
+use seedbed_model::{Desired, Key, SyncPolicy};
+use seedbed_plan::Mode;
+use seedbed_service::plans::apply::{ApplyOptions, commit_plan};
+use seedbed_service::plans::make::{PlanOptions, planned};
 use seedbed_service::target::StoreTarget;
-use seedbed_sync::TargetErrorKind;
 use seedbed_sync::target::{SecretsInPlan, Target};
+use seedbed_sync::{Outage, TargetError, TargetErrorKind, Verdict};
 
 fn profile(name: &str, cpus: u8) -> Desired {
     let text = format!("profiles:\n- {{name: {name}, config: {{limits.cpu: {cpus}}}}}\n");
@@ -46,4 +49,24 @@ async fn the_store_and_the_client_are_targets() {
     let machine = Machine::start().await;
     obeys_the_laws(&StoreTarget { server: machine.daemon.server(), by: "test" }, "inside").await;
     obeys_the_laws(&machine.client, "outside").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_apply_that_fails_between_its_parts_is_partly_done() {
+    let machine = Machine::start().await;
+    let server = machine.daemon.server();
+    let note = "x".repeat(256 << 10);
+    let profiles: String = (10..30).map(|at| format!("- {{name: p{at}, config: {{user.note: {note}}}}}\n")).collect();
+    let desired = load(&[Source::new("large.yaml", format!("profiles:\n{profiles}"))], &Options::default()).desired;
+    let options = PlanOptions { mode: Mode::Declarative, sync_policy: &SyncPolicy::default() };
+    let planned = planned(&server.replica, &desired, options, None).expect("a plan");
+    let by_hand = ApplyRequest { desired: profile("p29", 1), ..ApplyRequest::default() };
+    machine.client.commit(&by_hand).await.expect("the last profile");
+
+    let failed =
+        commit_plan(server, || Ok(planned.clone()), "", ApplyOptions::by("test")).await.expect_err("a conflict");
+    let error = TargetError::from(failed);
+    assert!(error.message.starts_with("1 of 2 parts are known to be committed"), "{error}");
+    assert_eq!((error.kind, error.verdict()), (TargetErrorKind::PartlyDone(Outage::Failed), Verdict::Later));
+    assert!(server.replica.store().get(&"profile/p10".parse().expect("a key")).expect("read").is_some());
 }
