@@ -1,6 +1,6 @@
 # `make fuzz` looks for inputs that break reading images and manifests, and planning.
 # `make deny` looks at what the program is built from.
-# `make demo` shows the main job on this machine, `make test` checks everything, `make bench` measures beside LXD and etcd.
+# `make demo` shows the main job on this machine, `make test` runs the main tests, `make test-all` all of them, `make bench` measures beside LXD and etcd.
 
 # Debian packages that the daemon, its tests and its build use at run time.
 PACKAGES := gcc g++ libc6-dev iproute2 dnsmasq-base nftables btrfs-progs ca-certificates libxml2-utils faketime \
@@ -38,14 +38,25 @@ demo: packages toolchain
 	./target/demo/seedbed sandbox examples/three-members.yaml \
 	    $$(examples/busybox-image.sh target/busybox.tar.gz && echo --image target/busybox.tar.gz)
 
+# tests/compile lints the code while it builds it.
 # A plain `cargo test` is built incrementally and without optimising: sooner there after an edit, and slower to run.
 test: export CARGO_INCREMENTAL = 0
-test: export RUSTC_WORKSPACE_WRAPPER = $(CURDIR)/tests/optimise
-test: packages toolchain lint-scripts lxd
+test: export RUSTC_WORKSPACE_WRAPPER = $(CURDIR)/tests/compile
+test: packages toolchain lint-scripts lxd incus
 	cargo fmt --check
-	cargo clippy --all-targets -- -D warnings
-	cargo test --no-run
+	cargo build --bins --tests --bench load
 	tests/run
+
+# Every target that tests, one after the other. Only `corpus` and `oracle` are left out: they need files and servers from outside.
+TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian \
+    deb-test test-machine check-portable reproducible soak chaos
+.PHONY: test-all test-docs
+test-all:
+	@failed=; for target in $(TEST_TARGETS); do $(MAKE) $$target || failed="$$failed $$target"; done; \
+	[ -z "$$failed" ] || { echo "These targets FAILED:$$failed" >&2; exit 1; }
+
+test-docs: toolchain
+	cargo test --doc
 
 .PHONY: lint-scripts
 lint-scripts: packages
@@ -114,6 +125,7 @@ ansible: packages toolchain
 .PHONY: corpus
 corpus: toolchain
 	SEEDBED_CORPUS="$(CORPUS)" cargo test --test manifests corpus:: -- --ignored
+	SEEDBED_CORPUS="$(CORPUS)" cargo test --test plan collections::
 
 # Asks a real LXD 5.0.2 and Incus 6.0.4, where they are installed, about every key with good and bad values, writes what
 # they say into tests/oracle and holds the key table to it. About twenty minutes; SEEDBED_ORACLE=lxd-5.0.2 asks one of them.
@@ -130,11 +142,11 @@ ui: packages toolchain
 	npm install --prefix target/axe --ignore-scripts --no-audit --no-fund axe-core@$(AXE_VERSION)
 	cargo test --test cluster ui:: -- --ignored --nocapture --test-threads 1
 
-# Seedbed against real servers. `make test` has LXD alone; these are a cluster of it, and Incus alone and as a cluster. Needs root.
-.PHONY: test-remote bench-remote lxd
+# Seedbed against real servers. `make test` has LXD and Incus alone; this adds OVN and clusters of both. Needs root.
+.PHONY: test-remote bench-remote lxd incus
 test-remote: PACKAGES += python3 ovn-central openvswitch-switch
 test-remote: export SEEDBED_REQUIRE_ROOT = 1
-test-remote: packages toolchain lxd
+test-remote: packages toolchain lxd incus
 	tests/remote/install-incus
 	for server in lxd-1 incus-1; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored --skip members:: || exit 1; done
 	for server in lxd-3 incus-2; do SEEDBED_REMOTE=$$server cargo test --test remote -- --include-ignored || exit 1; done
@@ -146,8 +158,8 @@ bench-remote: packages toolchain lxd
 	cargo build --release --locked --package seedbed-lite
 	unshare --net --mount --pid --fork --kill-child --mount-proc tests/bench/remote.py target/release/seedbed-lite
 
-lxd: packages
-	tests/remote/unpack-lxd
+lxd incus: packages
+	tests/remote/unpack $@
 
 # The tests of the web page drive a browser.
 test ui: PACKAGES += chromium curl openssl python3

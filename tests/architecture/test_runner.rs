@@ -29,14 +29,16 @@ fn suites() -> Vec<String> {
 }
 
 #[test]
-fn every_suite_runs_once_and_any_failure_fails_the_run() {
-    let parts = [suites(), vec!["--lib".to_owned(), "--doc".to_owned()]].concat();
+fn every_suite_runs_and_any_failure_fails_the_run() {
+    let parts = [suites(), vec!["--lib".to_owned()]].concat();
     assert!(parts.len() > 5, "found only {parts:?}");
     for failing in parts.iter().map(String::as_str).chain(["nothing"]) {
         let (has_passed, calls) = run(failing);
         assert_eq!(has_passed, failing == "nothing", "when {failing} fails");
         for part in &parts {
-            assert_eq!(calls.matches(&format!(" {part} ")).count(), 1, "{part} when {failing} fails:\n{calls}");
+            // One run for LXD, and one for Incus.
+            let runs = if part == "--test remote" { 2 } else { 1 };
+            assert_eq!(calls.matches(&format!(" {part} ")).count(), runs, "{part} when {failing} fails:\n{calls}");
         }
     }
 }

@@ -17,7 +17,7 @@ test-machine: machine-guest
 	$(MAKE) deb DEB_OPTIONS=--fast
 	$(MACHINE_TESTS) $(if $(ONLY),-k '$(ONLY)')
 
-# What CI has time for: one guest, without ZFS.
+# The quick part: one guest, without ZFS.
 test-machine-smoke: machine-smoke-guest
 	$(MAKE) deb DEB_OPTIONS=--fast
 	$(MACHINE_TESTS) $$(grep -v '^#' smoke.txt)

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use seedbed_test_support::{lxd_program, repository_file};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -41,9 +42,7 @@ impl Drop for Process {
 pub fn with(test: impl FnOnce(&mut Server)) {
     match Server::start() {
         Some(mut server) => test(&mut server),
-        None => {
-            seedbed_test_support::skip("it needs root, and the daemon that `make test` or `make test-remote` provides")
-        }
+        None => seedbed_test_support::skip("it needs root, and the daemon that `make test` unpacks"),
     }
 }
 
@@ -78,8 +77,9 @@ impl Server {
             fs::create_dir(server.path(name)).expect("a directory");
         }
         symlink(env!("CARGO_BIN_EXE_seedbed"), server.path("bin/seedbed")).expect("a link");
-        symlink(if server.is_incus { "/usr/bin/incus" } else { "/usr/bin/lxc" }, server.path("bin/lxc"))
-            .expect("a link");
+        let client =
+            if server.is_incus { repository_file("target/incus/usr/bin/incus") } else { "/usr/bin/lxc".into() };
+        symlink(client, server.path("bin/lxc")).expect("a link");
         symlink(server.daemon(), server.path("bin/daemon")).expect("a link");
         server.write("subids", "root:1000000:1000000000\n");
         server.write("client/config.yml", "{}\n");
@@ -91,7 +91,7 @@ impl Server {
     }
 
     fn daemon(&self) -> PathBuf {
-        if self.is_incus { "/usr/libexec/incus/incusd".into() } else { seedbed_test_support::lxd_program() }
+        if self.is_incus { repository_file("target/incus/usr/libexec/incus/incusd") } else { lxd_program() }
     }
 
     pub fn members(&self) -> usize {
