@@ -9,14 +9,12 @@ use seedbed::plan::Mode;
 
 use crate::world::World;
 
-/// The right manifests of the project, and the preseeds of others that stand beside it when they are there.
+/// The valid manifests of the project, and those of the collection that `make corpus` names.
 fn manifests() -> Vec<(String, Desired)> {
     let home = Path::new(env!("CARGO_MANIFEST_DIR"));
-    // A worktree of the project may stand deeper than the project itself.
-    let beside =
-        home.ancestors().skip(1).map(|folder| folder.join("shared/corpus/preseeds")).find(|path| path.is_dir());
-    let folders = [Some(home.join("tests/manifests/valid")), Some(home.join("examples")), beside];
-    let files = folders.into_iter().flatten().flat_map(|folder| fs::read_dir(folder).expect("a folder"));
+    let folders = [home.join("tests/manifests/valid"), home.join("examples")];
+    let corpus = std::env::var_os("SEEDBED_CORPUS").map(PathBuf::from);
+    let files = folders.into_iter().chain(corpus).flat_map(|folder| fs::read_dir(folder).expect("a folder"));
     let mut paths: Vec<PathBuf> = files.map(|entry| entry.expect("a file").path()).collect();
     paths.retain(|path| path.extension().is_some_and(|end| end == "yaml"));
     paths.sort();
