@@ -18,7 +18,7 @@ use seedbed_remote::info::Info;
 use seedbed_remote::{LxdTarget, product};
 use seedbed_sync::TargetErrorKind::{PartlyDone, Refused, Stale, Unavailable};
 use seedbed_sync::target::Target;
-use seedbed_sync::{Outage, Rejection, TargetError, TargetErrorKind};
+use seedbed_sync::{Outage, RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -296,8 +296,8 @@ fn described(TargetError { kind, message, findings }: TargetError) -> Failure {
 
 fn exit_of(kind: TargetErrorKind) -> Exit {
     match kind {
-        Refused(Rejection::Invalid | Rejection::TooEarly) => Exit::Failed,
-        Refused(Rejection::Conflict | Rejection::Denied | Rejection::Locked) => Exit::Refused,
+        Refused(RefusalKind::Invalid | RefusalKind::TooEarly) => Exit::Failed,
+        Refused(RefusalKind::Conflict | RefusalKind::Denied | RefusalKind::Locked) => Exit::Refused,
         Stale => Exit::Stale,
         PartlyDone(outage) | Unavailable(outage) => match outage {
             Outage::Failed | Outage::NoDaemon(_) => Exit::Failed,

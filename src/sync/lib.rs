@@ -32,7 +32,7 @@ pub use program::RunAs;
 pub use secret::fetch as fetch_secret;
 pub use secret::{Exec, Resolver, SecretFiles, SecretNames, resolve as resolve_secrets};
 pub use set::{Recipe, load, load_with_progress};
-pub use target_error::{Outage, Rejection, TargetError, TargetErrorKind};
+pub use target_error::{Outage, RefusalKind, TargetError, TargetErrorKind};
 pub use tracker::{Elapsed, Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};
 pub use tree::{Digest, RawSource, ReadOutcome, Tree, TreeRead};
 

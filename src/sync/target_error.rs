@@ -22,8 +22,8 @@ pub struct TargetError {
 /// What has become of a failed request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TargetErrorKind {
-    /// The target has rejected the request. Nothing was changed.
-    Refused(Rejection),
+    /// The target has refused the request. Nothing was changed.
+    Refused(RefusalKind),
     /// The state has changed since the plan was made. Nothing was changed.
     Stale,
     /// Some changes were committed before the failure. The same request continues with the rest.
@@ -32,9 +32,9 @@ pub enum TargetErrorKind {
     Unavailable(Outage),
 }
 
-/// Why a target has rejected a request.
+/// Why a target has refused a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rejection {
+pub enum RefusalKind {
     /// The request has errors.
     Invalid,
     /// The request is valid, but an object is protected, in use, or has another owner.
@@ -70,7 +70,7 @@ impl TargetError {
 
     /// The error of a request that has errors.
     pub fn invalid(message: impl Into<String>) -> Self {
-        Self::new(Refused(Rejection::Invalid), message)
+        Self::new(Refused(RefusalKind::Invalid), message)
     }
 
     /// The error of a target whose state is unknown, or that lacks a member or a lock.
@@ -80,7 +80,7 @@ impl TargetError {
 
     /// The error for findings that prevent a plan.
     pub fn barred(findings: Vec<Finding>) -> Self {
-        Self { kind: Refused(rejection_of(&findings)), message: refusal::BARRED.to_owned(), findings }
+        Self { kind: Refused(refusal_kind(&findings)), message: refusal::BARRED.to_owned(), findings }
     }
 
     /// The same error with findings.
@@ -92,8 +92,8 @@ impl TargetError {
     /// Whether a round gives its set up, or tries it again.
     pub fn verdict(&self) -> Verdict {
         match self.kind {
-            Refused(Rejection::Invalid | Rejection::Conflict) => Verdict::Bad,
-            Refused(Rejection::Denied | Rejection::Locked | Rejection::TooEarly) => Verdict::Later,
+            Refused(RefusalKind::Invalid | RefusalKind::Conflict) => Verdict::Bad,
+            Refused(RefusalKind::Denied | RefusalKind::Locked | RefusalKind::TooEarly) => Verdict::Later,
             Stale | PartlyDone(_) | Unavailable(_) => Verdict::Later,
         }
     }
@@ -110,11 +110,11 @@ impl TargetErrorKind {
     }
 }
 
-fn rejection_of(findings: &[Finding]) -> Rejection {
+fn refusal_kind(findings: &[Finding]) -> RefusalKind {
     match refusal::is_conflict(findings) {
-        true => Rejection::Conflict,
-        false if awaits_removals(findings) => Rejection::TooEarly,
-        false => Rejection::Invalid,
+        true => RefusalKind::Conflict,
+        false if awaits_removals(findings) => RefusalKind::TooEarly,
+        false => RefusalKind::Invalid,
     }
 }
 
@@ -128,14 +128,14 @@ fn awaits_removals(findings: &[Finding]) -> bool {
 impl From<ApiError> for TargetError {
     fn from(ApiError { status, message, findings }: ApiError) -> Self {
         let kind = match status {
-            400 if awaits_removals(&findings) => Refused(Rejection::TooEarly),
-            401 if findings.is_empty() => Refused(Rejection::TooEarly),
-            403 if findings.is_empty() => Refused(Rejection::Denied),
-            403 | 409 => Refused(Rejection::Conflict),
+            400 if awaits_removals(&findings) => Refused(RefusalKind::TooEarly),
+            401 if findings.is_empty() => Refused(RefusalKind::TooEarly),
+            403 if findings.is_empty() => Refused(RefusalKind::Denied),
+            403 | 409 => Refused(RefusalKind::Conflict),
             412 => Stale,
-            423 => Refused(Rejection::Locked),
-            429 => Refused(Rejection::TooEarly),
-            400..=499 => Refused(Rejection::Invalid),
+            423 => Refused(RefusalKind::Locked),
+            429 => Refused(RefusalKind::TooEarly),
+            400..=499 => Refused(RefusalKind::Invalid),
             503 | 504 => Unavailable(Outage::NotReady),
             _ => Unavailable(Outage::Failed),
         };

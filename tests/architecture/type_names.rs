@@ -46,7 +46,10 @@ impl<'ast> Visit<'ast> for VisibleTypes {
 fn declarations(sources: &[Source]) -> BTreeMap<String, Vec<&str>> {
     let tests = test_files(sources);
     let mut files: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for source in sources.iter().filter(|source| !tests.contains(&source.path) && !source.path.contains("/tests/")) {
+    // A frozen copy has the name of the type that it was copied from.
+    let is_exempt =
+        |path: &str| ["/tests/", "src/public/frozen/", "src/host/released/"].iter().any(|it| path.contains(it));
+    for source in sources.iter().filter(|source| !tests.contains(&source.path) && !is_exempt(&source.path)) {
         let mut types = VisibleTypes(Vec::new());
         types.visit_file(&source.syntax);
         for name in types.0.iter().filter(|name| !source.is_test_line(name.span().start().line)) {

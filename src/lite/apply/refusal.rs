@@ -2,7 +2,7 @@
 
 use crate::session::failure_in;
 use seedbed_manifest::Source;
-use seedbed_sync::{Rejection, TargetError, TargetErrorKind};
+use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::failure::Failure;
 
 /// The failure for a refused plan or apply: a stale plan, another apply that waits for its confirmation, or findings.
@@ -13,7 +13,7 @@ pub fn refused(error: TargetError, sources: &[Source]) -> Failure {
         TargetErrorKind::Stale => Failure { hints: Vec::new(), ..failed }
             .untouched("Nothing was changed.")
             .hint("look at the new plan: seedbed plan PATH, and apply again"),
-        TargetErrorKind::Refused(Rejection::Locked) => locked(failed),
+        TargetErrorKind::Refused(RefusalKind::Locked) => locked(failed),
         // The headline above findings says that nothing was changed.
         TargetErrorKind::Refused(_) if has_findings => failed,
         TargetErrorKind::Refused(_) => failed.untouched("Nothing was changed."),

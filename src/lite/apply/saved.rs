@@ -20,7 +20,7 @@ use seedbed_api::{ApplyReply, SavePlanRequest, paths};
 use seedbed_client::{BufferedResponse, ClientError};
 use seedbed_model::{Key, millis};
 use seedbed_plan::Plan;
-use seedbed_sync::{Rejection, TargetError, TargetErrorKind};
+use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
 
@@ -136,7 +136,7 @@ fn refused(error: ClientError) -> Failure {
     let error = TargetError::from(error);
     let (kind, failed) = (error.kind, failure(error));
     let failed = match kind {
-        TargetErrorKind::Refused(Rejection::Locked) => return refusal::locked(failed),
+        TargetErrorKind::Refused(RefusalKind::Locked) => return refusal::locked(failed),
         // The plan may have been committed.
         TargetErrorKind::PartlyDone(_) | TargetErrorKind::Unavailable(_) => return failed,
         TargetErrorKind::Stale => Failure { hints: Vec::new(), ..failed },

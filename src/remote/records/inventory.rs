@@ -20,7 +20,7 @@ use seedbed_model::{
     Change, ClusterState, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object, Placement,
     Put, ReasonCode, Revision, Spec,
 };
-use seedbed_sync::{Rejection, TargetError, TargetErrorKind};
+use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 
 /// The format that is written. A later one is refused, because writing it back would lose what it has added.
 const FORMAT: u32 = 1;
@@ -71,7 +71,7 @@ impl Inventory {
         let read = snapshot.inventory.as_deref().map_or_else(|| Ok(Self::default()), Self::parse).map_err(|cause| {
             let (server, remedy) = (snapshot.info.display_name(), "to start without it: seedbed remote release");
             TargetError::new(
-                TargetErrorKind::Refused(Rejection::Conflict),
+                TargetErrorKind::Refused(RefusalKind::Conflict),
                 format!("cannot read the profile {} of {server}: {cause}; {remedy}", super::INVENTORY),
             )
         })?;

@@ -22,7 +22,7 @@ use seedbed_client::{Client, ClientError};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
 use seedbed_model::{Key, ProjectName};
-use seedbed_sync::{Outage, Rejection, TargetError, TargetErrorKind};
+use seedbed_sync::{Outage, RefusalKind, TargetError, TargetErrorKind};
 
 /// How long a lock lasts without a renewal, and so how long a killed holder delays the next.
 const LEASE: Duration = Duration::from_secs(20);
@@ -207,7 +207,7 @@ pub async fn remove_records(client: &Client, holder: &str) -> Result<(), TargetE
         if until >= list.now {
             lease.release().await;
             return Err(TargetError::new(
-                TargetErrorKind::Refused(Rejection::Conflict),
+                TargetErrorKind::Refused(RefusalKind::Conflict),
                 format!("a controller ({holder}) is watching this server: stop it first"),
             ));
         }

@@ -182,7 +182,8 @@ async fn its_name_and_its_address_are_reserved_as_long_as_it_exists() {
     assert_eq!(reserved(&fake), "00:16:3e:00:00:07 c1 Some(10.0.0.9)");
     work.local.spec.0.insert("devices".to_owned(), devices("lan", "10.0.0.10"));
     let changed = converge(&fake, &work).await;
-    assert_eq!(follow(&mut work, changed), "reserve its addresses", "it gets that with its next lease");
+    // The guest API shows the address at once, and the interface gets it with its next lease.
+    assert_eq!(follow(&mut work, changed), "write its configuration, reserve its addresses");
     assert_eq!(reserved(&fake), "00:16:3e:00:00:07 c1 Some(10.0.0.10)");
     assert!(matches!(converge(&fake, &absent(&work)).await, ActOutcome::Gone));
     assert_eq!(reserved(&fake), "");

@@ -19,7 +19,7 @@ use seedbed_remote::extensions::{extensions_of_members, lacking};
 use seedbed_remote::info::Info;
 use seedbed_remote::{LxdTarget, product};
 use seedbed_sync::target::{SecretsInPlan, Target as _};
-use seedbed_sync::{Rejection, TargetError, TargetErrorKind};
+use seedbed_sync::{RefusalKind, TargetError, TargetErrorKind};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::{Input, plural};
@@ -171,7 +171,7 @@ fn unknown_extensions(name: &str) -> Finding {
 fn not_compared(place: &str, error: impl Into<TargetError>) -> Failure {
     let error = error.into();
     let exit = match error.kind {
-        TargetErrorKind::Refused(Rejection::Denied) => Exit::Refused,
+        TargetErrorKind::Refused(RefusalKind::Denied) => Exit::Refused,
         _ => Exit::NotConverged,
     };
     let mut failure = session::failure(error).exiting(exit);
