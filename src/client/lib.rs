@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use hyper::body::Incoming;
 use hyper::header::{CONNECTION, HeaderValue, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_VERSION, UPGRADE};
 use hyper::{Method, StatusCode};
@@ -183,6 +184,15 @@ impl Client {
     /// Sends a raw request and returns the complete response, whatever its status.
     #[expect(clippy::missing_errors_doc, reason = "see `get`")]
     pub async fn exchange(&self, request: hyper::Request<Body>) -> Result<BufferedResponse, ClientError> {
+        self.boxed_exchange(request).await
+    }
+
+    /// Boxed, so that callers neither compile this future again nor hold it in their own.
+    fn boxed_exchange(&self, request: hyper::Request<Body>) -> BoxFuture<'_, Result<BufferedResponse, ClientError>> {
+        Box::pin(self.exchange_now(request))
+    }
+
+    async fn exchange_now(&self, request: hyper::Request<Body>) -> Result<BufferedResponse, ClientError> {
         let answer = match self.timeout {
             None => self.connections.exchange(request).await,
             Some(limit) => match tokio::time::timeout(limit, self.connections.exchange(request)).await {
@@ -220,7 +230,14 @@ impl Client {
     /// has a time limit.
     #[expect(clippy::missing_errors_doc, reason = "see `get`")]
     pub async fn open(&self, request: hyper::Request<Body>) -> Result<hyper::Response<Incoming>, ClientError> {
-        self.connections.open(request).await
+        self.boxed_open(request).await
+    }
+
+    fn boxed_open(
+        &self,
+        request: hyper::Request<Body>,
+    ) -> BoxFuture<'_, Result<hyper::Response<Incoming>, ClientError>> {
+        Box::pin(self.connections.open(request))
     }
 
     /// Opens a websocket.

@@ -51,7 +51,9 @@ pub async fn in_background<T: Send + 'static>(
 ) -> Result<T, HostError> {
     let waiting = Waiting(Arc::default());
     let task = Arc::clone(&waiting.0);
-    let mut running = tokio::task::spawn_blocking(move || work(&task));
+    // Boxed, so that the code of a task is compiled for each result, and not for each closure.
+    let work: Box<dyn FnOnce() -> Result<T, HostError> + Send> = Box::new(move || work(&task));
+    let mut running = tokio::task::spawn_blocking(work);
     loop {
         match tokio::time::timeout(REPORT_INTERVAL, &mut running).await {
             Ok(ended) => return ended.map_err(|cause| HostError::transient(text, ReasonCode::Panicked, cause))?,

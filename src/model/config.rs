@@ -47,12 +47,15 @@ impl<const N: usize> From<[(&str, &str); N]> for Config {
 
 impl<'a> FromIterator<(&'a str, &'a str)> for Config {
     fn from_iter<I: IntoIterator<Item = (&'a str, &'a str)>>(pairs: I) -> Self {
-        Self(pairs.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect())
+        pairs.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
     }
 }
 
 impl FromIterator<(String, String)> for Config {
     fn from_iter<I: IntoIterator<Item = (String, String)>>(pairs: I) -> Self {
-        Self(pairs.into_iter().collect())
+        // Collecting into the map would compile a whole sort for each type of iterator.
+        let mut config = Self::default();
+        config.0.extend(pairs);
+        config
     }
 }

@@ -3,6 +3,7 @@
 use std::future::pending;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -74,10 +75,15 @@ impl LoopDriver {
     pub fn start<L: BackgroundLoop>(&mut self, mut work: L) {
         let mut links = self.shared.clone();
         links.statuses.clear(L::SCHEDULE.name);
-        self.tasks.spawn(async move {
+        self.spawn(Box::pin(async move {
             links.drive(&mut work).await;
             work.end().await;
-        });
+        }));
+    }
+
+    /// Takes a boxed future, so that the code of a task is compiled once for all loops.
+    fn spawn(&mut self, task: BoxFuture<'static, ()>) {
+        self.tasks.spawn(task);
     }
 
     /// Starts a controller, which has a work queue with a backoff for each object. It gets a flag that turns true at the end.
@@ -86,11 +92,11 @@ impl LoopDriver {
         run: impl FnOnce(watch::Receiver<bool>) -> F,
     ) {
         let ((stop, stopped), cancellation) = (watch::channel(false), self.shared.cancellation.clone());
-        self.tasks.spawn(run(stopped));
-        self.tasks.spawn(async move {
+        self.spawn(Box::pin(run(stopped)));
+        self.spawn(Box::pin(async move {
             cancellation.cancelled().await;
             stop.send_replace(true);
-        });
+        }));
     }
 
     /// Ends all loops, and aborts those that take too long.

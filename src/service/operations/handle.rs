@@ -4,6 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use serde_json::{Map, Value};
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -90,7 +91,7 @@ impl OperationHandle {
     }
 
     /// Runs the work in the background, independently of the request.
-    pub(super) fn run(&self, work: impl Future<Output = Outcome> + Send + 'static) {
+    pub(super) fn run(&self, work: BoxFuture<'static, Outcome>) {
         let handle = self.clone();
         let mut work = tokio::spawn(work);
         tokio::spawn(async move {

@@ -79,7 +79,7 @@ impl Operations {
         F: Future<Output = Outcome> + Send + 'static,
     {
         let entry = self.keep(subject, OperationClass::Task, Descriptors::default());
-        entry.handle.run(work(entry.handle.clone()));
+        entry.handle.run(Box::pin(work(entry.handle.clone())));
         entry.handle.now()
     }
 
@@ -99,7 +99,7 @@ impl Operations {
     {
         let (descriptors, connections, secrets) = connections::open(descriptors)?;
         let entry = self.keep(subject, OperationClass::Websocket, descriptors);
-        entry.handle.run(work(entry.handle.clone(), connections));
+        entry.handle.run(Box::pin(work(entry.handle.clone(), connections)));
         Ok(Operation { metadata: Some(secrets), ..entry.handle.now() })
     }
 

@@ -51,6 +51,9 @@ pub struct ApplyOutcome {
     pub confirm_until: Option<Timestamp>,
 }
 
+/// Makes a plan on the stored state, and returns it with the part of the state that it has read.
+pub type Planner<'a> = &'a (dyn Fn() -> Result<(Plan, ClusterState), ApiError> + Send + Sync);
+
 /// Plans and commits a desired state. The ports that it declares for this member are opened first.
 pub async fn apply(
     server: &ServerCore,
@@ -61,7 +64,7 @@ pub async fn apply(
     let declared = desired.objects.get(&Key::server()).map(|declared| declared.of(&server.replica.node().name));
     let ports = MovedPorts::open_declared(server, declared.as_ref()).await?;
     let plan = || make::planned(&server.replica, desired, plan, options.expect);
-    let outcome = commit_plan(server, plan, "", options).await;
+    let outcome = commit_plan(server, &plan, "", options).await;
     MovedPorts::finish(ports, outcome).await
 }
 
@@ -69,19 +72,16 @@ pub async fn apply(
 ///
 /// # Errors
 /// 412 when the plan is not the expected one, and those of the plan.
-pub async fn commit_plan<P>(
+pub async fn commit_plan(
     server: &ServerCore,
-    plan: P,
+    plan: Planner<'_>,
     why: &str,
     options: ApplyOptions<'_>,
-) -> Result<ApplyOutcome, ApiError>
-where
-    P: Fn() -> Result<(Plan, ClusterState), ApiError> + Send + Sync,
-{
+) -> Result<ApplyOutcome, ApiError> {
     let (mut outcome, parts) = commit_entry(server, plan, why, options).await?;
     for (done, part) in parts.iter().enumerate() {
         let plan = || part.ready(|key| server.replica.store().get(key).map_err(store_failed));
-        let committed = commit_entry(server, plan, why, ApplyOptions { expect: None, ..options }).await;
+        let committed = commit_entry(server, &plan, why, ApplyOptions { expect: None, ..options }).await;
         let (ApplyOutcome { revision, keys, .. }, _) =
             committed.map_err(|error| large::unfinished(error, done, parts.len()))?;
         outcome.revision = revision;
@@ -91,15 +91,12 @@ where
 }
 
 /// Commits a plan as one entry. One that is too large for that is returned in parts instead.
-async fn commit_entry<P>(
+async fn commit_entry(
     server: &ServerCore,
-    plan: P,
+    plan: Planner<'_>,
     why: &str,
     options: ApplyOptions<'_>,
-) -> Result<(ApplyOutcome, Vec<PlanPart>), ApiError>
-where
-    P: Fn() -> Result<(Plan, ClusterState), ApiError> + Send + Sync,
-{
+) -> Result<(ApplyOutcome, Vec<PlanPart>), ApiError> {
     // Callers that need current data have caught up before they chose what to apply.
     let (begun, mut decision) =
         (Instant::now(), PlanCommit { server, plan, why, options, planned: None, parts: Vec::new() });
@@ -113,9 +110,9 @@ where
     Ok((ApplyOutcome { revision, ..outcome }, decision.parts))
 }
 
-struct PlanCommit<'a, P> {
+struct PlanCommit<'a> {
     server: &'a ServerCore,
-    plan: P,
+    plan: Planner<'a>,
     why: &'a str,
     options: ApplyOptions<'a>,
     /// When the last plan was ready.
@@ -124,14 +121,11 @@ struct PlanCommit<'a, P> {
     parts: Vec<PlanPart>,
 }
 
-impl<P> Decide for PlanCommit<'_, P>
-where
-    P: Fn() -> Result<(Plan, ClusterState), ApiError> + Send + Sync,
-{
+impl Decide for PlanCommit<'_> {
     type Output = ApplyOutcome;
 
     async fn decide(&mut self) -> Result<Decision<ApplyOutcome>, ApiError> {
-        let (plan, state) = blocking::plan(&self.plan).await?;
+        let (plan, state) = blocking::plan(self.plan).await?;
         self.planned = Some(Instant::now());
         if self.options.expect.is_some_and(|expect| expect != plan.digest) {
             return Err(ApiError::new(412, "the cluster has changed since the plan was made: look at the plan again"));

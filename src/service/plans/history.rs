@@ -38,7 +38,7 @@ pub async fn apply(
     options: ApplyOptions<'_>,
 ) -> Result<ApplyOutcome, ApiError> {
     let why = format!("back to revision {revision}");
-    commit_plan(server, || planned(&server.replica, revision, options.expect), &why, options).await
+    commit_plan(server, &|| planned(&server.replica, revision, options.expect), &why, options).await
 }
 
 pub fn records(replica: &Replica) -> Result<Vec<Object>, ApiError> {
