@@ -14,8 +14,10 @@ pub fn check(plan: &Plan, state: &ClusterState, source: &str) -> Result<(), ApiE
     if findings.is_empty() {
         return Ok(());
     }
-    Err(ApiError::conflict("the manifests declare objects that the source does not own: nothing was changed")
-        .with_findings(findings))
+    Err(ApiError::conflict(
+        "the manifests declare objects that the source does not own: this round has changed nothing",
+    )
+    .with_findings(findings))
 }
 
 fn refusal(change: &PlannedChange, state: &ClusterState, source: &str) -> Option<Finding> {
