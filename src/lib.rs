@@ -90,6 +90,8 @@
 //!   retries for ever, and reports in a condition what it waits for.
 //! - **One driver runs the background loops** (`reconcile/background`): a loop is a round and a schedule, and the driver has
 //!   the wake-ups, the backoff, the cancellation and the status.
+//! - **A host is one machine.** An actuator gets the rest of the cluster separately, as `ClusterServices`.
+//! - **Decisions rest on types**: `Code` for findings, `ReasonCode` for conditions, `TargetError` for the calls of a target.
 //! - **An actuator commits nothing.** What it needs of the cluster, such as an image of another server, it queues for a loop
 //!   of `workloads`.
 //! - **Two phases are states in the store**: a definition for each member, then the global create. Requests of a
@@ -104,7 +106,8 @@
 //! # To add a kind
 //!
 //! A folder in `kinds/` that implements [`kinds::Resource`], and a line in the list of [`kinds::all`]. Everything but the
-//! spec, the names and the placement has a default; what members realise adds a [`kinds::Actuator`]. Schema, validation,
+//! spec, the names and the placement has a default; what members realise adds a [`kinds::Actuator`], which a built-in kind
+//! implements for `MemberServices` and wraps in `BuiltIn`. Schema, validation,
 //! plan, prune, drift, export, routes, commands and the simulation follow from these two: `tests/new_kind` declares
 //! three kinds that nothing else knows, and shows it. Tests ask for an example in `examples/` and for the schemas anew.
 //! Whoever builds on this crate adds kinds with [`kinds::add`]. What the cluster writes for itself is no kind, and

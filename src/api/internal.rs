@@ -56,7 +56,6 @@ pub const AUDIT: &str = "/internal/audit";
 /// The containers that exist on a member.
 pub const INSTANCES: &str = "/internal/instances";
 /// How much the instances and volumes of a member hold.
-#[doc(hidden)]
 pub const SIZES: &str = "/internal/sizes";
 /// The files of images on a member. A fingerprint follows, and one of its files.
 pub const IMAGES: &str = "/internal/images";

@@ -59,7 +59,6 @@ pub const MANAGE: &str = "/1.0/seedbed/manage";
 /// The stored objects.
 pub const OBJECTS: &str = "/1.0/seedbed/objects";
 /// The objects that need attention.
-#[doc(hidden)]
 pub const PROBLEMS: &str = "/1.0/seedbed/problems";
 /// The logs of the daemons.
 pub const LOGS: &str = "/1.0/seedbed/logs";
@@ -102,7 +101,6 @@ pub fn volumes(pool: &str) -> String {
 }
 
 /// The path of a network forward.
-#[doc(hidden)]
 pub fn forward(network: &str, listen: std::net::IpAddr) -> String {
     format!("{SERVER}/networks/{}/forwards/{}", escape(network), escape(&listen.to_string()))
 }

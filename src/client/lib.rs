@@ -30,9 +30,7 @@ pub use connector::detect_dead_peer;
 pub use download::{DownloadError, Downloader};
 pub use error::ClientError;
 pub use external::{ExternalServer, ExternalServerError};
-#[doc(hidden)]
 pub use proxy::ForwardProxy;
-#[doc(hidden)]
 pub use tls::fetch_member_certificate;
 pub use tls::{Identity, der_of, fetch_certificate, fingerprint, pem_of};
 

@@ -22,7 +22,6 @@ pub mod released;
 mod shutdown;
 mod step_context;
 mod storage;
-#[doc(hidden)]
 pub mod tool_group;
 pub mod transfer;
 mod volumes;
@@ -34,7 +33,6 @@ use std::sync::Arc;
 
 use tokio::io::AsyncRead;
 
-#[doc(hidden)]
 pub use bridge_part::{
     AclEntry, AclFilter, AclVerdict, BridgePart, ForwardRules, IpProtocol, IpRange, PortRange, PortRule, Tunnel,
     TunnelEnds,
@@ -50,7 +48,6 @@ pub use containers::{
     NewContent, NewFile, Nic, NoProxyAddress, ObservedContainer, Power, Protocol, Proxy, ProxyAddress, ProxyMode,
     ProxySocket, TerminalSize,
 };
-#[doc(hidden)]
 pub use containers::{
     ContainerSettings, ContainerUsage, DeviceNode, DeviceQuery, DirectNic, FileSystemUsage, GuestData, GuestSocket,
     HaltPolicy, IdMap, IdMapping, NicConnection, RoutedFamily, StartOptions,
@@ -71,7 +68,6 @@ pub use network::{
     ObservedBridge, Rules, Serve4, Serve6, Service, ServiceState,
 };
 pub use rejected_setting::RejectedSetting;
-#[doc(hidden)]
 pub use shutdown::{shut_down, shut_down_users};
 pub use step_context::{StepContext, StepProgress, StepsUnderWay};
 pub use storage::{
@@ -89,7 +85,6 @@ pub type HostFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, HostError>> +
 pub type ByteStream = Pin<Box<dyn AsyncRead + Send>>;
 
 /// Takes bytes as they come.
-#[doc(hidden)]
 pub type ByteSink = Pin<Box<dyn tokio::io::AsyncWrite + Send>>;
 
 /// A future that ends when something that the daemon made on the machine was changed or lost.

@@ -45,6 +45,7 @@ pub fn id() -> Option<i32> {
 pub struct TiedGroup(i32);
 
 impl TiedGroup {
+    /// Ties the process group with this id.
     pub fn new(group: i32) -> Self {
         if let Some(groups) = GROUPS.lock().as_mut() {
             groups.others.insert(group);

@@ -1,5 +1,5 @@
-//! What one machine can do with what is kept in its storage pools: roots of containers, custom volumes, unpacked images.
-//! The pools themselves are the business of [`Storage`](super::Storage).
+//! The volume operations of one machine, on roots of containers, custom volumes and unpacked images.
+//! [`Storage`](super::Storage) manages the pools.
 
 use std::fmt;
 
@@ -11,16 +11,16 @@ use seedbed_model::{ByteSize, ReasonCode, Revision};
 
 /// The volumes of one machine.
 pub trait Volumes: Send + Sync {
-    /// What the pool can do with volumes. A pool whose driver keeps none fails by name.
+    /// The features of a pool. Fails when its driver has no volumes.
     fn abilities<'a>(&'a self, pool: &'a str) -> HostFuture<'a, VolumeAbilities>;
 
     /// Every volume of a pool, whoever made it.
     fn list<'a>(&'a self, pool: &'a str) -> HostFuture<'a, Vec<VolumeId>>;
 
-    /// What exists under the volume's name; `None` when there is nothing.
+    /// The observed state; `None` when no volume has this name.
     fn observe<'a>(&'a self, volume: &'a DesiredVolume) -> HostFuture<'a, Option<ObservedVolume>>;
 
-    /// Does one step, and says how far it is. Doing it again after a crash finishes it; so does dropping it in the middle.
+    /// Executes one step, and reports its progress. A step that has crashed or was dropped is finished by repeating it.
     fn act<'a>(
         &'a self,
         volume: &'a DesiredVolume,

@@ -6,27 +6,19 @@ pub mod cluster_group;
 pub mod custom_volume;
 mod declared_object;
 pub mod device;
-#[doc(hidden)]
 pub mod directives;
-#[doc(hidden)]
 pub mod follow_up;
-#[doc(hidden)]
 pub mod format_0;
 pub mod hold;
 pub mod image;
 pub mod image_spec;
 pub mod instance;
-#[doc(hidden)]
 pub mod listen_address;
-#[doc(hidden)]
 pub mod load_balancer;
 pub mod member;
 pub mod network;
-#[doc(hidden)]
 pub mod network_acl;
-#[doc(hidden)]
 pub mod network_forward;
-#[doc(hidden)]
 pub mod network_zone;
 mod never_created;
 pub mod profile;
@@ -35,12 +27,10 @@ mod ranges;
 pub mod records;
 pub mod registry;
 pub mod remote_image;
-#[doc(hidden)]
 pub mod secrets;
 pub mod server;
 pub mod snapshots;
 pub mod source;
-#[doc(hidden)]
 pub mod storage_bucket;
 pub mod storage_pool;
 pub mod storage_volume;
@@ -48,7 +38,6 @@ pub mod tables;
 pub mod token;
 mod unsupported;
 pub mod webhook;
-#[doc(hidden)]
 pub mod zone_record;
 
 use std::collections::BTreeSet;
@@ -139,7 +128,6 @@ pub fn is_permanent(key: &Key) -> bool {
 }
 
 /// Whether objects that all members have may refer to this one, as bridges do to ACLs.
-#[doc(hidden)]
 pub fn is_input_everywhere(key: &Key) -> bool {
     let mut everywhere = all().iter().filter(|kind| kind.placement_policy() == PlacementPolicy::Everywhere);
     everywhere.any(|kind| kind.names().contains(&key.kind.as_str()))

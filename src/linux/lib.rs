@@ -44,7 +44,6 @@ pub fn host(state_dir: &Path) -> Host {
 }
 
 /// Stops the containers of `state_dir` in order, for a halt of the machine. No daemon may run meanwhile.
-#[doc(hidden)]
 pub async fn stop_containers(state_dir: &Path) -> Result<(), HostError> {
     let drivers = Arc::new(volumes::Drivers::new(state_dir, Arc::new(Tools)));
     containers::LinuxContainers::new(state_dir, Arc::new(Tools), Arc::default(), drivers).stop_for_halt().await

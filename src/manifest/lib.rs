@@ -10,7 +10,6 @@
 
 mod dialect;
 mod files;
-#[doc(hidden)]
 pub mod linked_dir;
 mod lint;
 mod load;

@@ -8,7 +8,6 @@ mod condition;
 mod config;
 mod desired;
 mod finding;
-#[doc(hidden)]
 pub mod format_0;
 mod freshness;
 mod health;
@@ -19,7 +18,6 @@ mod management;
 mod name;
 mod number;
 mod object;
-#[doc(hidden)]
 pub mod program;
 mod read_set;
 mod spec;
@@ -52,6 +50,5 @@ pub use text::{
     ByteSize, ByteSizeError, Secret, SecretReference, address_covers, is_printable, is_sha256_hex, is_wildcard, millis,
     plural, printable, printable_json, read_bool, read_duration, split_address, with_causes, written_out,
 };
-#[doc(hidden)]
 pub use text::{FirewallBlock, json_len, with_article, with_default_port, with_port};
 pub use waves::{Canary, KeptContent, Waves};

@@ -86,7 +86,6 @@ impl ProjectName {
 }
 
 /// What names are sorted by on screens, so that `node2` comes before `node10`: runs of letters, with the number after each.
-#[doc(hidden)]
 pub fn natural_order(mut rest: &str) -> Vec<(String, Option<u128>)> {
     let mut runs = Vec::new();
     while !rest.is_empty() {
@@ -99,7 +98,6 @@ pub fn natural_order(mut rest: &str) -> Vec<(String, Option<u128>)> {
 }
 
 /// Names members in a line: all of a few, and otherwise the first ones with the number of the others.
-#[doc(hidden)]
 pub fn some_members<'a>(members: impl IntoIterator<Item = &'a MemberName>) -> String {
     const NAMED_MAX: usize = 8;
     let mut names: Vec<&str> = members.into_iter().map(MemberName::as_str).collect();

@@ -59,7 +59,6 @@ pub fn preview(desired: &Desired, state: &ClusterState, context: &Context<'_>, r
 }
 
 /// The same for LXD or Incus: what only Seedbed cannot host is no error.
-#[doc(hidden)]
 pub fn preview_for_lxd(desired: &Desired, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
     for_display(compute(desired, state, (context, HostedBy::Lxd), rng))
 }

@@ -66,10 +66,8 @@ pub use compute::{plan, preview, preview_for_lxd};
 pub use context::{Context, Mode};
 pub use copies::{copies, further_copies};
 pub use diff::declared::{ComparedField, adopted, compared_fields};
-#[doc(hidden)]
 pub use diff::fields::OWNER;
 pub use digest::seed_of;
-#[doc(hidden)]
 pub use drift::last_desired;
 pub use drift::{drift, last_desired_of};
 pub use export::{ExportedManifest, export};
@@ -77,19 +75,15 @@ pub use impact::consequence::{Consequence, ConsequenceKind};
 pub use render::{RenderOptions, Style};
 pub use report::{OfflineMember, Plan, Summary};
 pub use resume_pending::{PendingCreates, resume_pending};
-#[doc(hidden)]
 pub use rollback::applied_changes::changes as changes_of_apply;
 pub use rollback::applied_changes::{AppliedChange, applied_changes};
 pub use rollback::commit_confirm::{Confirm, Rollback, expect_no_pending, roll_back};
 pub use rollback::history::Occasion;
 pub use rollback::revert::{PriorState, applies_since, of_revert, revert};
-#[doc(hidden)]
 pub use rollout::parts::PlanPart;
 pub use rollout::planned_waves::PlannedWaves;
 pub use rollout::progress::{RolloutProgress, may_act};
-#[doc(hidden)]
 pub use rollout::turns;
-#[doc(hidden)]
 pub use rules::effective;
 pub use rules::ownership::with_management;
 pub use rules::references::{meant, users};

@@ -5,7 +5,6 @@
 //! effects (what to do in [`kinds`](seedbed_kinds), in which order in `work_queue`, who votes in `plan::roles`), so
 //! that the simulator runs the same code in virtual time.
 
-#[doc(hidden)]
 pub mod background;
 mod backoff;
 mod countdown;

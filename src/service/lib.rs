@@ -54,7 +54,6 @@ pub use peers::connections::{Channel, Peers, unreachable};
 pub use plans::apply::{ApplyOptions, ApplyOutcome, apply};
 pub use plans::drift::last_of_source;
 pub use plans::drift::{SinceSource, since_source};
-#[doc(hidden)]
 pub use plans::drift::{keys_of_source, since_source_among};
 pub use plans::make::{PlanOptions, barred, hide_secrets};
 pub use replica::{CLUSTER_ID, HeardReport, LocalMember, Replica};

@@ -2,7 +2,6 @@
 
 mod cell;
 mod notice;
-#[doc(hidden)]
 pub mod problems;
 pub mod upgrade;
 mod wire;

@@ -13,7 +13,6 @@ mod compaction;
 mod disk;
 mod error;
 mod failure;
-#[doc(hidden)]
 pub mod format_0;
 mod freshness;
 mod handle;
@@ -25,7 +24,6 @@ mod machine;
 mod options;
 mod recovery;
 mod report_batches;
-#[doc(hidden)]
 pub mod reserve;
 mod submit;
 mod tasks;
@@ -41,7 +39,6 @@ pub use machine::memory_state::MemoryState;
 pub use machine::state_view::StateView;
 pub use machine::{AuditQuery, ChangesSince, Incoming, TopicSubscription};
 pub use options::{Peer, StoreOptions, Timing};
-#[doc(hidden)]
 pub use raft::codec::COMMAND_BYTES_MAX;
 pub use raft::epoch::Epoch;
 pub use raft::leadership::{Leadership, PeerStatus, Role};

@@ -36,7 +36,6 @@ fn space(dir: &Path) -> io::Result<Space> {
 }
 
 /// Creates or completes the reserve of the database in `dir`, if as much space again stays free.
-#[doc(hidden)]
 pub fn refill(dir: &Path) -> io::Result<()> {
     let Space { available, reserve } = space(dir)?;
     let held = dir.join(FILE).metadata().map_or(0, |file| file.len());

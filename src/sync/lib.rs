@@ -12,15 +12,12 @@ pub mod git;
 mod hints;
 mod ignored;
 mod program;
-#[doc(hidden)]
 pub mod refusal;
 mod resolve;
-#[doc(hidden)]
 pub mod round;
 mod scan;
 mod secret;
 mod set;
-#[doc(hidden)]
 pub mod target;
 mod target_error;
 mod tracker;
@@ -28,7 +25,6 @@ mod tree;
 
 pub use follower::{Follower, FollowerEvent, Roots};
 pub use program::RunAs;
-#[doc(hidden)]
 pub use secret::fetch as fetch_secret;
 pub use secret::{Exec, Resolver, SecretFiles, SecretNames, resolve as resolve_secrets};
 pub use set::{Recipe, load, load_with_progress};

@@ -231,7 +231,6 @@ pub struct ObjectsReply {
 
 /// The response of `GET /1.0/seedbed/problems`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
-#[doc(hidden)]
 pub struct ProblemsReply {
     /// How many objects there are of each kind.
     pub counts: BTreeMap<KindName, u64>,

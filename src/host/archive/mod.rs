@@ -13,7 +13,6 @@ pub use compression::{FileFormat, form, open};
 pub use entries::{ArchiveEntry, Entries, EntryKind};
 pub use image::{parse as parse_metadata, read_metadata};
 pub use layout::{Layout, Section};
-#[doc(hidden)]
 pub use owners::{BackupOwners, SHIFT_KEYS};
 pub use pax::is_taken_along;
 pub use sparse::PARTS_MAX;

@@ -14,26 +14,26 @@ use super::settings::ContainerSettings;
 use crate::{Mac, VolumeId, VolumeKind};
 use seedbed_model::Revision;
 
-/// A container as one member is to have it, with every choice made.
+/// The desired state of a container on one member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DesiredContainer {
     /// Its name on this machine, with the project's where LXD writes that: `web1`, `shop_web1`.
     pub name: String,
-    /// Tells it from an earlier container of the same name.
+    /// Distinguishes it from an earlier container of the same name.
     pub uid: Revision,
-    /// What it calls itself.
+    /// The host name inside the container.
     pub hostname: String,
-    /// The processor that its programs are made for, as the kernel calls it: `x86_64`.
+    /// The architecture, as the kernel names it: `x86_64`.
     pub architecture: String,
     /// The volume with its root.
     pub root: VolumeId,
-    /// The numbers of the machine that its users and groups have, or [`IdRange::ANY`]. No other container has one of them.
+    /// The user and group ids on the machine, or [`IdRange::ANY`].
     pub ids: IdRange,
-    /// How much of the machine it may use.
+    /// The resource limits.
     pub limits: Limits,
-    /// Variables that its programs begin with.
+    /// The environment of its programs.
     pub environment: BTreeMap<String, String>,
-    /// Its devices by name. One of LXD's type `none` is one that is not here.
+    /// The devices by name, without those of LXD's type `none`.
     pub devices: BTreeMap<String, Device>,
     /// Whether it may have containers of its own: `security.nesting`.
     pub nesting: bool,

@@ -1,4 +1,4 @@
-//! What one machine can do with containers. The kind of instances decides what is done; clients ask for the rest.
+//! The container operations of one machine, for the actuator of instances and for the requests of clients.
 
 mod desired;
 mod device_changes;
@@ -31,31 +31,29 @@ pub use limits::{Cpus, LimitError, Limits, Memory};
 pub use observed::{
     ContainerEntry, ContainerLog, ContainerMedium, ContainerState, Ending, Engine, MemoryUse, ObservedContainer, Power,
 };
-#[doc(hidden)]
 pub use observed::{ContainerUsage, FileSystemUsage};
 pub use proxy::{Account, Proxy, ProxyMode};
 pub use proxy_address::{NoProxyAddress, Protocol, ProxyAddress, ProxySocket};
-#[doc(hidden)]
 pub use settings::{ContainerSettings, GuestData, GuestSocket, HaltPolicy};
 pub use start_options::{DeviceNode, DeviceQuery, StartOptions};
 
 /// The containers of one machine. Their roots are [volumes](super::Volumes), which are made before and removed after them.
 ///
-/// Containers go on running when the daemon ends, however it ends: the next one finds them by their names.
+/// Containers outlive the daemon, even when it is killed. The next daemon finds them by name.
 pub trait Containers: Send + Sync {
-    /// What runs containers here, or what is missing for it.
+    /// The container engine, or the tools that are missing for it.
     fn engine(&self) -> HostFuture<'_, Engine>;
 
-    /// Every container that exists here, whoever it was made for, in the order of names.
+    /// Every container on the machine, whichever instance owns it, ordered by name.
     fn list(&self) -> HostFuture<'_, Vec<ContainerEntry>>;
 
-    /// What exists under the container's name, compared with what is asked for; `None` when there is nothing.
+    /// The observed state, compared with the desired one; `None` when no container has this name.
     fn observe<'a>(&'a self, container: &'a DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>>;
 
     /// Does one step. Doing it again after a crash is harmless.
     fn act<'a>(&'a self, container: &'a DesiredContainer, step: &'a ContainerStep) -> HostFuture<'a, ()>;
 
-    /// What the container uses and where it can be reached. One that does not run uses nothing.
+    /// The power state, resource usage and interfaces of a container.
     fn state<'a>(&'a self, name: &'a str) -> HostFuture<'a, ContainerState>;
 
     /// The power state alone, which costs less than [`state`](Self::state).
@@ -73,12 +71,12 @@ pub trait Containers: Send + Sync {
     /// Empties a log.
     fn clear_log<'a>(&'a self, name: &'a str, log: ContainerLog) -> HostFuture<'a, ()>;
 
-    /// What is at a path of the container, running or not. No link on the way leads out of the container; one at the
-    /// end is told, not followed.
+    /// Reads a file, link or directory of a container, running or not. Links are resolved inside the container, and
+    /// one in the last component is returned instead of followed.
     fn read_file<'a>(&'a self, name: &'a str, path: &'a str) -> HostFuture<'a, FoundFile>;
 
-    /// Makes or overwrites what is at a path of the container, running or not. Directories on the way must be there. No
-    /// link leads out of the container; one at the end is followed for a file, and replaced by a link.
+    /// Creates or overwrites a file, link or directory of a container, running or not. Its parent must exist. Links are
+    /// resolved inside the container. One in the last component is followed for a file, and replaced by a new link.
     fn write_file<'a>(&'a self, name: &'a str, path: &'a str, file: NewFile) -> HostFuture<'a, ()>;
 
     /// Removes a file, a link or an empty directory of the container, running or not.
@@ -102,7 +100,7 @@ pub trait Containers: Send + Sync {
     /// How long a container gets to shut down before it is killed: `boot.host_shutdown_timeout`.
     fn shutdown_timeout(&self, name: &str) -> Duration;
 
-    /// Whether a container has this interface of the machine as a physical one.
+    /// Whether this interface of the machine was moved into a container.
     fn has_taken(&self, interface: &str) -> bool;
 
     /// The names of the running containers that have a volume.

@@ -2,7 +2,7 @@
 //!
 //! This is part of the facade in `src/public`. It stands here because the kinds of other programs implement
 //! `Actuator` on this [`Host`], and the orphan rule lets only the crate `kinds` connect that trait to its own.
-//! Nothing else may use this module.
+//! Only the facade and that connection use this module.
 
 #![expect(clippy::needless_lifetimes, reason = "`frozen_trait` names the lifetime in every method")]
 

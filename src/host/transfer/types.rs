@@ -50,7 +50,6 @@ pub enum VolumePart {
 }
 
 /// How a volume is written on its way between members.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StreamFormat {

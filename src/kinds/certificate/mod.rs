@@ -57,7 +57,6 @@ pub enum CertificateUsage {
 }
 
 /// Whether manifests declare this kind only for LXD and Incus. There it is pruned, and exported on request.
-#[doc(hidden)]
 pub fn is_declared_only_for_lxd(kind: &str) -> bool {
     kind == Certificate::KIND
 }

@@ -4,7 +4,6 @@ mod lint;
 mod low_level;
 mod proxy;
 mod rules;
-#[doc(hidden)]
 pub mod unsupported;
 
 use std::collections::BTreeMap;
@@ -18,7 +17,6 @@ use seedbed_model::{Code, Config, Key, ProjectName};
 pub use lint::lint;
 
 /// The keys of an interface that cannot change while it exists.
-#[doc(hidden)]
 pub const FIXED_OF_INTERFACES: [&str; 7] = ["host_name", "hwaddr", "mtu", "name", "network", "parent", "type"];
 
 const TYPES: [&str; 12] = [

@@ -39,7 +39,6 @@ pub fn name_of(key: &Key) -> String {
 }
 
 /// The name of a hold that may be written as in format 0, where `:` separated the parts of the key.
-#[doc(hidden)]
 pub fn current_name(name: &str) -> String {
     let held = name.contains(':').then(|| name.replace(':', "/").parse().ok()).flatten();
     held.map_or_else(|| name.to_owned(), |held| name_of(&held))

@@ -70,35 +70,23 @@ use seedbed_model::{
 };
 
 pub use actuator::written_root;
-#[doc(hidden)]
 pub use actuator::{cloud_init_id, reserved_addresses};
-#[doc(hidden)]
 pub use check::{expanded, obstacles};
-#[doc(hidden)]
 pub use complete::is_fingerprint;
-#[doc(hidden)]
 pub use desired::{ROOT_ELSEWHERE, start_obstacle};
 pub use evacuation::EvacuationPolicy;
 pub use expand::{Expanded, expand, expand_with};
-#[doc(hidden)]
 pub use image_keys::{IMAGE_KEYS, keys_of_image, rebuilt_config, without_image_keys};
-#[doc(hidden)]
 pub use names::dns_name;
 pub use names::machine_name;
-#[doc(hidden)]
 pub use oci::OciImage;
-#[doc(hidden)]
 pub use origin::InstanceIdentity;
 pub use origin::{OtherInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
-#[doc(hidden)]
 pub use readiness::has_address;
 pub use snapshots::Snapshot;
-#[doc(hidden)]
 pub use start_keys::{is_read_at_start, is_read_at_start_on_lxd, needs_restart};
-#[doc(hidden)]
 pub use templates::template_fault;
-#[doc(hidden)]
 pub use volumes::RootVolume;
 
 /// The kind.

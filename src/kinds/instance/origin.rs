@@ -42,8 +42,8 @@ pub struct OtherInstance {
     pub uid: Revision,
 }
 
-/// Who an instance is across its names, pools and projects. Its hardware addresses and its backups follow from that. Only an
-/// instance that has taken the place of another one, or has moved or was renamed before its first start, stores it.
+/// The identity of an instance across renames and moves, from which its MAC addresses and backups are derived. It is stored
+/// only when the instance has replaced another one, or was moved or renamed before its first start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstanceIdentity {
     /// The uid that it had at first.
@@ -62,7 +62,7 @@ impl InstanceIdentity {
     /// The stored name of [`InstanceSpec::identity`].
     pub const FIELD: &'static str = "identity";
 
-    /// That of a stored instance.
+    /// The identity of a stored instance.
     pub fn of(stored: &Object, spec: &InstanceSpec) -> Self {
         let name = spec.first_name(&machine_name(&stored.key)).to_owned();
         let trigger = spec.pending_trigger().map(str::to_owned);
@@ -132,7 +132,7 @@ fn with_snapshots(of: VolumeId, spec: &InstanceSpec) -> VolumeSource {
 }
 
 impl InstanceSpec {
-    /// Whether it leaves its addresses to the instance whose place it takes. That ends with its first start at the latest.
+    /// Whether the replaced instance still holds the DHCP reservations. That ends with the first start at the latest.
     pub(super) fn leaves_addresses(&self) -> bool {
         self.state.is_none() && self.identity.as_ref().is_some_and(|identity| identity.is_waiting)
     }

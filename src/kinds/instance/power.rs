@@ -92,7 +92,6 @@ pub fn has_ended(spec: &Spec, own: &Config) -> bool {
 }
 
 /// Why an instance that its member has found off does not run, as a sentence; `None` for one that runs or is being started.
-#[doc(hidden)]
 pub fn why_stopped(instance: &Object) -> Option<String> {
     let (member, placement) = instance.assigned().next()?;
     let is_declared = instance.applied.as_ref().is_some_and(|declared| declared.text("state") == "stopped");

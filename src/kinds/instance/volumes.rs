@@ -14,7 +14,7 @@ use crate::registry::{Inputs, Problem, lenient};
 use crate::tables::value::read_bool;
 use seedbed_model::{ClusterState, Code, Config, Key, MemberName, Object, Phase, Spec};
 
-/// What users have noted at the volume of an instance's root. Snapshots, copies and backups have it, too.
+/// The description and user keys of an instance's root volume. Snapshots, copies and backups keep them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RootVolume {
@@ -29,7 +29,7 @@ pub struct RootVolume {
 impl RootVolume {
     /// The stored name of [`InstanceSpec::root_volume`].
     pub const FIELD: &'static str = "root_volume";
-    /// How its keys begin.
+    /// The prefix of its keys.
     pub const KEYS: &'static str = "user.";
 
     /// Whether it has neither a description nor keys.
@@ -53,7 +53,7 @@ pub struct UsedVolume {
     members: BTreeSet<MemberName>,
 }
 
-/// Whether an instance does not start without what a disk device shows.
+/// Whether a disk device is required.
 pub fn is_required(device: &Config) -> bool {
     let flag = |key: &str| device.value(key).and_then(read_bool);
     flag("required") != Some(false) && flag("optional") != Some(true)

@@ -32,7 +32,6 @@ use super::registry::{
     Problem, Rename, Resource, Scope, Texts, UnknownFields, Variants, VisibilityRule, lenient,
 };
 use super::tables::restricted;
-#[doc(hidden)]
 pub use fan::{UNDERLAY as FAN_UNDERLAY, foreign_names, is_fan};
 pub use seedbed_host::{Cidr, Family};
 use seedbed_model::{Code, Config, Finding, Key, MemberName, PlacementPolicy, Spec};

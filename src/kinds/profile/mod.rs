@@ -41,7 +41,6 @@ pub struct ProfileSpec {
 }
 
 /// Whether the users of an object take their keys and devices from it.
-#[doc(hidden)]
 pub fn is_heritable(key: &Key) -> bool {
     key.kind.as_str() == Profile::KIND
 }

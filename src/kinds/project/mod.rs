@@ -15,7 +15,6 @@ use super::unsupported::without_effect;
 use seedbed_model::{Code, Config, Key, MemberName, PlacementPolicy, ProjectName, Spec};
 
 /// The field in which a declaration names its project.
-#[doc(hidden)]
 pub const FIELD: &str = "project";
 
 /// The kind.
@@ -77,7 +76,6 @@ fn default_profile(name: &str, spec: &ProjectSpec) -> Option<Spec> {
 }
 
 /// The key of the project's default profile, for a project with its own profiles.
-#[doc(hidden)]
 pub fn default_profile_key(name: &str) -> Key {
     Key::in_project("profile", &ProjectName::from(name), ProjectName::DEFAULT)
 }

@@ -7,7 +7,6 @@ pub mod column;
 pub mod completion;
 pub mod effective_project;
 pub mod empty_values;
-#[doc(hidden)]
 pub mod fixed_rng;
 pub mod handling;
 pub mod inputs;

@@ -1,8 +1,6 @@
 //! Sources (GitOps): where manifests are read from automatically, either a directory of one member or a git repository.
 
-#[doc(hidden)]
 pub mod access;
-#[doc(hidden)]
 pub mod address;
 mod status;
 mod trust;

@@ -104,7 +104,6 @@ pub fn with_support<'a>(
 }
 
 /// Whether Seedbed's own members can have objects of this kind. The other kinds are for LXD and Incus.
-#[doc(hidden)]
 pub fn has_kind(kind: &str) -> bool {
     of("kind", kind, "any").is_none()
 }

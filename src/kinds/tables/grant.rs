@@ -98,13 +98,11 @@ pub fn inherited_devices(from: &Key, stored: &Spec) -> Vec<Problem> {
 }
 
 /// The power over its host that a key gives to an instance, as a clause.
-#[doc(hidden)]
 pub fn host_power(key: &str, value: &str) -> Option<&'static str> {
     PRIVILEGES.iter().find(|privilege| privilege.is("instance", key) && !is_off(value)).map(|privilege| privilege.why)
 }
 
 /// The same for the `type` or the `nictype` of a device.
-#[doc(hidden)]
 pub fn host_power_of_type(kind: &str) -> Option<&'static str> {
     match kind {
         "physical" => Some("gives an interface of the host to an instance"),

@@ -151,7 +151,6 @@ pub fn nearest<'a>(text: &str, candidates: impl Iterator<Item = &'a str>) -> Opt
 }
 
 /// Parts of words that announce a secret in free text, such as the user data of cloud-init.
-#[doc(hidden)]
 pub const SECRET_WORDS: [&str; 7] = ["pass", "secret", "token", "key", "private", "credential", "authorization"];
 
 /// Whether the values of this key are secret.

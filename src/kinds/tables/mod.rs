@@ -1,7 +1,6 @@
 //! The key table and related tables: every key of LXD and Incus with its form, its description, and the products that
 //! have it.
 
-#[doc(hidden)]
 pub mod capability;
 pub mod cron;
 pub mod dialect;

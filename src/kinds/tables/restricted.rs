@@ -84,7 +84,6 @@ pub fn forbidden(project: &Config, config: &Config, devices: &BTreeMap<String, C
 }
 
 /// The same for an instance of this type. A container needs no permission that is about virtual machines.
-#[doc(hidden)]
 pub fn forbidden_in_instance(
     project: &Config,
     instance_type: &str,

@@ -18,10 +18,8 @@ pub use boolean::read_bool;
 pub use causes::with_causes;
 pub use duration::{millis, read_duration};
 pub use firewall_block::FirewallBlock;
-#[doc(hidden)]
 pub use json::json_len;
 pub use plural::plural;
-#[doc(hidden)]
 pub use plural::with_article;
 pub use printable::{is_printable, printable, printable_json, written_out};
 pub use reference::SecretReference;

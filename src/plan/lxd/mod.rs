@@ -32,9 +32,7 @@ use seedbed_model::{
     Write,
 };
 
-#[doc(hidden)]
 pub use annotate::{annotate_root, annotate_snapshot};
-#[doc(hidden)]
 pub use copy::with_fields;
 pub use copy::{CopiedPart, copy};
 pub use create::{create, create_everywhere, create_on};
@@ -44,11 +42,9 @@ pub use import::import;
 pub use moving::move_instance;
 pub use power::set_power;
 pub use rename::{rename, rename_instance};
-#[doc(hidden)]
 pub use replace::{delete_replaced, must_be_replaceable, take_over};
 pub use snapshots::{SnapshotChange, change_snapshots, next_snapshot_name, restore_snapshot};
 pub use update::update;
-#[doc(hidden)]
 pub use volumes::end_move;
 pub use volumes::{copy_volume, movable_volume, rename_volume};
 

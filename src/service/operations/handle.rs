@@ -1,6 +1,5 @@
 //! The handle of one operation, which its work uses to publish progress and to learn of cancellation.
 
-use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 

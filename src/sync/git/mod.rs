@@ -19,7 +19,6 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as 
 use std::path::{Path, PathBuf};
 
 use super::program::{ProgramError, RunAs};
-#[doc(hidden)]
 pub use access::GitAccess;
 use repository::{FETCH_BYTES_MAX, Repository};
 
@@ -122,7 +121,6 @@ pub async fn fetch(remote: &GitRemote, home: &Path) -> Result<Checkout, GitError
 }
 
 /// The same with credentials or a proxy.
-#[doc(hidden)]
 pub async fn fetch_with(remote: &GitRemote, access: GitAccess, home: &Path) -> Result<Checkout, GitError> {
     let user = remote.user;
     let env = disk(home, move |home| prepare(home, user).and_then(|()| access.environment(home))).await?;

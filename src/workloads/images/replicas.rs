@@ -15,8 +15,7 @@ use seedbed_service::error::store_failed;
 use seedbed_service::objects::records;
 use seedbed_service::server::ServerCore;
 
-/// Gives images to further members where too few have them, and lets this member see to the declared images of one that has
-/// left.
+/// Copies images to further members where too few have them, and takes over the declared images of removed members.
 ///
 /// # Errors
 /// Those of the store.
