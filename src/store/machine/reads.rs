@@ -40,13 +40,9 @@ impl Reads {
         self.idle.lock().take();
     }
 
-    /// Runs a query in one read transaction, so that it sees one revision. It fails when the store has stopped, because
-    /// the copy is then stale. Even a small query may wait for the disk, so the thread gives up its other tasks first.
+    /// Runs a short query in one read transaction, so that it sees one revision. It fails when the store has stopped,
+    /// because the copy is then stale.
     fn query<T>(&self, read: impl FnOnce(&Connection) -> rusqlite::Result<T>) -> Result<T, StoreError> {
-        block_in_place(|| self.transaction(read))
-    }
-
-    fn transaction<T>(&self, read: impl FnOnce(&Connection) -> rusqlite::Result<T>) -> Result<T, StoreError> {
         self.failure.check()?;
         let idle = match self.idle.lock().as_mut() {
             Some(idle) => idle.pop(),
@@ -100,7 +96,7 @@ impl Reads {
     }
 
     pub(crate) fn counts(&self) -> Result<BTreeMap<KindName, u64>, StoreError> {
-        self.query(rows::counts)
+        block_in_place(|| self.query(rows::counts))
     }
 
     pub(crate) fn changes_since(&self, after: Revision) -> Result<Option<ChangesSince>, StoreError> {
@@ -120,7 +116,7 @@ impl Reads {
     }
 
     pub(crate) fn audit(&self, query: &AuditQuery) -> Result<Vec<ChainedEntry>, StoreError> {
-        self.query(|connection| chain::list(connection, query))
+        block_in_place(|| self.query(|connection| chain::list(connection, query)))
     }
 
     pub(crate) fn audit_next(&self, after: Revision, limit: usize) -> Result<Vec<ChainedEntry>, StoreError> {
@@ -128,6 +124,6 @@ impl Reads {
     }
 
     pub(crate) fn audit_check(&self, from: Revision, to: Revision) -> Result<AuditCheck, StoreError> {
-        self.query(|connection| chain::check(connection, from, to))
+        block_in_place(|| self.query(|connection| chain::check(connection, from, to)))
     }
 }

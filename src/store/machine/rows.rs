@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::apply::due_members;
 use super::record::{Record, RecordRef};
-use crate::block_in_place::{FEW, block_in_place_if};
+use crate::block_in_place::{FEW, block_in_place, block_in_place_if};
 use crate::raft::codec;
 use crate::raft::types::{LogId, StoredMembership};
 use seedbed_model::{Key, KindName, MemberName, Object, Phase, Placement, ProjectName, ReadSet, Revision};
@@ -141,10 +141,20 @@ pub(super) fn counts(connection: &Connection) -> rusqlite::Result<BTreeMap<KindN
 pub(super) fn keys(connection: &Connection, kind: &str, project: Option<&ProjectName>) -> rusqlite::Result<Vec<Key>> {
     let Some(project) = project else {
         let sql = format!("SELECT {KEY} FROM objects WHERE kind = ?1 ORDER BY {KEY}");
-        return connection.prepare_cached(&sql)?.query_map([kind], key_of)?.collect();
+        return collect_keys(connection.prepare_cached(&sql)?.query_map([kind], key_of)?);
     };
     let sql = format!("SELECT {KEY} FROM objects WHERE kind = ?1 AND project = ?2 ORDER BY {KEY}");
-    connection.prepare_cached(&sql)?.query_map((kind, project.as_str()), key_of)?.collect()
+    collect_keys(connection.prepare_cached(&sql)?.query_map((kind, project.as_str()), key_of)?)
+}
+
+/// Reads the first few keys directly, and the rest without blocking other tasks.
+fn collect_keys(mut rows: impl Iterator<Item = rusqlite::Result<Key>>) -> rusqlite::Result<Vec<Key>> {
+    let mut keys = rows.by_ref().take(FEW).collect::<rusqlite::Result<Vec<_>>>()?;
+    // A statement that has returned its last row would start again.
+    if keys.len() == FEW {
+        keys.extend(block_in_place(|| rows.collect::<rusqlite::Result<Vec<_>>>())?);
+    }
+    Ok(keys)
 }
 
 /// All objects that have a placement on a member.
