@@ -9,7 +9,9 @@ use seedbed_api::{InstanceSource, Operation, OperationStatus, SourceType, paths}
 use seedbed_client::BufferedResponse;
 use seedbed_host::RemoteImage;
 use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
 use seedbed_kinds::project::Project;
+use seedbed_model::{Key, ProjectName};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -24,7 +26,12 @@ pub struct InProject {
 impl InProject {
     /// The same option for the end of a hint.
     pub fn option(&self) -> String {
-        self.project.as_deref().map(|project| seedbed_model::ProjectName::from(project).option()).unwrap_or_default()
+        self.project.as_deref().map(|project| ProjectName::from(project).option()).unwrap_or_default()
+    }
+
+    /// The key of the instance with this name.
+    pub fn key(&self, name: &str) -> Key {
+        Key::in_project(Instance::KIND, &self.project.as_deref().unwrap_or(ProjectName::DEFAULT).into(), name)
     }
 
     /// The path of all instances, with further parts of the query.

@@ -39,6 +39,9 @@ pub enum ConditionState {
     Offline,
 }
 
+/// Separates the cause of a failure from the time of its retry. Releases have stored both in one text.
+const BEFORE_RETRY: &str = "; the next attempt follows ";
+
 impl Condition {
     /// The reason of a placement whose drift the member has repaired.
     pub const RESTORED: &str = ReasonCode::Restored.as_str();
@@ -48,6 +51,18 @@ impl Condition {
     pub const KEYS_IGNORED: &str = ReasonCode::KeysIgnored.as_str();
     /// The reason of an instance that has lost a snapshot.
     pub const SNAPSHOT_LOST: &str = ReasonCode::SnapshotLost.as_str();
+
+    /// The message of a failure that the member retries.
+    #[doc(hidden)]
+    pub fn retried(cause: &dyn fmt::Display, when: &str) -> String {
+        format!("{cause}{BEFORE_RETRY}{when}")
+    }
+
+    /// The message without the time of the retry.
+    #[doc(hidden)]
+    pub fn cause(&self) -> &str {
+        self.message.rsplit_once(BEFORE_RETRY).map_or(&self.message, |(cause, _)| cause)
+    }
 
     /// A condition with no message.
     pub fn plain(state: ConditionState, reason: &str, since: Timestamp) -> Self {

@@ -10,6 +10,7 @@ use crate::instance::{InProject, image_source, operate};
 use crate::session::Session;
 use seedbed_api::{Instance, InstanceSource, Operation, paths};
 use seedbed_client::ClientError;
+use seedbed_model::{Key, PlacementPhase};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::variable;
@@ -86,6 +87,7 @@ async fn take_back(args: &LaunchArgs, session: &Session, name: &str, mut failure
     }
     let (state, path) = (args.place.one(name, "/state", &[]), args.place.one(name, "", &[]));
     let stop = json!({"action": "stop", "force": true});
+    let cause = reported_failure(&args.place.key(name), session).await;
     // This ends the member's further attempts. If it fails, the deletion shows whether that matters.
     let _stopped = operate(session, (Method::PUT, &state), &stop, &format!("Stopping {name}")).await;
     let deleted = operate(session, (Method::DELETE, &path), &Value::Null, &format!("Deleting {name}")).await;
@@ -94,13 +96,18 @@ async fn take_back(args: &LaunchArgs, session: &Session, name: &str, mut failure
     match deleted {
         Err(kept) if !is_gone => failure.detail(format!("{name} was created, and cannot be deleted: {}", kept.message)),
         Ok(_) | Err(_) => {
-            let promises = ["; the next attempt follows", "; its member tries again"];
-            let end = promises.iter().filter_map(|promise| failure.message.find(promise)).min();
-            failure.message.truncate(end.unwrap_or(failure.message.len()));
+            failure.message = cause.unwrap_or(failure.message);
             let hint = "to keep it for a diagnosis, launch it with --stopped, and then start it";
             failure.untouched(format!("{name} did not start, and was deleted.")).hint(hint)
         }
     }
+}
+
+/// The cause that the member has reported. The error of the start also announces a retry, which the deletion cancels.
+async fn reported_failure(key: &Key, session: &Session) -> Option<String> {
+    let instance = session.client.objects(std::slice::from_ref(key)).await.ok()?.objects.pop()?;
+    let (member, failed) = instance.assigned().find(|(_, placement)| placement.phase == PlacementPhase::Errored)?;
+    Some(format!("{key} on {member}: {}", failed.condition.cause()))
 }
 
 fn body(args: &LaunchArgs, source: &InstanceSource) -> Value {

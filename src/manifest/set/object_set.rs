@@ -114,7 +114,7 @@ impl SetObject<'_> {
             _ if !self.has_error => false,
             _ if problem.code == Code::InvalidObject => true,
             [field] => is_misspelt(field),
-            path => self.origins.iter().any(|origin| origin.is_malformed(path, &problem.message)),
+            path => problem.code == Code::InvalidDevice && self.origins.iter().any(|it| it.has_malformed_value(path)),
         }
     }
 
@@ -198,11 +198,9 @@ impl DeclaringNode<'_> {
     }
 
     // An invalid value was reported already, so it does not count as missing.
-    fn is_malformed(&self, path: &[String], message: &str) -> bool {
+    fn has_malformed_value(&self, path: &[String]) -> bool {
         let node = self.document.root.at(&self.path).and_then(|node| node.at(path));
-        let mut malformed =
-            node.map(YamlNode::entries).unwrap_or_default().iter().filter(|at| at.value.text().is_none());
-        malformed.any(|entry| message.ends_with(&format!(" needs `{}`", entry.key)))
+        node.map(YamlNode::entries).unwrap_or_default().iter().any(|entry| entry.value.text().is_none())
     }
 
     // The place of a part, or of its nearest ancestor in the text.

@@ -8,7 +8,7 @@ use seedbed_kinds::member::{Member, id_of};
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::tables::value::member_name_fault;
-use seedbed_model::{Key, Level, MemberId, Object, PartialState, Phase, Revision};
+use seedbed_model::{Code, Key, Level, MemberId, Object, PartialState, Phase, Revision};
 use seedbed_plan::{self as plan, read_set};
 use seedbed_service::access::tokens;
 use seedbed_service::cluster::release::Release;
@@ -60,11 +60,12 @@ fn check_name_and_address(request: &JoinRequest, member: &Object) -> Result<(), 
     }
     if is_same_name {
         let name = &request.server_name;
-        return Err(ApiError::conflict(format!(
+        let text = format!(
             "The cluster already has a member with name: {name}. If that is this machine, and it has lost its state: \
              seedbed cluster replace {name} there (or, to drop what it had, seedbed cluster remove {name} --force), \
              then let it join again"
-        )));
+        );
+        return Err(ApiError::conflict(&text).with_findings(vec![Code::MemberNameTaken.error(&text)]));
     }
     if member.spec.text("address") == request.address {
         let address = &request.address;

@@ -115,6 +115,7 @@ text_enum! {
         JoinerLacks = "SB141",
         MissingExtension = "SB142",
         ServerCannotCreate = "SB143",
+        MemberNameTaken = "SB144",
         UnusedSuppression = "SB150",
         SuppressionWithoutReason = "SB151",
         UnknownSuppression = "SB152",

@@ -18,4 +18,4 @@ pub use decide::{Consistency, Decide, Decision, commit, commit_changes, commit_o
 pub use entry::{Changes, Submitted, commit_once, entry, stamp, submit};
 pub use progress::{Progress, progress, progress_on};
 pub use settle::{read_changes, settle, wait};
-pub use settle::{read_kinds, settle_applied};
+pub use settle::{read_kinds, settle_applied, settle_attempt};

@@ -1,6 +1,6 @@
 //! How far members are with an object, from what they have reported of its newest generation.
 
-use seedbed_model::{MemberName, Object, Phase, PlacementPhase, PlacementPolicy};
+use seedbed_model::{Condition, MemberName, Object, Phase, PlacementPhase, PlacementPolicy};
 
 /// How far an object is.
 pub enum Progress {
@@ -29,6 +29,11 @@ pub fn progress_on(object: &Object, member: &MemberName) -> Progress {
 
 /// How far all members are with an object.
 pub fn progress(object: &Object) -> Progress {
+    progress_with(object, |condition| &condition.message)
+}
+
+/// [`progress`], with a choice of the text for a failure.
+pub fn progress_with(object: &Object, text: fn(&Condition) -> &str) -> Progress {
     if object.placement_policy == PlacementPolicy::Record || object.phase == Phase::Pending || object.is_converged() {
         return Progress::Done;
     }
@@ -42,7 +47,7 @@ pub fn progress(object: &Object) -> Progress {
         .placements
         .iter()
         .filter(|(_, placement)| placement.observed == object.generation && placement.phase == PlacementPhase::Errored)
-        .map(|(member, placement)| format!("{} on {member}: {}", object.key, placement.condition.message))
+        .map(|(member, placement)| format!("{} on {member}: {}", object.key, text(&placement.condition)))
         .collect();
     if failed.is_empty() { Progress::Running } else { Progress::Failed(failed.join("; ")) }
 }

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 
-use super::progress::{Progress, progress};
+use super::progress::{Progress, progress, progress_with};
 use crate::error::store_failed;
 use crate::objects::inherited::lacks_inherited;
 use seedbed_api::ApiError;
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_model::{Key, Object, ReadSet, Revision};
+use seedbed_model::{Condition, Key, Object, ReadSet, Revision};
 use seedbed_store::{ChangesSince, Store, StoreError};
 
 /// Up to this number, reading the objects is faster than reading all changes since the last read.
@@ -21,15 +21,23 @@ const FEW: usize = 8;
 /// # Errors
 /// What members have reported; 504 when `limit` is over first. The objects are stored all the same.
 pub async fn settle(store: &Store, keys: &[Key], limit: Duration) -> Result<(), ApiError> {
-    wait(store, keys, limit, |object| match object.map(progress) {
+    wait(store, keys, limit, |object| outcome_of(object.map(progress))).await
+}
+
+/// [`settle`] for a caller that may cancel the change. The error does not announce a retry.
+pub async fn settle_attempt(store: &Store, keys: &[Key], limit: Duration) -> Result<(), ApiError> {
+    wait(store, keys, limit, |object| outcome_of(object.map(|it| progress_with(it, Condition::cause)))).await
+}
+
+fn outcome_of(progress: Option<Progress>) -> Option<Result<(), ApiError>> {
+    match progress {
         None | Some(Progress::Done) => Some(Ok(())),
         Some(Progress::Failed(text)) => Some(Err(ApiError::failed(text))),
         Some(Progress::Running) => None,
-    })
-    .await
+    }
 }
 
-/// The same for the objects of an apply: also for their follow-ups, and for what they inherit.
+/// [`settle`] for the objects of an apply: also for their follow-ups, and for what they inherit.
 ///
 /// # Errors
 /// See [`settle`].

@@ -12,7 +12,7 @@ use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, ConfirmState, LeftApply, LeftObject, PendingApply};
 use seedbed_kinds::records::confirmation::{
-    AppliedObjects, CONFIRM_MS_MAX, CONFIRM_MS_MIN, GIVEN_UP, IncompleteRollback, PendingConfirmation, UNCONFIRMED,
+    AppliedObjects, CONFIRM_MS_MAX, CONFIRM_MS_MIN, IncompleteRollback, PendingConfirmation,
 };
 use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_model::{Change, ClusterState, Object, Revision, Timestamp, Write};
@@ -117,8 +117,7 @@ pub fn pending_apply(replica: &Replica, pending: &PendingConfirmation) -> Result
 fn taken_back(replica: &Replica) -> Result<Option<Revision>, ApiError> {
     let records = replica.store().list(ApplyRecord::KIND).map_err(store_failed)?;
     let Some(newest) = records.iter().max_by_key(|record| record.uid) else { return Ok(None) };
-    let why = newest.spec.text("why");
-    Ok([UNCONFIRMED, GIVEN_UP].iter().any(|prefix| why.starts_with(prefix)).then_some(newest.uid))
+    Ok(PendingConfirmation::is_rollback(newest).then_some(newest.uid))
 }
 
 /// Confirms the pending apply, and returns it.

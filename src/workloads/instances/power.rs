@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::place;
-use super::progress::{follow, without_retry};
+use super::progress::follow;
 use crate::snapshots::unattended;
 use seedbed_api::{ApiError, InstanceStatePut};
 use seedbed_host::Power;
@@ -123,7 +123,7 @@ pub async fn change(
             {
                 // Otherwise its member would stop it at some later time, and nobody would start it.
                 change::begin_power(server, caller, &path, wanted(instance), None).await?;
-                let message = format!("{}; {} was not restarted", without_retry(&error.message), instance.key);
+                let message = format!("{}; {} was not restarted", error.message, instance.key);
                 return Err(ApiError { message, ..error });
             }
             switch.start(instance).await

@@ -22,18 +22,17 @@ const WAIT_MAX: Duration = Duration::from_secs(3600);
 const QUERY_INTERVAL: Duration = Duration::from_millis(300);
 /// The time limit for one answer.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
-const GOES_ON: &str = "; it continues with";
 /// LXD's clients show what is under a name with this ending.
 pub const SHOWN_AS: &str = "create_instance_from_image_unpack_progress";
 
 /// Waits until the member has made what was committed of an instance.
 ///
 /// # Errors
-/// Why it cannot, and that it has gone offline.
+/// The member's failure, or that it has gone offline. The caller adds whether the change is retried.
 pub async fn follow(server: &ServerCore, key: &Key, handle: &OperationHandle) -> Result<(), ApiError> {
     let store = server.replica.store();
     tokio::select! {
-        settled = commit::settle(&store, std::slice::from_ref(key), WAIT_MAX) => settled,
+        settled = commit::settle_attempt(&store, std::slice::from_ref(key), WAIT_MAX) => settled,
         gone = show(server, key, handle) => Err(gone),
     }
 }
@@ -71,13 +70,7 @@ pub async fn follow_new(
         },
         Err(_) => format!("its member tries again; to give up: seedbed delete {}{}", key.name, key.project.option()),
     };
-    Err(ApiError { message: format!("{}; {left}", without_retry(&error.message)), ..error })
-}
-
-/// An error of a member without its promise of a further attempt.
-pub(super) fn without_retry(message: &str) -> &str {
-    let end = ["; the next attempt follows", GOES_ON].iter().find_map(|promise| message.rfind(promise));
-    &message[..end.unwrap_or(message.len())]
+    Err(ApiError { message: format!("{}; {left}", error.message), ..error })
 }
 
 /// Shows the progress until the member is offline.
@@ -91,7 +84,7 @@ async fn show(server: &ServerCore, key: &Key, handle: &OperationHandle) -> ApiEr
         } else if server.replica.liveness().is_reachable(member) {
             there(server, key, member).await
         } else {
-            return ApiError::unavailable(format!("member {member} has gone offline{GOES_ON} {key} when it is back"));
+            return ApiError::unavailable(format!("member {member} has gone offline before it finished with {key}"));
         };
         if let Some(reported) = reported {
             handle.show(SHOWN_AS, reported);

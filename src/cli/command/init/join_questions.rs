@@ -11,8 +11,7 @@ use seedbed_api::{ClusterSection, InitRequest, JoinToken, MemberConfigKey};
 use seedbed_client::{ClientError, fetch_certificate, fingerprint};
 use seedbed_kinds::tables::value::{address_fault, member_name_fault};
 use seedbed_kinds::token::{admits, is_pattern};
-use seedbed_model::Secret;
-use seedbed_model::with_port;
+use seedbed_model::{Code, Secret, with_port};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -36,7 +35,9 @@ pub async fn ask(section: &mut ClusterSection, session: &Session) -> Result<(), 
                     ask_cluster(prompt, section).await?;
                 }
             }
-            Err(ClientError::Api { status: 409, message, .. }) if message.contains("member with name") => {
+            Err(ClientError::Api { message, findings, .. })
+                if findings.iter().any(|it| it.code == Code::MemberNameTaken) =>
+            {
                 prompt.reject(&message);
                 section.server_name = ask_name(prompt, "*")?;
             }

@@ -157,6 +157,12 @@ pub(super) const OF_SETS: &[Rule] = &[
         "A queried server does not support the storage driver, or its host already has an interface with the network's name.",
     ),
     rule(
+        Code::MemberNameTaken,
+        "a member name that is in use",
+        "The cluster already has a member with the name of the joining machine. Choose another name. If the machine replaces that member, run seedbed cluster replace NAME first.",
+    )
+    .mandatory(),
+    rule(
         Code::UnusedSuppression,
         "an unused suppression",
         "The comment suppresses a finding that does not exist or no longer exists. It could hide a later one. Remove it, or move it to the line of the finding or to the line above.",
