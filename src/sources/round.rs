@@ -171,9 +171,10 @@ impl Round<'_> {
     }
 }
 
-/// Whether the last round has left objects that are on hold, not adopted or could not be pruned: a later round may finish them.
+/// Whether the last round has left work that a later one may finish without a change of the set.
 pub fn is_open(status: &SourceStatus) -> bool {
-    status.findings.iter().any(|finding| Code::is_any(&finding.code, &[Code::NotPruned, Code::Held, Code::NotAdopted]))
+    const PASSING: [Code; 4] = [Code::NotPruned, Code::Held, Code::NotAdopted, Code::LevelTooLow];
+    status.findings.iter().any(|finding| Code::is_any(&finding.code, &PASSING))
 }
 
 #[expect(

@@ -14,7 +14,7 @@ use crate::session::Session;
 use seedbed_daemon as daemon;
 use seedbed_daemon::{DaemonOptions, Failpoint, Failpoints, HostChoice, SourceReading};
 use seedbed_membership::error::DaemonError;
-use seedbed_model::with_causes;
+use seedbed_model::{Level, with_causes};
 use seedbed_service::Release;
 use seedbed_service::TraceExporter;
 use seedbed_service::telemetry::capture::LogCapture;
@@ -44,6 +44,9 @@ pub struct DaemonArgs {
     /// where there is one, or nobody]
     #[arg(long, value_name = "USER")]
     source_user: Option<String>,
+    /// Serve no clients until all members are upgraded, as LXD does; the member is BLOCKED meanwhile
+    #[arg(long, env = "SEEDBED_BLOCK_UNTIL_UPGRADED", value_parser = clap::builder::FalseyValueParser::new())]
+    block_until_upgraded: bool,
     /// For tests: the limit for the memory of parsing a set, in MiB
     #[arg(long, hide = true, value_name = "MIB", default_value_t = 768)]
     source_memory_mib: u64,
@@ -84,6 +87,11 @@ enum LogForm {
 /// # Errors
 /// Why it cannot start.
 pub async fn run(args: &DaemonArgs, session: &Session) -> Result<Exit, Failure> {
+    if args.block_until_upgraded {
+        let declared = Release::serving_from(Level::NEWEST).declare();
+        declared
+            .map_err(|_| Failure::usage("--block-until-upgraded cannot be used: this program sets its own levels"))?;
+    }
     if args.release {
         return session.screen.write(&format!("{}\n", serde_json::json!(Release::running()))).map(|()| Exit::Done);
     }

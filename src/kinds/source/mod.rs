@@ -24,6 +24,9 @@ pub use status::{Reason, SourceCondition, SourceState, SourceStatus};
 /// The kind.
 pub struct SourceKind;
 
+/// The key that makes a source stall on a directory that it cannot read, and on a `ref` that is both a branch and a tag.
+pub const STRICT_SYNC: &str = "sync.strict";
+
 /// The default polling interval in milliseconds. Polling is needed because there is no notification of a commit.
 const INTERVAL_MS: u64 = 30_000;
 /// The default limit of deletions per apply. More are treated as a mistake.
@@ -38,7 +41,7 @@ pub struct SourceSpec {
     /// Free text.
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "String::is_empty")]
     pub description: String,
-    /// `user.*` keys, the `auth.*` keys of a private repository, and `hook.secret`.
+    /// `user.*` keys, the `auth.*` keys of a private repository, `hook.secret` and `sync.strict`.
     #[serde(default, deserialize_with = "lenient")]
     pub config: Config,
     /// The absolute path of a directory or file on the member that reads it.
@@ -116,6 +119,12 @@ impl SourceSpec {
     pub fn may_be_raw(&self) -> bool {
         // Permission to run programs includes everything else.
         self.raw || self.exec
+    }
+
+    /// Whether [`STRICT_SYNC`] is on.
+    #[doc(hidden)]
+    pub fn is_strict(&self) -> bool {
+        self.config.value(STRICT_SYNC).and_then(value::read_bool) == Some(true)
     }
 
     /// Whether members repair drift of the source's objects.
@@ -206,6 +215,10 @@ impl Resource for SourceKind {
         problems.extend(layer_problems(&spec.layers));
         problems.extend(secret_problems(spec));
         problems.extend(access::problems(spec));
+        if spec.config.value(STRICT_SYNC).is_some_and(|text| value::read_bool(text).is_none()) {
+            let text = format!("`{STRICT_SYNC}` must be true or false");
+            problems.push(Problem::in_value(Code::WrongValueType, &["config", STRICT_SYNC], text));
+        }
         problems.extend(window_problems(&spec.windows));
         problems.extend(variable_problems(spec.variables.iter().flatten()));
         if !spec.interval.is_empty() && read_duration(&spec.interval).is_none() {

@@ -9,6 +9,7 @@ pub mod form;
 pub mod fx_hash;
 pub mod grant;
 pub mod key_table;
+pub mod level;
 pub mod meaning;
 pub mod restricted;
 pub mod value;

@@ -80,6 +80,7 @@ text_enum! {
         NotAppliedToLxd = "SB085",
         PartlyApplied = "SB086",
         MemberStateUnknown = "SB087",
+        LevelTooLow = "SB088",
         UnknownField = "SB101",
         WrongFieldType = "SB102",
         MissingField = "SB103",

@@ -23,8 +23,13 @@ pub struct Release {
 impl Release {
     /// The release of this process.
     pub fn running() -> &'static Self {
-        let version = env!("CARGO_PKG_VERSION");
-        RUNNING.get_or_init(|| Self { version: version.to_owned(), level: Level::NEWEST, level_min: Level::OLDEST })
+        RUNNING.get_or_init(|| Self::serving_from(Level::OLDEST))
+    }
+
+    /// This program, blocked while its cluster is below `level_min`.
+    #[doc(hidden)]
+    pub fn serving_from(level_min: Level) -> Self {
+        Self { version: env!("CARGO_PKG_VERSION").to_owned(), level: Level::NEWEST, level_min }
     }
 
     /// Makes this the release of the process, for another program that is built on this crate.

@@ -10,6 +10,7 @@ mod decide;
 mod entry;
 pub mod host_check;
 mod instance_check;
+pub(crate) mod level_check;
 mod progress;
 pub mod removal_check;
 mod settle;

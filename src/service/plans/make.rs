@@ -1,6 +1,7 @@
 //! Plans on the stored state: what applying a desired state would do.
 
 use crate::cluster::configure;
+use crate::commit::level_check;
 use crate::error::store_failed;
 use crate::replica::Replica;
 use crate::rng::SystemRng;
@@ -61,7 +62,8 @@ pub fn planned(
     let context =
         Context { here: &node.name, liveness: &liveness, mode: options.mode, sync_policy: Some(options.sync_policy) };
     let plan = plan(desired, &state, &context, &mut rng_of(seen)).map_err(barred)?;
-    Ok((plan, state))
+    let too_new = level_check::findings(replica, desired)?;
+    if too_new.is_empty() { Ok((plan, state)) } else { Err(barred(too_new)) }
 }
 
 /// The same, but findings that prevent the plan are part of it. Such a plan cannot be committed.
@@ -70,7 +72,9 @@ pub fn whole(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> 
     let (node, liveness) = (replica.node(), replica.liveness());
     let context =
         Context { here: &node.name, liveness: &liveness, mode: options.mode, sync_policy: Some(options.sync_policy) };
-    Ok((plan::preview(desired, &state, &context, &mut rng_of(None)), state))
+    let mut plan = plan::preview(desired, &state, &context, &mut rng_of(None));
+    plan.barred.extend(level_check::findings(replica, desired)?);
+    Ok((plan, state))
 }
 
 fn state_for(replica: &Replica, desired: &Desired, options: PlanOptions<'_>) -> Result<ClusterState, ApiError> {

@@ -82,7 +82,11 @@ fn apply(state: &mut MemoryState, revision: Revision, command: &Command) -> Stri
 }
 
 /// The histories of all levels, as they were written when each of them was the newest.
-const HISTORIES: [(Level, &str); 1] = [(Level(1), include_str!("../golden/history-1.jsonl"))];
+const HISTORIES: [(Level, &str); 2] = [
+    (Level(1), include_str!("../golden/history-1.jsonl")),
+    // Level 2 adds settings, and has the commands of level 1.
+    (Level(2), include_str!("../golden/history-1.jsonl")),
+];
 
 #[test]
 fn entries_of_every_level_do_what_they_did_when_it_was_the_newest() {

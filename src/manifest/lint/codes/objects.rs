@@ -352,4 +352,9 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "a member whose state is unknown",
         "LXD and Incus cannot tell the keys and the instances of a member that is offline, and show them as empty. Seedbed plans nothing that depends on them. An apply waits for the member until its --timeout. To apply the other objects, select them with --target.",
     ).mandatory(),
+    rule(
+        Code::LevelTooLow,
+        "a setting that needs an upgrade of all members",
+        "Members of an older release would ignore or reject this setting, so the cluster accepts it only after its level is raised. seedbed cluster upgrade shows which members are left. A source applies the set by itself afterwards.",
+    ).mandatory(),
 ];
