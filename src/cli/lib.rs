@@ -8,6 +8,7 @@ mod instance;
 mod log_targets;
 mod sandbox;
 mod terminal;
+mod without_effect;
 
 use std::ffi::OsString;
 use std::process::ExitCode;

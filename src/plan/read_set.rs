@@ -126,7 +126,7 @@ pub fn of_request(key: &Key, spec: &Spec, is_targeted: bool, known: &PartialStat
     if is_targeted || !is_record {
         reads.keys.insert(Project::key(key.project.as_str()));
         reads.kinds.insert(Key::MEMBER.into());
-        reads.keys.insert(Key::membership());
+        reads.keys.extend([Key::membership(), Key::server()]);
     }
     if let Some(kind) = kinds::of(key) {
         scheduler::read(&mut reads, &key.kind, kind.placement_policy(), known.state.get(key));

@@ -9,8 +9,10 @@ use super::noun::pairs;
 use super::trust::{self, TrustArgs};
 use crate::instance::InProject;
 use crate::session::Session;
+use crate::without_effect;
 use seedbed_api::paths;
 use seedbed_kinds::tables::key_table;
+use seedbed_model::Key;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -122,8 +124,10 @@ pub async fn run(args: &ConfigArgs, session: &Session) -> Result<Exit, Failure> 
                 read.save(session).await?;
             }
             (None, words) => {
-                let changes = from_input(pairs(words)?)?.into_iter().map(|(key, value)| (key, Value::String(value)));
+                let pairs = from_input(pairs(words)?)?;
+                let changes = pairs.iter().map(|(key, value)| (key.clone(), json!(value)));
                 change(session, target, |config| config.extend(changes)).await?;
+                without_effect::warn(&Key::server(), &Value::Null, pairs, session.screen);
             }
         },
         ConfigVerb::Unset { keys, target, place } => match named_instance(keys, target, place, session).await? {

@@ -1,5 +1,5 @@
 //! What a request may not newly set, although a stored object may have it. Manifests get a warning at most, because the
-//! same file may be meant for LXD or Incus.
+//! same file may be meant for LXD or Incus. Harmless values are refused only with `core.strict_api`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,6 +9,7 @@ use super::{ApiRequest, Refusal};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{CLUSTER_GROUP, LAST_POWER};
 use seedbed_kinds::project::Project;
+use seedbed_kinds::server::has_strict_api;
 use seedbed_kinds::tables::restricted::is_restricted;
 use seedbed_model::{Config, Key, MemberName, Spec};
 
@@ -23,7 +24,8 @@ pub fn refuse(request: &ApiRequest<'_>, spec: &Spec, placements: &BTreeMap<Membe
     for (member, own) in placements {
         keys.extend(changed(own, stored.and_then(|stored| stored.placements.get(member)).map(|held| &held.config)));
     }
-    if spec.text("driver") == "dir" && keys.contains("size") {
+    let is_strict = request.state.get(&Key::server()).is_some_and(|server| has_strict_api(&server.spec.config()));
+    if is_strict && spec.text("driver") == "dir" && keys.contains("size") {
         return Err(Refusal::new(400, "A dir storage pool has no size of its own")
             .hinting("leave `size` out, or use the driver btrfs, zfs or lvm"));
     }
@@ -31,7 +33,9 @@ pub fn refuse(request: &ApiRequest<'_>, spec: &Spec, placements: &BTreeMap<Membe
     if !spec.0.contains_key("profiles") {
         return Ok(());
     }
-    refuse_repeated_profile(spec, stored.map(|stored| &stored.spec))?;
+    if is_strict {
+        refuse_repeated_profile(spec, stored.map(|stored| &stored.spec))?;
+    }
     refuse_volatile(request, &keys)
 }
 

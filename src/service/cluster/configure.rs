@@ -95,7 +95,9 @@ async fn edited(
     if shared == object.spec.config() && new_own == own {
         return Ok(None);
     }
-    refuse_daemon_volumes(&object.spec.config().overlaid(&own), &shared.overlaid(&new_own))?;
+    if kinds::server::has_strict_api(&shared) {
+        refuse_daemon_volumes(&object.spec.config().overlaid(&own), &shared.overlaid(&new_own))?;
+    }
     check_cluster_address(server, &own, &new_own)?;
     if listen_keys(&new_own) != listen_keys(&own) {
         check_listen_address(&server.replica, member, new_own.value(HTTPS_ADDRESS))?;

@@ -6,9 +6,12 @@ use hyper::Method;
 use serde_json::{Map, Value};
 
 use super::create::capital;
+use super::shape::driver_field;
 use super::{Named, ScopeArgs, pairs};
 use crate::session::{Session, failure};
+use crate::without_effect;
 use seedbed_kinds::Kind;
+use seedbed_model::Key;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -55,12 +58,18 @@ const SHOWN_ONLY: [&str; 7] = ["name", "driver", "type", "managed", "used_by", "
 
 /// Sets keys, unless somebody else changed the object in between.
 pub async fn set(kind: &dyn Kind, args: &SetArgs, session: &Session) -> Result<(), Failure> {
-    let pairs = pairs(&args.pairs)?;
-    change_config(&args.place.object(kind, &args.name), session, |config| {
-        config.extend(pairs.into_iter().map(|(key, value)| (key, Value::String(value))));
+    let (path, pairs) = (args.place.object(kind, &args.name), pairs(&args.pairs)?);
+    change_config(&path, session, |config| {
+        config.extend(pairs.iter().cloned().map(|(key, value)| (key, Value::String(value))));
         Ok(())
     })
-    .await
+    .await?;
+    if let Some(field) = driver_field(kind)
+        && let Ok((pool, _)) = session.fetch(&path).await
+    {
+        without_effect::warn(&Key::new(kind.words().kind, &args.name), &pool[field], pairs, session.screen);
+    }
+    Ok(())
 }
 
 /// Removes keys. A key that is not set may be misspelt, which is worth a warning; scripts rely on the exit code 0.

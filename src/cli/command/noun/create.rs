@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 use super::shape::{driver_field, type_field};
 use super::{ScopeArgs, has_members, pairs};
 use crate::session::Session;
+use crate::without_effect;
 use seedbed_kinds::Kind;
+use seedbed_model::Key;
 use seedbed_terminal::failure::Failure;
 
 /// The arguments of `create`.
@@ -47,6 +49,9 @@ pub fn grammar(kind: &dyn Kind, noun: Command) -> Command {
 pub async fn run(kind: &dyn Kind, args: &CreateArgs, session: &Session) -> Result<(), Failure> {
     let body = body(kind, args)?;
     session.change(Method::POST, &args.place.creation(kind), &body, None).await?;
+    if let (Some(field), [_, words @ ..]) = (driver_field(kind), args.words.as_slice()) {
+        without_effect::warn(&Key::new(kind.words().kind, &args.name), &body[field], pairs(words)?, session.screen);
+    }
     let (spoken, name) = (capital(kind.words().spoken), &args.name);
     session.screen.say(&match &args.place.target {
         Some(member) => format!("{spoken} {name} pending on member {member}"),
