@@ -10,6 +10,7 @@ pub mod directives;
 pub mod follow_up;
 pub mod format_0;
 pub mod hold;
+pub mod host_access;
 pub mod image;
 pub mod image_spec;
 pub mod instance;

@@ -15,6 +15,7 @@ use super::report::{FORMAT_VERSION, Plan, PlannedWrite, Summary};
 use super::rollout::arrange::{arrange, resumed};
 use super::rollout::turns;
 use super::rules::effective;
+use super::rules::grant;
 use super::rules::lost;
 use super::rules::order::order;
 use super::rules::overlap;
@@ -83,6 +84,7 @@ fn compute(
     findings.all.extend(references::check(&wanted, &assumed, context.mode));
     findings.all.extend(unknown_source(&input));
     findings.all.extend(ownership::hold_notes(&input));
+    findings.all.extend(grant::dormant_notes(&input));
     let Compared { mut changes, unchanged, mut refused } = compare(&input, &mut findings, rng);
     let compared = changes.len();
     let mut completed = Completed::default();

@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::lister::Lister;
 use seedbed_kinds::{ContentInput, Inputs};
-use seedbed_model::{Key, KindName, MemberName};
+use seedbed_model::{Key, KindName, MemberName, Version};
 use seedbed_store::StoreError;
 
 /// The inputs of each object at its last attempt, by their digests.
 #[derive(Debug, Default)]
 pub(super) struct InputWatch {
     seen: BTreeMap<Key, BTreeMap<Key, String>>,
+    /// For instances with access to the host: the versions of the objects that grant or withhold it.
+    grants: BTreeMap<Key, BTreeMap<Key, Option<Version>>>,
     /// The kinds of all inputs, which are asked for after every attempt. Some may be left from earlier inputs.
     kinds: BTreeSet<KindName>,
 }
@@ -20,7 +22,12 @@ impl InputWatch {
     /// Records the inputs with which `user` was reconciled.
     pub fn saw(&mut self, user: &Key, inputs: &Inputs) {
         let seen: BTreeMap<Key, String> = inputs.iter().map(|input| (input.key.clone(), input.digest())).collect();
-        self.kinds.extend(seen.keys().map(|input| input.kind.clone()));
+        let grants = inputs.grant_versions();
+        self.kinds.extend(seen.keys().chain(grants.keys()).map(|input| input.kind.clone()));
+        match grants.is_empty() {
+            true => self.grants.remove(user),
+            false => self.grants.insert(user.clone(), grants.clone()),
+        };
         match seen.is_empty() {
             true => self.seen.remove(user),
             false => self.seen.insert(user.clone(), seen),
@@ -31,8 +38,11 @@ impl InputWatch {
     pub fn retain(&mut self, is_wanted: impl Fn(&Key) -> bool) {
         let before = self.seen.len();
         self.seen.retain(|user, _| is_wanted(user));
+        self.grants.retain(|user, _| is_wanted(user));
         if self.seen.len() < before {
-            self.kinds = self.seen.values().flat_map(BTreeMap::keys).map(|input| input.kind.clone()).collect();
+            let inputs =
+                self.seen.values().flat_map(BTreeMap::keys).chain(self.grants.values().flat_map(BTreeMap::keys));
+            self.kinds = inputs.map(|input| input.kind.clone()).collect();
         }
     }
 
@@ -48,6 +58,17 @@ impl InputWatch {
             now.insert(key, ContentInput::of(key.clone(), state.get(key)?.as_ref(), me).digest());
         }
         let has_changed = |seen: &BTreeMap<Key, String>| seen.iter().any(|(key, then)| now.get(key) != Some(then));
-        Ok(self.seen.iter().filter(|(_, seen)| has_changed(seen)).map(|(user, _)| user.clone()).collect())
+        let mut stale = self.with_changed_grants(state)?;
+        stale.extend(self.seen.iter().filter(|(_, seen)| has_changed(seen)).map(|(user, _)| user.clone()));
+        Ok(stale)
+    }
+
+    fn with_changed_grants(&self, state: &dyn Lister) -> Result<BTreeSet<Key>, StoreError> {
+        let mut now = BTreeMap::new();
+        for key in self.grants.values().flat_map(BTreeMap::keys).collect::<BTreeSet<_>>() {
+            now.insert(key, state.get(key)?.map(|object| object.version()));
+        }
+        let changed = self.grants.iter().filter(|(_, seen)| seen.iter().any(|(key, then)| now.get(key) != Some(then)));
+        Ok(changed.map(|(user, _)| user.clone()).collect())
     }
 }

@@ -10,7 +10,7 @@ use super::networking::interfaces;
 use super::origin::RootOrigin;
 use super::power::LAST_POWER;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
-use super::{host_paths, readiness, templates, volumes};
+use super::{grants, host_paths, readiness, templates, volumes};
 use crate::device::unsupported::without_effect;
 use crate::never_created::observe_volume;
 use crate::registry::actuator::typed;
@@ -202,7 +202,7 @@ impl Actuator<MemberServices> for InstanceActuator {
 
     fn notice(&self, local: &Local<InstanceSpec>, have: &ObservedInstance) -> Option<Notice> {
         let lost = have.root.as_ref().map(|root| local.spec.lost_snapshots(root)).unwrap_or_default();
-        if let Some(notice) = lost_notice(&lost) {
+        if let Some(notice) = lost_notice(&lost).or_else(|| grants::notice(&local.inputs)) {
             return Some(notice);
         }
         let parts = have.container.as_ref().map(|container| container.needs_restart.join(", "));

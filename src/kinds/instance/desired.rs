@@ -8,6 +8,7 @@ use std::str::FromStr;
 use super::InstanceSpec;
 use super::check::is_on;
 use super::expand::{Expanded, expand};
+use super::grants::granted;
 use super::host_paths;
 use super::names::{dns_name, host_name, hwaddr, machine_name};
 use super::networking::interfaces::{self, has_peer, is_bridged};
@@ -28,7 +29,8 @@ use seedbed_model::{Condition, Config, Object, ReasonCode};
 /// The reason of an instance whose root is in another storage pool than its root disk names.
 pub const ROOT_ELSEWHERE: ReasonCode = ReasonCode::CannotChange;
 /// The reasons for which no start can succeed until the declaration changes.
-const OF_DECLARATIONS: [ReasonCode; 5] = [
+const OF_DECLARATIONS: [ReasonCode; 6] = [
+    ReasonCode::NotGranted,
     ROOT_ELSEWHERE,
     ReasonCode::InvalidConfig,
     ReasonCode::RootMissing,
@@ -48,7 +50,7 @@ pub fn start_obstacle(instance: &Object) -> Option<&Condition> {
 /// What this version does not have, and values that no container can have. Profiles may have changed since they were
 /// checked.
 pub fn desired(local: &Local<InstanceSpec>) -> Result<DesiredContainer, HostError> {
-    let all = expand(&local.spec, &local.inputs);
+    let all = granted(expand(&local.spec, &local.inputs), &local.inputs, doing(local))?;
     let problems = unsupported(&all.config, &all.devices);
     if !problems.is_empty() {
         let causes: Vec<&str> = problems.iter().map(|problem| problem.message.as_str()).collect();

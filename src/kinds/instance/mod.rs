@@ -30,6 +30,7 @@ mod complete;
 mod desired;
 mod evacuation;
 mod expand;
+mod grants;
 mod host_paths;
 mod image_keys;
 mod moving;

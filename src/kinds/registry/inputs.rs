@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 
-use seedbed_model::{Config, Key, MemberName, Object, Placement, Spec};
+use seedbed_model::{Config, Key, MemberName, Object, Placement, Spec, Version};
 
 /// The one member-specific key that other members read: an input has its values in the field `members` of its spec.
 pub(crate) const PUBLISHED_KEY: &str = "volatile.network.ipv4.address";
@@ -18,6 +18,25 @@ pub(crate) const PUBLISHED_KEY: &str = "volatile.network.ipv4.address";
 pub struct Inputs {
     named: BTreeMap<Key, ContentInput>,
     is_moving: bool,
+    pub(crate) grants: GrantCheck,
+}
+
+/// The result of checking the grants that an instance depends on.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct GrantCheck {
+    pub withheld: Vec<WithheldAccess>,
+    /// The objects that the check has read.
+    pub versions: BTreeMap<Key, Option<Version>>,
+}
+
+/// Access to the host that an instance does not get, because a source lacks the grant.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct WithheldAccess {
+    /// `None` for a device.
+    pub config_key: Option<String>,
+    /// The key or the device, and the object that has it.
+    pub what: String,
+    pub source: String,
 }
 
 /// One object whose content another one depends on.
@@ -89,16 +108,24 @@ impl Inputs {
         self.named.values()
     }
 
+    /// The versions of the objects whose owners and grants decide on the access of an instance to its host.
+    #[doc(hidden)]
+    pub fn grant_versions(&self) -> &BTreeMap<Key, Option<Version>> {
+        &self.grants.versions
+    }
+
     /// SHA-256 of all inputs, in hexadecimal; empty for an object without inputs.
     pub fn digest(&self) -> String {
         // Whatever changes meanwhile is looked at when the move is over.
         if self.is_moving {
             return Placement::MOVING.to_owned();
         }
-        if self.named.is_empty() {
-            return String::new();
+        // Members of different releases compare digests, so the grants count only when something is withheld.
+        match (self.named.iter().collect::<Vec<_>>().as_slice(), self.grants.withheld.as_slice()) {
+            ([], []) => String::new(),
+            (named, []) => digest(&named),
+            both => digest(&both),
         }
-        digest(&self.named.iter().collect::<Vec<_>>())
     }
 }
 

@@ -40,6 +40,7 @@ pub fn inputs_of<E>(
         let new: Vec<Key> = named.into_iter().filter(|key| !found.has(key)).collect();
         if new.is_empty() {
             found.retain(|input| actuator.depends_on(input));
+            found.grants = crate::host_access::check((key, spec), &found, &get)?;
             return Ok(found);
         }
         for named in new {

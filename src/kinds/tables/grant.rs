@@ -10,6 +10,7 @@ use super::{key_table, value};
 use crate::device::unsupported::{NODE_TYPES, QUERY_TYPES};
 use crate::profile::is_heritable;
 use crate::registry::Problem;
+use crate::server::METRICS_AUTHENTICATION;
 use seedbed_model::{Code, Config, Declared, Key, Spec};
 
 /// A key or kind that needs a grant.
@@ -25,7 +26,7 @@ struct Privilege {
 const PRIVILEGES: &[Privilege] = &[
     privilege("config", "core.trust_password", "grants access to everyone who knows it"),
     privilege("config", "core.trust_ca_certificates", "grants access to every certificate of that authority"),
-    privilege("config", "core.metrics_authentication", "can show the metrics to everyone"),
+    privilege("config", METRICS_AUTHENTICATION, "shows the metrics to everyone when it is false"),
     privilege("config", "candid.*", "grants access to every user of that server"),
     privilege("config", "rbac.*", "grants access to every user of that server"),
     privilege("config", "oidc.*", "grants access to every user of that server"),
@@ -134,7 +135,7 @@ pub fn dropped_safeguards(stored: &Config, planned: &Config) -> Vec<Problem> {
 }
 
 /// What a device permits on the host, as a clause.
-fn reach(device: &Config) -> Option<&'static str> {
+pub(crate) fn reach(device: &Config) -> Option<&'static str> {
     let text = |key: &str| device.value(key).unwrap_or_default();
     match text("type") {
         "disk" if text("pool").is_empty() && !text("source").is_empty() => {
@@ -150,18 +151,23 @@ fn reach(device: &Config) -> Option<&'static str> {
 
 fn in_config(kind: &str, at: &[&str], config: &Config) -> Vec<Problem> {
     let weighed = config.iter().filter_map(|(key, value)| {
-        let privilege = PRIVILEGES.iter().find(|privilege| privilege.is(kind, key)).filter(|_| !is_off(value))?;
+        let privilege = PRIVILEGES.iter().find(|privilege| privilege.is(kind, key)).filter(|_| opens(key, value))?;
         let path: Vec<&str> = at.iter().copied().chain([key.as_str()]).collect();
         Some(problem(&path, &format!("`{key}`"), privilege.why))
     });
     weighed.collect()
 }
 
+/// Whether a key of the table has a value that gives access.
+pub(crate) fn opens(key: &str, value: &str) -> bool {
+    if key == METRICS_AUTHENTICATION { value::read_bool(value) == Some(false) } else { !is_off(value) }
+}
+
 fn is_off(value: &str) -> bool {
     value.is_empty() || value::read_bool(value) == Some(false)
 }
 
-fn devices(spec: &Spec) -> Vec<(String, Config)> {
+pub(crate) fn devices(spec: &Spec) -> Vec<(String, Config)> {
     let devices = spec.0.get("devices").and_then(|devices| devices.as_object());
     let read = |(name, device): (&String, &serde_json::Value)| {
         Some((name.clone(), serde_json::from_value::<Config>(device.clone()).ok()?))
@@ -169,7 +175,7 @@ fn devices(spec: &Spec) -> Vec<(String, Config)> {
     devices.into_iter().flatten().filter_map(read).collect()
 }
 
-fn problem(path: &[&str], what: &str, why: &str) -> Problem {
+pub(crate) fn problem(path: &[&str], what: &str, why: &str) -> Problem {
     Problem::in_key(
         Code::MissingGrant,
         path,

@@ -73,6 +73,7 @@ text_enum! {
         NotADirectory,
         NotAFile,
         NotConverged,
+        NotGranted,
         NotPermitted,
         NotReady,
         NotRunning,

@@ -58,6 +58,9 @@ pub fn delete(request: &ApiRequest<'_>) -> Result<Command, Refusal> {
     if !users.is_empty() {
         return Err(messages.in_use(&users));
     }
+    if let Some((cause, hint)) = ownership::removal_obstacle(request.key, request.state) {
+        return Err(Refusal::new(409, cause).hinting(hint));
+    }
     let released = ownership::released(request.key, request.state).into_iter();
     changes.extend(released.map(|(object, management)| Change::Put(ownership::with_management(object, management))));
     changes.push(Change::Delete { key: request.key.clone() });

@@ -5,10 +5,10 @@ use crate::context::{Mode, PlanInput};
 use crate::diff::subject::ObjectFinding;
 use seedbed_kinds::hold::HoldSpec;
 use seedbed_kinds::source::SourceKind;
-use seedbed_kinds::{self as kinds, Resource as _};
+use seedbed_kinds::{self as kinds, Resource as _, host_access};
 use seedbed_model::{
-    ApplyMode, ClusterState, Code, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, Severity,
-    SyncPolicy,
+    ApplyMode, ClusterState, Code, Declared, Finding, Key, Management, Object, Phase, PlacementPolicy, Put, ReasonCode,
+    Severity, SyncPolicy,
 };
 
 /// The decision on the ownership of one declared object.
@@ -111,6 +111,26 @@ pub fn released<'a>(key: &Key, state: &'a ClusterState) -> Vec<(&'a Object, Mana
     let stays = |object: &&Object| object.phase != Phase::Deleting;
     let all = state.objects.values().filter(is_owned).filter(stays);
     all.map(|object| (object, Management { source: None, ..object.management.clone() })).collect()
+}
+
+/// Why a source cannot be removed yet, and what to do: access to the host that it has no grant for would take effect once its
+/// objects have no owner.
+pub fn removal_obstacle(source: &Key, state: &ClusterState) -> Option<(String, String)> {
+    let is_stalled =
+        |it: &Object| it.assigned().any(|(_, placement)| placement.condition.reason == ReasonCode::NotGranted);
+    let is_withheld =
+        |it: &&Object| is_stalled(it) || !host_access::withheld_in(it, state.get(source), &|_| false).is_empty();
+    let owned = released(source, state).into_iter().map(|(object, _)| object);
+    let keys: Vec<String> = owned.filter(is_withheld).map(|object| object.key.to_string()).collect();
+    (!keys.is_empty()).then(|| {
+        (
+            format!(
+                "without an owner, {} would get access to the host that {source} has no grant for",
+                keys.join(", ")
+            ),
+            format!("remove those keys and devices first, or accept them: seedbed adopt {} --release", keys.join(" ")),
+        )
+    })
 }
 
 /// The error for an object of another source.

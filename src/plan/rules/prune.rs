@@ -127,6 +127,9 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     if let Some(companion) = companion.filter(|companion| companion.management.protect) {
         return Some(format!("{} is protected; to lift that: seedbed protect {0} --off", companion.key));
     }
+    if let Some((cause, hint)) = ownership::removal_obstacle(&object.key, input.state) {
+        return Some(format!("{cause}; {hint}"));
+    }
     let may_hold_data = object.may_hold_data();
     let keeps_data = kinds::of(&object.key).filter(|kind| kind.handling().prune == Prune::UntilMade && may_hold_data);
     if let Some(kind) = keeps_data.filter(|_| !object.management.may_delete) {
