@@ -121,6 +121,12 @@ impl SourceSpec {
         self.raw || self.exec
     }
 
+    /// Whether both sources read the same set of manifests.
+    #[doc(hidden)]
+    pub fn reads_same(&self, other: &Self) -> bool {
+        trust::redirected(self, other).is_empty()
+    }
+
     /// Whether [`STRICT_SYNC`] is on.
     #[doc(hidden)]
     pub fn is_strict(&self) -> bool {

@@ -54,7 +54,7 @@ fn has_any(spec: &SourceSpec) -> bool {
 }
 
 /// The changed fields that determine the content of the source.
-fn redirected(old: &SourceSpec, new: &SourceSpec) -> Vec<&'static str> {
+pub fn redirected(old: &SourceSpec, new: &SourceSpec) -> Vec<&'static str> {
     let differs = [
         ("path", old.path != new.path),
         ("member", old.member != new.member),

@@ -12,7 +12,7 @@ use crate::context::{HostedBy, PlanInput};
 use crate::diff::fields;
 use crate::impact::liveness::offline;
 use seedbed_kinds::certificate::is_declared_only_for_lxd;
-use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::source::{SourceKind, SourceSpec};
 use seedbed_kinds::{self as kinds, Prune, Resource as _};
 use seedbed_model::{
     ApplyMode, Change, ClusterState, Code, Declared, Desired, Finding, Key, Management, Object, Phase, PlacementPolicy,
@@ -57,7 +57,8 @@ pub fn prune(
     let mut notes = Vec::new();
     let mut pruned: BTreeMap<Key, &Object> = BTreeMap::new();
     for (key, object) in undeclared {
-        match obstacle(object, input) {
+        let ungranted = ownership::removal_obstacle(&key, input.state).filter(|_| new_name(object, changes).is_none());
+        match obstacle(object, input).or_else(|| ungranted.map(|(cause, hint)| format!("{cause}; {hint}"))) {
             None => drop(pruned.insert(key, object)),
             Some(why) => notes.push(note(format!("{key} is no longer declared, but stays: {why}"))),
         }
@@ -76,8 +77,8 @@ pub fn prune(
     Ok(Pruned { changes: all, notes })
 }
 
-// A deleted object may own others, which stay without an owner. Objects that this plan changes anyway have their new
-// owner already.
+// The objects of a deleted source stay without an owner, unless the source is only renamed. Objects that this plan changes
+// anyway have their new owner already.
 fn released(
     keys: &[Key],
     pruned: &BTreeMap<Key, &Object>,
@@ -87,13 +88,30 @@ fn released(
     let stays = |object: &Object| {
         !pruned.contains_key(&object.key) && !changes.iter().any(|(planned, _)| planned.key == object.key)
     };
-    let all = keys.iter().flat_map(|key| ownership::released(key, input.state)).filter(|(object, _)| stays(object));
+    let of_owner = |key: &Key| {
+        let source = new_name(pruned[key], changes);
+        let released = ownership::released(key, input.state).into_iter();
+        released.map(move |(object, management)| (object, Management { source: source.clone(), ..management }))
+    };
+    let all = keys.iter().flat_map(of_owner).filter(|(object, _)| stays(object));
     let change = |(object, management): (&Object, Management)| {
         let fields = fields::of_management(Some(&object.management), &management);
         let planned = PlannedChange { fields, ..PlannedChange::of(object, Action::Adopt) };
         (planned, Change::Put(ownership::with_management(object, management)))
     };
     all.map(change).collect()
+}
+
+/// The one source that the plan creates for the same manifests as a deleted one.
+fn new_name(deleted: &Object, changes: &[(PlannedChange, Change)]) -> Option<String> {
+    let old: SourceSpec = ownership::owner(&deleted.key).and_then(|_| deleted.spec.read().ok())?;
+    let mut alike = changes.iter().filter_map(|(planned, change)| match change {
+        Change::Put(put) if planned.action == Action::Create => {
+            ownership::owner(&put.key).filter(|_| put.spec.read().is_ok_and(|new| old.reads_same(&new)))
+        }
+        _ => None,
+    });
+    alike.next().filter(|_| alike.next().is_none()).map(str::to_owned)
 }
 
 // The objects of the source that the manifest does not declare. Permanent objects are deleted only together with their
@@ -126,9 +144,6 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
     let companion = kinds::companion(&object.key).and_then(|companion| input.state.get(&companion));
     if let Some(companion) = companion.filter(|companion| companion.management.protect) {
         return Some(format!("{} is protected; to lift that: seedbed protect {0} --off", companion.key));
-    }
-    if let Some((cause, hint)) = ownership::removal_obstacle(&object.key, input.state) {
-        return Some(format!("{cause}; {hint}"));
     }
     let may_hold_data = object.may_hold_data();
     let keeps_data = kinds::of(&object.key).filter(|kind| kind.handling().prune == Prune::UntilMade && may_hold_data);

@@ -1,8 +1,9 @@
 //! A source changes only what it has created and what a person has handed over.
 
 use seedbed_api::ApiError;
-use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{ClusterState, Code, Finding};
+use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::{self as kinds, Prune, Resource as _};
+use seedbed_model::{ClusterState, Code, Finding, Object};
 use seedbed_plan::{OWNER, Plan, PlannedChange};
 
 /// Refuses the plan of a source that would take objects without an owner.
@@ -20,12 +21,20 @@ pub fn check(plan: &Plan, state: &ClusterState, source: &str) -> Result<(), ApiE
     .with_findings(findings))
 }
 
+/// Whether the commit that declared this source has also released the object, as a rename that moves the directory does.
+/// All changes of one entry have the same time.
+fn is_left_by_predecessor(object: &Object, state: &ClusterState, source: &str) -> bool {
+    let declared = state.get(&SourceKind::key(source)).filter(|source| source.management.source.is_some());
+    declared.is_some_and(|source| object.uid < source.uid && object.updated_at == source.created_at)
+}
+
 fn refusal(change: &PlannedChange, state: &ClusterState, source: &str) -> Option<Finding> {
     // What every cluster has was made by nobody.
     let is_made = !kinds::is_permanent(&change.key) && kinds::of(&change.key)?.handling().prune != Prune::Never;
     // Images have a field of this name, too.
     let is_taken = change.fields.iter().any(|field| field.path == OWNER && field.after.as_deref() == Some(source));
-    let key = &state.get(&change.stored_key()).filter(|it| is_made && is_taken && it.management.source.is_none())?.key;
+    let unowned = state.get(&change.stored_key()).filter(|it| is_made && is_taken && it.management.source.is_none());
+    let key = &unowned.filter(|it| !is_left_by_predecessor(it, state, source))?.key;
     let finding = Code::NotAdopted
         .error(format!("{key} exists, and does not belong to the source `{source}`"))
         .helping(format!("to hand it over: seedbed adopt {key} --source {source}"))
