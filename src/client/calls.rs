@@ -6,6 +6,7 @@ use hyper::Method;
 use serde::de::DeserializeOwned;
 
 use super::{Client, ClientError};
+use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::paths;
 use seedbed_api::{
     ApplyReply, ApplyRequest, Cluster, ClusterMember, InitReply, InitRequest, ObjectsReply, Operation, OperationStatus,
@@ -27,6 +28,15 @@ pub enum Waited {
 
 #[expect(clippy::missing_errors_doc, reason = "`ClientError` describes the errors of all calls")]
 impl Client {
+    /// The public access that waits for a confirmation. Earlier releases have no such list.
+    #[doc(hidden)]
+    pub async fn unconfirmed_access(&self) -> Result<Vec<UnconfirmedAccess>, ClientError> {
+        match self.get(paths::PUBLIC_ACCESS).await {
+            Err(ClientError::Api { status: 404, .. }) => Ok(Vec::new()),
+            listed => listed,
+        }
+    }
+
     /// The server with its configuration and environment.
     pub async fn server(&self) -> Result<ServerInfo, ClientError> {
         self.get(paths::SERVER).await

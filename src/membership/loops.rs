@@ -8,6 +8,7 @@ use crate::form::missed_calls::MissedCallSampler;
 use crate::health::monitor::HealthMonitor;
 use crate::liveness::LivenessLoop;
 use crate::maintenance::evacuator::Evacuator;
+use crate::maintenance::public_access::PublicAccessLoop;
 use crate::renew::RecordRenewal;
 use crate::settings::OwnSettings;
 use crate::state::Membership;
@@ -21,6 +22,7 @@ pub fn start_loops(membership: &Arc<Membership>, context: &LoopContext, driver: 
     driver.start(HealthMonitor(Arc::clone(membership)));
     driver.start(CertificateFollower::new(Arc::clone(membership), context.clone()));
     driver.start(RecordRenewal::new(context.clone()));
+    driver.start(PublicAccessLoop::new(context.clone()));
     driver.start(MissedCallSampler {
         server: Arc::clone(&membership.server),
         calls: Arc::clone(&membership.missed_calls),

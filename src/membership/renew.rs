@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+use crate::maintenance::public_access;
 use seedbed_api::ApiError;
 use seedbed_kinds::member::id_of;
 use seedbed_model::{Key, Object, Phase, Revision, Spec};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::loop_context::LoopContext;
 use seedbed_service::objects::records;
-use seedbed_service::{EXTENSIONS, LocalMember, Release, ServerCore, commit_once};
+use seedbed_service::{EXTENSIONS, LocalMember, Release, ServerCore, commit_once, store_failed};
 
 /// The pause before a retry. A cluster without a leader accepts no write, so there is no hurry.
 const AGAIN: Duration = Duration::from_secs(5);
@@ -66,8 +67,15 @@ async fn renewed(server: &ServerCore, record: &Object) -> bool {
     Release::running().write(&mut spec);
     spec.0.insert("api_extensions".to_owned(), EXTENSIONS.count.into());
     spec.0.insert("extensions_digest".to_owned(), EXTENSIONS.digest.clone().into());
-    let change = records::revised(record, spec, Default::default());
-    match commit_once(server, "daemon", (vec![records::unchanged(record)], vec![change])).await {
+    let committed = async {
+        // The old version in this record keeps public objects closed, so the same entry has to list all of them.
+        server.replica.store().read_index().await.map_err(store_failed)?;
+        let (mut expect, mut changes) = public_access::refreshed(&server.replica)?;
+        expect.push(records::unchanged(record));
+        changes.push(records::revised(record, spec, Default::default()));
+        commit_once(server, "daemon", (expect, changes)).await
+    };
+    match committed.await {
         Ok(_) => true,
         Err(error) => {
             tracing::debug!(error = %error.message, "the record of this member is not renewed yet");

@@ -71,7 +71,7 @@ impl StatusUpdate {
             Lasting::Passing if task.was_made => ConditionState::Drifted,
             Lasting::Passing => ConditionState::Reconciling,
         };
-        let message = Condition::retried(error, &backoff::within(wait_ms));
+        let message = Condition::retried(error, backoff::within(wait_ms));
         let phase = Some(PlacementPhase::Errored);
         let (computed, inputs) = (Config::default(), task.version.inputs.clone());
         Self { phase, state, reason: error.reason.to_owned(), message, computed, inputs, restored: None }

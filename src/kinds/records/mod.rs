@@ -11,7 +11,7 @@ use super::source::SourceStatus;
 use super::webhook::WebhookStatus;
 use confirmation::{AppliedObjects, PendingConfirmation};
 use history::{ApplyRecord, PriorObjects};
-use maintenance::{Evacuation, Finalization, RollingRestart};
+use maintenance::{Evacuation, Finalization, PublicAccessReview, RollingRestart};
 use saved_plan::SavedPlan;
 use warning_marks::WarningMarks;
 
@@ -38,6 +38,7 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: Evacuation::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: RollingRestart::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: Finalization::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: PublicAccessReview::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: WebhookStatus::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: RECOVERY, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: WarningMarks::KIND, is_secret: false, is_auxiliary: false },

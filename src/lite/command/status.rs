@@ -4,10 +4,12 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Args;
+use serde_json::json;
 
 use crate::session::{Session, failure};
 use crate::status_view::RenderStatus as _;
 use crate::status_view::{DisplayTime, Row, StatusView};
+use seedbed_api::maintenance::UnconfirmedAccess;
 use seedbed_api::{ObjectsReply, ProblemsReply, paths};
 use seedbed_model::Key;
 use seedbed_status::problems;
@@ -68,7 +70,8 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
             );
         }
     }
-    report(&view, view.rows.len(), session).await
+    let unconfirmed = if keys.is_empty() { unconfirmed_access(&view, session).await } else { Vec::new() };
+    report(&view, view.rows.len(), &unconfirmed, session).await
 }
 
 async fn only_problems(session: &Session) -> Result<Exit, Failure> {
@@ -84,17 +87,47 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     let mut view = with_steps(&reply, &[], session).await;
     let total = total.max(view.rows.len());
     view.rows.retain(Row::has_problem);
+    let unconfirmed = unconfirmed_access(&view, session).await;
     if view.rows.is_empty() && session.screen.list.is_none() && session.screen.format == Format::Table {
         let lines = view.problems(&session.skew().await.display_time());
         session.screen.write(&lines.iter().map(|line| format!("{line}\n")).collect::<String>())?;
+        print_unconfirmed(&unconfirmed, session.screen);
         return Ok(conclude(&view, total, session));
     }
-    report(&view, total, session).await
+    report(&view, total, &unconfirmed, session).await
 }
 
-async fn report(view: &StatusView, total: usize, session: &Session) -> Result<Exit, Failure> {
-    show(view, &session.skew().await.display_time(), session)?;
+async fn report(
+    view: &StatusView,
+    total: usize,
+    unconfirmed: &[UnconfirmedAccess],
+    session: &Session,
+) -> Result<Exit, Failure> {
+    let (screen, display_time) = (session.screen, session.skew().await.display_time());
+    if matches!(screen.format, Format::Json | Format::Yaml) && screen.list.is_none() {
+        let mut value = view.json(&display_time);
+        let notice = |it: &UnconfirmedAccess| json!({"about": it.key.to_string(), "state": "PublicUnconfirmed", "message": it.message, "open": it.open});
+        if let Some(notices) = value["notices"].as_array_mut() {
+            notices.extend(unconfirmed.iter().map(notice));
+        }
+        screen.write_value(&value)?;
+    } else {
+        show(view, &display_time, session)?;
+        print_unconfirmed(unconfirmed, screen);
+    }
     Ok(conclude(view, total, session))
+}
+
+/// When this cannot be read, the rest of the status is still true.
+async fn unconfirmed_access(view: &StatusView, session: &Session) -> Vec<UnconfirmedAccess> {
+    if session.lxd().is_some() || view.outdated.is_some() {
+        return Vec::new();
+    }
+    session.client.unconfirmed_access().await.unwrap_or_default()
+}
+
+fn print_unconfirmed(unconfirmed: &[UnconfirmedAccess], screen: Screen) {
+    unconfirmed.iter().for_each(|it| screen.say(&format!("{}\n  {}", it.message, it.remedies.join("\n  "))));
 }
 
 /// Prints the summary of `total` objects, and returns the exit code.

@@ -47,6 +47,10 @@ pub async fn examine(client: &Client) -> Result<Vec<Diagnosis>, ClientError> {
     );
     all.extend(view.rows.iter().flat_map(of_object));
     all.extend(view.notices.iter().filter(|it| !it.is_over(&display_time)).map(|it| of_notice(it, &display_time)));
+    let unconfirmed = client.unconfirmed_access().await?;
+    all.extend(
+        unconfirmed.iter().map(|it| CheckSeverity::Warning.of("public access", &it.message, &it.remedies.join("\n"))),
+    );
     let converged = format!("{} of {} converged", view.converged(), view.rows.len());
     all.push(match view.is_converged() {
         true => CheckSeverity::Ok.of("objects", &converged, ""),

@@ -29,12 +29,11 @@ use seedbed_api::{ApiError, paths};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation};
-use seedbed_kinds::tables::value::read_bool;
 use seedbed_model::{Key, ReadSet};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::scope::AccessScope;
 use seedbed_service::blocking;
-use seedbed_service::cluster::configuration::configuration;
+use seedbed_service::cluster::public_access::has_open_metrics;
 use seedbed_service::error::store_failed;
 use seedbed_store::Epoch;
 
@@ -66,12 +65,10 @@ pub async fn serve_strangers(
 ) -> Result<Response, ApiError> {
     let replica = &frontend.server.replica;
     let is_stranger = !request.extensions().get::<Caller>().is_some_and(Caller::is_trusted);
-    if is_stranger && request.method() == Method::GET && request.uri().path() == paths::METRICS {
-        let config = configuration(replica, &replica.node().name)?;
-        if config.value("core.metrics_authentication").and_then(read_bool) == Some(false) {
-            frontend.server.strangers.count()?;
-            return answer(&frontend, &AccessScope::Metrics, &query).await;
-        }
+    let is_scrape = request.method() == Method::GET && request.uri().path() == paths::METRICS;
+    if is_stranger && is_scrape && has_open_metrics(replica)? {
+        frontend.server.strangers.count()?;
+        return answer(&frontend, &AccessScope::Metrics, &query).await;
     }
     Ok(next.run(request).await)
 }

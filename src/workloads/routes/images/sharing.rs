@@ -11,10 +11,10 @@ use seedbed_api::{self as api, ApiError, Operation, OperationClass};
 use seedbed_http::server::query::RequestQuery;
 use seedbed_http::server::requests::ObjectRequest;
 use seedbed_http::server::response::{ApiResponse, ApiResult};
-use seedbed_kinds::Resource as _;
-use seedbed_kinds::image::{Image, NoImage, by_fingerprint};
-use seedbed_model::{Key, Object, Phase};
+use seedbed_kinds::image::{NoImage, by_fingerprint};
+use seedbed_model::{Key, Object};
 use seedbed_service::access::caller::Caller;
+use seedbed_service::cluster::public_access;
 use seedbed_service::error::store_failed;
 use seedbed_service::operations::Subject;
 use seedbed_service::server::ServerCore;
@@ -34,9 +34,8 @@ pub async fn secret((State(server), Extension(caller), Path(digits), query): Obj
 pub fn public_images(server: &ServerCore, query: &RequestQuery) -> Result<Vec<Object>, ApiError> {
     let store = server.replica.store();
     let Ok(project) = project_of(&store, query.project()) else { return Ok(Vec::new()) };
-    let mut images = store.list(Image::KIND).map_err(store_failed)?;
-    let is_public = |image: &Object| image.spec.0.get("public") == Some(&json!(true));
-    images.retain(|image| image.key.project == project && image.phase != Phase::Deleting && is_public(image));
+    let mut images = public_access::images(&server.replica)?;
+    images.retain(|image| image.key.project == project);
     Ok(images)
 }
 
