@@ -34,6 +34,7 @@ pub use report::render::{Colour, render};
 pub use schema::editor::{schema, schema_draft_07};
 pub use seedbed_model::SecretReference;
 pub use set::cluster::{DeclaredCluster, MemberConfig, MemberSection};
+pub use set::left_out::SECRET_LEFT_OUT;
 pub use source::{Layers, Source};
 pub use yaml::emit::{EmitOptions, emit};
 pub use yaml::encoding::decode;

@@ -291,7 +291,8 @@ impl<'s> Loader<'s> {
     }
 
     fn finish(self, result: LintResult) -> Loaded {
-        let LintResult { schema_findings, cluster, findings: of_objects, desired, valid } = result;
+        let LintResult { schema_findings, cluster, findings: of_objects, mut desired, valid } = result;
+        crate::set::left_out::mark(&mut desired, self.sources);
         let mut findings = schema_findings;
         findings.extend(self.too_large());
         findings.extend(self.suppressions.too_many());

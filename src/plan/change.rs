@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::masked_text::MASK;
 use seedbed_kinds::directives::{REBUILD, RENAMED_FROM};
 use seedbed_kinds::instance::{PowerState, power};
 use seedbed_kinds::{self as kinds, variant};
@@ -194,7 +195,7 @@ pub enum Impact {
 pub struct FieldChange {
     /// The path within the object: `config.ipv4.address`.
     pub path: String,
-    /// The previous value; `null` when there was none. Omitted for secrets, unless they were asked for.
+    /// The previous value; `null` when there was none. Omitted for secrets, unless they were asked for; `(secret)` for one that is removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
     /// The new value; `null` when the key is unset. Omitted for secrets.
@@ -211,6 +212,12 @@ pub struct FieldChange {
 impl FieldChange {
     pub(super) fn new(path: &str, before: Option<String>, after: Option<String>) -> Self {
         Self { path: path.to_owned(), before, after, secret: false, computed: false }
+    }
+
+    /// Leaves the values out. A removal keeps a placeholder, so that it does not read as a change.
+    pub(super) fn mask(&mut self) {
+        let is_removed = self.before.is_some() && self.after.is_none();
+        (self.before, self.after, self.secret) = (is_removed.then(|| MASK.to_owned()), None, true);
     }
 
     /// Whether the values are left out, because they are secret.

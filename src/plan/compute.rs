@@ -114,6 +114,7 @@ fn compute(
     });
     findings.all.extend(turns::arrange(&input, &mut changes).err().map(|finding| *finding));
     findings.all.extend(secrets::without_value(&wanted, &assumed));
+    findings.all.extend(secrets::kept(&input));
     secrets::scrub(&mut findings.all, &mut refused, &wanted);
     // Successions and restarts change objects that are as declared.
     let is_added = |(planned, _): &&(PlannedChange, Change)| planned.at.is_none() && wanted.contains_key(&planned.key);

@@ -61,11 +61,15 @@ pub fn masked(lines: &[&str]) -> Vec<String> {
     lines.iter().map(mask).collect()
 }
 
+/// Whether a text has a URL with a user name, which a password may follow.
+pub fn has_credentials(text: &str) -> bool {
+    text.split_once("://").is_some_and(|(_, rest)| rest.contains('@'))
+}
+
 /// Where the secret part of a line begins. A command, which may have it anywhere, is masked whole.
 fn secret_start(line: &str) -> Option<usize> {
     let lower = PUBLIC_WORDS.iter().fold(line.to_ascii_lowercase(), |text, word| text.replace(word, ""));
-    let has_user = lower.split_once("://").is_some_and(|(_, rest)| rest.contains('@'));
-    if !has_user && !SECRET_WORDS.iter().any(|word| lower.contains(word)) {
+    if !has_credentials(line) && !SECRET_WORDS.iter().any(|word| lower.contains(word)) {
         return None;
     }
     let start = line.len() - line.trim_start_matches([' ', '-']).len();

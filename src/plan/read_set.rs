@@ -38,7 +38,7 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
     }
     reads.kinds.insert(Key::MEMBER.into());
     reads.kinds.insert(Hold::KIND.into());
-    reads.keys.insert(Key::membership());
+    reads.keys.extend([Key::membership(), Key::server()]);
     // The rest is most of the work, and would have to be done again once the declared objects are read.
     if known.read_set.is_empty() {
         reads.kinds.extend(desired.objects.keys().any(projects::is_shared).then(|| Project::KIND.into()));

@@ -4,7 +4,10 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::change::{FieldChange, PlannedChange};
+use super::context::{HostedBy, PlanInput};
+use super::diff::merge::undeclared_secrets;
 use super::masked_text::MASK;
+use super::rules::ownership;
 use seedbed_kinds::directives::{self, SECRETS};
 use seedbed_kinds::secrets::{keep_stored, marked, paths, take};
 use seedbed_model::{ClusterState, Code, Declared, Finding, Key, Object, Spec};
@@ -26,9 +29,24 @@ pub fn completed<'a>(declared: &'a Declared, stored: Option<&Object>) -> Cow<'a,
 /// Masks the fields that any of the declarations marks.
 pub fn mask<'a>(fields: &mut [FieldChange], declarations: impl IntoIterator<Item = &'a Spec>) {
     let paths = paths(declarations);
-    for field in fields.iter_mut().filter(|field| paths.contains(&field.path)) {
-        (field.before, field.after, field.secret) = (None, None, true);
+    fields.iter_mut().filter(|field| paths.contains(&field.path)).for_each(FieldChange::mask);
+}
+
+/// A warning for each secret that has left its declaration and stays, which release 47866fb4 unset.
+pub fn kept(input: &PlanInput<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (key, declared) in input.wanted.iter().filter(|_| input.hosts == HostedBy::Seedbed) {
+        let Some(stored) = input.state.get(key).filter(|it| !ownership::is_left_alone(declared, Some(it))) else {
+            continue;
+        };
+        let left = undeclared_secrets(stored, &declared.spec, ownership::mode(declared, input.context.mode));
+        findings.extend(left.into_iter().filter(|(_, was_marked)| !was_marked).map(|(name, _)| {
+            let text = format!("the secret `{name}` of {key} is no longer declared, and keeps its value");
+            let text = format!("{text}; to remove it, write `{name}: \"\"`; to keep it, list it under `secrets`");
+            Code::AmbiguousInput.warning(text).at(declared.at.clone())
+        }));
     }
+    findings
 }
 
 /// A warning for each key that is listed as secret, and has neither a declared nor a stored value.

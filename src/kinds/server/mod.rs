@@ -25,6 +25,9 @@ pub const TRUST_PASSWORD: &str = "core.trust_password";
 /// The key that makes the API refuse some settings without effect, instead of storing them.
 pub const STRICT_API: &str = "core.strict_api";
 
+/// The key that makes plans, drift reports and the history treat every `environment.*` as a secret.
+pub const MASK_ENVIRONMENT: &str = "core.mask_environment";
+
 /// The key that opens the metrics port to everyone when it is false.
 pub const METRICS_AUTHENTICATION: &str = "core.metrics_authentication";
 

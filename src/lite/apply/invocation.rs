@@ -37,7 +37,7 @@ pub struct How {
     /// Resume rollouts that have stopped after failures
     #[arg(long)]
     pub resume: bool,
-    /// Show the secret values and the environment of instances and profiles in the plan
+    /// Show the masked values of instances and profiles in the plan
     #[arg(long)]
     pub show_secrets: bool,
 }

@@ -151,7 +151,7 @@ fn frame(export: &ExportedManifest, is_whole: bool) -> EmitOptions {
     let mut frame =
         EmitOptions { enabled: (is_whole && export.is_clustered).then_some(true), ..EmitOptions::default() };
     for (key, secrets) in &export.secrets {
-        let remark = |secret: &String| format!("{secret} is a secret and left out; it stays as it is");
+        let remark = |secret: &String| format!("{secret}{}", seedbed_manifest::SECRET_LEFT_OUT);
         let remarks = secrets.iter().map(remark);
         frame.comments.insert(key.clone(), remarks.collect());
     }

@@ -8,6 +8,7 @@ pub mod formation;
 pub mod index;
 pub mod join;
 pub mod layers;
+pub mod left_out;
 pub mod member_config;
 pub mod memory_estimate;
 pub mod object_set;

@@ -144,6 +144,9 @@ text_enum! {
         MissingGrant = "SB195",
         VariablesDisabled = "SB196",
         UnparsedSet = "SB197",
+        AmbiguousInput = "SB198",
+        UnreadDirectory = "SB199",
+        ReferenceRead = "SB200",
     }
 }
 

@@ -7,11 +7,16 @@ use serde_json::{Map, Value};
 use crate::change::FieldChange;
 use crate::{masked_text, secrets};
 use seedbed_kinds::follow_up::FOLLOW_UP;
+use seedbed_kinds::server::MASK_ENVIRONMENT;
+use seedbed_kinds::tables::key_table::is_secret_key;
+use seedbed_kinds::tables::value::read_bool;
 use seedbed_kinds::{self as kinds, directives};
-use seedbed_model::{ApplyMode, Config, Key, Management, Object, Policy, Spec};
+use seedbed_model::{ApplyMode, ClusterState, Config, Key, Management, Object, Policy, Spec};
 
 /// The path of a change of the owner.
 pub const OWNER: &str = "source";
+
+const ENVIRONMENT: &str = "config.environment.";
 
 /// The differences between two specs. `computed` lists the paths whose values the system has chosen.
 pub fn between(key: &Key, before: Option<&Spec>, after: &Spec, computed: &[String]) -> Vec<FieldChange> {
@@ -37,6 +42,23 @@ pub fn reveal(key: &Key, fields: &mut [FieldChange], before: Option<&Spec>, afte
         let values = (before.get(&field.path).cloned(), after.get(&field.path).cloned());
         field.secret |= (&values.0, &values.1) != (&field.before, &field.after);
         (field.before, field.after) = values;
+    }
+}
+
+/// Unmasks the environment variables that neither their names nor their values show to be secret, unless the cluster has
+/// `core.mask_environment`. The caller masks those that are listed under `secrets` afterwards.
+pub fn show_environment(fields: &mut [FieldChange], before: Option<&Spec>, after: &Spec, state: &ClusterState) {
+    let value =
+        |spec: &Spec, key: &str| Some(spec.0.get("config")?.get(key)?.as_str().filter(|it| !it.is_empty())?.to_owned());
+    if state.get(&Key::server()).and_then(|it| read_bool(&value(&it.spec, MASK_ENVIRONMENT)?)) == Some(true) {
+        return;
+    }
+    for field in fields.iter_mut().filter(|it| it.path.starts_with(ENVIRONMENT) && !is_secret_key(&it.path)) {
+        let key = field.path.trim_start_matches("config.");
+        let (old, new) = (before.and_then(|before| value(before, key)), value(after, key));
+        if old.iter().chain(&new).all(|text| !masked_text::has_credentials(text) && !text.contains('\n')) {
+            (field.before, field.after, field.secret) = (old, new, false);
+        }
     }
 }
 
@@ -75,12 +97,15 @@ fn changes(
     let differing = paths.into_iter().filter(|path| before.get(*path) != after.get(*path));
     let change = |path: &String| {
         let is_own = directives::has(key, directives::SECRETS);
-        let secret = kinds::is_secret(key.kind.as_str(), path) || is_own && path.starts_with("config.environment.");
-        let (before, after) = match (before.get(path).filter(|_| !secret), after.get(path).filter(|_| !secret)) {
+        let (before, after) = match (before.get(path), after.get(path)) {
             (before, after) if is_own => masked_text::pair(path, before, after),
             (before, after) => (before.cloned(), after.cloned()),
         };
-        FieldChange { path: path.clone(), before, after, secret, computed: computed.contains(path) }
+        let mut field = FieldChange { computed: computed.contains(path), ..FieldChange::new(path, before, after) };
+        if kinds::is_secret(key.kind.as_str(), path) || is_own && path.starts_with(ENVIRONMENT) {
+            field.mask();
+        }
+        field
     };
     differing.map(change).collect()
 }

@@ -69,16 +69,28 @@ pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode)
 pub fn merge_stored(kind: &dyn Kind, stored: &Object, declared: &Spec, mode: Mode) -> Spec {
     let applied = stored.applied.as_ref().map(|applied| with_filled_in(kind, stored, applied));
     let mut merged = merge(&stored.spec, applied.as_ref(), declared, mode);
-    // Where a declaration can list a secret without its value, one that it leaves out is unset like any key.
-    if let Some(applied) = applied.filter(|_| mode == Mode::Declarative && directives::has(&stored.key, SECRETS)) {
-        let stays = |key: &str| {
-            declared.config_entries().any(|(it, _)| it == key) || secrets::marked(declared).any(|it| it == key)
-        };
-        for (key, _) in applied.config_entries().filter(|(key, _)| is_secret_key(key) && !stays(key)) {
-            secrets::take(&mut merged, key);
-        }
+    // An export of a5b9871b leaves secrets out without listing them, so only one that was listed is unset like any key.
+    for (name, _) in undeclared_secrets(stored, declared, mode).into_iter().filter(|(_, was_marked)| *was_marked) {
+        secrets::take(&mut merged, name);
     }
     directives::without(&stored.key, merged)
+}
+
+/// The stored keys with the name of a secret that have left the declaration of an instance or a profile, each with whether
+/// the last declaration listed it under `secrets`.
+pub fn undeclared_secrets<'a>(stored: &'a Object, declared: &Spec, mode: Mode) -> Vec<(&'a str, bool)> {
+    let applied =
+        stored.applied.as_ref().filter(|_| mode == Mode::Declarative && directives::has(&stored.key, SECRETS));
+    let Some(applied) = applied else { return Vec::new() };
+    let has = |spec: &Spec, key: &str| spec.config_entries().any(|(it, _)| it == key);
+    let marks = |spec: &Spec, key: &str| secrets::marked(spec).any(|it| it == key);
+    let named = applied.config_entries().map(|(key, _)| key).filter(|key| is_secret_key(key) && has(&stored.spec, key));
+    named.filter(|key| !has(declared, key) && !marks(declared, key)).map(|key| (key, marks(applied, key))).collect()
+}
+
+/// Whether an entry of a map is a secret. A device may have the name of one.
+fn is_secret(key: &str, value: &Value) -> bool {
+    value.is_string() && is_secret_key(key)
 }
 
 fn with_filled_in(kind: &dyn Kind, stored: &Object, applied: &Spec) -> Spec {
@@ -114,7 +126,7 @@ fn merge_map(
     declared: &Map<String, Value>,
     mode: Mode,
 ) -> Map<String, Value> {
-    for key in was.keys().filter(|key| !declared.contains_key(*key) && !is_secret_key(key)) {
+    for (key, _) in was.iter().filter(|(key, value)| !declared.contains_key(*key) && !is_secret(key, value)) {
         base.remove(key);
     }
     for (key, value) in declared {
@@ -140,7 +152,7 @@ fn merge_map(
 fn remove_previous(merged: &mut Map<String, Value>, field: &str, was: &Value) {
     match (merged.get_mut(field), was) {
         (Some(Value::Object(map)), Value::Object(was)) => {
-            for key in was.keys().filter(|key| !is_secret_key(key)) {
+            for (key, _) in was.iter().filter(|(key, value)| !is_secret(key, value)) {
                 map.remove(key);
             }
         }

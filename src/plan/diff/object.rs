@@ -4,13 +4,13 @@ use super::applied::applied;
 use super::choices::{ProjectedObjects, with_paths, with_requested_choices};
 use super::fields;
 use super::locations::awaited_member;
-use super::merge::{merge, merge_stored};
+use super::merge::{merge, merge_stored, undeclared_secrets};
 use super::outcome::{DiffOutcome, excluded, lost_note, management_change};
 use super::placement::{Placed, place};
 use super::projected::Projected;
 use super::subject::ObjectFinding;
 use crate::change::{Action, FieldChange, Impact, MemberRow, PlannedChange};
-use crate::context::{Mode, PlanInput};
+use crate::context::{HostedBy, Mode, PlanInput};
 use crate::maintenance::held;
 use crate::rollout::turns;
 use crate::rules::constraints::refuse;
@@ -120,7 +120,13 @@ impl ObjectDiff<'_> {
             return Ok(with_paths(&merged, chosen));
         };
         let old = &stored.spec;
-        let merged = merge_stored(self.kind, stored, &self.declared.spec, self.mode);
+        let mut merged = merge_stored(self.kind, stored, &self.declared.spec, self.mode);
+        // Every export of an LXD or Incus lists the secrets that it leaves out.
+        if self.input.hosts == HostedBy::Lxd {
+            for (name, _) in undeclared_secrets(stored, &self.declared.spec, self.mode) {
+                kinds::secrets::take(&mut merged, name);
+            }
+        }
         // What has failed may have lacked something that is there now, such as the image that an alias stands for.
         if merged == *old && stored.phase != Phase::Errored && !self.has_open_values(&merged) {
             return Ok((merged, Vec::new()));
@@ -326,7 +332,12 @@ impl ObjectDiff<'_> {
     }
 
     fn fields(&self, spec: &Spec, computed: &[String]) -> Vec<FieldChange> {
-        let mut all = fields::between(self.key, self.stored.map(|object| &object.spec), spec, computed);
+        let before = self.stored.map(|object| &object.spec);
+        let mut all = fields::between(self.key, before, spec, computed);
+        // The history of an LXD or Incus is stored where its other clients can read it.
+        if self.input.hosts == HostedBy::Seedbed {
+            fields::show_environment(&mut all, before, spec, self.input.state);
+        }
         secrets::mask(
             &mut all,
             self.stored.and_then(|it| it.applied.as_ref()).into_iter().chain([&self.declared.spec]),

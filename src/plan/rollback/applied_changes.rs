@@ -51,6 +51,7 @@ pub fn changes(
         let nothing = Default::default();
         let (old, spec) = (was.map(|object| &object.spec), is.map_or(&nothing, |object| &object.spec));
         let mut fields = if done.action == RENAMED { Vec::new() } else { fields::between(key, old, spec, &[]) };
+        fields::show_environment(&mut fields, old, spec, state);
         // A key that was marked later has been as secret before.
         secrets::mask(
             &mut fields,

@@ -204,7 +204,7 @@ fn changed(key: &Key, field: FieldChange, history: &[ChainedEntry]) -> DriftItem
     let touches = |names: &[String]| names.iter().any(|name| *name == path || path.starts_with(&format!("{name}.")));
     let text = key.to_string();
     let of_field = |it: &&ChainedEntry| it.entry.what.iter().any(|change| change.key == text && touches(&change.names));
-    attributed(item(key, path.clone(), after, before, secret), history.iter().find(of_field))
+    attributed(item(key, path.clone(), after, before.filter(|_| !secret), secret), history.iter().find(of_field))
 }
 
 fn item(key: &Key, field: String, declared: Option<String>, found: Option<String>, secret: bool) -> DriftItem {

@@ -281,7 +281,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::ReferenceNotAllowed,
         "a secret that cannot be given by reference",
-        "env:NAME, file:/path and exec:PROGRAM are supported for core.trust_password, of which the cluster stores only a hash. Other keys are stored as they are, so the cluster would contain the secret in plain text.",
+        "env:NAME, file:/path and exec:PROGRAM are supported for core.trust_password, of which the cluster stores only a hash, and for the values of instances and profiles, which are then masked. Other keys are stored as they are, so the cluster would contain the secret in plain text.",
     ),
     rule(
         Code::UnreadableSecret,
@@ -309,6 +309,23 @@ pub(super) const OF_SETS: &[Rule] = &[
         Code::UnparsedSet,
         "a set of a source that could not be parsed",
         "The manifests of a source are parsed by a separate process with no privileges, little memory and little time. It ended early, at the named file: either the text needs more resources, or the process was killed. The last applied set stays in effect. A set that needs too many resources is read again when it changes or with seedbed source sync NAME; other failures are retried automatically.",
+    )
+    .mandatory(),
+    rule(
+        Code::AmbiguousInput,
+        "an input that releases have read differently",
+        "The warning names the reading that holds, and the spelling for each of the two. It concerns references in keys that are not listed under secrets, secrets that have left a manifest, quotes and comments in --vars files, and a name that is both a branch and a tag.",
+    ),
+    rule(
+        Code::UnreadDirectory,
+        "a directory whose manifests are not read",
+        "Seedbed does not follow links to directories, and does not fetch git submodules. The other manifests are applied, unless that could prune the objects of the unread ones, or the source is strict. Copy the files, or list the directory in .seedbedignore.",
+    )
+    .mandatory(),
+    rule(
+        Code::ReferenceRead,
+        "the file, variable or command that a reference reads",
+        "A plan masks the value of a reference, so this note says where the value comes from. Check it before you apply a manifest of somebody else: the instance can read the value.",
     )
     .mandatory(),
 ];
