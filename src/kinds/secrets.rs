@@ -4,8 +4,11 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
+use super::declared_object::DeclaredObject;
 use super::directives::SECRETS;
-use seedbed_model::{SecretReference, Spec};
+use super::registry::Spot;
+use super::tables::key_table::is_secret_key;
+use seedbed_model::{Code, Finding, SecretReference, Severity, Spec};
 
 const CONFIG: &str = "config";
 const DEVICES: &str = "devices";
@@ -37,6 +40,41 @@ pub fn marked(declared: &Spec) -> impl Iterator<Item = &str> {
 pub fn paths<'a>(declarations: impl IntoIterator<Item = &'a Spec>) -> BTreeSet<String> {
     let path = |name: &str| if is_of_device(name) { name.to_owned() } else { format!("{CONFIG}.{name}") };
     declarations.into_iter().flat_map(marked).map(path).collect()
+}
+
+/// A warning for each reference that release a5b9871b stored as text. It refused those in keys with the name of a secret.
+pub(crate) fn unlisted_references(object: &dyn DeclaredObject) -> Vec<Finding> {
+    let spec = object.spec();
+    let devices = spec.0.get(DEVICES).and_then(Value::as_object).into_iter().flatten();
+    let maps =
+        spec.0.get(CONFIG).map(|map| (None, map)).into_iter().chain(devices.map(|(name, map)| (Some(name), map)));
+    let mut findings = Vec::new();
+    for (device, map) in maps {
+        for (key, value) in map.as_object().into_iter().flatten() {
+            let Some(text) = value.as_str().filter(|text| is_reference(text.trim_start_matches(TEXT))) else {
+                continue;
+            };
+            let path = device.map_or_else(|| vec![CONFIG, key], |device| vec![DEVICES, device, key]);
+            let name = if device.is_some() { path.join(".") } else { key.clone() };
+            if !is_secret_key(key) && marked(spec).all(|it| it != name) {
+                findings.push(both_readings(&name, text).at(object.place(&path, Spot::Value)));
+            }
+        }
+    }
+    findings
+}
+
+fn both_readings(name: &str, text: &str) -> Finding {
+    let as_text = format!("for the text `{text}`, write: {TEXT}{text}");
+    let Some(reference) = SecretReference::parse(text) else {
+        // This is the spelling that the warning asks for.
+        let message = format!("`{name}` is the text `{}`; release a5b9871b kept the prefix", unescaped(text));
+        return Finding { severity: Severity::Note, ..Code::AmbiguousInput.warning(message).helping(as_text) };
+    };
+    Code::AmbiguousInput
+        .warning(format!("`{name}` gets its value from {}; release a5b9871b stored it as text", reference.origin()))
+        .helping(format!("for the reference, add: secrets: [{name}]"))
+        .helping(as_text)
 }
 
 /// Marks further keys.

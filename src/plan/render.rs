@@ -76,6 +76,8 @@ impl Plan {
         for note in self.notes.iter().filter(|note| note.code != Code::Lockout) {
             let (mark, style) = if Code::is_any(&note.code, &[Code::NotPruned, Code::Held]) {
                 ("!", Style::Blocked)
+            } else if note.code == Code::ReferenceRead {
+                ("<", Style::Dim)
             } else {
                 ("?", Style::Unknown)
             };

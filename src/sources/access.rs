@@ -9,7 +9,7 @@ use seedbed_model::SecretReference;
 use seedbed_service::ServerCore;
 use seedbed_service::cluster::configuration::configuration;
 use seedbed_sync::git::GitAccess;
-use seedbed_sync::{Exec, Resolver, SecretFiles, SecretNames, fetch_secret};
+use seedbed_sync::{Exec, Resolver, SecretFiles, SecretNames, fetch_secret, has_trailing_space};
 
 /// The credentials and the proxy. The token is read anew each time, so that it can be replaced.
 pub async fn of(server: &ServerCore, spec: &SourceSpec) -> Result<GitAccess, String> {
@@ -37,5 +37,10 @@ pub async fn of(server: &ServerCore, spec: &SourceSpec) -> Result<GitAccess, Str
 async fn token(reference: SecretReference) -> Result<String, String> {
     let resolver =
         Resolver { env: &environment, names: SecretNames::All, files: SecretFiles::All, exec: Exec::Allowed };
-    fetch_secret(reference, &resolver).await
+    let origin = reference.origin();
+    let token = fetch_secret(reference, &resolver).await?;
+    if has_trailing_space(&token) {
+        tracing::warn!("the token from {origin} ends in white space, which is sent as part of it");
+    }
+    Ok(token)
 }

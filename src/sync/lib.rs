@@ -12,6 +12,7 @@ pub mod git;
 mod hints;
 mod ignored;
 mod program;
+mod references;
 pub mod refusal;
 mod resolve;
 pub mod round;
@@ -25,8 +26,9 @@ mod tree;
 
 pub use follower::{Follower, FollowerEvent, Roots};
 pub use program::RunAs;
-pub use secret::fetch as fetch_secret;
+pub use references::reference_notes;
 pub use secret::{Exec, Resolver, SecretFiles, SecretNames, resolve as resolve_secrets};
+pub use secret::{fetch as fetch_secret, has_trailing_space};
 pub use set::{Recipe, load, load_with_progress};
 pub use target_error::{Outage, RefusalKind, TargetError, TargetErrorKind};
 pub use tracker::{Elapsed, Observation, Tracker, TrackerAction, TrackerCounters, TrackerEvent, Verdict, WatchTiming};

@@ -36,6 +36,7 @@ pub async fn prepare<E, F: Future<Output = Result<LoadedSet, E>>>(
     }
     let LoadedSet { mut desired, mut findings, mut errors } = load(tree).await.map_err(Unfit::Unread)?;
     if errors == 0 {
+        findings.extend(super::reference_notes(&mut desired));
         let found = resolve(&mut desired, resolver).await;
         errors = found.iter().filter(|finding| finding.is_error()).count();
         findings.extend(found);

@@ -88,6 +88,7 @@ pub async fn resolve(desired: &mut Desired, resolver: &Resolver<'_>) -> Vec<Find
         let Some(reference) = SecretReference::parse(text) else { continue };
         match fetch(reference, resolver).await {
             Ok(secret) => {
+                findings.extend(trailing_space(&secret, server::TRUST_PASSWORD, key).map(|it| it.at(at)));
                 config.insert(server::TRUST_PASSWORD.to_owned(), secret);
                 declared.spec.set_config(&config);
             }
@@ -117,18 +118,36 @@ async fn resolve_values(
             known.insert(value.clone(), fetch(reference, resolver).await);
         }
         match &known[value.as_str()] {
-            Ok(secret) => secret.clone_into(value),
+            Ok(secret) => {
+                findings.extend(trailing_space(secret, &name, key).map(|it| it.at(declared.at.clone())));
+                secret.clone_into(value);
+            }
             Err(why) => findings.push(
                 Code::UnreadableSecret
                     .error(format!("cannot resolve the secret of `{name}` of {key}: {why}"))
                     .at(declared.at.clone())
-                    .helping(format!("if the value is no reference, write: text:{value}")),
+                    .helping(format!("if the value is not a reference, write: text:{value}")),
             ),
         }
         resolved.push(name);
     }
     secrets::mark(&mut declared.spec, resolved);
     findings
+}
+
+/// Whether a secret of one line ends in white space or blank lines, which an editor may have added.
+pub fn has_trailing_space(secret: &str) -> bool {
+    secret.ends_with(char::is_whitespace) && !secret.trim().contains('\n')
+}
+
+fn trailing_space(secret: &str, name: &str, key: &Key) -> Option<Finding> {
+    has_trailing_space(secret).then(|| {
+        Code::UnreadableSecret
+            .warning(format!("the secret of `{name}` of {key} ends in white space, which is stored as part of it"))
+            .helping(
+                "unless that is intended, remove the trailing spaces and blank lines; one final line break is ignored",
+            )
+    })
 }
 
 fn refused_reference(key: &Key, name: &str, is_secret: bool) -> Finding {
@@ -157,7 +176,8 @@ pub async fn fetch(reference: SecretReference, resolver: &Resolver<'_>) -> Resul
         }
         SecretReference::Exec(words) => run(words).await?,
     };
-    let secret = secret.strip_suffix('\n').map(|line| line.strip_suffix('\r').unwrap_or(line)).unwrap_or(&secret);
+    let secret = secret.trim_start_matches('\u{feff}');
+    let secret = secret.strip_suffix('\n').map(|line| line.strip_suffix('\r').unwrap_or(line)).unwrap_or(secret);
     match secret {
         "" => Err("it is empty".to_owned()),
         secret if SecretReference::parse(secret).is_some() => Err("it is a reference itself".to_owned()),
@@ -198,6 +218,9 @@ async fn run(words: Vec<String>) -> Result<String, String> {
 fn text(bytes: Vec<u8>) -> Result<String, String> {
     if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > SECRET_BYTES_MAX {
         return Err(too_long());
+    }
+    if bytes.contains(&0) {
+        return Err("it contains NUL bytes, as UTF-16 does: save it as UTF-8 text".to_owned());
     }
     String::from_utf8(bytes).map_err(|_| "it is not UTF-8 text".to_owned())
 }
@@ -329,6 +352,28 @@ mod tests {
             assert!(why.contains("may not be used here") && !why.contains("outside"), "{refused}: {why}");
         }
         assert!(resolve_one(file("secrets/absent")).await.contains("No such file"));
+    }
+
+    #[tokio::test]
+    async fn a_secret_file_is_read_as_editors_save_it() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        for (content, wanted) in [
+            ("\u{feff}sekret\r\n", Ok("sekret")),
+            ("two \nlines \n", Ok("two \nlines ")),
+            ("s\0e\0k\0", Err("NUL bytes")),
+            ("\u{feff}\n", Err("it is empty")),
+            ("sekret \n", Err("ends in white space")),
+            ("sekret\r", Err("ends in white space")),
+            ("sekret\n  \n\n", Err("ends in white space")),
+        ] {
+            fs::write(&file, content).expect("a file");
+            match (resolved(&format!("file:{}", file.path().display()), Exec::Refused).await, wanted) {
+                (Err(message), Err(part)) => {
+                    assert!(message.contains(part) && !message.contains("sekret"), "{message}")
+                }
+                (read, wanted) => assert_eq!(read.as_deref().ok(), wanted.ok(), "{content:?}"),
+            }
+        }
     }
 
     #[tokio::test]

@@ -268,7 +268,7 @@ impl Resource for Instance {
     }
 
     fn lint(&self, object: &dyn DeclaredObject) -> Vec<Finding> {
-        device::lint(object)
+        [device::lint(object), crate::secrets::unlisted_references(object)].concat()
     }
 
     fn needs(&self, key: &Key, spec: &InstanceSpec) -> Vec<Need> {

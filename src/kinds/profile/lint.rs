@@ -3,15 +3,16 @@
 use serde_json::{Map, Value};
 
 use crate::declared_object::DeclaredObject;
-use crate::device;
 use crate::registry::Spot;
+use crate::{device, secrets};
 use seedbed_model::{Code, Finding, Key, ProjectName};
 
 /// All findings of these rules.
 pub fn lint(profile: &dyn DeclaredObject) -> Vec<Finding> {
+    let mut findings = secrets::unlisted_references(profile);
     let devices = profile.spec().0.get("devices").and_then(Value::as_object);
-    let Some(devices) = devices.filter(|devices| !devices.is_empty()) else { return Vec::new() };
-    let mut findings = device::lint(profile);
+    let Some(devices) = devices.filter(|devices| !devices.is_empty()) else { return findings };
+    findings.extend(device::lint(profile));
     if *profile.key() == Key::new("profile", ProjectName::DEFAULT) {
         findings.extend(missing_root_disk(profile, devices));
         findings.extend(merged_devices(profile, devices));

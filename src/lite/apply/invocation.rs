@@ -4,11 +4,15 @@ use std::time::Duration;
 
 use clap::Args;
 
+use super::secrets::resolved;
+use crate::session::Session;
 use seedbed_api::PlanRequest;
 use seedbed_kinds::source::DELETES_MAX;
 use seedbed_manifest::Source;
-use seedbed_model::{Canary, Desired, Revision, Selection, SyncPolicy};
+use seedbed_model::{Canary, Desired, Finding, Revision, Selection, SyncPolicy};
+use seedbed_sync::reference_notes;
 use seedbed_sync::target::SecretsInPlan;
+use seedbed_terminal::failure::Failure;
 
 /// How manifests are applied.
 #[derive(Args, Clone, Debug, Default)]
@@ -74,6 +78,8 @@ pub struct Invocation {
     pub desired: Desired,
     /// The text of the manifests, in which findings are shown.
     pub sources: Vec<Source>,
+    /// Where the references of the manifests were read. The target gets only their values.
+    pub reference_notes: Vec<Finding>,
     /// The files, for the heading.
     pub title: String,
     /// See [`How::merge`].
@@ -101,6 +107,7 @@ impl Invocation {
         Self {
             desired,
             sources,
+            reference_notes: Vec::new(),
             title,
             is_merge: how.merge,
             sync_policy,
@@ -111,6 +118,15 @@ impl Invocation {
             shows_secrets: how.show_secrets,
             member_timeout: Duration::ZERO,
         }
+    }
+
+    /// Replaces the references by their secrets.
+    ///
+    /// # Errors
+    /// The references that cannot be resolved.
+    pub async fn resolved(mut self, session: &Session) -> Result<Self, Failure> {
+        let reference_notes = reference_notes(&mut self.desired);
+        Ok(Self { desired: resolved(self.desired, session).await?, reference_notes, ..self })
     }
 
     /// Rolls back to a revision.

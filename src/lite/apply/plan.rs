@@ -48,7 +48,8 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
                 tokio::time::sleep(MEMBER_POLL_INTERVAL).await;
             }
             Err(error) => return Err(refused(error, &invocation.sources)),
-            Ok(plan) => {
+            Ok(mut plan) => {
+                plan.notes.extend_from_slice(&invocation.reference_notes);
                 let has_advice = plan.notes.iter().any(|note| !note.help.is_empty() || note.code == Code::NotPruned);
                 if let Some(reminder) = session.remote_reminder().filter(|_| has_advice) {
                     session.screen.say(&format!("hint: {reminder}"));

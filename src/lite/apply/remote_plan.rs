@@ -106,13 +106,8 @@ impl RemotePlan {
             return Err(stale(Exit::Stale, format!("the plan has expired at {}", rfc3339(self.expires_at))));
         }
         let PlanRequest { desired, merge, selection, sync_policy, .. } = self.request.clone();
-        let plain = Invocation::new(
-            resolved(desired, session).await?,
-            Vec::new(),
-            std::slice::from_ref(&self.title),
-            &How::default(),
-        );
-        Ok(Invocation { is_merge: merge, selection, sync_policy, ..plain })
+        let plain = Invocation::new(desired, Vec::new(), std::slice::from_ref(&self.title), &How::default());
+        Invocation { is_merge: merge, selection, sync_policy, ..plain }.resolved(session).await
     }
 
     /// Compares the plan of today with the saved one.

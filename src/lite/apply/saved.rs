@@ -51,7 +51,9 @@ pub async fn save(
     };
     let answer: Result<Value, _> = session.client.post(paths::PLANS, &request).await;
     let value = answer.map_err(|error| refusal::refused(error.into(), &invocation.sources))?;
-    Ok((plan(&value)?, file(value)))
+    let mut plan = plan(&value)?;
+    plan.notes.extend_from_slice(&invocation.reference_notes);
+    Ok((plan, file(value)))
 }
 
 /// Writes a saved plan to the file that the user named, if any, and says how to apply it.

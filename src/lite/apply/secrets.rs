@@ -11,6 +11,10 @@ pub fn resolver() -> Resolver<'static> {
     Resolver { env: &variable, names: SecretNames::All, files: SecretFiles::All, exec: Exec::Refused }
 }
 
+fn lines(finding: &Finding) -> impl Iterator<Item = String> {
+    [finding.to_string()].into_iter().chain(finding.help.iter().map(|help| format!("  {help}")))
+}
+
 fn variable(name: &str) -> Option<String> {
     std::env::var_os(name)?.into_string().ok()
 }
@@ -22,12 +26,12 @@ fn variable(name: &str) -> Option<String> {
 pub async fn resolved(mut desired: Desired, session: &Session) -> Result<Desired, Failure> {
     let findings = resolve_secrets(&mut desired, &resolver()).await;
     let (errors, warnings): (Vec<_>, Vec<_>) = findings.into_iter().partition(Finding::is_error);
-    warnings.iter().for_each(|finding| session.screen.say(&finding.to_string()));
+    warnings.iter().for_each(|finding| lines(finding).for_each(|line| session.screen.say(&line)));
     match errors.is_empty() {
         true => Ok(desired),
         false => {
             let failure = Failure::new(Exit::Failed, "cannot resolve the secrets of the manifest");
-            let failure = errors.iter().fold(failure, |failure, finding| failure.detail(finding.to_string()));
+            let failure = errors.iter().flat_map(lines).fold(failure, Failure::detail);
             Err(failure.untouched("Nothing was sent to the cluster."))
         }
     }

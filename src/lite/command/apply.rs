@@ -106,8 +106,10 @@ impl ApplyArgs {
             (None, Some(revision)) => Invocation::back_to(Revision(revision)),
             (None, None) => {
                 let input = session.read_manifests(&self.paths, &self.layers)?;
-                let desired = apply::resolved(input.loaded.desired, session).await?;
-                Invocation::new(desired, input.sources, &self.paths, &self.how).of(&self.part)
+                Invocation::new(input.loaded.desired, input.sources, &self.paths, &self.how)
+                    .of(&self.part)
+                    .resolved(session)
+                    .await?
             }
         };
         Ok(Invocation {

@@ -55,8 +55,8 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
     }
     let for_lxd = session.lxd().zip(args.keep.out.as_deref()).map(|to| (to, input.loaded.desired.clone()));
     for_lxd.iter().try_for_each(|(_, unresolved)| remote_plan::refuse_secrets(unresolved))?;
-    let desired = apply::resolved(input.loaded.desired, session).await?;
-    let invocation = apply::Invocation::new(desired, input.sources, &args.paths, &args.how).of(&args.part);
+    let invocation = apply::Invocation::new(input.loaded.desired, input.sources, &args.paths, &args.how);
+    let invocation = invocation.of(&args.part).resolved(session).await?;
     let (plan, file) = match (&args.keep.out, &args.keep.save) {
         (out, None) if out.is_none() || for_lxd.is_some() => (apply::whole(&invocation, session).await?, None),
         (_, name) => saved::save(&invocation, name.as_deref(), args.keep.expires, session).await?,

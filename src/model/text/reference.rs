@@ -12,6 +12,16 @@ pub enum SecretReference {
 }
 
 impl SecretReference {
+    /// Where the secret comes from, for a sentence.
+    #[doc(hidden)]
+    pub fn origin(&self) -> String {
+        match self {
+            Self::Env(name) => format!("the environment variable {name}"),
+            Self::File(path) => format!("the file {}", super::printable(path)),
+            Self::Exec(words) => format!("the command `{}`", super::printable(&words.join(" "))),
+        }
+    }
+
     /// Parses a reference; `None` for any other text.
     pub fn parse(text: &str) -> Option<Self> {
         let (scheme, rest) = text.split_once(':')?;

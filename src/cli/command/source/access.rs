@@ -63,6 +63,9 @@ fn read(file: &Path) -> Result<String, Failure> {
         std::fs::read_to_string(file).map_err(|cause| Failure::because(format!("read {}", file.display()), &cause))?;
     match text.trim_start_matches('\u{feff}').trim().replace("\r\n", "\n") {
         text if text.is_empty() => Err(Failure::usage(format!("{} is empty", file.display()))),
+        text if text.contains('\0') => {
+            Err(Failure::usage(format!("{} contains NUL bytes: save it as UTF-8 text", file.display())))
+        }
         text => Ok(text),
     }
 }

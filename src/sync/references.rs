@@ -1,0 +1,32 @@
+//! Says where the references of a set read their values, which a plan masks.
+
+use std::collections::BTreeMap;
+
+use seedbed_kinds::{directives, secrets, server};
+use seedbed_model::{Code, Desired, Finding, Key, SecretReference, Severity};
+
+/// So many keys are named for one reference.
+const NAMED_MAX: usize = 5;
+
+/// A note for each file, variable and command in a set that is not resolved yet.
+pub fn reference_notes(desired: &mut Desired) -> Vec<Finding> {
+    let mut users: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (key, declared) in &mut desired.objects {
+        for (name, value) in secrets::values(&mut declared.spec) {
+            let is_resolved = directives::has(key, directives::SECRETS) && secrets::is_reference(value)
+                || name == server::TRUST_PASSWORD && *key == Key::server();
+            if is_resolved && let Some(reference) = SecretReference::parse(value) {
+                users.entry(reference.origin()).or_default().push(format!("`{name}` of {key}"));
+            }
+        }
+    }
+    let note = |(origin, mut keys): (String, Vec<String>)| {
+        let more = keys.split_off(keys.len().min(NAMED_MAX)).len();
+        keys.extend((more > 0).then(|| format!("and {more} more")));
+        Finding {
+            severity: Severity::Note,
+            ..Code::ReferenceRead.warning(format!("reads {origin} for {}", keys.join(", ")))
+        }
+    };
+    users.into_iter().map(note).collect()
+}
