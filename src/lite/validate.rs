@@ -33,7 +33,7 @@ pub struct ValidateArgs {
     /// The product that the files are for: what it refuses is an error
     #[arg(long, value_enum, default_value_t = DialectName::Auto, value_name = "PRODUCT")]
     dialect: DialectName,
-    /// Count warnings as errors: the same as --fail-on warning
+    /// Count warnings as errors, except advisories: the same as --fail-on warning
     #[arg(long, conflicts_with = "fail_on")]
     strict: bool,
     /// The lowest severity that makes the command fail
@@ -47,9 +47,12 @@ pub struct ValidateArgs {
     /// Append a summary in Markdown to FILE, such as "$GITHUB_STEP_SUMMARY"
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
-    /// Put allowed findings into SARIF reports, as suppressed results; GitHub shows these as open alerts
+    /// Put allowed findings into SARIF reports, as suppressed results; this is the default
     #[arg(long)]
     sarif_allowed: bool,
+    /// Leave allowed findings out of SARIF reports, for GitHub, which shows suppressed results as open alerts
+    #[arg(long, conflicts_with = "sarif_allowed")]
+    no_sarif_allowed: bool,
 }
 
 /// The dialects by their names on the command line.
@@ -85,8 +88,10 @@ impl From<DialectName> for Dialect {
 enum FailOn {
     /// Errors only.
     Error,
-    /// Errors and warnings.
+    /// Errors and warnings; advisories become notes.
     Warning,
+    /// Also advisories: keys without effect, ambiguous inputs and unread directories.
+    Advisory,
     /// Any finding.
     Note,
     /// Never because of findings, for uploaders that want exit code 0.
@@ -96,6 +101,14 @@ enum FailOn {
 impl ValidateArgs {
     fn sets(&self) -> Vec<&[String]> {
         if self.each { self.paths.chunks(1).collect() } else { vec![&self.paths] }
+    }
+
+    fn gather(&self, set: &[String], options: &Options) -> Result<Input, Failure> {
+        let mut input = Input::gather(set, &self.layers, options)?;
+        if self.fail_on() == FailOn::Warning {
+            input.demote_advisories();
+        }
+        Ok(input)
     }
 
     fn fail_on(&self) -> FailOn {
@@ -114,7 +127,7 @@ pub fn run(args: &ValidateArgs, screen: Screen) -> Result<Exit, Failure> {
     let adapt = |input: Input| if args.dialect == DialectName::Auto { input.for_any_product() } else { input };
     // The text of a set is not needed any more once its findings are rendered.
     let done = |input: Input| (renderer.render(&input), trimmed(input, args.each));
-    let gather = |set: &&[String]| Input::gather(set, &args.layers, &options).map(adapt).map(done);
+    let gather = |set: &&[String]| args.gather(set, &options).map(adapt).map(done);
     parallel::in_order(&args.sets(), gather, |input| validation.take(input?))?;
     validation.finish()
 }
@@ -131,7 +144,7 @@ pub async fn run_against(
     let mut validation = Validation::begin(args, screen)?;
     let options = Options { dialect: args.dialect.into(), ..Options::default() };
     for set in args.sets() {
-        let mut input = Input::gather(set, &args.layers, &options)?;
+        let mut input = args.gather(set, &options)?;
         if !input.is_nothing() {
             compare(&mut input).await?;
         }
@@ -155,7 +168,7 @@ impl<'a> Validation<'a> {
         Ok(Self {
             args,
             start: Instant::now(),
-            output: Outputs::open(&args.report, args.sarif_allowed, screen)?,
+            output: Outputs::open(&args.report, !args.no_sarif_allowed, screen)?,
             total,
         })
     }
@@ -193,7 +206,7 @@ fn fails(run: &Run<'_>, fail_on: FailOn) -> bool {
     let worst = run.findings.iter().map(|finding| finding.severity).max();
     match fail_on {
         FailOn::Error => worst >= Some(Severity::Error),
-        FailOn::Warning => worst >= Some(Severity::Warning),
+        FailOn::Warning | FailOn::Advisory => worst >= Some(Severity::Warning),
         FailOn::Note => worst.is_some(),
         FailOn::Never => false,
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use ignore::WalkBuilder;
 use parking_lot::Mutex;
 
-use super::linked_dir::unread_link;
+use super::linked_dir::{unread_directory, unread_link};
 use super::loaded::InputLimits;
 use super::regular::{open_regular, open_regular_below, stray};
 use super::source::Source;
@@ -93,7 +93,7 @@ fn read_directory(path: &str, into: &mut Sources) {
                 let is_link = entry.path_is_symlink() && entry.depth() > 0;
                 if let Some(why) = is_link.then(|| unread_link(entry.path(), &root)).flatten() {
                     let link = entry.path().to_string_lossy();
-                    into.unreadable(&link, Code::UnreadableFile.error(format!("cannot read `{link}`: {why}")));
+                    into.findings.push(unread_directory(&link, &why));
                 }
                 files.extend(Some(entry.into_path()).filter(|path| is_manifest(path)));
             }

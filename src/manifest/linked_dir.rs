@@ -3,10 +3,17 @@
 use std::fs;
 use std::path::Path;
 
+use seedbed_model::{Code, Finding, Place};
+
 /// So many entries are searched for a manifest.
 const ENTRIES_MAX: usize = 10_000;
 
-/// The error for a link to a directory with manifests that are not read under their real names either. `root` is the real
+/// The warning about a directory whose manifests are missing from a set.
+pub fn unread_directory(path: &str, why: &str) -> Finding {
+    Code::UnreadDirectory.warning(format!("`{path}` cannot be read: {why}")).at(Place::of_file(path))
+}
+
+/// The reason for a link to a directory with manifests that are not read under their real names either. `root` is the real
 /// directory that is read.
 pub fn unread_link(link: &Path, root: &Path) -> Option<String> {
     let real = fs::canonicalize(link).ok().filter(|real| real.is_dir())?;

@@ -13,7 +13,7 @@ use super::loader::Loader;
 use super::round::{Round, is_open};
 use crate::requests::{set_source_status, source_status};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
-use seedbed_model::{Desired, Generation, Heal, Object};
+use seedbed_model::{Desired, Finding, Generation, Heal, Object};
 use seedbed_service::{ServerCore, last_of_source};
 use seedbed_sync::git::{self, Checkout, GitError, GitRemote};
 use seedbed_sync::{Digest, Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
@@ -40,6 +40,8 @@ pub struct Reader {
     healing: Healing,
     /// The set that this reader has applied last, for repairs while newer ones cannot be applied.
     last_good: Option<Desired>,
+    /// The warning of the last fetch about a `ref` that is both a branch and a tag.
+    ambiguity: Option<Finding>,
 }
 
 impl Reader {
@@ -67,6 +69,7 @@ impl Reader {
             status,
             healing,
             last_good: None,
+            ambiguity: None,
         }
     }
 
@@ -154,11 +157,23 @@ impl Reader {
             let is_requested = *self.requests.borrow_and_update() > self.status.handled;
             let is_needed = is_requested || has_drifted || self.needs_round().await;
             let is_done = match self.fetch().await {
-                Ok(checkout) if checkout.commit == evaluated && !is_needed => {
+                Ok((_, Some(ambiguity))) if self.spec.is_strict() => {
+                    self.set_state(
+                        self.status.clone(),
+                        SourceState::Stalled,
+                        Reason::SourceMissing,
+                        &ambiguity.message,
+                    )
+                    .await;
+                    true
+                }
+                Ok((checkout, ambiguity))
+                    if checkout.commit == evaluated && ambiguity == self.ambiguity && !is_needed =>
+                {
                     self.restore().await;
                     true
                 }
-                Ok(checkout) => match self.evaluate_commit(&checkout).await {
+                Ok((checkout, ambiguity)) => match self.evaluate_commit(&checkout, ambiguity).await {
                     Some(Verdict::Good | Verdict::Bad) => {
                         evaluated = checkout.commit;
                         true
@@ -204,7 +219,7 @@ impl Reader {
         Roots { paths, top: Some(top.to_owned()) }
     }
 
-    async fn fetch(&self) -> Result<Checkout, GitError> {
+    async fn fetch(&self) -> Result<(Checkout, Option<Finding>), GitError> {
         let SourceSpec { git, reference, verify, .. } = &self.spec;
         let user = self.loader.git_user(git);
         let remote = GitRemote { url: git.clone(), reference: reference.clone(), signers: verify.clone(), user };
@@ -213,7 +228,11 @@ impl Reader {
     }
 
     /// Evaluates a commit that was checked out. `None` when there is nothing to evaluate.
-    async fn evaluate_commit(&mut self, checkout: &Checkout) -> Option<Verdict> {
+    async fn evaluate_commit(&mut self, checkout: &Checkout, ambiguity: Option<Finding>) -> Option<Verdict> {
+        if let Some(new) = ambiguity.as_ref().filter(|_| self.ambiguity.is_none()) {
+            tracing::warn!(source = %self.name, "{}", new.message);
+        }
+        self.ambiguity = ambiguity;
         let seen = self.roots(&checkout.dir).scan().await?;
         match seen.outcome {
             ReadOutcome::Whole(tree) => {
@@ -243,7 +262,8 @@ impl Reader {
         let requests = *self.requests.borrow();
         let digest = tree.digest.short().to_owned();
         let begun = *self.server.replica.store().applied().borrow();
-        let (verdict, status, applied) = self.round(top).take(tree, commit, self.status.clone()).await;
+        let (verdict, mut status, applied) = self.round(top).take(tree, commit, self.status.clone()).await;
+        status.findings.extend(self.ambiguity.clone());
         if applied.is_some() && self.spec.heal() == Heal::On {
             self.last_good = applied;
             self.healing.remember(&self.server, &self.name, begun);

@@ -11,7 +11,7 @@ use seedbed_model::{Code, Desired, Finding, Generation, MemberName, Origin, Sync
 use seedbed_service::peers::request_origin;
 use seedbed_service::target::StoreTarget;
 use seedbed_service::{ServerCore, rfc3339};
-use seedbed_sync::round::{ReadySet, Unfit, prepare, set_name};
+use seedbed_sync::round::{ReadySet, RoundRules, Unfit, prepare, set_name};
 use seedbed_sync::target::Target as _;
 use seedbed_sync::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, TargetError, Tree, Verdict};
 
@@ -122,13 +122,16 @@ impl Round<'_> {
         let files = SecretFiles::Below(dirs.into_iter().chain([self.top.to_owned()]).collect());
         let resolver = Resolver { env: &environment, names: SecretNames::Only(&self.spec.env), files, exec };
         let load = |tree| self.loader.load(tree, recipe);
-        let prepared = prepare(tree, self.spec.prune && commit.is_empty(), load, &resolver).await;
+        let rules =
+            RoundRules { prunes: self.spec.prune, is_strict: self.spec.is_strict(), is_commit: !commit.is_empty() };
+        let prepared = prepare(tree, rules, load, &resolver).await;
         let now = self.server.replica.now();
         let ended = |state, reason, message: String, findings| {
             Box::new((Verdict::Bad, with_findings(status.clone().state(state, reason, &message, now), findings)))
         };
         let mut set = prepared.map_err(|unfit| match unfit {
             Unfit::HalfWritten(why) => ended(SourceState::Stalled, Reason::Unsettled, why, Vec::new()),
+            Unfit::Incomplete(why) => ended(SourceState::Stalled, Reason::SourceMissing, why, Vec::new()),
             Unfit::Unread(unread) => Box::new(not_read(&unread, name, status.clone(), now)),
             Unfit::Invalid(errors, found) => {
                 ended(SourceState::Stalled, Reason::Invalid, format!("{name} has {}", plural(errors, "error")), found)

@@ -1,6 +1,7 @@
 //! What every round does, for `seedbed watch` and for sources: it decides whether a set may be applied.
 
 use super::child_protocol::LoadedSet;
+use super::references::reference_notes;
 use super::secret::{Resolver, resolve};
 use super::tree::{Digest, Tree};
 use seedbed_model::{Desired, Finding};
@@ -17,26 +18,41 @@ pub struct ReadySet {
 pub enum Unfit<E> {
     /// A file seems to be half written, and its objects would be pruned.
     HalfWritten(String),
+    /// A directory was not read, and the round needs all of them.
+    Incomplete(String),
     /// The parser did not finish.
     Unread(E),
     /// The set has so many errors.
     Invalid(usize, Vec<Finding>),
 }
 
-/// Parses a tree with `load`, and resolves its secrets. `may_prune_partial` says that the round prunes, and that files may be
-/// caught while they are written, which those of a commit cannot.
+/// What decides whether a round may apply a set of which a part may be missing.
+#[derive(Clone, Copy)]
+pub struct RoundRules {
+    /// Whether it deletes what the set does not declare.
+    pub prunes: bool,
+    /// Whether it needs every directory even without pruning.
+    pub is_strict: bool,
+    /// Whether the files are those of a commit, which cannot be caught while they are written.
+    pub is_commit: bool,
+}
+
+/// Parses a tree with `load`, and resolves its secrets.
 pub async fn prepare<E, F: Future<Output = Result<LoadedSet, E>>>(
     tree: Tree,
-    may_prune_partial: bool,
+    rules: RoundRules,
     load: impl FnOnce(Tree) -> F,
     resolver: &Resolver<'_>,
 ) -> Result<ReadySet, Unfit<E>> {
-    if let Some(why) = tree.half_written().filter(|_| may_prune_partial) {
+    if let Some(why) = tree.incomplete().filter(|_| rules.prunes || rules.is_strict) {
+        return Err(Unfit::Incomplete(why));
+    }
+    if let Some(why) = tree.half_written().filter(|_| rules.prunes && !rules.is_commit) {
         return Err(Unfit::HalfWritten(why));
     }
     let LoadedSet { mut desired, mut findings, mut errors } = load(tree).await.map_err(Unfit::Unread)?;
     if errors == 0 {
-        findings.extend(super::reference_notes(&mut desired));
+        findings.extend(reference_notes(&mut desired));
         let found = resolve(&mut desired, resolver).await;
         errors = found.iter().filter(|finding| finding.is_error()).count();
         findings.extend(found);

@@ -50,6 +50,8 @@ pub struct Root {
     pub bound: PathBuf,
     /// The manifests by their path below the root, which is empty for a root that is a file.
     pub files: BTreeMap<PathBuf, FileStamp>,
+    /// The submodules and linked directories by their path below the root, each with why it is not read.
+    pub unread: BTreeMap<PathBuf, String>,
     /// The `.seedbedignore` files.
     ignore_files: BTreeMap<PathBuf, FileStamp>,
     /// The directories below the root, itself included.
@@ -113,6 +115,7 @@ impl Root {
             way,
             bound,
             files: BTreeMap::new(),
+            unread: BTreeMap::new(),
             ignore_files: BTreeMap::new(),
             dirs: BTreeSet::new(),
             link_dirs: BTreeSet::new(),
@@ -159,7 +162,7 @@ impl Root {
             let (name, path) = (entry.file_name(), entry.path());
             let shown = name.to_string_lossy();
             if shown == UNREAD_MARK && entry.file_type().is_ok_and(|kind| kind.is_file()) {
-                return Err(ScanError::new(dir, io::Error::other(reason_in(&path))));
+                self.unread.insert(below.to_owned(), reason_in(&path));
             }
             if is_temporary(&shown) {
                 continue;
@@ -178,7 +181,7 @@ impl Root {
                 }
                 self.list(&path, &below.join(&name), depth + 1, &ignored)?;
             } else if let Some(why) = kind.is_symlink().then(|| unread_link(&path, &self.way.real)).flatten() {
-                return Err(ScanError::new(&path, io::Error::other(why)));
+                self.unread.insert(below.join(&name), why);
             } else if is_manifest && kind.is_symlink() {
                 self.link(&path, below.join(&name))?;
             } else if is_manifest && kind.is_file() {

@@ -41,6 +41,7 @@ pub fn load_with_progress(roots: Vec<Vec<RawSource>>, recipe: &Recipe, on_progre
 }
 
 fn decoded(root: Vec<RawSource>, findings: &mut Vec<Finding>, on_progress: &dyn Fn(&str)) -> Vec<Source> {
+    findings.extend(root.iter().filter_map(RawSource::unread_directory));
     let text = |RawSource { path, bytes }| {
         on_progress(&path);
         match manifest::decode(&path, bytes) {
@@ -51,7 +52,7 @@ fn decoded(root: Vec<RawSource>, findings: &mut Vec<Finding>, on_progress: &dyn 
             }
         }
     };
-    root.into_iter().filter_map(text).collect()
+    root.into_iter().filter(|file| file.unread_directory().is_none()).filter_map(text).collect()
 }
 
 #[cfg(test)]

@@ -11,9 +11,10 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use sha2::{Digest as _, Sha256};
 
-use super::scan::{Failed, FileStamp, Root, Scan, ScanFailure};
+use super::scan::{Failed, FileStamp, Root, Scan, ScanFailure, UNREAD_MARK};
+use seedbed_manifest::linked_dir::unread_directory;
 use seedbed_manifest::{open_regular, open_regular_below, read_at_most};
-use seedbed_model::is_sha256_hex;
+use seedbed_model::{Finding, is_sha256_hex};
 
 /// Limit for all files of a set together.
 const BYTES_MAX: u64 = 64 << 20;
@@ -49,7 +50,8 @@ pub enum ReadOutcome {
 pub struct Tree {
     /// The digest of the content.
     pub digest: Digest,
-    /// The files of each root, in the order of the roots.
+    /// The files of each root, in the order of the roots. A directory that is not read has a file `.seedbed-unread` with the
+    /// reason, which loads as a warning.
     pub roots: Vec<Vec<RawSource>>,
 }
 
@@ -95,7 +97,21 @@ impl fmt::Debug for Digest {
     }
 }
 
+impl RawSource {
+    /// The warning, if this file stands for a directory that was not read.
+    #[doc(hidden)]
+    pub fn unread_directory(&self) -> Option<Finding> {
+        let dir = self.path.strip_suffix(UNREAD_MARK)?.trim_end_matches('/');
+        Some(unread_directory(dir, &String::from_utf8_lossy(&self.bytes)))
+    }
+}
+
 impl Tree {
+    /// Why this set is incomplete, if a directory was not read.
+    pub(crate) fn incomplete(&self) -> Option<String> {
+        self.roots.iter().flatten().find_map(RawSource::unread_directory).map(|finding| finding.message)
+    }
+
     /// The reason why this set must not prune objects: an empty file is probably being written, and everything that it
     /// declared would be deleted meanwhile.
     pub(crate) fn half_written(&self) -> Option<String> {
@@ -144,8 +160,12 @@ fn try_scan(roots: &[PathBuf], top: Option<&Path>) -> Result<(BTreeSet<PathBuf>,
         return Err(fail(ScanFailure::Moving(format!("git is at work: {} exists", busy.display()))));
     }
     if let Some(empty) = before.roots.iter().position(|root| root.files.is_empty()) {
-        let text =
-            format!("`{}` contains no manifest: a file whose name ends in .yaml or .yml", roots[empty].display());
+        let text = match unread_marks(&roots[empty], &before.roots[empty]).find_map(|mark| mark.unread_directory()) {
+            Some(unread) => unread.message,
+            None => {
+                format!("`{}` contains no manifest: a file whose name ends in .yaml or .yml", roots[empty].display())
+            }
+        };
         return Err(fail(ScanFailure::Nothing(text)));
     }
     let tree = read(roots, &before).map_err(fail)?;
@@ -175,10 +195,21 @@ fn read(roots: &[PathBuf], scan: &Scan) -> Result<Tree, ScanFailure> {
             }
             sources.push(RawSource { path: shown.to_string_lossy().into_owned(), bytes: content });
         }
+        for below in root.unread.keys() {
+            hash.update([&[1], below.as_os_str().as_encoded_bytes(), &[0]].concat());
+        }
+        sources.extend(unread_marks(path, root));
         tree.roots.push(sources);
     }
     tree.digest = Digest::finish(hash);
     Ok(tree)
+}
+
+fn unread_marks(path: &Path, root: &Root) -> impl Iterator<Item = RawSource> {
+    root.unread.iter().map(|(below, why)| RawSource {
+        path: path.join(below).join(UNREAD_MARK).to_string_lossy().into_owned(),
+        bytes: why.clone().into_bytes(),
+    })
 }
 
 // The file may have grown since its size was read.

@@ -33,6 +33,8 @@ pub struct Reading {
 /// Seedbed.
 const FOR_FILES_ALONE: [Code; 2] = [Code::UndeclaredReference, Code::TwoProducts];
 
+const ADVISORIES: [Code; 3] = [Code::IgnoredKey, Code::AmbiguousInput, Code::UnreadDirectory];
+
 impl Input {
     /// Reads and validates, even if there is nothing to read.
     ///
@@ -48,7 +50,8 @@ impl Input {
             has_unreadable |= read.has_unreadable;
             all.push(read.sources);
         }
-        let variables = layers.variables()?;
+        let (variables, warnings) = layers.variables()?;
+        findings.extend(warnings);
         let options = Options { now: Some(Timestamp(jiff::Timestamp::now().as_millisecond())), ..*options };
         let mut loaded = manifest::load_layers(&Layers { layers: &all, variables: variables.as_ref() }, &options);
         loaded.findings.splice(0..0, findings);
@@ -96,6 +99,32 @@ impl Input {
                 .push("`plan` and `apply` refuse it for a Seedbed cluster, and so does --dialect seedbed".to_owned());
         }
         self
+    }
+
+    /// Turns the advisories into notes: the warnings that release a5b9871b did not have, and so passed `--strict` with.
+    pub fn demote_advisories(&mut self) {
+        let is_of_profile =
+            |finding: &Finding| finding.place.as_ref().is_some_and(|at| at.pointer.starts_with("/profiles/"));
+        for finding in self.loaded.findings.iter_mut().filter(|finding| finding.severity == Severity::Warning) {
+            if Code::is_any(&finding.code, &ADVISORIES)
+                || finding.code == Code::UnsupportedInInstance && is_of_profile(finding)
+            {
+                finding.severity = Severity::Note;
+            }
+        }
+    }
+
+    /// Refuses to prune with a set of which a directory was not read.
+    ///
+    /// # Errors
+    /// That directory.
+    pub fn check_prunable(&self) -> Result<(), Failure> {
+        let Some(unread) = self.loaded.findings.iter().find(|it| it.code == Code::UnreadDirectory) else {
+            return Ok(());
+        };
+        Err(Failure::new(Exit::Failed, "--prune could delete the objects of a directory that was not read")
+            .detail(unread.message.clone())
+            .untouched("Nothing was sent to the cluster."))
     }
 
     /// Whether the paths hold no manifest at all.

@@ -1,13 +1,14 @@
 //! `--overlay`, `--var` and `--vars`: overlays for manifests, and values for `${NAME}` in them.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use super::dotenv;
 use super::exit::Exit;
 use super::failure::Failure;
+use super::{dotenv, vars_file};
 use seedbed_manifest::{self as manifest, Variables};
+use seedbed_model::Finding;
 
 /// The limit for a file of variables.
 const VARS_BYTES_MAX: u64 = 16 << 20;
@@ -24,6 +25,9 @@ pub struct LayerArgs {
     /// A file with a variable on each line, as NAME=VALUE; --var has priority
     #[arg(long, value_name = "FILE")]
     pub vars: Vec<PathBuf>,
+    /// A file of variables in the dotenv format, with quotes and comments; it has priority over --vars
+    #[arg(long, value_name = "FILE")]
+    pub env_file: Vec<PathBuf>,
 }
 
 /// `NAME=VALUE`.
@@ -38,29 +42,35 @@ pub fn variable(text: &str) -> Result<(String, String), String> {
 }
 
 impl LayerArgs {
-    /// The variables; `None` when there are none, so that `${` is text.
+    /// The variables, and the warnings about their files. `None` when there are none, so that `${` is text.
     ///
     /// # Errors
     /// When a file cannot be read, or a line of it is no variable.
-    pub fn variables(&self) -> Result<Option<Variables>, Failure> {
-        let mut all = Variables::new();
+    pub fn variables(&self) -> Result<(Option<Variables>, Vec<Finding>), Failure> {
+        let (mut all, mut warnings) = (Variables::new(), Vec::new());
+        let invalid = |file: &Path, (line, why)| Failure::usage(format!("{}, line {line}: {why}", file.display()));
         for file in &self.vars {
-            let name = file.display().to_string();
-            let read = std::fs::File::open(file).and_then(|file| manifest::read_at_most(file, VARS_BYTES_MAX));
-            let bytes = read.map_err(|cause| {
-                Failure::because(format!("read the variables in {name}"), &cause).exiting(Exit::NoInput)
-            })?;
-            let too_large = || Failure::usage(format!("{name} is larger than {} MiB", VARS_BYTES_MAX >> 20));
-            let bytes = bytes.ok_or_else(too_large)?;
-            let text =
-                manifest::decode(&name, bytes).map_err(|it| Failure::usage(format!("{name}: {}", it.message)))?;
-            all.extend(
-                dotenv::read(&text).map_err(|(line, why)| Failure::usage(format!("{name}, line {line}: {why}")))?,
-            );
+            let (read, found) =
+                vars_file::read(&file.to_string_lossy(), &text_of(file)?).map_err(|it| invalid(file, it))?;
+            all.extend(read);
+            warnings.extend(found);
+        }
+        for file in &self.env_file {
+            all.extend(dotenv::read(&text_of(file)?).map_err(|it| invalid(file, it))?);
         }
         all.extend(self.variables.iter().cloned());
-        Ok(Some(all).filter(|_| !self.variables.is_empty() || !self.vars.is_empty()))
+        let has_none = self.variables.is_empty() && self.vars.is_empty() && self.env_file.is_empty();
+        Ok(((!has_none).then_some(all), warnings))
     }
+}
+
+fn text_of(file: &Path) -> Result<String, Failure> {
+    let name = file.display().to_string();
+    let read = std::fs::File::open(file).and_then(|file| manifest::read_at_most(file, VARS_BYTES_MAX));
+    let bytes =
+        read.map_err(|cause| Failure::because(format!("read the variables in {name}"), &cause).exiting(Exit::NoInput))?;
+    let bytes = bytes.ok_or_else(|| Failure::usage(format!("{name} is larger than {} MiB", VARS_BYTES_MAX >> 20)))?;
+    manifest::decode(&name, bytes).map_err(|it| Failure::usage(format!("{name}: {}", it.message)))
 }
 
 #[cfg(test)]
@@ -73,12 +83,13 @@ mod tests {
         std::fs::write(file.path(), "# ours\nPOOL=data\n\nURL=a=b\n").expect("a file");
         let args = LayerArgs {
             overlays: Vec::new(),
+            env_file: Vec::new(),
             variables: vec![("POOL".to_owned(), "fast".to_owned())],
             vars: vec![file.path().to_owned()],
         };
         let wanted = [("POOL", "fast"), ("URL", "a=b")].map(|(name, value)| (name.to_owned(), value.to_owned()));
-        assert_eq!(args.variables().expect("variables"), Some(wanted.into()));
-        assert_eq!(LayerArgs::default().variables().expect("none"), None);
+        assert_eq!(args.variables().expect("variables").0, Some(wanted.into()));
+        assert_eq!(LayerArgs::default().variables().expect("none").0, None);
         std::fs::write(file.path(), "sekret\n").expect("a file");
         let failure = args.variables().expect_err("a line without a name");
         assert!(!failure.message.contains("sekret"), "{}", failure.message);

@@ -8,3 +8,4 @@ pub mod layers;
 pub mod options;
 pub mod process;
 pub mod screen;
+mod vars_file;

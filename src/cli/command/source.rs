@@ -18,7 +18,7 @@ use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::profile::is_heritable;
-use seedbed_kinds::source::{Reason, SourceKind, SourceSpec, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, STRICT_SYNC, SourceKind, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{ClusterState, Key, Object};
 use seedbed_plan::users;
 use seedbed_terminal::exit::Exit;
@@ -57,8 +57,11 @@ enum SourceVerb {
     Set {
         /// The name of the source
         name: String,
+        /// Follow this branch or tag, as in main or refs/tags/v1; '' for the repository's default
+        #[arg(long = "ref", value_name = "NAME")]
+        reference: Option<String>,
         #[command(flatten)]
-        limits: Limits,
+        limits: Box<Limits>,
         #[command(flatten)]
         grants: Grants,
         #[command(flatten)]
@@ -178,6 +181,9 @@ struct Limits {
     /// Apply only at these times, in UTC, as in 'sat,sun 02:00-04:00'; may be given several times; '' for always
     #[arg(long = "window", value_name = "WINDOW")]
     windows: Vec<String>,
+    /// Stall instead of warning when a submodule or a linked directory is unread, or --ref names both a branch and a tag
+    #[arg(long, value_name = "WHETHER", num_args = 0..=1, default_missing_value = "on", value_parser = ["on", "off"])]
+    strict: Option<String>,
 }
 
 impl Limits {
@@ -193,6 +199,17 @@ impl Limits {
     }
 }
 
+/// The fields of a source that `add` and `set` share.
+fn settings(limits: &Limits, grants: &Grants, access: &RepositoryAccess) -> Result<Map<String, Value>, Failure> {
+    let mut fields = limits.fields();
+    fields.extend(grants.fields());
+    fields.extend(access.field()?);
+    if let Some(word) = &limits.strict {
+        fields.entry("config").or_insert(Value::Null)[STRICT_SYNC] = json!(if word == "on" { "true" } else { "" });
+    }
+    Ok(fields)
+}
+
 /// Runs it.
 ///
 /// # Errors
@@ -206,10 +223,9 @@ pub async fn run(args: &SourceArgs, session: &Session) -> Result<Exit, Failure> 
             session.change(Method::DELETE, &path(name), &Value::Null, None).await?;
             session.screen.say(&format!("Source {name} removed; its objects stay, without an owner"));
         }
-        SourceVerb::Set { name, limits, grants, access } => {
-            let mut fields = limits.fields();
-            fields.extend(grants.fields());
-            fields.extend(access.field()?);
+        SourceVerb::Set { name, reference, limits, grants, access } => {
+            let mut fields = settings(limits, grants, access)?;
+            fields.extend(reference.as_ref().map(|reference| ("ref".to_owned(), json!(reference))));
             if fields.is_empty() {
                 return Err(Failure::usage("nothing to change: see seedbed source set --help"));
             }
@@ -248,14 +264,11 @@ async fn is_suspended(name: &str, session: &Session) -> Result<bool, Failure> {
 }
 
 async fn add(args: &AddArgs, session: &Session) -> Result<(), Failure> {
-    let mut spec = Map::new();
+    let mut spec = settings(&args.limits, &args.grants, &args.access)?;
     let mut set = |field: &str, value: Value| drop(spec.insert(field.to_owned(), value));
     set("name", json!(args.name));
     set("interval", json!(args.interval));
     set("merge", json!(args.merge));
-    args.limits.fields().into_iter().for_each(|(field, value)| set(&field, value));
-    args.grants.fields().into_iter().for_each(|(field, value)| set(&field, value));
-    args.access.field()?.into_iter().for_each(|(field, value)| set(&field, value));
     set("layers", json!(args.layers));
     if !args.variables.is_empty() {
         let variables: Map<String, Value> =

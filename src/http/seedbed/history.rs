@@ -10,7 +10,7 @@ use crate::server::query::RequestQuery;
 use crate::server::response::{ApiResponse, ApiResult};
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::ApplyRecord;
-use seedbed_model::{ReadSet, Revision};
+use seedbed_model::{Key, ReadSet, Revision};
 use seedbed_plan::changes_of_apply;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
@@ -43,7 +43,7 @@ pub async fn show(
     };
     let applied: ApplyRecord = records::typed(record)?;
     let before = before(&server.replica, record)?;
-    let keys = before.objects.iter().map(|was| was.key.clone()).collect();
+    let keys = before.objects.iter().map(|was| was.key.clone()).chain([Key::server()]).collect();
     let extent = ReadSet { keys, ..ReadSet::default() };
     let state = server.replica.store().part(&|_| extent.clone()).map_err(store_failed)?;
     let later = past(&server.replica, &records, revision)?;

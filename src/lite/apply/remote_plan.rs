@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::invocation::{How, Invocation};
-use super::{resolved, saved};
+use super::saved;
 use crate::session::Session;
 use crate::status_view::{DisplayTime, rfc3339};
 use seedbed_api::PlanRequest;

@@ -106,6 +106,9 @@ impl ApplyArgs {
             (None, Some(revision)) => Invocation::back_to(Revision(revision)),
             (None, None) => {
                 let input = session.read_manifests(&self.paths, &self.layers)?;
+                if self.how.prune {
+                    input.check_prunable()?;
+                }
                 Invocation::new(input.loaded.desired, input.sources, &self.paths, &self.how)
                     .of(&self.part)
                     .resolved(session)

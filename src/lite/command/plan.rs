@@ -50,6 +50,9 @@ struct Keep {
 /// Findings in the manifest, or an error of the daemon.
 pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
     let input = session.read_manifests(&args.paths, &args.layers)?;
+    if args.how.prune {
+        input.check_prunable()?;
+    }
     if args.keep.save.is_some() {
         session.needs_seedbed("--save", "save the plan in a file: --out FILE")?;
     }

@@ -4,6 +4,8 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::PathBuf;
 
+use seedbed_model::{Code, Finding};
+
 /// The hash function of a repository. Git fetches only between repositories with the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ObjectFormat {
@@ -36,6 +38,18 @@ pub fn resolve(reference: &str, listed: &str) -> (String, ObjectFormat) {
     // The hash of a commit is not listed.
     let format = ObjectFormat::of(lines().next().map_or(reference, |(hash, _)| hash));
     (if is_branch { branch } else { reference.to_owned() }, format)
+}
+
+/// The warning about a `reference` that is both a branch and a tag.
+pub fn ambiguity(reference: &str, listed: &str) -> Option<Finding> {
+    let (branch, tag) = (format!("refs/heads/{reference}"), format!("refs/tags/{reference}"));
+    let has_tag = listed.lines().filter_map(|line| line.split_once('\t')).any(|(_, name)| name == tag);
+    (has_tag && resolve(reference, listed).0 == branch).then(|| {
+        Code::AmbiguousInput.warning(format!(
+            "`{reference}` is both a branch and a tag: it means the branch, and meant the tag in release a5b9871b; \
+             write --ref {branch} for the branch, or --ref {tag} for the tag"
+        ))
+    })
 }
 
 /// One entry of a commit.

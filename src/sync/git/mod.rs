@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 use super::program::{ProgramError, RunAs};
 pub use access::GitAccess;
 use repository::{FETCH_BYTES_MAX, Repository};
+use seedbed_model::Finding;
 
 /// A branch or tag of a repository.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -117,15 +118,22 @@ impl GitError {
 /// # Errors
 /// See [`GitError`]. The last commit that was fetched stays checked out.
 pub async fn fetch(remote: &GitRemote, home: &Path) -> Result<Checkout, GitError> {
-    fetch_with(remote, GitAccess::default(), home).await
+    fetch_with(remote, GitAccess::default(), home).await.map(|(checkout, _)| checkout)
 }
 
-/// The same with credentials or a proxy.
-pub async fn fetch_with(remote: &GitRemote, access: GitAccess, home: &Path) -> Result<Checkout, GitError> {
+/// [`fetch`] with credentials or a proxy. Also returns the warning about a reference that is both a branch and a tag.
+pub async fn fetch_with(
+    remote: &GitRemote,
+    access: GitAccess,
+    home: &Path,
+) -> Result<(Checkout, Option<Finding>), GitError> {
     let user = remote.user;
     let env = disk(home, move |home| prepare(home, user).and_then(|()| access.environment(home))).await?;
     let repository = Repository::of(home, user).reaching_with(env);
-    let fetched = fetch_newest(&repository, remote, home).await;
+    let (fetched, ambiguity) = match repository.fetch(remote).await {
+        Ok((commit, ambiguity)) => (check_out(&repository, commit, remote, home).await, ambiguity),
+        Err(error) => (Err(error), None),
+    };
     match &fetched {
         Ok((_, None)) => {}
         Ok((_, Some(bytes))) => repository.shrink(*bytes).await?,
@@ -133,16 +141,16 @@ pub async fn fetch_with(remote: &GitRemote, access: GitAccess, home: &Path) -> R
         // fetch.
         Err(_) => repository.shrink(FETCH_BYTES_MAX / 2).await?,
     }
-    fetched.map(|(checkout, _)| checkout)
+    fetched.map(|(checkout, _)| (checkout, ambiguity))
 }
 
-/// The newest commit, and its size in bytes if it was not checked out before.
-async fn fetch_newest(
+/// Verifies a commit and checks it out. Also returns its size in bytes if it was not checked out before.
+async fn check_out(
     repository: &Repository,
+    commit: String,
     remote: &GitRemote,
     home: &Path,
 ) -> Result<(Checkout, Option<u64>), GitError> {
-    let commit = repository.fetch(remote).await?;
     if !remote.signers.is_empty() {
         repository.verify(&commit, &remote.signers).await?;
     }

@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::super::program::{OUTPUT_BYTES_MAX, Program, ProgramError, RunAs};
-use super::listing::{ObjectFormat, TreeEntry, entries, resolve};
+use super::listing::{ObjectFormat, TreeEntry, ambiguity, entries, resolve};
 use super::{GitError, GitRemote};
+use seedbed_model::Finding;
 
 /// A commit that takes longer to fetch is too large, or its server does not answer.
 const FETCH_LIMIT: Duration = Duration::from_secs(120);
@@ -64,13 +65,14 @@ impl Repository {
         made.map(drop).map_err(|cause| GitError::Fetch { what: "anything".to_owned(), cause })
     }
 
-    /// Fetches the newest commit, without its history, and returns its hash.
-    pub async fn fetch(&self, remote: &GitRemote) -> Result<String, GitError> {
+    /// Fetches the newest commit, without its history, and returns its hash and the warning about an ambiguous reference.
+    pub async fn fetch(&self, remote: &GitRemote) -> Result<(String, Option<Finding>), GitError> {
         let reference = if remote.reference.is_empty() { "HEAD" } else { &remote.reference };
         let what = format!("{reference} of {}", remote.url);
         let failed = |cause| GitError::Fetch { what: what.clone(), cause };
         let listed = self.remote_git(&["ls-remote", "--", &remote.url, reference]).run().await.map_err(failed)?;
-        let (name, format) = resolve(reference, &String::from_utf8_lossy(&listed));
+        let listed = String::from_utf8_lossy(&listed);
+        let (name, format) = resolve(reference, &listed);
         self.create(format).await?;
         let target = format!("+{name}:{HEAD}");
         let args = [
@@ -95,7 +97,7 @@ impl Repository {
         // An annotated tag is an object of its own; `^{commit}` names the commit behind it.
         let peeled = format!("{HEAD}^{{commit}}");
         let name = self.git(&["rev-parse", "--verify", &peeled], LOCAL_LIMIT).run().await.map_err(failed)?;
-        Ok(String::from_utf8_lossy(&name).trim().to_owned())
+        Ok((String::from_utf8_lossy(&name).trim().to_owned(), ambiguity(reference, &listed)))
     }
 
     /// Returns once the repository has grown by more than [`FETCH_BYTES_MAX`].

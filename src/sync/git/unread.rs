@@ -1,6 +1,6 @@
 //! Marks the directories of a checkout whose files are not in it: submodules and links to directories.
 //!
-//! They would look empty, and what they declare would be pruned. The scan refuses a marked directory, so only those
+//! They would look empty, and what they declare would be pruned. The scan reports a marked directory, so only those
 //! matter that a source reads and does not ignore.
 
 use std::ffi::OsStr;

@@ -22,7 +22,7 @@ jobs:
     - run: ci/install-seedbed "$RUNNER_TEMP/bin" && echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
     - run: >-
         seedbed validate --strict base --overlay sites/production
-        --report github --report sarif=seedbed.sarif --summary "$GITHUB_STEP_SUMMARY"
+        --report github --report sarif=seedbed.sarif --no-sarif-allowed --summary "$GITHUB_STEP_SUMMARY"
     - run: seedbed validate --strict base --overlay sites/staging --report github
     # Optional: a private repository needs GitHub Code Security for this step.
     - uses: github/codeql-action/upload-sarif@v4

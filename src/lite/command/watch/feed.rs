@@ -7,11 +7,16 @@ use tempfile::TempDir;
 use tokio::task::JoinHandle;
 
 use super::WatchArgs;
-use seedbed_sync::git::{self, GitRemote};
+use seedbed_model::Finding;
+use seedbed_sync::git::{self, GitAccess, GitRemote};
 use seedbed_sync::{Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::plural;
+use seedbed_terminal::screen::Screen;
+
+/// A commit, its manifests, and the warning about a reference that is both a branch and a tag.
+type FetchedSet = (String, Tree, Option<Finding>);
 
 pub enum SetFeed {
     Files(Box<Follower>),
@@ -24,7 +29,9 @@ pub struct RepositoryFeed {
     home: TempDir,
     interval: Duration,
     /// The next fetch. It is a task, so that a cancelled wait does not begin it again.
-    fetch: Option<JoinHandle<Result<(String, Tree), String>>>,
+    fetch: Option<JoinHandle<Result<FetchedSet, String>>>,
+    is_strict: bool,
+    screen: Screen,
     /// The pause before the next fetch.
     pause: Duration,
     /// The newest commit.
@@ -34,7 +41,7 @@ pub struct RepositoryFeed {
 }
 
 impl SetFeed {
-    pub fn new(args: &WatchArgs) -> Result<Self, Failure> {
+    pub fn new(args: &WatchArgs, screen: Screen) -> Result<Self, Failure> {
         let paths: Vec<PathBuf> = args.paths.iter().chain(&args.layers.overlays).map(PathBuf::from).collect();
         let Some(url) = args.git.clone() else {
             let timing = WatchTiming { poll: args.interval(), ..WatchTiming::default() };
@@ -52,8 +59,18 @@ impl SetFeed {
         let home =
             tempfile::tempdir().map_err(|cause| Failure::because("make a directory for the repository", &cause))?;
         let (interval, pause) = (args.interval(), Duration::ZERO);
-        let feed =
-            RepositoryFeed { remote, paths, home, interval, fetch: None, pause, commit: String::new(), settled: None };
+        let feed = RepositoryFeed {
+            remote,
+            paths,
+            home,
+            interval,
+            fetch: None,
+            is_strict: args.strict,
+            screen,
+            pause,
+            commit: String::new(),
+            settled: None,
+        };
         Ok(Self::Repository(Box::new(feed)))
     }
 
@@ -114,8 +131,13 @@ impl RepositoryFeed {
             });
             let fetched = fetch.await.unwrap_or_else(|cause| Err(cause.to_string()));
             self.fetch = None;
+            let fetched = fetched.and_then(|fetched| match fetched {
+                (.., Some(ambiguity)) if self.is_strict => Err(ambiguity.message),
+                usable => Ok(usable),
+            });
             match fetched {
-                Ok((commit, tree)) if self.settled.as_ref() != Some(&commit) => {
+                Ok((commit, tree, ambiguity)) if self.settled.as_ref() != Some(&commit) => {
+                    ambiguity.into_iter().for_each(|warning| self.screen.say(&warning.to_string()));
                     self.commit = commit;
                     return FollowerEvent::Load(tree);
                 }
@@ -129,21 +151,17 @@ impl RepositoryFeed {
     }
 }
 
-async fn newest(
-    pause: Duration,
-    remote: GitRemote,
-    home: PathBuf,
-    paths: Vec<PathBuf>,
-) -> Result<(String, Tree), String> {
+async fn newest(pause: Duration, remote: GitRemote, home: PathBuf, paths: Vec<PathBuf>) -> Result<FetchedSet, String> {
     tokio::time::sleep(pause).await;
-    let checkout = git::fetch(&remote, &home).await.map_err(|error| error.to_string())?;
+    let (checkout, ambiguity) =
+        git::fetch_with(&remote, GitAccess::default(), &home).await.map_err(|error| error.to_string())?;
     let roots =
         Roots { paths: paths.iter().map(|path| checkout.dir.join(path)).collect(), top: Some(checkout.dir.clone()) };
     let inside = |text: &str| text.replace(&format!("{}/", checkout.dir.display()), "");
     match roots.scan().await.map(|read| read.outcome) {
         Some(ReadOutcome::Whole(mut tree)) => {
             tree.roots.iter_mut().flatten().for_each(|file| file.path = inside(&file.path));
-            Ok((checkout.commit, tree))
+            Ok((checkout.commit, tree, ambiguity))
         }
         Some(ReadOutcome::Moving(why) | ReadOutcome::Nothing(why)) => Err(inside(&why)),
         None => Err(format!("commit {} could not be read", checkout.commit)),

@@ -37,6 +37,9 @@ pub struct WatchArgs {
     how: How,
     #[command(flatten)]
     layers: LayerArgs,
+    /// Apply nothing while a submodule or a linked directory is unread, or --ref names both a branch and a tag
+    #[arg(long)]
+    strict: bool,
     /// Apply once and end; the exit code is that of an apply
     #[arg(long)]
     once: bool,
@@ -78,7 +81,7 @@ impl WatchArgs {
 /// # Errors
 /// When standard output cannot be written. Errors of a set or of the daemon are reported, and the apply is tried again.
 pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
-    let (mut feed, mut watch) = (SetFeed::new(args)?, Watcher::new(args, session));
+    let (mut feed, mut watch) = (SetFeed::new(args, session.screen)?, Watcher::new(args, session));
     let _listener = match args.listen {
         Some(address) => Some(health::serve(address, &watch.health).await?),
         None => None,

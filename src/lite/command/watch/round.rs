@@ -17,7 +17,7 @@ use seedbed_model::{Finding, Severity, SyncPolicy};
 use seedbed_plan::Plan;
 use seedbed_remote::ServerChange;
 use seedbed_sync::child_protocol::LoadedSet;
-use seedbed_sync::round::{Unfit, prepare, set_name};
+use seedbed_sync::round::{RoundRules, Unfit, prepare, set_name};
 use seedbed_sync::{FollowerEvent, RawSource, Recipe, TargetError, Tree, Verdict, load};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -120,7 +120,7 @@ impl<'a> Watcher<'a> {
         match event {
             FollowerEvent::Load(tree) => self.load(&tree, commit).await,
             FollowerEvent::Nothing(why) => {
-                self.line(&format!("nothing to load: {why}; the last applied set stays in force"));
+                self.report_no_set(&why);
                 Ok(RoundOutcome::NoSet(Exit::NoInput))
             }
             FollowerEvent::Moving(why) => {
@@ -134,16 +134,27 @@ impl<'a> Watcher<'a> {
         }
     }
 
+    fn report_no_set(&self, why: &str) {
+        self.line(&format!("nothing to load: {why}; the last applied set stays in force"));
+    }
+
     async fn load(&mut self, tree: &Tree, commit: &str) -> Result<RoundOutcome, Failure> {
         let (screen, session) = (self.session.screen, self.session);
-        let recipe = Recipe { overlays: self.args.layers.overlays.len(), variables: self.args.layers.variables()? };
+        let (variables, warnings) = self.args.layers.variables()?;
+        self.show_findings(tree, &warnings);
+        let recipe = Recipe { overlays: self.args.layers.overlays.len(), variables };
+        let rules =
+            RoundRules { prunes: self.args.how.prune, is_strict: self.args.strict, is_commit: !commit.is_empty() };
         let parse = async |tree| {
             let Loaded { desired, findings, .. } = load_for(session, tree, &recipe);
             Ok::<_, Infallible>(LoadedSet { desired, errors: count(&findings, Severity::Error), findings })
         };
-        let set = match prepare(tree.clone(), self.args.how.prune && commit.is_empty(), parse, &apply::resolver()).await
-        {
+        let set = match prepare(tree.clone(), rules, parse, &apply::resolver()).await {
             Ok(set) => set,
+            Err(Unfit::Incomplete(why)) => {
+                self.report_no_set(&why);
+                return Ok(RoundOutcome::Round(Verdict::Bad, Exit::NoInput));
+            }
             Err(Unfit::HalfWritten(why)) => {
                 screen.fail(&Failure::new(Exit::Failed, why).untouched("The last applied set stays in force."));
                 return Ok(RoundOutcome::Round(Verdict::Bad, Exit::Failed));
@@ -293,6 +304,7 @@ fn texts(tree: &Tree) -> Vec<Source> {
 
 fn decoded<'a>(files: impl Iterator<Item = &'a RawSource>) -> Vec<Source> {
     files
+        .filter(|file| file.unread_directory().is_none())
         .filter_map(|file| Some(Source::new(&file.path, manifest::decode(&file.path, file.bytes.clone()).ok()?)))
         .collect()
 }
