@@ -53,6 +53,16 @@ pub fn with(addresses: &[&str], test: impl FnOnce(&mut Lab)) {
     }
 }
 
+/// One daemon on a simulated host, with the pool `data` and a root disk in the default profile.
+pub fn with_simulated(test: impl FnOnce(&Lab)) {
+    with(&["10.93.0.1"], |lab| {
+        lab.start_imagined();
+        let profile = "profiles: [{name: default, devices: {root: {type: disk, path: /, pool: data}}}]";
+        lab.sh(0, &format!("seedbed storage create data dir; echo '{profile}' | seedbed apply -"), &[]);
+        test(lab);
+    });
+}
+
 /// Three machines at 10.93.0.1 to .3, which is where `examples/three-members.yaml` puts them.
 pub fn with_three(test: impl FnOnce(&mut Lab)) {
     with(&["10.93.0.1", "10.93.0.2", "10.93.0.3"], test);
@@ -124,6 +134,23 @@ impl Lab {
         let path = self.dir.path().join(name);
         fs::write(&path, text).expect("write a file of the laboratory");
         path.to_string_lossy().into_owned()
+    }
+
+    /// Runs a script on the first machine, which must exit with `code` and print all `parts`. Returns both outputs.
+    #[track_caller]
+    pub fn sh(&self, code: i32, script: &str, parts: &[&str]) -> String {
+        let out = self.nodes[0].type_in(self.dir.path(), &format!("set -e; exec 2>&1\n{script}"));
+        let text = String::from_utf8_lossy(&out.stdout).into_owned();
+        assert_eq!(out.status.code(), Some(code), "{script}\n{text}");
+        for part in parts {
+            assert!(text.contains(part), "{script}\n`{part}` is not in:\n{text}");
+        }
+        text
+    }
+
+    /// Runs a script on the first machine until it succeeds.
+    pub fn until(&self, script: &str) {
+        wait_for(script, Duration::from_secs(90), || self.nodes[0].type_in(self.dir.path(), script).status.success());
     }
 
     /// Forms a cluster of all machines from one manifest with `cluster.members`, which it returns.

@@ -33,6 +33,11 @@ fn scripts_for_a5b9871b_keep_working() {
 }
 
 #[test]
+fn scripts_for_47866fb4_keep_working() {
+    assert_interface_of("47866fb4");
+}
+
+#[test]
 fn released_migrations_golden_files_and_fixtures_are_unchanged() {
     assert_succeeds(Command::new("sha256sum").args([
         "--check",

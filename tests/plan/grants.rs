@@ -35,7 +35,12 @@ fn is_taken_from_people(world: &mut World, text: &str) -> bool {
     world.plan_as(&sync_policy, &manifest(text), Mode::Declarative).is_ok()
 }
 
-const MIGHTY: [(&str, &str); 12] = [
+const MIGHTY: [(&str, &str); 14] = [
+    ("config: {core.metrics_authentication: false}", "SB195 /config/core.metrics_authentication"),
+    (
+        "networks: [{name: lan, type: physical, members: {'*': {parent: eth1}}}]\nprofiles: [{name: p, devices: {d: {type: nic, network: lan}}}]",
+        "SB195 /profiles/0/devices/d",
+    ),
     ("profiles: [{name: p, devices: {d: {type: disk, source: /etc, path: /h}}}]", "SB195 /profiles/0/devices/d"),
     (
         "profiles: [{name: p, devices: {d: {type: proxy, bind: instance, listen: 'tcp:127.0.0.1:1', connect: 'unix:/s'}}}]",

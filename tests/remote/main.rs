@@ -15,4 +15,5 @@ mod migration;
 mod ovn;
 mod ownership;
 mod pitfalls;
+mod releases;
 mod server;

@@ -9,18 +9,18 @@ use serde_json::{Value, json};
 
 use crate::lab::{Lab, Node, wait_for, with};
 
-const RELEASES: [&str; 2] = [FORMAT_0, "a5b9871b"];
+const RELEASES: [&str; 3] = [FORMAT_0, "a5b9871b", "47866fb4"];
 /// The release without instances, volumes and backups.
 const FORMAT_0: &str = "bc97785";
 const SECRET_VARIABLE: &str = "environment.DB_PASSWORD";
 const TIMEOUT: Duration = Duration::from_secs(90);
 
-fn fixture(release: &str, name: &str) -> String {
+pub fn fixture(release: &str, name: &str) -> String {
     format!("{}/tests/fixtures/{release}/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Unpacks an archive of state directories, and returns what was recorded with them.
-fn unpack(lab: &Lab, archive: &str) -> Value {
+pub fn unpack(lab: &Lab, archive: &str) -> Value {
     let dir = lab.dir.path();
     let line = format!("chmod 711 . && tar --numeric-owner --xattrs --xattrs-include='*' -xf {archive}");
     let out = lab.nodes[0].type_in(dir, &line);
@@ -30,12 +30,16 @@ fn unpack(lab: &Lab, archive: &str) -> Value {
 
 /// Starts a daemon at the recorded path and time, so that holds, tokens and saved plans have not expired.
 fn start(node: &mut Node, recorded: &Value) {
+    start_on("linux", node, recorded);
+}
+
+pub fn start_on(host: &str, node: &mut Node, recorded: &Value) {
     let skew = recorded["time"].as_i64().expect("a time") + 60 - jiff::Timestamp::now().as_second();
     let script = format!(
         "mount -t tmpfs none /dev/shm; mount -t tmpfs none /var/lib; mkdir /var/lib/seedbed
         mkdir -p {0}; mount --bind {0} /var/lib/seedbed
         export 'LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1' FAKETIME={skew:+} FAKETIME_DONT_FAKE_MONOTONIC=1
-        exec \"$0\" daemon",
+        exec \"$0\" daemon --host {host}",
         node.state_dir.display()
     );
     node.start_as(&["sh", "-ec", &script], &[]);
@@ -229,14 +233,16 @@ fn three_members_open_after_a_clean_stop() {
             join(lab, recorded, recorded["token"].as_str().expect("a token"));
         },
     );
-    opens_release(
-        "a5b9871b",
-        ("cluster", "clean"),
-        |_| (),
-        |lab, _| {
-            assert_eq!(lab.nodes[2].run_ok(&["file", "pull", "c2/etc/motd", "-"]), "of the image\n");
-        },
-    );
+    for release in &RELEASES[1..] {
+        opens_release(
+            release,
+            ("cluster", "clean"),
+            |_| (),
+            |lab, _| {
+                assert_eq!(lab.nodes[2].run_ok(&["file", "pull", "c2/etc/motd", "-"]), "of the image\n");
+            },
+        );
+    }
 }
 
 #[test]

@@ -1,4 +1,6 @@
-//! Earlier releases: what they stored, and upgrades from their real programs.
+//! What earlier releases have stored and accepted, and upgrades from their programs.
 
+mod dormant;
 mod fixtures;
+mod inputs;
 mod programs;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::book::Page;
 use crate::instances::{FURNITURE, furnish};
 use crate::lab::{Lab, Node, PROGRAM, wait_for, with};
 use crate::maintenance::{upgrade, wait_instances, wait_whole, write_until};
@@ -61,13 +62,24 @@ fn roll_to(lab: &Lab, program: &str, version: &str) {
 #[test]
 #[ignore = "make test-upgrade"]
 fn three_members_with_running_containers_roll_from_a5b9871b_and_back_under_load() {
-    let old = release("a5b9871b");
+    roll_both_ways("a5b9871b", "0.1.0");
+}
+
+#[test]
+#[ignore = "make test-upgrade"]
+fn three_members_with_running_containers_roll_from_47866fb4_and_back_under_load() {
+    roll_both_ways("47866fb4", "0.2.0");
+}
+
+fn roll_both_ways(commit: &str, old_version: &str) {
+    let old = release(commit);
     with(&THREE, |lab| {
         start_all_as(lab, &old);
         let image = furnish(lab);
         let lab: &Lab = lab;
         let (one, names) = (&lab.nodes[0], ["c1", "c2", "c3"]);
         one.run_ok(&["image", "import", &image, "--alias", "busybox"]);
+        one.run_ok(&["config", "set", "cluster.upgrade=manual"]);
         for (name, node) in names.iter().zip(&lab.nodes) {
             one.run_ok(&["launch", "busybox", name, "--target", &node.name]);
             one.run_ok(&["exec", name, "--", "sh", "-c", &format!("echo {name} >/root/mine")]);
@@ -78,7 +90,7 @@ fn three_members_with_running_containers_roll_from_a5b9871b_and_back_under_load(
         let written = std::thread::scope(|scope| {
             let (running, stop) = channel::<()>();
             let writer = scope.spawn(move || write_until(lab, &stop));
-            for (program, version) in [(PROGRAM, env!("CARGO_PKG_VERSION")), (old.as_str(), "0.1.0")] {
+            for (program, version) in [(PROGRAM, env!("CARGO_PKG_VERSION")), (old.as_str(), old_version)] {
                 roll_to(lab, program, version);
                 wait_instances(one, "c1 Running node1, c2 Running node2, c3 Running node3");
                 assert_eq!(pids(), before, "a container was restarted on the way to {version}");
@@ -100,6 +112,72 @@ fn three_members_with_running_containers_roll_from_a5b9871b_and_back_under_load(
             assert!(lost.is_empty(), "{} lacks {lost:?}", node.name);
         }
         one.run_ok(&["audit", "verify"]);
+    });
+}
+
+#[test]
+#[ignore = "make test-upgrade"]
+fn level_2_is_refused_until_the_upgrade_is_final_and_then_keeps_47866fb4_out() {
+    let old = release("47866fb4");
+    with(&THREE, |lab| {
+        start_all_as(lab, &old);
+        furnish(lab);
+        wait_whole(lab);
+        let mut page = Page::section("docs/compatibility.md", "The upgrade");
+        page.run_until(lab, "seedbed cluster upgrade --all");
+        lab.nodes.iter().for_each(|node| install(node, PROGRAM));
+        lab.write("new.yaml", "config: {core.strict_api: true}\nprofiles: [{name: new}]");
+        lab.sh(0, "seedbed cluster upgrade node1", &[]);
+        wait_whole(lab);
+        for command in ["plan new.yaml", "apply new.yaml", "config set core.strict_api=true"] {
+            lab.sh(1, &format!("seedbed {command}"), &["needs level 2", "node2, node3"]);
+        }
+        page.run_until(lab, "seedbed cluster upgrade --finalize");
+        wait_whole(lab);
+        lab.until("seedbed apply new.yaml 2>&1 | grep 'seedbed cluster upgrade --finalize'");
+        assert!(lab.nodes[1].get("/1.0/profiles/new").is_none());
+        page.run_rest(lab);
+        lab.sh(0, "seedbed apply new.yaml --merge", &[]);
+
+        install(&lab.nodes[2], &old);
+        lab.sh(1, "seedbed cluster upgrade node3", &["level 2 is finalized"]);
+        lab.nodes[2].stop();
+        let dump = "python3 -c 'import sqlite3, sys; [print(*sqlite3.connect(f).iterdump()) for f in sys.argv[1:]]' node3/database/*.db";
+        let before = lab.sh(0, dump, &["INSERT"]);
+        lab.nodes[2].start();
+        lab.nodes[2].wait_dead();
+        assert!(lab.nodes[2].log().contains("this cluster has switched to level 2"));
+        assert!(lab.sh(0, dump, &[]) == before, "the old program has changed the databases");
+        install(&lab.nodes[2], PROGRAM);
+        lab.nodes[2].start();
+        wait_whole(lab);
+        assert!(lab.nodes[2].get("/1.0/profiles/new").is_some());
+        lab.sh(0, "seedbed audit verify", &[]);
+    });
+}
+
+#[test]
+#[ignore = "make test-upgrade"]
+fn members_that_ask_for_it_are_blocked_until_the_last_one_leaves_47866fb4() {
+    with(&THREE, |lab| {
+        start_all_as(lab, &release("47866fb4"));
+        let image = furnish(lab);
+        lab.nodes[0].run_ok(&["image", "import", &image, "--alias", "busybox"]);
+        lab.nodes[0].run_ok(&["launch", "busybox", "c1", "--target", "node1"]);
+        for number in 0..3 {
+            wait_whole(lab);
+            let node = &mut lab.nodes[number];
+            node.stop();
+            install(node, PROGRAM);
+            node.start_as(&["env", "SEEDBED_BLOCK_UNTIL_UPGRADED=true"], &[]);
+            if number < 2 {
+                lab.until(&format!("[ $(LXD_DIR=node3 lxc cluster list -f csv | grep -c BLOCKED) = {} ]", number + 1));
+                lab.sh(4, "seedbed list", &["waiting for other nodes to be upgraded", "node3"]);
+                assert_eq!(lab.nodes[2].run_ok(&["exec", "c1", "--", "hostname"]), "c1\n");
+            }
+        }
+        lab.nodes[0].wait_members(3, "Online");
+        wait_instances(&lab.nodes[0], "c1 Running node1");
     });
 }
 
