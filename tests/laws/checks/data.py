@@ -1,0 +1,70 @@
+"""Law 1. Every witness survives unless the plan named its loss, and every snapshot can be restored."""
+
+from functools import partial
+
+from ..violation import Violation
+
+broken = partial(Violation, "data")
+
+
+def kinds(witnesses):
+    return sorted({it.split()[0] for it in witnesses})
+
+
+def is_announced(kind, key, promise):
+    return (kind == "file" and promise.covers(promise.emptied, key)) or (
+        kind == "backup" and promise.mentions(key, "backup")
+    )
+
+
+def survives(before, after, promise, is_calm=True):
+    """While a fault lasts, data may be anywhere, and backups cannot be listed."""
+    for store in before.hosts.stores:
+        key = store.key
+        is_deleted = promise.covers(promise.deleted, key)
+        if is_deleted and key not in promise.kept:
+            continue
+        heir = promise.kept.get(key, promise.follow(key))
+        lost = store.witnesses - after.hosts.witnesses()
+        astray = store.witnesses - lost - after.hosts.witnesses(heir) if is_calm else set()
+        reason = "although the manifests keep it" if is_deleted else "and nothing announced that"
+        for kind in kinds(lost):
+            if not is_announced(kind, key, promise) and (is_calm or kind != "backup"):
+                yield broken(f"{key} has lost a {kind}, {reason}")
+        for kind in kinds(astray):
+            yield broken(f"a {kind} of {key} is not in {heir}")
+
+
+def losses_are_listed(before, after, listing):
+    """The removal of a member names whatever had its only copy there."""
+    for store in before.hosts.stores:
+        name = store.key.rpartition("/")[2].partition("@")[0]
+        lost = set(kinds(store.witnesses - after.hosts.witnesses())) - {"backup"}
+        if lost and name not in listing:
+            yield broken(f"{store.key} is lost with its member, and the removal did not name it")
+
+
+def empty_starts_are_announced(before, after, promise):
+    had_files = {it.key for it in before.hosts.stores}
+    for store in after.hosts.stores:
+        was_lost = store.key in before.stored and store.key not in had_files
+        if was_lost and not store.witnesses and not promise.mentions(store.key, "empty|anew|lost|without its"):
+            yield broken(f"{store.key} was lost and begins empty, and nothing announced that")
+
+
+def restores(key, result, was_warned):
+    if result.code != 0 and not was_warned:
+        yield broken(f"a snapshot of {key} cannot be restored: {result.text.splitlines()[0]}")
+
+
+def restored_files(key, witnesses):
+    files = [it for it in witnesses if it.startswith("file")]
+    if not files:
+        yield broken(f"a restore of {key} has not brought its files back")
+    elif not any(it.endswith("-inner") for it in files):
+        yield broken(f"a restore of {key} has not brought the files of an inner subvolume back")
+
+
+def expiry_is_announced(key, snapshot, output):
+    if not (snapshot.get("expires_at") or "0001").startswith("0001") and "expire" not in output:
+        yield broken(f"a snapshot of {key} that was made by hand expires, and the command did not say so")

@@ -1,0 +1,35 @@
+"""Law 9. Once faults stop, what was admitted converges, and every accepted step can be reverted."""
+
+import re
+from functools import partial
+
+from ..violation import Violation
+
+broken = partial(Violation, "dead-end")
+
+# Refusals of a way back that the manual describes, and that leave the operator a way on.
+DOCUMENTED = re.compile(r"two applies|renamed and moved|is protected|may contain data")
+
+
+def converges(status):
+    for key, said in status.items():
+        if not said["converged"]:
+            reasons = [f"{it['reason']} {it['message']}" for it in said["members"].values() if not it["converged"]]
+            yield broken(f"{key} does not converge: {(reasons or [said['status']])[0]}")
+
+
+def source_recovers(name, status):
+    if status["state"] != "Ready":
+        reasons = [f"{it['code']} {it['message']}" for it in status.get("findings", []) if it["severity"] == "error"]
+        yield broken(f"the source {name} stays {status['state']}: {(reasons or [status['message']])[0]}")
+
+
+def is_possible(what, refusals):
+    for refusal in refusals:
+        if not DOCUMENTED.search(" ".join([refusal["message"], *refusal.get("help", [])])):
+            yield broken(f"{what} is refused: {refusal['code']} {refusal['message']}")
+
+
+def succeeds(command, result):
+    if result.code != 0:
+        yield broken(f"`{command}` fails: {result.text.strip().splitlines()[-1]}")

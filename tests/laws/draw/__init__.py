@@ -1,0 +1,1 @@
+"""Turns a seed into a history. Nothing here talks to a daemon."""

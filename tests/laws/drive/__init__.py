@@ -1,0 +1,1 @@
+"""Plays the steps of a history through the command line."""

@@ -1,0 +1,52 @@
+"""Plays the history on standard input in the lab around this process, and prints the outcome as JSON."""
+
+import json
+import os
+import sys
+import traceback
+
+from . import acts, closing, editing, faults, undoing
+from .world import Derailed, World
+
+STEPS = {
+    step.__name__: step
+    for step in (
+        *(
+            editing.found,
+            editing.edit,
+            editing.move_file,
+            undoing.revert,
+            undoing.rollback,
+            acts.act,
+            acts.create_network,
+        ),
+        *(faults.kill_member, faults.remove_member, faults.evacuate, faults.fill_pool, faults.crash),
+        *(faults.lose_device, faults.linger, faults.mend, closing.restore_snapshots, closing.rebuild_from_export),
+    )
+}
+
+
+def play(history, patience):
+    world = World(history["host"], history["members"], patience)
+    error, found_at = None, {}
+    try:
+        world.lab.must(f"cluster {' '.join(world.members)}")
+        world.baseline = world.look()
+        for number, step in enumerate(history["steps"]):
+            world.lab.transcript.append(f"\n## Step {number}: {json.dumps(step)}")
+            try:
+                undoing.remember(world)
+                STEPS[step["do"]](world, **{name: value for name, value in step.items() if name != "do"})
+            finally:
+                found_at = dict.fromkeys(world.violations, number) | found_at
+    except Derailed:
+        pass
+    except Exception:
+        error = traceback.format_exc()
+    violations = [[it.law, it.message, found_at[signature]] for signature, it in world.violations.items()]
+    return {"violations": violations, "error": error, "script": world.lab.script, "transcript": world.lab.transcript}
+
+
+if __name__ == "__main__":
+    os.chdir(os.environ["LAB"])
+    json.dump(play(json.load(sys.stdin), float(sys.argv[1])), sys.stdout)

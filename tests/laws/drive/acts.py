@@ -1,0 +1,92 @@
+"""Steps by hand, with `seedbed` or `lxc`. Seedbed may refuse them: the laws hold either way."""
+
+import json
+
+from ..checks import converged, data
+from ..observe import api
+from ..site import SOURCES
+from . import ways
+from .commands import command, scope
+from .editing import deliver
+from .judge import judge
+
+
+def act(world, verb, identity, client):
+    key = world.site.body(identity) and world.site.key(identity)
+    if key not in world.latest.stored or not world.is_calm:
+        return
+    owner = world.site.owner(identity)
+    VERBS[verb](world, key, world.latest.stored[key], client)
+    has_drifted = verb in ("restore", "stop", "tamper", "delete")
+    if has_drifted and owner in SOURCES:
+        ways.sync(world, owner)
+    judge(world)
+    if has_drifted and owner not in SOURCES:
+        deliver(world, owner, world.site)
+
+
+def snapshot(world, key, stored, client):
+    name = f"kept-{next(world.numbers)}"
+    result = world.lab.do(command("snapshot", stored, name, client))
+    if result.code == 0 and client == "seedbed":
+        world.report(data.expiry_is_announced(key, api.get(api.below(stored, f"snapshots/{name}")), result.text))
+
+
+def backup(world, _key, stored, _client):
+    request = json.dumps({"name": f"kept-{next(world.numbers)}"})
+    world.lab.do(f"lxc query --wait -X POST -d '{request}' '{api.below(stored, 'backups')}'")
+
+
+def restore(world, key, stored, client):
+    for name in api.names(stored, "snapshots")[-1:]:
+        result = world.lab.do(command("restore", stored, name, client))
+        world.report(data.restores(key, result, key in world.warned))
+        promise = world.promise
+        for allowed in (promise.emptied, promise.rewritten, promise.may_restart, promise.rewired):
+            allowed.add(key)
+
+
+def restart(world, key, stored, client):
+    world.lab.do(command("restart", stored, "--force", client))
+    world.promise.may_restart.add(key)
+
+
+def stop(world, key, stored, client):
+    world.lab.do(command("stop", stored, "--force", client))
+    world.promise.may_stop.add(key)
+
+
+def delete(world, key, stored, client):
+    world.promise.may_stop.add(key)
+    if world.lab.do(command("delete", stored, "--force", client)).code == 0:
+        world.promise.deleted.add(key)
+        world.promise.rewritten.add(key)
+
+
+def annotate(world, key, stored, client):
+    """Sets a key that no manifest declares."""
+    world.lab.do(command("config set", stored, f"user.by-hand={next(world.numbers)}", client))
+    world.promise.fields.add((key, "config.user.by-hand"))
+
+
+def tamper(world, key, stored, client):
+    """Changes keys that manifests may declare."""
+    noun = "profile" if key.startswith("profile/") else "config"
+    world.lab.do(command(f"{noun} set", stored, "limits.memory=192MiB user.deploy_token=plain", client))
+    if world.lab.do(command(f"{noun} unset", stored, "user.deploy_token", client)).code == 0:
+        world.report(converged.is_unset(key, "user.deploy_token", world.look().stored[key]))
+    world.promise.fields |= {(key, "config.limits.memory"), (key, "config.user.deploy_token")}
+
+
+def borrow(world, _key, stored, client):
+    """Launches an undeclared instance that uses a declared profile."""
+    name = f"{stored['name'].partition('-')[0]}-{900 + next(world.numbers)}"
+    world.lab.do(f"{client} launch box {name} -p default -p {stored['name']}{scope(stored)}")
+
+
+def create_network(world, name, subnet):
+    world.lab.do(f"seedbed network create {name} ipv4.address=10.88.{subnet}.1/24 ipv6.address=none")
+    judge(world)
+
+
+VERBS = {it.__name__: it for it in (snapshot, backup, restore, restart, stop, delete, annotate, tamper, borrow)}

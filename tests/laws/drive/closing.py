@@ -1,0 +1,51 @@
+"""The last steps of a history. They check what cannot be checked without changing the cluster."""
+
+from ..checks import data, export, secrets
+from ..observe import api
+from ..observe.plans import Plan
+from .commands import command
+from .faults import mend
+from .judge import outputs
+
+
+def restore_snapshots(world):
+    mend(world)
+    world.report(secrets.stay_hidden(outputs(world, thorough=True)))
+    keep_export(world)
+    for name in world.sources:
+        world.lab.must(f"seedbed source suspend {name} --for 1h")
+    view = world.latest
+    for container in view.hosts.containers:
+        world.lab.do(command("stop", view.stored[container.key], "--force"))
+    for store in view.hosts.stores:
+        if stored := view.stored.get(store.key):
+            for name in api.names(stored, "snapshots"):
+                restore(world, store, stored, name)
+    world.look()
+    world.report(secrets.stay_hidden(outputs(world)))
+
+
+def restore(world, store, stored, name):
+    if store.path:
+        world.lab.must(f"rm -f {store.path}/{{.,inner}}/witness-*")
+    result = world.lab.do(command("restore", stored, name))
+    world.report(data.restores(store.key, result, store.key in world.warned))
+    if store.path and result.code == 0:
+        world.report(data.restored_files(store.key, world.look().hosts.witnesses(store.key)))
+
+
+def keep_export(world):
+    """Exports the baseline once. The sources are left out, since they would compete with the export."""
+    line = "seedbed export --with-sources | sed '/^sources:/,/^$/d' >whole.yaml"
+    if line not in world.lab.script:
+        world.lab.must(line)
+
+
+def rebuild_from_export(world):
+    """Applies the export to an empty cluster of simulated hosts, and compares what is stored."""
+    mend(world)
+    keep_export(world)
+    world.lab.must(f"HOST=fake cluster {' '.join(world.members)}")
+    plan = Plan.of(world.lab.do("seedbed apply whole.yaml --timeout 1s -f json"))
+    if not world.report(export.is_accepted(plan, "an empty cluster")):
+        world.eventually(lambda: export.gives_the_same(world.baseline.stored, world.read(api.objects)))

@@ -1,0 +1,14 @@
+"""Spells the commands that act on one stored object."""
+
+
+def scope(stored):
+    return "" if stored["project"] == "default" else f" --project {stored['project']}"
+
+
+def command(verb, stored, arguments="", client="seedbed"):
+    """A command for an instance or a volume. Both clients spell these alike."""
+    rest = f"{stored['name']} {arguments}".strip() + scope(stored)
+    if stored.get("type") == "custom":
+        pool = stored["url"].split("/")[3]
+        return f"{client} storage volume {verb} {pool} {rest} --target {stored['location']}"
+    return f"{client} {verb} {rest}"

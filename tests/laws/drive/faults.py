@@ -1,0 +1,158 @@
+"""Steps in which something fails, and the step that ends all faults."""
+
+import json
+import time
+
+from ..checks import converged, data, dead_end
+from ..promise import Promise
+from ..site import Site
+from . import ways
+from .commands import command
+from .editing import changed_owners, deliver, edit, obey
+from .judge import judge
+from .world import Derailed
+
+LINGER_S = 11
+
+
+def kill_member(world, member):
+    if world.is_calm and member in world.members:
+        world.lab.must(f"kill_member {member}; await_silence {member}")
+        world.down.add(member)
+        world.faults[member] = f"start_member {member}"
+        judge(world)
+
+
+def evacuate(world, member):
+    if world.is_calm and member in world.members:
+        world.promise.may_stop |= {it.key for it in world.latest.hosts.containers if it.member == member}
+        world.lab.do(f"seedbed cluster evacuate {member}")
+        if "EVACUAT" in world.lab.ask("cluster", "list").out:
+            world.faults[member] = f"seedbed cluster restore {member}"
+        judge(world)
+
+
+def fill_pool(world):
+    world.lab.must("fill_pool")
+    world.faults["pool"] = "free_pool"
+
+
+def running(world, identity):
+    """The stored form of an instance, if it runs."""
+    key = world.site.body(identity) and world.site.key(identity)
+    return key, world.is_calm and world.latest.hosts.container(key) and world.latest.stored[key]
+
+
+def crash(world, identity):
+    key, stored = running(world, identity)
+    if stored and stored["status"] == "Running":
+        name = f"{stored['project']}_{stored['name']}".removeprefix("default_")
+        world.lab.must(f"crash {stored['location']} {name}")
+        world.promise.may_restart.add(key)
+        world.promise.must_restart.add(key)
+        judge(world)
+
+
+def lose_device(world, identity, device):
+    """The member has to repair the loss or to report it. If it reports it, the operator restarts the instance."""
+    key, stored = running(world, identity)
+    if not stored:
+        return
+    if device == "parent":
+        world.lab.must(f"replug {stored['location']}")
+    elif bridge := stored["expanded_devices"].get("eth0", {}).get("network"):
+        world.lab.must(f"ip -n {stored['location']} link delete {bridge}")
+    world.lab.do("seedbed drift")
+    if world.eventually(lambda: converged.hosts_agree(world.look())) or not world.latest.is_converged(key):
+        world.lab.do(command("restart", stored, "--force"))
+        world.promise.may_restart.add(key)
+    judge(world)
+
+
+def linger(world):
+    """Watches a cluster in which nothing is edited. A slow machine can only hide a violation here."""
+    earlier = world.history()
+    world.lab.script.append(f"sleep {LINGER_S}; seedbed status; seedbed history")
+    for _ in range(LINGER_S):
+        time.sleep(1)
+        world.report(converged.no_crash_loop(world.look()))
+    world.report(converged.history_rests(earlier, world.history()))
+
+
+def mend(world):
+    if world.is_calm:
+        return
+    had_faults = bool(world.faults)
+    for line in world.faults.values():
+        if world.report(dead_end.succeeds(line, world.lab.do(line))):
+            raise Derailed
+    if had_faults:
+        world.faults.clear()
+        world.down.clear()
+        world.promise.must_restart.clear()
+        for name in world.sources:
+            world.promise.add(world.plan(name))
+            ways.sync(world, name)
+        judge(world)
+    edit(world, list(fixes(world.site)))
+    if had_faults:
+        deliver(world, "hand", world.site)
+
+
+def fixes(site):
+    for identity, entry in site.entries.items():
+        if "environment.FAULT" in entry.body.get("config", {}):
+            yield ["set", identity, "config/environment.FAULT", "none" if "apply" in entry.body else None]
+        if entry.body.get("image") == "hollow":
+            yield ["set", identity, "state", "stopped"]
+
+
+def remove_member(world, member, during_move, relocate):
+    """A member dies for good, and an empty machine takes its place."""
+    if not world.is_calm or member not in world.members:
+        return
+    if during_move:
+        begin_move(world, member)
+    world.lab.must(f"kill_member {member}; rm -f node1/fake-slow.json; await_silence {member}")
+    listing = world.lab.must(f"within 120 seedbed cluster replace {member} --yes").text
+    world.lab.must(f"wipe {member}")
+    world.faults[member] = f"join_member {member}"
+    world.down.add(member)
+    world.report(data.losses_are_listed(world.baseline, world.look(), listing))
+    world.baseline, world.promise, world.past = world.latest, Promise(), []
+    world.promise.may_restart |= {it.key for it in world.latest.hosts.containers} if during_move else set()
+    replace_lost(world, member, "node1" if relocate else member)
+
+
+def begin_move(world, member):
+    """Moves the instances without a volume off a member, and does not wait for them."""
+    movable = [it for it in world.site.of("instances") if world.site.entries[it].body["member"] == member]
+    target = world.site.edited([["set", it, "member", "node1"] for it in movable])
+    delays = {f"volumes.import {target.entries[it].body['name']}": 15_000 for it in movable}
+    if world.host == "fake":
+        world.lab.must(f"echo '{json.dumps(delays)}' >node1/fake-slow.json")
+    for owner in changed_owners(world.site, target)[:1]:
+        world.lab.write(owner, target.manifests(owner))
+        if not world.plan(owner).refusals and not ways.send(world, owner):
+            world.site = world.site.with_part_of(target, owner)
+
+
+def replace_lost(world, member, successor):
+    """Declares what was lost on a successor. The sources rest meanwhile, so that their plans can be read first."""
+    pinned = [it for it, entry in world.site.entries.items() if entry.body.get("member") == member]
+    world.site = world.site.edited([["set", it, "member", successor] for it in pinned])
+    for name in world.sources:
+        world.lab.must(f"seedbed source suspend {name} --for 1h")
+    world.lab.must(world.faults.pop(member))
+    world.down.clear()
+    for key, stored in world.baseline.of("instance").items():
+        if not world.baseline.hosts.witnesses(key) and key not in world.site.bodies():
+            world.lab.do(command("delete", stored, "--force"))
+            world.promise.rewritten.add(key)
+    for owner in [*world.sources, "hand"]:
+        world.lab.write(owner, world.site.manifests(owner))
+        world.promise.add(obey(world, world.plan(owner), Site(), lambda it=owner: world.plan(it)))
+        if owner != "hand":
+            world.lab.must(f"publish {owner}; seedbed source resume {owner}")
+        world.report(dead_end.is_possible("the site after the loss of a member", ways.send(world, owner)))
+    judge(world)

@@ -1,0 +1,86 @@
+"""The state of one history while it is played."""
+
+from dataclasses import dataclass, field
+from itertools import count
+
+from ..lab import Lab, LabError, attempts
+from ..observe import view
+from ..observe.plans import Plan
+from ..promise import Promise
+from ..site import SOURCES, Site
+
+
+class Derailed(Exception):
+    """After a violation the cluster no longer follows the site, so later steps would only repeat it."""
+
+
+@dataclass
+class World:
+    host: str
+    members: list
+    patience: float
+    lab: Lab = field(default_factory=Lab)
+    site: Site = field(default_factory=Site)
+    past: list = field(default_factory=list)  # Each earlier site that converged, with the revision of its apply.
+    faults: dict = field(default_factory=dict)  # Each lasting fault, with the command that ends it.
+    down: set = field(default_factory=set)
+    baseline: view.View = field(default_factory=view.View)  # The latest view without a fault.
+    latest: view.View = field(default_factory=view.View)
+    promise: Promise = field(default_factory=Promise)  # All that was announced since the baseline.
+    declared: set = field(default_factory=set)  # Each pair of a key and a path that a manifest has declared.
+    warned: set = field(default_factory=set)  # The objects whose snapshots a plan has declared unusable.
+    violations: dict = field(default_factory=dict)
+    numbers: count = field(default_factory=lambda: count(1))
+
+    @property
+    def is_calm(self):
+        return not self.faults and not any(map(self.latest.is_faulty, self.latest.stored))
+
+    @property
+    def sources(self):
+        return [it for it in SOURCES if it in self.site.entries]
+
+    def read(self, reader):
+        """Repeats a read that meets an election, or a file in the middle of a change."""
+        for _ in attempts(self.patience):
+            try:
+                return reader()
+            except (OSError, ValueError) as error:
+                cause = error
+        raise LabError(f"cannot read the cluster: {cause}")
+
+    def look(self):
+        self.latest = self.read(lambda: view.look(self.lab, self.host, self.members, self.faults))
+        return self.latest
+
+    def plan(self, owner):
+        return Plan.of(self.lab.ask("plan", *draft_of(owner), "-f", "json"))
+
+    def source(self, name):
+        return self.read(lambda: view.answer(self.lab, "source", "show", name))
+
+    def history(self):
+        return self.read(lambda: view.answer(self.lab, "history"))
+
+    def report(self, violations):
+        """Records violations, and returns whether there were any."""
+        violations = list(violations)
+        for violation in violations:
+            if violation.signature not in self.violations:
+                self.violations[violation.signature] = violation
+                self.lab.script.append(f"# Broken here: {violation}")
+                self.lab.transcript.append(self.lab.script[-1])
+        return bool(violations)
+
+    def eventually(self, check):
+        """Reports what a check still finds when the patience is over. It does not wait twice for the same."""
+        for _ in attempts(self.patience):
+            violations = list(check())
+            if all(it.signature in self.violations for it in violations):
+                break
+        return self.report(violations)
+
+
+def draft_of(owner):
+    """The arguments with which `plan` and `watch` judge the draft of an owner."""
+    return [f"draft/{owner}", *(["--source", owner, "--prune"] if owner in SOURCES else [])]

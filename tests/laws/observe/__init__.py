@@ -1,0 +1,1 @@
+"""Reads the hosts and the cluster, and changes neither."""

@@ -1,0 +1,153 @@
+"""What is on the machines, read from their files and processes."""
+
+import json
+import re
+import subprocess
+from dataclasses import dataclass, field
+from itertools import takewhile
+from pathlib import Path
+
+from ..site import volume_key
+
+
+@dataclass
+class Container:
+    """A container that runs or is frozen. `run` differs after each start."""
+
+    key: str
+    member: str
+    run: object
+    environment: dict = field(default_factory=dict)
+    macs: dict = field(default_factory=dict)
+    mounts: set = field(default_factory=set)
+
+
+@dataclass
+class Store:
+    """A root or a volume. A witness is `file NAME`, `snapshot NUMBER …` or `backup NAME`."""
+
+    key: str
+    member: str
+    witnesses: set
+    path: Path | None = None
+    crashes: int = 0
+
+
+@dataclass
+class Hosts:
+    containers: list[Container] = field(default_factory=list)
+    stores: list[Store] = field(default_factory=list)
+    bridges: dict[str, set] = field(default_factory=dict)
+
+    def container(self, key):
+        return next((it for it in self.containers if it.key == key), None)
+
+    def witnesses(self, key=None):
+        return {witness for store in self.stores if key in (None, store.key) for witness in store.witnesses}
+
+
+def read(host, members):
+    reader = {"fake": FakeMachine, "linux": RealMachine}[host]
+    hosts = Hosts()
+    for member in members:
+        machine = reader(member)
+        hosts.containers += machine.containers()
+        hosts.stores += machine.stores()
+        hosts.bridges[member] = machine.bridges()
+    return hosts
+
+
+def staged_backups(member):
+    """The names of the backups whose archives are on a member."""
+    records = [json.loads(it.read_text()) for it in Path(member, "backups").glob("*.json")]
+    return {it["name"] for it in records if Path(member, "backups", it["file"]).exists()}
+
+
+def without_project(name):
+    return name.rpartition("_")[2]
+
+
+def store_key(member, pool, directory, name):
+    name = without_project(name)
+    return volume_key(pool, name, member) if directory == "custom" else f"instance/{name}"
+
+
+@dataclass
+class FakeMachine:
+    """Simulated volumes hold no files, so their snapshots are the witnesses. Starts are counted in the log."""
+
+    member: str
+
+    def containers(self):
+        log = Path(f"{self.member}.log").read_text()
+        for name, container in self._table("containers").items():
+            if started := container["started"]:
+                name = without_project(name)
+                starts = len(re.findall(rf"object=\S*\b{name}\b.* step=start it", log))
+                devices = started.get("devices", {}).values()
+                macs = {it["nic"]["name"]: bytes(it["nic"]["hwaddr"]).hex(":") for it in devices if "nic" in it}
+                mounts = {it["disk"]["path"] for it in devices if "disk" in it}
+                run = (self.member, name, starts)
+                yield Container(f"instance/{name}", self.member, run, started["environment"], macs, mounts)
+
+    def stores(self):
+        for place, volume in self._table("volumes").items():
+            if volume["id"]["kind"] != "image":
+                witnesses = {f"snapshot {it}" for it in volume["snapshots"]}
+                yield Store(store_key(self.member, *place.split("/")), self.member, witnesses)
+
+    def bridges(self):
+        return {name for name, it in self._table("network").get("bridges", {}).items() if it["interface"]}
+
+    def _table(self, name):
+        """The file is a sequence of maps, of which the later ones change the first."""
+        file = Path(self.member, f"fake-{name}.json")
+        text, table = file.read_text() if file.exists() else "{}", {}
+        while True:
+            entries, end = json.JSONDecoder().raw_decode(text)
+            table |= entries
+            if not (text := text[end:].strip()):
+                return {key: value for key, value in table.items() if value is not None}
+
+
+@dataclass
+class RealMachine:
+    member: str
+
+    def containers(self):
+        for process in Path("/proc").glob("[0-9]*"):
+            try:
+                if (process / "cmdline").read_bytes().startswith(b"/bin/sh\0/sbin/init\0"):
+                    yield from self._container_of(process)
+            except OSError:
+                continue  # The process has ended.
+
+    def _container_of(self, init):
+        parent = re.search(r"PPid:\s*(\d+)", (init / "status").read_text())[1]
+        title = Path("/proc", parent, "cmdline").read_text()
+        if monitor := re.match(rf"\[lxc monitor\] \S*/{self.member}/containers ([\w-]+)", title):
+            environment = dict(it.split("=", 1) for it in (init / "environ").read_text().split("\0") if "=" in it)
+            macs = {it.parent.name: it.read_text().strip() for it in init.glob("root/sys/class/net/eth*/address")}
+            mounts = {line.split()[4] for line in (init / "mountinfo").read_text().splitlines()}
+            key = f"instance/{without_project(monitor[1])}"
+            yield Container(key, self.member, init.name, environment, macs, mounts)
+
+    def stores(self):
+        for directory, inner in (("containers", "rootfs"), ("custom", "files")):
+            for path in sorted(Path("disks", self.member).glob(f"*/{directory}/*/{inner}")):
+                pool, name = path.parents[2], path.parent.name
+                witnesses = {f"file {it}" for it in intact_witnesses(path)}
+                for snapshot in pool.glob(f"{directory}-snapshots/{name}/*"):
+                    witnesses |= {f"snapshot {snapshot.name} {it}" for it in intact_witnesses(snapshot / inner)}
+                boots = (path / "boots").read_text().split() if (path / "boots").exists() else []
+                crashes = len(list(takewhile("crash".__eq__, reversed(boots))))
+                yield Store(store_key(self.member, pool.name, directory, name), self.member, witnesses, path, crashes)
+
+    def bridges(self):
+        links = subprocess.check_output(["ip", "-n", self.member, "-json", "link", "show", "type", "bridge"])
+        return {it["ifname"] for it in json.loads(links) if it}
+
+
+def intact_witnesses(directory):
+    files = [*directory.glob("witness-*"), *directory.glob("inner/witness-*")]
+    return [it.name for it in files if it.read_text().strip() == it.name]

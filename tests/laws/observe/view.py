@@ -1,0 +1,56 @@
+"""One look at everything: what the hosts have, and what Seedbed says."""
+
+from dataclasses import dataclass, field
+
+from . import api, hosts
+from .plans import key_of, without_project
+
+
+@dataclass
+class View:
+    hosts: "hosts.Hosts" = field(default_factory=hosts.Hosts)
+    stored: dict = field(default_factory=dict)
+    exported: dict = field(default_factory=dict)
+    status: dict = field(default_factory=dict)
+
+    def of(self, kind):
+        return {key: it for key, it in self.stored.items() if key.startswith(f"{kind}/")}
+
+    def is_converged(self, key):
+        return self.status.get(key, {}).get("converged", False)
+
+    def should_run(self, key):
+        return self.exported.get(key, {}).get("spec", {}).get("state") in ("running", "frozen")
+
+    def is_protected(self, key):
+        return bool(self.exported.get(key, {}).get("policy", {}).get("protect"))
+
+    def is_faulty(self, key):
+        """Whether the history has made an instance unable to come up."""
+        fault = self.stored.get(key, {}).get("expanded_config", {}).get("environment.FAULT", "none")
+        return self.should_run(key) and (fault != "none" or self.exported[key]["spec"].get("image") == "hollow")
+
+
+def answer(lab, *arguments):
+    result = lab.ask(*arguments, "-f", "json")
+    if result.json == {}:
+        raise ConnectionError(result.text)
+    return result.json
+
+
+def status(lab):
+    return {without_project(it["key"]): it for it in answer(lab, "status")["objects"]}
+
+
+def exported(lab):
+    return {key_of(it["key"]): it for it in answer(lab, "export", "--with-sources")["objects"]}
+
+
+def look(lab, host, members, faults):
+    said = status(lab)
+    view = View(hosts.read(host, members), api.objects(), exported(lab), said)
+    for store in view.hosts.stores:
+        backups, stored = hosts.staged_backups(store.member), view.stored.get(store.key)
+        if backups and stored and not faults:
+            store.witnesses |= {f"backup {it}" for it in backups.intersection(api.names(stored, "backups"))}
+    return view
