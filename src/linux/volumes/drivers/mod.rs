@@ -5,6 +5,7 @@ mod lvm;
 mod mount;
 mod names;
 mod pools;
+mod subvolumes;
 mod tools;
 mod tree;
 mod zfs;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 
 use super::names::KINDS;
-use super::tools;
+use super::{subvolumes, tools};
 use crate::background::in_background;
 use crate::files::gone;
 use crate::mounts::must_hold_none;
@@ -62,12 +62,20 @@ impl TreePool {
     pub async fn clone_from(&self, from: &VolumeSlot, to: &VolumeSlot, size: Option<u64>) -> Result<bool, HostError> {
         if self.is_btrfs {
             self.btrfs(&["subvolume", "snapshot", &from.path.to_string_lossy(), &to.path.to_string_lossy()]).await?;
+            if self.may_have_inner(from).await? {
+                subvolumes::snapshot_inner(self.runner.as_ref(), &from.path, &to.path).await?;
+            }
             self.limit_new(to, size).await?;
         }
         Ok(self.is_btrfs)
     }
 
     pub async fn snapshot(&self, volume: &VolumeSlot, at: &VolumeSlot) -> Result<(), HostError> {
+        if self.may_have_inner(volume).await? {
+            let staging = at.staging();
+            self.clone_from(volume, &staging, None).await?;
+            return self.rename(&staging, at).await;
+        }
         self.btrfs(&["subvolume", "snapshot", "-r", &volume.path.to_string_lossy(), &at.path.to_string_lossy()]).await
     }
 
@@ -98,9 +106,7 @@ impl TreePool {
             self.rename(slot, &staging).await?;
         }
         let at = staging.path;
-        // A subvolume with subvolumes of its own, as containers can make them, is removed file by file.
-        let delete = ToolCommand::new("btrfs", ["subvolume", "delete", &at.to_string_lossy()]).within(tools::TIMEOUT);
-        if !self.is_btrfs || !self.runner.run(delete).await?.is_good() {
+        if !self.is_btrfs || !subvolumes::delete(self.runner.as_ref(), &at).await? {
             let (at, held) = (at.clone(), guard.held.clone());
             let remove = move |_: &_| {
                 let _until_it_is_done = held;
@@ -132,6 +138,10 @@ impl TreePool {
         // Nobody counts before the first volume has a limit.
         let shown = self.runner.run(ToolCommand::new("btrfs", args)).await?;
         Ok(shown.is_good().then(|| referenced(&shown.stdout)).flatten())
+    }
+
+    async fn may_have_inner(&self, slot: &VolumeSlot) -> Result<bool, HostError> {
+        Ok(slot.id.kind != VolumeKind::Image && subvolumes::may_have_inner(self.runner.as_ref(), &slot.path).await?)
     }
 
     async fn limit_new(&self, slot: &VolumeSlot, size: Option<u64>) -> Result<(), HostError> {
