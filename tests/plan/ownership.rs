@@ -149,8 +149,8 @@ fn a_source_that_is_pruned_releases_what_it_owned_in_the_same_entry() {
     parent(&mut world);
     applied(&mut world, &pruning("parent"), "sources: [{name: web, path: /srv/web}]");
     applied(&mut world, &by("web"), SITE);
-    // The source gets another name under its parent.
-    let plan = applied(&mut world, &pruning("parent"), "sources: [{name: web2, path: /srv/web}]");
+    // Another source with other manifests takes its place.
+    let plan = applied(&mut world, &pruning("parent"), "sources: [{name: web2, path: /srv/other}]");
     assert_eq!(deletions(&plan), ["source/web"]);
     let freed =
         plan.changes.iter().filter(|change| change.action == Action::Adopt).map(|change| change.key.to_string());

@@ -72,6 +72,12 @@ impl Repository {
         let failed = |cause| GitError::Fetch { what: what.clone(), cause };
         let listed = self.remote_git(&["ls-remote", "--", &remote.url, reference]).run().await.map_err(failed)?;
         let listed = String::from_utf8_lossy(&listed);
+        if listed.is_empty() && (7..40).contains(&reference.len()) && reference.bytes().all(|it| it.is_ascii_hexdigit())
+        {
+            let text =
+                format!("an abbreviated commit cannot be fetched; use the whole one, from: git rev-parse {reference}");
+            return Err(failed(ProgramError::Failed("git".to_owned(), text)));
+        }
         let (name, format) = resolve(reference, &listed);
         self.create(format).await?;
         let target = format!("+{name}:{HEAD}");

@@ -346,7 +346,7 @@ async fn a_submodule_or_a_linked_directory_is_never_read_as_empty() {
             let dir = fixture.fetch(&fixture.remote()).await.expect("fetched").dir;
             let roots = crate::Roots { paths: vec![dir.join(root)], top: Some(dir) };
             match roots.scan().await.expect("scanned").outcome {
-                crate::ReadOutcome::Whole(_) => String::new(),
+                crate::ReadOutcome::Whole(tree) => tree.incomplete().unwrap_or_default(),
                 crate::ReadOutcome::Nothing(why) | crate::ReadOutcome::Moving(why) => why,
             }
         };

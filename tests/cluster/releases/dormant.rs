@@ -24,15 +24,7 @@ fn upgraded_from(release: &str, test: impl FnOnce(&Lab)) {
 
 /// Whether a client without a certificate gets the image, and the metrics.
 fn public(lab: &Lab) -> (bool, bool) {
-    let get = |path: &str| {
-        lab.sh(
-            0,
-            &format!(
-                "curl -sk --retry 20 --retry-delay 1 --retry-connrefused --noproxy '*' 'https://127.0.0.1:{path}'"
-            ),
-            &[],
-        )
-    };
+    let get = |path: &str| lab.sh(0, &format!("curl -sk --noproxy '*' 'https://127.0.0.1:{path}'"), &[]);
     (
         get("8443/1.0/images?project=shop").contains("/1.0/images/"),
         get("8444/1.0/metrics").contains("seedbed_raft_term"),

@@ -49,10 +49,10 @@ pub struct UpgradeArgs {
     #[arg(long)]
     finalize: bool,
     /// Serve the public images and open metrics of an earlier release without a certificate: these, or all that `seedbed status` lists
-    #[arg(long, value_name = "KEY", num_args = 0.., conflicts_with_all = ["restart", "cancel", "finalize", "make_private"])]
+    #[arg(long, value_name = "KEY", num_args = 0.., conflicts_with_all = ["members", "all", "cancel", "finalize", "make_private"])]
     confirm_public: Option<Vec<Key>>,
     /// Require a certificate for them instead: these, or all that `seedbed status` lists
-    #[arg(long, value_name = "KEY", num_args = 0.., conflicts_with_all = ["restart", "cancel", "finalize"])]
+    #[arg(long, value_name = "KEY", num_args = 0.., conflicts_with_all = ["members", "all", "cancel", "finalize"])]
     make_private: Option<Vec<Key>>,
 }
 
