@@ -2,7 +2,6 @@
 
 use hyper::Uri;
 
-use super::round::environment;
 use seedbed_client::ForwardProxy;
 use seedbed_kinds::source::{SourceSpec, access};
 use seedbed_model::SecretReference;
@@ -43,4 +42,12 @@ async fn token(reference: SecretReference) -> Result<String, String> {
         tracing::warn!("the token from {origin} ends in white space, which is sent as part of it");
     }
     Ok(token)
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "a reference names a variable of the environment that the daemon was started with"
+)]
+pub fn environment(name: &str) -> Option<String> {
+    std::env::var(name).ok()
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use seedbed_model::{Key, Object, Revision};
-use seedbed_plan::Impact;
+use seedbed_plan::{Action, Impact};
 use seedbed_service::{ServerCore, SinceSource, keys_of_source, since_source, since_source_among};
 
 /// The result of the last check.
@@ -81,7 +81,8 @@ impl Healing {
         // An instance is only restarted where its declaration allows that.
         let severe = changes.iter().filter(|change| change.impact == Impact::Restart && !change.stops().is_empty());
         let severe: Vec<String> = severe.map(|change| format!("{} ({})", change.key, change.restarts)).collect();
-        self.has_drift = is_one_gone || !changes.is_empty();
+        // A member retries a failed object by itself, with a backoff.
+        self.has_drift = is_one_gone || changes.iter().any(|change| change.action != Action::Retry);
         match (severe.is_empty(), self.has_drift) {
             (false, _) => DriftCheck::Severe(severe.join(", ")),
             (true, true) => DriftCheck::Drifted,
@@ -93,7 +94,7 @@ impl Healing {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use seedbed_plan::{Action, PlannedChange};
+    use seedbed_plan::PlannedChange;
 
     fn since(changes: Vec<PlannedChange>, is_one_gone: bool) -> SinceSource {
         SinceSource { changes, owned: BTreeSet::new(), is_one_gone }

@@ -2,8 +2,10 @@
 //! with `seedbed watch`.
 
 mod access;
+mod handover;
 mod healing;
 mod loader;
+mod manifests;
 mod metrics;
 mod push_hook;
 mod reader;

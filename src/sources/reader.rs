@@ -7,16 +7,16 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
 
-use super::access;
 use super::healing::{DriftCheck, Healing};
 use super::loader::Loader;
+use super::manifests::{fetch, roots};
 use super::round::{Round, is_open};
 use crate::requests::{set_source_status, source_status};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Desired, Finding, Generation, Heal, Object};
 use seedbed_service::{ServerCore, last_of_source};
-use seedbed_sync::git::{self, Checkout, GitError, GitRemote};
-use seedbed_sync::{Digest, Follower, FollowerEvent, ReadOutcome, Roots, Tree, Verdict, WatchTiming};
+use seedbed_sync::git::{Checkout, GitError};
+use seedbed_sync::{Digest, Follower, FollowerEvent, ReadOutcome, Tree, Verdict, WatchTiming};
 
 /// The pause before a status is written again.
 const RETRY: Duration = Duration::from_secs(1);
@@ -115,7 +115,8 @@ impl Reader {
         let poll = Duration::from_millis(self.spec.interval_ms());
         let known = Digest::read(&self.status.digest).filter(|_| is_known);
         let top = PathBuf::from(&self.spec.path);
-        let mut follower = Follower::new(self.roots(&top), WatchTiming { poll, ..WatchTiming::default() }, known);
+        let mut follower =
+            Follower::new(roots(&self.spec, &top), WatchTiming { poll, ..WatchTiming::default() }, known);
         let mut tick = interval(poll.min(HEAL_INTERVAL));
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -156,7 +157,7 @@ impl Reader {
         loop {
             let is_requested = *self.requests.borrow_and_update() > self.status.handled;
             let is_needed = is_requested || has_drifted || self.needs_round().await;
-            let is_done = match self.fetch().await {
+            let is_done = match fetch(&self.server, &self.loader, &self.spec, &self.home).await {
                 Ok((_, Some(ambiguity))) if self.spec.is_strict() => {
                     self.set_state(
                         self.status.clone(),
@@ -210,30 +211,13 @@ impl Reader {
         }
     }
 
-    /// The directories to read, the base first.
-    fn roots(&self, top: &Path) -> Roots {
-        let paths = match self.spec.layers.as_slice() {
-            [] => vec![top.to_owned()],
-            layers => layers.iter().map(|layer| top.join(layer)).collect(),
-        };
-        Roots { paths, top: Some(top.to_owned()) }
-    }
-
-    async fn fetch(&self) -> Result<(Checkout, Option<Finding>), GitError> {
-        let SourceSpec { git, reference, verify, .. } = &self.spec;
-        let user = self.loader.git_user(git);
-        let remote = GitRemote { url: git.clone(), reference: reference.clone(), signers: verify.clone(), user };
-        let access = access::of(&self.server, &self.spec).await;
-        git::fetch_with(&remote, access.map_err(|why| GitError::without_access(git, why))?, &self.home).await
-    }
-
     /// Evaluates a commit that was checked out. `None` when there is nothing to evaluate.
     async fn evaluate_commit(&mut self, checkout: &Checkout, ambiguity: Option<Finding>) -> Option<Verdict> {
         if let Some(new) = ambiguity.as_ref().filter(|_| self.ambiguity.is_none()) {
             tracing::warn!(source = %self.name, "{}", new.message);
         }
         self.ambiguity = ambiguity;
-        let seen = self.roots(&checkout.dir).scan().await?;
+        let seen = roots(&self.spec, &checkout.dir).scan().await?;
         match seen.outcome {
             ReadOutcome::Whole(tree) => {
                 let tree = tree.shown_below(&checkout.dir);
@@ -287,8 +271,8 @@ impl Reader {
     }
 
     fn round<'a>(&'a self, top: &'a Path) -> Round<'a> {
-        let Self { server, loader, name, generation, spec, .. } = self;
-        Round { server, loader, name, generation: *generation, spec, top }
+        let Self { server, loader, name, generation, spec, home, .. } = self;
+        Round { server, loader, name, generation: *generation, spec, top, home }
     }
 
     /// Repairs drift from the last good set while the newest one cannot be read or applied.

@@ -89,7 +89,8 @@ pub async fn pushed(server: &ServerCore, name: &str, headers: &hyper::HeaderMap,
     set_source_status(server, name, &format!("hook:{name}"), with_request).await.map(drop)
 }
 
-fn with_request(status: SourceStatus) -> SourceStatus {
+/// The status with the request for another round.
+pub fn with_request(status: SourceStatus) -> SourceStatus {
     SourceStatus { requested: status.requested + 1, ..status }
 }
 

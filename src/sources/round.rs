@@ -3,7 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::access::environment;
+use super::handover::PruningSource;
 use super::loader::Loader;
+use super::manifests;
 use super::unread::Unread;
 use seedbed_api::{ApplyReply, ApplyRequest};
 use seedbed_kinds::source::{Reason, SourceSpec, SourceState, SourceStatus};
@@ -13,7 +16,7 @@ use seedbed_service::target::StoreTarget;
 use seedbed_service::{ServerCore, rfc3339};
 use seedbed_sync::round::{ReadySet, RoundRules, Unfit, prepare, set_name};
 use seedbed_sync::target::Target as _;
-use seedbed_sync::{Digest, Exec, Recipe, Resolver, SecretFiles, SecretNames, TargetError, Tree, Verdict};
+use seedbed_sync::{Digest, Exec, Resolver, SecretFiles, SecretNames, TargetError, Tree, Verdict};
 
 /// The most findings in a status, which people read.
 const FINDINGS_MAX: usize = 20;
@@ -32,6 +35,8 @@ pub struct Round<'a> {
     pub spec: &'a SourceSpec,
     /// The directory or the file with its manifests.
     pub top: &'a Path,
+    /// Its own directory on this member.
+    pub home: &'a Path,
 }
 
 impl Round<'_> {
@@ -102,6 +107,10 @@ impl Round<'_> {
     }
 
     async fn submit(&self, request: &ApplyRequest, revision: &str) -> Result<ApplyReply, TargetError> {
+        if request.sync_policy.prune.is_some() {
+            let Self { server, loader, name, spec, top, home, .. } = *self;
+            PruningSource { server, loader, name, spec, top, home }.hand_over(&request.desired).await?;
+        }
         let from = Origin { source: self.name.to_owned(), revision: revision.to_owned(), ..Origin::default() };
         let target = StoreTarget { server: self.server, by: &format!("source:{}", self.name) };
         request_origin::within(from, target.commit(request)).await
@@ -115,13 +124,11 @@ impl Round<'_> {
         name: &str,
         status: &SourceStatus,
     ) -> Result<ReadySet, Box<(Verdict, SourceStatus)>> {
-        let recipe =
-            Recipe { overlays: self.spec.layers.len().saturating_sub(1), variables: self.spec.variables.clone() };
         let exec = if self.spec.exec { Exec::Allowed } else { Exec::Refused };
         let dirs = Some(&self.spec.secrets_dir).filter(|dir| !dir.is_empty()).map(PathBuf::from);
         let files = SecretFiles::Below(dirs.into_iter().chain([self.top.to_owned()]).collect());
         let resolver = Resolver { env: &environment, names: SecretNames::Only(&self.spec.env), files, exec };
-        let load = |tree| self.loader.load(tree, recipe);
+        let load = |tree| self.loader.load(tree, manifests::recipe(self.spec));
         let rules =
             RoundRules { prunes: self.spec.prune, is_strict: self.spec.is_strict(), is_commit: !commit.is_empty() };
         let prepared = prepare(tree, rules, load, &resolver).await;
@@ -178,14 +185,6 @@ impl Round<'_> {
 pub fn is_open(status: &SourceStatus) -> bool {
     const PASSING: [Code; 4] = [Code::NotPruned, Code::Held, Code::NotAdopted, Code::LevelTooLow];
     status.findings.iter().any(|finding| Code::is_any(&finding.code, &PASSING))
-}
-
-#[expect(
-    clippy::disallowed_methods,
-    reason = "a reference names a variable of the environment that the daemon was started with"
-)]
-pub fn environment(name: &str) -> Option<String> {
-    std::env::var(name).ok()
 }
 
 /// The status of a set that was not parsed. A failure of the process may pass; one that the set has caused comes again.

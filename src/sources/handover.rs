@@ -1,0 +1,126 @@
+//! Objects whose declaration has moved to another source. A pruning source hands them over within one repository or directory.
+//! Between two, a person decides, and no data is deleted until then.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::loader::Loader;
+use super::manifests;
+use super::requests::{set_source_status, source_status, with_request};
+use seedbed_api::ApiError;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::source::{SourceKind, SourceSpec};
+use seedbed_model::{Change, Code, Desired, Expect, Finding, Key, Management, Object};
+use seedbed_plan::with_management;
+use seedbed_service::{ServerCore, commit_once, keys_of_source, store_failed, typed};
+use seedbed_sync::ReadOutcome;
+
+/// A source that is about to prune.
+pub struct PruningSource<'a> {
+    pub server: &'a ServerCore,
+    pub loader: &'a Loader,
+    pub name: &'a str,
+    pub spec: &'a SourceSpec,
+    /// The directory or the checkout with its manifests.
+    pub top: &'a Path,
+    /// Its own directory on this member.
+    pub home: &'a Path,
+}
+
+impl PruningSource<'_> {
+    /// Hands over the objects that `desired` has dropped and another source declares.
+    ///
+    /// # Errors
+    /// 400 while the round would delete data that another source may want.
+    pub async fn hand_over(&self, desired: &Desired) -> Result<(), ApiError> {
+        let store = self.server.replica.store();
+        let mut others = store.list(SourceKind::KIND).map_err(store_failed)?;
+        others.retain(|other| other.key.name != self.name);
+        let mut dropped = if others.is_empty() { Vec::new() } else { self.dropped(desired)? };
+        let mut errors = Vec::new();
+        for other in others {
+            let (name, spec) = (&other.key.name, typed::<SourceSpec>(&other)?);
+            if dropped.is_empty() || !self.is_beside(&spec) && dropped.iter().all(|it| !it.management.may_delete) {
+                continue;
+            }
+            let declared = self.declared_by(name, &spec).await;
+            let is_theirs =
+                |it: &Object| declared.as_ref().map_or(self.is_beside(&spec), |all| all.contains(&it.key.unlocated()));
+            if declared.is_some() && self.is_beside(&spec) {
+                self.give(dropped.extract_if(.., |it| is_theirs(it)).collect(), &other).await?;
+            }
+            let at_risk = dropped.iter().filter(|it| it.management.may_delete && is_theirs(it));
+            errors.extend(at_risk.map(|it| refusal(&it.key, name, declared.is_some())));
+        }
+        match errors.is_empty() {
+            true => Ok(()),
+            false => {
+                Err(ApiError::bad_request("it would delete data that another source may need").with_findings(errors))
+            }
+        }
+    }
+
+    fn dropped(&self, desired: &Desired) -> Result<Vec<Object>, ApiError> {
+        let (declared, store) = (keys(desired), self.server.replica.store());
+        let owned = keys_of_source(self.server, self.name).map_err(store_failed)?;
+        let dropped = owned.iter().filter(|key| !declared.contains(&key.unlocated()));
+        dropped.filter_map(|key| store.get(key).map_err(store_failed).transpose()).collect()
+    }
+
+    /// Whether another source reads the same commits or the same directory, so that the same people control both.
+    fn is_beside(&self, other: &SourceSpec) -> bool {
+        let place = |it: &SourceSpec| (it.git.clone(), it.reference.clone(), it.path.clone(), it.member.clone());
+        place(self.spec) == place(other)
+    }
+
+    /// The keys that another source declares now; `None` if this member cannot find out. Another repository is fetched only
+    /// while its source is refused for an object that it does not own.
+    async fn declared_by(&self, name: &str, other: &SourceSpec) -> Option<BTreeSet<Key>> {
+        let top = if self.is_beside(other) {
+            self.top.to_owned()
+        } else if other.git.is_empty() {
+            let is_here = ["", self.server.replica.node().name.as_str()].contains(&other.member.as_str());
+            is_here.then(|| PathBuf::from(&other.path))?
+        } else {
+            let status = source_status(&self.server.replica.store(), name).ok()?;
+            status.findings.iter().find(|finding| finding.code == Code::OtherSource)?;
+            manifests::fetch(self.server, self.loader, other, &self.home.join("other")).await.ok()?.0.dir
+        };
+        match manifests::roots(other, &top).scan().await?.outcome {
+            ReadOutcome::Whole(tree) => {
+                let set = self.loader.load(tree, manifests::recipe(other)).await.ok()?;
+                (set.errors == 0).then(|| keys(&set.desired))
+            }
+            ReadOutcome::Nothing(_) => Some(BTreeSet::new()),
+            ReadOutcome::Moving(_) => None,
+        }
+    }
+
+    async fn give(&self, objects: Vec<Object>, other: &Object) -> Result<(), ApiError> {
+        if objects.is_empty() {
+            return Ok(());
+        }
+        let (by, source) = (format!("source:{}", self.name), Some(other.key.name.clone()));
+        let change = |it: &Object| {
+            Change::Put(with_management(it, Management { source: source.clone(), ..it.management.clone() }))
+        };
+        let expect = objects.iter().chain([other]).map(Expect::unchanged).collect();
+        commit_once(self.server, &by, (expect, objects.iter().map(change).collect())).await?;
+        set_source_status(self.server, &other.key.name, &by, with_request).await.map(drop)
+    }
+}
+
+fn keys(desired: &Desired) -> BTreeSet<Key> {
+    desired.objects.keys().map(Key::unlocated).collect()
+}
+
+fn refusal(key: &Key, other: &str, is_certain: bool) -> Finding {
+    match is_certain {
+        true => Code::NotPruned
+            .error(format!("{key} would be deleted with its data, but the source `{other}` declares it"))
+            .helping(format!("to hand it over: seedbed adopt {key} --source {other}")),
+        false => Code::NotPruned
+            .error(format!("{key} may have moved to the source `{other}`, whose manifests cannot be read"))
+            .helping(format!("correct those first: seedbed source sync {other}")),
+    }
+}
