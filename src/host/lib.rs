@@ -50,7 +50,7 @@ pub use containers::{
 };
 pub use containers::{
     ContainerSettings, ContainerUsage, DeviceNode, DeviceQuery, DirectNic, FileSystemUsage, GuestData, GuestSocket,
-    HaltPolicy, IdMap, IdMapping, NicConnection, RoutedFamily, StartOptions,
+    HaltPolicy, IdMap, IdMapping, NicConnection, RoutedFamily, Stability, StartOptions,
 };
 pub use error::{HostError, Lasting};
 pub use fetch_image::fetch_image;

@@ -43,6 +43,9 @@ pub struct InstanceTurn {
     pub is_due: bool,
     /// Whether it had an address before. It is not ready until it has one again.
     pub needs_address: bool,
+    /// The digest of the keys that it has read at its start, if they are known. A change back to them cancels the restart.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub started_with: Option<String>,
 }
 
 impl FollowUp {

@@ -27,7 +27,7 @@ pub struct HostAccess {
     field: &'static str,
     name: String,
     /// What it permits, as a clause.
-    why: &'static str,
+    pub why: &'static str,
     /// Whether every release has refused it from sources without the grant, also through a profile.
     pub was_always_checked: bool,
     /// Whether it is an interface that gets the access from its network.

@@ -14,6 +14,7 @@ pub mod host_access;
 pub mod image;
 pub mod image_spec;
 pub mod instance;
+pub mod lineage;
 pub mod listen_address;
 pub mod load_balancer;
 pub mod member;

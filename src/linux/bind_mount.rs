@@ -62,12 +62,22 @@ impl BindMount {
 
     /// Shows a file or directory. What is mounted in it later does not appear at the source.
     pub fn of(source: &Path) -> io::Result<Self> {
-        let mount = Self(open_tree(CWD, source, OpenTreeFlags::OPEN_TREE_CLONE | OpenTreeFlags::OPEN_TREE_CLOEXEC)?);
+        Self::cloned(source, OpenTreeFlags::empty())
+    }
+
+    /// The same with the mounts that are below it now.
+    pub fn recursive(source: &Path) -> io::Result<Self> {
+        Self::cloned(source, OpenTreeFlags::AT_RECURSIVE)
+    }
+
+    fn cloned(source: &Path, flags: OpenTreeFlags) -> io::Result<Self> {
+        let mount =
+            Self(open_tree(CWD, source, flags | OpenTreeFlags::OPEN_TREE_CLONE | OpenTreeFlags::OPEN_TREE_CLOEXEC)?);
         mount.set(&Attributes { propagation: PRIVATE, ..Attributes::default() })?;
         Ok(mount)
     }
 
-    /// The same for reading only, which not even the root of a container can change.
+    /// Shows a file or directory for reading only, which not even the root of a container can change.
     ///
     /// The kernel locks the flags of mounts that are copied from a namespace of another owner: see mount_namespaces(7).
     pub fn read_only(source: &Path) -> io::Result<Self> {
@@ -112,7 +122,7 @@ impl BindMount {
                 libc::SYS_mount_setattr,
                 self.0.as_raw_fd(),
                 c"".as_ptr(),
-                libc::AT_EMPTY_PATH,
+                libc::AT_EMPTY_PATH | libc::AT_RECURSIVE,
                 std::ptr::from_ref(attributes),
                 size_of::<Attributes>(),
             )

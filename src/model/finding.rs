@@ -175,8 +175,9 @@ impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}[{}]: {}", self.severity, self.code, self.message)?;
         match &self.place {
-            Some(place) => write!(f, " ({place})"),
-            None => Ok(()),
+            // What a rollback declares is in no file.
+            Some(place) if !place.to_string().is_empty() => write!(f, " ({place})"),
+            Some(_) | None => Ok(()),
         }
     }
 }

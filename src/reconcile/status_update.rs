@@ -10,8 +10,13 @@ use seedbed_model::{
 };
 
 /// The reasons of ready placements that end when an attempt no longer reports them.
-const NOTICES: [ReasonCode; 4] =
-    [ReasonCode::RestartNeeded, ReasonCode::SnapshotLost, ReasonCode::KeysIgnored, ReasonCode::FirewallDrops];
+const NOTICES: [ReasonCode; 5] = [
+    ReasonCode::SharedHwaddr,
+    ReasonCode::RestartNeeded,
+    ReasonCode::SnapshotLost,
+    ReasonCode::KeysIgnored,
+    ReasonCode::FirewallDrops,
+];
 
 /// The result of one attempt as a report states it, without its time.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -165,6 +165,10 @@ impl Containers for FakeContainers {
         Box::pin(self.disturbance.notified())
     }
 
+    fn stability(&self, _: &str) -> seedbed_host::Stability {
+        seedbed_host::Stability::STABLE
+    }
+
     fn has_booted(&self) -> bool {
         self.has_booted.load(Ordering::Relaxed)
     }

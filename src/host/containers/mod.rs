@@ -31,7 +31,7 @@ pub use limits::{Cpus, LimitError, Limits, Memory};
 pub use observed::{
     ContainerEntry, ContainerLog, ContainerMedium, ContainerState, Ending, Engine, MemoryUse, ObservedContainer, Power,
 };
-pub use observed::{ContainerUsage, FileSystemUsage};
+pub use observed::{ContainerUsage, FileSystemUsage, Stability};
 pub use proxy::{Account, Proxy, ProxyMode};
 pub use proxy_address::{NoProxyAddress, Protocol, ProxyAddress, ProxySocket};
 pub use settings::{ContainerSettings, GuestData, GuestSocket, HaltPolicy};
@@ -114,4 +114,7 @@ pub trait Containers: Send + Sync {
 
     /// Records that the member has tried to bring back everything that it had before the boot.
     fn finish_boot(&self);
+
+    /// How well a container stays up.
+    fn stability(&self, name: &str) -> Stability;
 }

@@ -91,6 +91,23 @@ pub enum Ending {
     Reboot,
 }
 
+/// How well a container stays up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stability {
+    /// The time since its last start.
+    pub uptime: std::time::Duration,
+    /// How many runs in a row before that start have ended by themselves within [`Self::STABLE_AFTER`]. A stop and a new
+    /// configuration reset it.
+    pub early_exits: u32,
+}
+
+impl Stability {
+    /// A shorter run counts as a crash.
+    pub const STABLE_AFTER: std::time::Duration = std::time::Duration::from_secs(60);
+    /// That of a host whose containers run no real programs, or that does not measure them.
+    pub const STABLE: Self = Self { uptime: Self::STABLE_AFTER, early_exits: 0 };
+}
+
 /// What a container uses, and where it can be reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContainerState {

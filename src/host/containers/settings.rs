@@ -1,6 +1,6 @@
 //! The settings in a desired container: its guest API, its halt policy, its start options and its host devices.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -31,6 +31,9 @@ pub struct ContainerSettings {
     pub swap_bytes: Option<u64>,
     /// Whether other containers with this setting may have the same range of ids.
     pub shares_ids: bool,
+    /// The disk devices that also show the mounts below their sources.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub recursive_disks: BTreeSet<String>,
 }
 
 impl ContainerSettings {

@@ -155,6 +155,10 @@ frozen_trait! {
             });
     }
     adapted {
+        fn stability(&self, _: &str) -> crate::Stability {
+            crate::Stability::STABLE
+        }
+
         fn observe<'a>(&'a self, container: &'a crate::DesiredContainer) -> HostFuture<'a, Option<ObservedContainer>> {
             Box::pin(async move {
                 let mut observed = self.0.observe(&DesiredContainer::of(container)).await?;

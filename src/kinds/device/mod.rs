@@ -78,7 +78,8 @@ pub fn check(devices: &BTreeMap<String, Config>) -> Vec<Problem> {
 
 fn check_one(name: &str, config: &Config) -> Vec<Problem> {
     let Some(kind) = config.value("type") else {
-        return missing(name, config, &["type"]);
+        let help = "a device replaces that of a profile as a whole: repeat `type` and the other keys, such as `network` or `pool`";
+        return missing(name, config, &["type"]).into_iter().map(|problem| problem.helping(help)).collect();
     };
     if !TYPES.contains(&kind) {
         let text = format!("device `{name}` has the unknown type `{kind}`");

@@ -6,7 +6,7 @@ use super::desired::{bare, bare_other, desired, doing, reservations, root};
 use super::expand::expand;
 use super::image_keys::check_requirements;
 use super::names::machine_name;
-use super::networking::interfaces;
+use super::networking::{addresses, interfaces};
 use super::origin::RootOrigin;
 use super::power::LAST_POWER;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
@@ -86,7 +86,12 @@ impl Actuator<MemberServices> for InstanceActuator {
             Some(turn) => readiness::unready(host, &machine_name(&local.key), turn.needs_address).await?.is_some(),
             None => false,
         };
+        let name = machine_name(&local.key);
+        let may_share =
+            runs && expand(&local.spec, &local.inputs).devices.values().any(|it| it.value("hwaddr").is_some());
         Ok(Some(ObservedInstance {
+            stability: host.containers.stability(&name),
+            shared_hwaddr: if may_share { addresses::shared_hwaddr(host, &name).await } else { None },
             container,
             volume,
             root,
@@ -141,7 +146,7 @@ impl Actuator<MemberServices> for InstanceActuator {
                 // It goes on whatever has become of that.
                 host.containers.act(&container, &ContainerStep::Unfreeze).await.and(done)
             }
-            Step::Reserve(addresses) => host.network.reserve(&machine_name(&local.key), addresses).await,
+            Step::Reserve(wanted) => addresses::reserve(host, &machine_name(&local.key), wanted).await,
             Step::Container(step @ ContainerStep::Start) => {
                 let config = expand(&local.spec, &local.inputs).config;
                 check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
@@ -206,7 +211,9 @@ impl Actuator<MemberServices> for InstanceActuator {
             return Some(notice);
         }
         let parts = have.container.as_ref().map(|container| container.needs_restart.join(", "));
-        let Some(parts) = parts.filter(|parts| !parts.is_empty()) else { return ignored_keys(local, have) };
+        let Some(parts) = parts.filter(|parts| !parts.is_empty()) else {
+            return have.shared_hwaddr.clone().or_else(|| ignored_keys(local, have));
+        };
         let message = format!("it runs as it was started: a restart is needed for {parts}");
         Some(Notice { reason: ReasonCode::RestartNeeded.as_str(), message })
     }

@@ -58,6 +58,7 @@ use serde_json::json;
 use super::declared_object::DeclaredObject;
 use super::device;
 use super::follow_up::{FOLLOW_UP, FollowUp, InstanceTurn};
+use super::lineage::{LINEAGE, Predecessor};
 use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, CellFormat, Column, Completion, Handling, KindNames, Need, OtherObjects, Problem, Prune, Requirements,
@@ -73,7 +74,7 @@ use seedbed_model::{
 pub use actuator::written_root;
 pub use actuator::{cloud_init_id, reserved_addresses};
 pub use check::{expanded, obstacles};
-pub use complete::is_fingerprint;
+pub use complete::{image_of, is_fingerprint};
 pub use desired::{ROOT_ELSEWHERE, start_obstacle};
 pub use evacuation::EvacuationPolicy;
 pub use expand::{Expanded, expand, expand_with};
@@ -163,6 +164,10 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub follow_up: Option<FollowUp>,
+    /// The instances that had its root under other names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(skip)]
+    pub lineage: Vec<Predecessor>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -235,7 +240,16 @@ impl Resource for Instance {
         declared_fields: &["description", TYPE, "image", "profiles", "config", "devices", "ephemeral", "state"],
         resolved_fields: &["image"],
         moves: false,
-        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP, InstanceIdentity::FIELD, RootVolume::FIELD],
+        of_data: &[
+            "snapshots",
+            "restore",
+            "origin",
+            "transfer",
+            FOLLOW_UP,
+            LINEAGE,
+            InstanceIdentity::FIELD,
+            RootVolume::FIELD,
+        ],
         routes: Routes::Own,
         ..Handling::USUAL
     };

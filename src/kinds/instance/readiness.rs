@@ -1,4 +1,4 @@
-//! Whether an instance is ready after a restart or a rebuild: it runs, has an address again, and cloud-init has finished.
+//! Whether an instance is ready after a restart or a rebuild: it stays up, has an address again, and cloud-init has finished.
 
 use std::time::Duration;
 
@@ -6,8 +6,13 @@ use serde_json::Value;
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{Instant, sleep};
 
-use seedbed_host::{ContainerState, FoundContent, Host, HostError, Power, Reach};
-use seedbed_model::ReasonCode;
+use seedbed_host::{ContainerState, FoundContent, Host, HostError, Power, Reach, Stability};
+use seedbed_model::{Key, ReasonCode};
+
+/// How long it must have stayed up.
+const UPTIME_MIN: Duration = Duration::from_secs(3);
+/// So many early exits in a row are a crash loop.
+const CRASH_LOOP_EXITS: u32 = 3;
 
 /// After this time the attempt fails, which stops the rollout until a later attempt finds the instance ready.
 const READY_WITHIN: Duration = Duration::from_secs(300);
@@ -25,9 +30,21 @@ const RESULT: &str = "/var/lib/cloud/data/result.json";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unready {
     Stopped,
+    JustStarted,
     NoAddress,
     CloudInitRuns,
     CloudInitFailed,
+    CloudInitUnreadable,
+}
+
+/// The error of a running instance that keeps ending. The backoff after it delays the next start.
+pub fn crash_loop(key: &Key, Stability { uptime, early_exits }: Stability) -> Option<HostError> {
+    (early_exits >= CRASH_LOOP_EXITS && uptime < Stability::STABLE_AFTER).then(|| {
+        let (name, project, stable_s) = (&key.name, key.project.option(), Stability::STABLE_AFTER.as_secs());
+        let cause = format!("it keeps ending within {stable_s} s of its start");
+        HostError::permanent(format!("keep the instance `{name}` running"), ReasonCode::CrashLoop, cause)
+            .hinting(format!("see its output: seedbed console {name} --show-log{project}"))
+    })
 }
 
 /// Whether a container has an address that others can reach.
@@ -40,6 +57,7 @@ pub async fn unready(host: &Host, name: &str, needs_address: bool) -> Result<Opt
     let state = host.containers.state(name).await?;
     Ok(match state.power {
         Power::Stopped => Some(Unready::Stopped),
+        _ if host.containers.stability(name).uptime < UPTIME_MIN => Some(Unready::JustStarted),
         Power::Running | Power::Frozen if needs_address && !has_address(&state) => Some(Unready::NoAddress),
         Power::Running | Power::Frozen => cloud_init(host, name).await,
     })
@@ -52,7 +70,7 @@ pub async fn wait(host: &Host, name: &str, needs_address: bool, doing: &str) -> 
         let limit_s = READY_WITHIN.as_secs();
         let cause = match unready(host, name, needs_address).await? {
             None => return Ok(()),
-            Some(Unready::NoAddress | Unready::CloudInitRuns) if Instant::now() < deadline => {
+            Some(Unready::JustStarted | Unready::NoAddress | Unready::CloudInitRuns) if Instant::now() < deadline => {
                 sleep(POLL_INTERVAL).await;
                 continue;
             }
@@ -60,26 +78,45 @@ pub async fn wait(host: &Host, name: &str, needs_address: bool, doing: &str) -> 
             Some(Unready::CloudInitRuns) => format!("cloud-init has not finished after {limit_s} s"),
             // Its errors may quote user data.
             Some(Unready::CloudInitFailed) => format!("cloud-init has reported errors in {RESULT}"),
-            Some(Unready::Stopped) => "it has ended right after its start".to_owned(),
+            Some(Unready::CloudInitUnreadable) => {
+                format!(
+                    "cannot read {CLOUD_INIT} or {RESULT}, or the latter is malformed or larger than {} KiB",
+                    RESULT_BYTES_MAX >> 10
+                )
+            }
+            Some(Unready::Stopped | Unready::JustStarted) => "it has ended right after its start".to_owned(),
         };
-        let hint = "later waves wait for it: correct the manifest, or stop the instance to go on without it";
+        let hint =
+            "later waves wait for it: correct the manifest, or declare it with `state: stopped` to go on without it";
         return Err(HostError::permanent(doing, ReasonCode::NotReady, cause).hinting(hint));
     }
 }
 
 async fn cloud_init(host: &Host, name: &str) -> Option<Unready> {
     let exists = async |path: &str| host.containers.read_file(name, path).await.is_ok();
-    if !exists(CLOUD_INIT).await || exists(CLOUD_INIT_OFF[0]).await || exists(CLOUD_INIT_OFF[1]).await {
+    match host.containers.read_file(name, CLOUD_INIT).await {
+        Ok(_) => {}
+        Err(error) if ReasonCode::is_any(error.reason, &[ReasonCode::FileMissing, ReasonCode::NotADirectory]) => {
+            return None;
+        }
+        Err(_) => return Some(Unready::CloudInitUnreadable),
+    }
+    if exists(CLOUD_INIT_OFF[0]).await || exists(CLOUD_INIT_OFF[1]).await {
         return None;
     }
     if !exists(FINISHED).await {
         return Some(Unready::CloudInitRuns);
     }
+    let errors = cloud_init_errors(host, name).await;
+    errors.map_or(Some(Unready::CloudInitUnreadable), |count| (count > 0).then_some(Unready::CloudInitFailed))
+}
+
+async fn cloud_init_errors(host: &Host, name: &str) -> Option<usize> {
     let FoundContent::File { bytes, .. } = host.containers.read_file(name, RESULT).await.ok()?.content else {
         return None;
     };
     let mut text = Vec::new();
     bytes.take(RESULT_BYTES_MAX).read_to_end(&mut text).await.ok()?;
     let result: Value = serde_json::from_slice(&text).ok()?;
-    result["v1"]["errors"].get(0).map(|_| Unready::CloudInitFailed)
+    result["v1"]["errors"].as_array().map(Vec::len)
 }

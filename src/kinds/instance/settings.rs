@@ -37,10 +37,12 @@ pub fn settings(
     let nodes = all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_node(device)?))).collect();
     let queries = all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_query(device)?))).collect();
     let swap_bytes = swap_bytes(&all.config);
+    let recursive_disks =
+        all.devices.iter().filter(|(_, it)| is_on(it, "recursive")).map(|(name, _)| name.clone()).collect();
     let guest = has_guest_api.then(|| guest_data(local, all, container));
     // Only `security.idmap.base` gives a range its start.
     let shares_ids = container.ids.first != 0;
-    ContainerSettings { shares_ids, halt, guest, start, nodes, queries, interfaces, swap_bytes }
+    ContainerSettings { shares_ids, halt, guest, start, nodes, queries, interfaces, swap_bytes, recursive_disks }
 }
 
 /// `1` is true, not one byte.

@@ -36,6 +36,7 @@ impl InstanceSpec {
             transfer: None,
             identity: None,
             follow_up: None,
+            lineage: Vec::new(),
             ..self.clone()
         }
     }
@@ -58,6 +59,7 @@ impl InstanceSpec {
             identity: self.identity.clone(),
             root_volume: self.root_volume.clone(),
             follow_up: self.follow_up.clone(),
+            lineage: self.lineage.clone(),
             unknown: self.unknown.clone(),
             ..snapshot.instance.clone()
         }

@@ -26,6 +26,9 @@ const ON_LXD: [&str; 5] = ["nvidia.", "oci.", "raw.qemu", "security.idmap.", "se
 /// Those that LXD and Incus apply at once.
 const LIVE_ON_LXD: [&str; 2] = ["linux.kernel_modules", "raw.apparmor"];
 
+/// The keys that the guest reads when it boots. No apply restarts an instance for them: cloud-init would provision it again.
+const OF_CLOUD_INIT: [&str; 4] = ["cloud-init.", "user.network-config", "user.user-data", "user.vendor-data"];
+
 /// Whether this is such a key on a member of Seedbed.
 pub fn is_read_at_start(key: &str) -> bool {
     ON_SEEDBED.iter().any(|start| key.starts_with(start))
@@ -42,5 +45,6 @@ pub fn needs_restart(instance: &Object, (changed, paths): (&Key, &[&str]), is_st
     // Its own keys win over those of its profiles.
     let counts = |key: &&str| *changed == instance.key || !own.contains_key(*key);
     let mut keys = paths.iter().filter_map(|path| path.strip_prefix("config.")).filter(counts);
-    power::is_up(instance) && keys.any(is_start_key)
+    power::is_up(instance)
+        && keys.any(|key| is_start_key(key) || OF_CLOUD_INIT.iter().any(|start| key.starts_with(start)))
 }

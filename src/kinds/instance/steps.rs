@@ -13,12 +13,12 @@ use super::desired::{ROOT_ELSEWHERE, desired, doing, reservations, root};
 use super::expand::expand;
 use super::origin::RootOrigin;
 use super::power::{DesiredPower, LAST_POWER, PowerState};
-use super::snapshots;
-use crate::registry::Local;
+use super::{readiness, snapshots};
+use crate::registry::{Local, Notice};
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{
     ContainerMedium, ContainerStep, DesiredVolume, Ending, Fingerprint, HostError, ObservedContainer, ObservedVolume,
-    Power, Reservation, ServiceState, VolumeMedium, VolumeSource, VolumeStep,
+    Power, Reservation, ServiceState, Stability, VolumeMedium, VolumeSource, VolumeStep,
 };
 use seedbed_model::ReasonCode;
 
@@ -41,6 +41,10 @@ pub struct ObservedInstance {
     pub reserved: ServiceState,
     /// Whether it is its turn in a rollout, and it is not ready.
     pub is_unready: bool,
+    /// How well its container stays up.
+    pub stability: Stability,
+    /// The notice that another running container has one of its MAC addresses.
+    pub shared_hwaddr: Option<Notice>,
 }
 
 /// One step.
@@ -151,7 +155,10 @@ pub fn present(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> 
     if turn.is_some() && desired_power(local).state == Some(PowerState::Running) && (starts || runs_unready) {
         steps.push(Step::AwaitReady);
     }
-    Ok(steps)
+    // Only a declared instance is started again and again. Another one may be a job that people start.
+    let is_kept_up = |have: &&ObservedInstance| have.power() == Power::Running && desired_power(local).is_declared;
+    let settled = have.filter(|_| steps.is_empty()).filter(is_kept_up);
+    settled.and_then(|have| readiness::crash_loop(&local.key, have.stability)).map_or(Ok(steps), Err)
 }
 
 fn to_declared(local: &Local<InstanceSpec>, have: Option<&ObservedInstance>) -> Result<Vec<Step>, HostError> {
@@ -242,6 +249,8 @@ fn snapshot_steps(
             }
             (power, ended) = (Power::Stopped, Some(Ending::Halt));
         }
+        // The crashes of its old files no longer count.
+        steps.extend((is_back && have.stability.early_exits > 0).then_some(Step::Container(ContainerStep::Kill)));
         // Only what is to run goes on by itself after a crash.
         let takes_time = matches!(step, VolumeStep::Snapshot { .. }) && !have.is_copy_on_write;
         let is_stopped_for_it = takes_time && power == Power::Running && is_to_run;

@@ -32,13 +32,18 @@ pub fn complete(spec: &mut NetworkSpec, with: &mut Completion<'_>) {
         if !is_left_open(&spec.config, &key) {
             continue;
         }
+        // A bridge that routes a subnet without NAT goes on doing so, unless `auto` asks for the defaults.
+        let nat = of(family, "nat");
+        let is_routed = spec.config.value(&key).is_none() && held(with, &key).is_some() && held(with, &nat).is_none();
         let chosen = held(with, &key).or_else(|| {
             let taken = taken(with.key, with.around.state());
             free(family, with.rng, &taken).map(|address| address.to_string())
         });
         if let Some(address) = chosen {
             spec.config.insert(key, address);
-            spec.config.entry(of(family, "nat")).or_insert_with(|| "true".to_owned());
+            if !is_routed {
+                spec.config.entry(nat).or_insert_with(|| "true".to_owned());
+            }
         }
     }
 }

@@ -20,7 +20,17 @@ pub fn lint(network: &dyn DeclaredObject) -> Vec<Finding> {
             format!("clients in {address} cannot reach the gateway `{gateway}`: it is outside of their subnet");
         findings.push(Code::OutsideSubnet.warning(message).at(at_key(network, "ipv4.dhcp.gateway")));
     }
+    findings.extend(defaults_without_acl(network, &config));
     findings
+}
+
+/// On OVN, the interfaces may name the ACLs.
+fn defaults_without_acl(network: &dyn DeclaredObject, config: &Config) -> Option<Finding> {
+    let key = config.keys().find(|key| key.starts_with("security.acls.default.") && config.value(key).is_some())?;
+    (config.value("security.acls").is_none() && ["", "bridge"].contains(&network.spec().text("type"))).then(|| {
+        let finding = Code::IgnoredKey.warning(format!("`{key}` filters nothing without `security.acls`"));
+        finding.at(at_key(network, key)).helping("name an ACL there; one without rules is enough")
+    })
 }
 
 // One finding for each disabled feature, however many keys depend on it.

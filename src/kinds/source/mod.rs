@@ -172,6 +172,15 @@ impl SourceSpec {
     }
 }
 
+impl SourceKind {
+    /// Suspends the source with this spec until a person resumes it.
+    #[doc(hidden)]
+    pub fn suspend_until_resumed(spec: &mut Spec, now: Timestamp) {
+        let until = now.after(Duration::from_secs(10 * 365 * 24 * 3600));
+        spec.0.insert("suspended_until".to_owned(), until.0.into());
+    }
+}
+
 impl Resource for SourceKind {
     type Spec = SourceSpec;
 
@@ -188,9 +197,7 @@ impl Resource for SourceKind {
     }
 
     fn after_recovery(&self, object: &mut Object, now: Timestamp) -> Option<String> {
-        // It waits for a person.
-        let until = now.after(Duration::from_secs(10 * 365 * 24 * 3600));
-        object.spec.0.insert("suspended_until".to_owned(), until.0.into());
+        Self::suspend_until_resumed(&mut object.spec, now);
         Some(format!("{} is suspended until: seedbed source resume {}", object.key, object.key.name))
     }
 

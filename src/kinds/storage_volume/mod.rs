@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::custom_volume::VolumeName;
 use super::follow_up::{FOLLOW_UP, FollowUp};
+use super::lineage::{LINEAGE, Predecessor};
 use super::registry::actuator::BuiltIn;
 use super::registry::{
     AnyActuator, Completion, Handling, KindNames, Need, Parent, Problem, Prune, Resource, Routes, Scope, Spot, Texts,
@@ -49,7 +50,7 @@ pub struct StorageVolumeSpec {
     #[serde(default, deserialize_with = "lenient", skip_serializing_if = "BTreeMap::is_empty")]
     pub source: BTreeMap<String, String>,
     /// Its snapshots by name.
-    // These five are in no schema, so that nobody but the requests for them can write them.
+    // These six are in no schema, so that nobody but the requests for them can write them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub snapshots: BTreeMap<String, SnapshotRecord>,
@@ -69,6 +70,10 @@ pub struct StorageVolumeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub follow_up: Option<FollowUp>,
+    /// The volumes that had its files under other names, in other pools or on other members.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(skip)]
+    pub lineage: Vec<Predecessor>,
     /// Fields that a newer version has stored.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -104,7 +109,7 @@ impl Resource for StorageVolume {
         declared_fields: &["description", "content_type", "config"],
         parent: Some(Parent { field: "pool", separator: "/custom/" }),
         moves: false,
-        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP],
+        of_data: &["snapshots", "restore", "origin", "transfer", FOLLOW_UP, LINEAGE],
         routes: Routes::Own,
         ..Handling::USUAL
     };

@@ -46,7 +46,7 @@ use seedbed_host::Locks;
 use seedbed_host::{
     ByteStream, ContainerEntry, ContainerLog, ContainerState, ContainerStep, Containers, DesiredContainer, Disturbance,
     Engine, ExecRequest, Execution, FoundContent, FoundFile, GuestSocket, HostError, HostFuture, IdRange, NewContent,
-    NewFile, ObservedContainer, Power, TerminalSize,
+    NewFile, ObservedContainer, Power, Stability, TerminalSize,
 };
 use seedbed_model::ReasonCode;
 
@@ -112,6 +112,9 @@ impl LinuxContainers {
             running.map_or(Ok(()), |_| self.guest_sockets.update(&folder))?;
         }
         let desired = &folder.as_recorded(desired, recorded.as_ref());
+        if matches!(step, ContainerStep::Configure | ContainerStep::Stop { .. } | ContainerStep::Kill) {
+            let _a_full_disk_must_not_prevent_a_stop = start::stability::reset(&folder);
+        }
         match (step, running) {
             (ContainerStep::Configure, _) => self.configure(&folder, desired, &doing),
             (ContainerStep::Start | ContainerStep::Plug, Some(running)) => self.plug(&folder, desired, running).await,
@@ -371,6 +374,10 @@ impl Containers for LinuxContainers {
 
     fn guest_sockets(&self) -> Option<mpsc::UnboundedReceiver<GuestSocket>> {
         self.guest_sockets.take(record::all(&self.state).unwrap_or_default())
+    }
+
+    fn stability(&self, name: &str) -> Stability {
+        Folder::of(&self.state, name).map_or(Stability::STABLE, |folder| start::stability::of(&folder))
     }
 
     fn has_booted(&self) -> bool {

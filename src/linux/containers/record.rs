@@ -1,7 +1,7 @@
 //! What is kept of containers, below `containers` of the state directory: the desired state of each, how it was started, and what the
 //! engine's hooks have written of who runs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -24,6 +24,7 @@ const OPTIONS: &str = "options.json";
 const NODES: &str = "nodes.json";
 const INTERFACES: &str = "interfaces.json";
 const SWAP: &str = "swap.json";
+const RECURSIVE: &str = "recursive.json";
 const SHARED: &str = "shares-ids";
 const ENDED: &str = "ended";
 const UNFINISHED: &str = "unfinished.json";
@@ -213,6 +214,16 @@ impl Folder {
     /// Writes it down.
     pub fn set_swap_bytes(&self, bytes: Option<u64>) -> Result<(), HostError> {
         self.files.write(SWAP, &bytes)
+    }
+
+    /// The disks that it has got with the mounts below their sources.
+    pub fn recursive_disks(&self) -> BTreeSet<String> {
+        self.files.read(RECURSIVE).unwrap_or_default()
+    }
+
+    /// Records them.
+    pub fn set_recursive_disks(&self, names: &BTreeSet<String>) -> Result<(), HostError> {
+        if self.recursive_disks() == *names { Ok(()) } else { self.files.write(RECURSIVE, names) }
     }
 
     /// How it was started; its limits and devices are those that it has now.

@@ -2,6 +2,7 @@
 
 mod apparmor;
 mod gate;
+pub(super) mod stability;
 
 use std::pin::pin;
 
@@ -31,6 +32,7 @@ impl LinuxContainers {
         let running = match power::settle(folder).await? {
             Some(running) => running,
             None => {
+                stability::count_last_run(folder)?;
                 self.unplug(folder).await?;
                 let disks = self.prepare(folder, desired, doing).await?;
                 // A failed start must not look like a container that has halted by itself: that one stays off.

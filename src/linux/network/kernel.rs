@@ -115,6 +115,11 @@ impl Kernel {
         request.execute().await.map_err(|error| failed(doing, &error))
     }
 
+    /// Changes a port of a bridge. It need not exist.
+    pub async fn set_port(&self, doing: &str, change: LinkMessage) -> Result<(), HostError> {
+        ignoring(doing, self.handle().await?.link().set_port(change).execute().await, &[Errno::NODEV])
+    }
+
     /// Removes an interface. It need not exist.
     pub async fn delete(&self, link: &Link) -> Result<(), HostError> {
         let done = self.handle().await?.link().del(link.index).execute().await;

@@ -2,6 +2,7 @@
 
 mod arguments;
 mod firewall;
+pub(crate) mod hairpin;
 mod kernel;
 mod leases;
 mod links;

@@ -80,10 +80,13 @@ pub fn forward(table: &str, bridge: &str, listen: IpAddr, rules: &ForwardRules) 
     let hairpin = format!(
         "ct status dnat ct original {family} daddr {listen} iifname \"{bridge}\" oifname \"{bridge}\" masquerade"
     );
+    let targets: std::collections::BTreeSet<IpAddr> =
+        rules.ports.iter().map(|rule| rule.target).chain(rules.default_target).collect();
+    let to_themselves = targets.into_iter().map(|target| super::hairpin::masquerade(listen, target));
     let chains = [
         ("prerouting", "type nat hook prerouting priority -100", translated.clone()),
         ("output", "type nat hook output priority -100", translated),
-        ("postrouting", "type nat hook postrouting priority 100", vec![hairpin]),
+        ("postrouting", "type nat hook postrouting priority 100", to_themselves.chain([hairpin]).collect()),
     ];
     replacement(table, &chains)
 }

@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use super::arguments::file;
 use super::rules::RuleTable;
-use super::{LinuxNetwork, part_rules, service};
+use super::{LinuxNetwork, hairpin, part_rules, service};
 use crate::Doing;
 use crate::files::Files;
 use seedbed_host::{BridgePart, HostError, ServiceState};
@@ -31,6 +31,10 @@ impl LinuxNetwork {
         let files = self.files(bridge);
         match part {
             BridgePart::Acl(_) | BridgePart::Forward(..) => match self.rule_table(bridge, part) {
+                (table, Some(text)) if matches!(part, BridgePart::Forward(..)) => {
+                    table.load(&text).await?;
+                    hairpin::enable_all(&self.kernel, bridge).await
+                }
                 (table, Some(text)) => table.load(&text).await,
                 (table, None) => table.remove().await,
             },
@@ -49,10 +53,9 @@ impl LinuxNetwork {
     fn rule_table(&self, bridge: &str, part: &BridgePart) -> (RuleTable<'_>, Option<String>) {
         let runner = self.runner.as_ref();
         if let BridgePart::Forward(listen, rules) = part {
-            let name = format!("seedbed-forward.{bridge}.{}", listen.to_string().replace(':', "-"));
+            let name = hairpin::forward_prefix(bridge) + &listen.to_string().replace(':', "-");
             let text = rules.as_ref().map(|rules| part_rules::forward(&name, bridge, *listen, rules));
-            // A forward may be removed after its bridge, so its record is not among the files of the bridge.
-            let (files, record) = (Files::in_dir(self.state.join("forwards")), format!("{name}.json"));
+            let (files, record) = (Files::in_dir(hairpin::forward_records(&self.state)), format!("{name}.json"));
             return (RuleTable { runner, files, record, name, what: format!("the forward of {listen}") }, text);
         }
         let (name, what) = (format!("seedbed-acl.{bridge}"), format!("the ACLs of the bridge `{bridge}`"));

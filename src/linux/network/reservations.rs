@@ -33,7 +33,8 @@ pub fn state(networks: &Path, container: &str, wanted: &[Reservation]) -> Result
 /// Lets the servers keep exactly this for a container.
 ///
 /// # Errors
-/// When an address is kept for another container.
+/// When an address is kept for another container. This one has then released the addresses that it no longer wants, so that two
+/// containers can exchange theirs.
 pub fn reserve(networks: &Path, container: &str, wanted: &[Reservation]) -> Result<(), HostError> {
     for (bridge, files) in served(networks)? {
         let text = text(&bridge, wanted);
@@ -42,7 +43,13 @@ pub fn reserve(networks: &Path, container: &str, wanted: &[Reservation]) -> Resu
             continue;
         }
         let here = || wanted.iter().filter(|reservation| reservation.bridge == bridge);
-        must_be_free(&files, container, here())?;
+        if let Err(error) = must_be_free(&files, container, here()) {
+            let rest = before.as_deref().map(|before| without_unwanted(before, text.as_deref().unwrap_or_default()));
+            if rest != before {
+                store(&files, &bridge, container, rest)?;
+            }
+            return Err(error);
+        }
         here().try_for_each(|wanted| must_spare_other_projects(&files, container, wanted))?;
         // A lease would outlive its interface, and the server gives nobody an address that another one has leased.
         release(&files, |hwaddr, address| {
@@ -50,20 +57,31 @@ pub fn reserve(networks: &Path, container: &str, wanted: &[Reservation]) -> Resu
             let is_gone = was_its_own && here().all(|it| it.hwaddr != hwaddr);
             is_gone || here().any(|it| it.ipv4 == Some(address) && it.hwaddr != hwaddr)
         });
-        let path = files.path(file::HOSTS).join(container);
-        match text {
-            None => gone(fs::remove_file(&path)).doing("remove", &path)?,
-            Some(text) => {
-                // The server reads a file as soon as it is in its directory, and is not root.
-                let new = files.path(&format!("{container}.host"));
-                fs::write(&new, text).doing("write", &new)?;
-                fs::set_permissions(&new, Permissions::from_mode(0o644)).doing("open", &new)?;
-                fs::rename(&new, &path).doing("write", &path)?;
-            }
-        }
-        service::reload(&files, &bridge)?;
+        store(&files, &bridge, container, text)?;
     }
     Ok(())
+}
+
+/// The file `before` without the IP addresses that the file `wanted` does not have.
+fn without_unwanted(before: &str, wanted: &str) -> String {
+    let is_address = |word: &str| word.trim_matches(['[', ']']).parse::<std::net::IpAddr>().is_ok();
+    let stays = |word: &&str| !is_address(word) || wanted.split(',').any(|it| it == *word);
+    before.split(',').filter(stays).collect::<Vec<_>>().join(",")
+}
+
+fn store(files: &Files, bridge: &str, container: &str, text: Option<String>) -> Result<(), HostError> {
+    let path = files.path(file::HOSTS).join(container);
+    match text {
+        None => gone(fs::remove_file(&path)).doing("remove", &path)?,
+        Some(text) => {
+            // The server reads a file as soon as it is in its directory, and is not root.
+            let new = files.path(&format!("{container}.host"));
+            fs::write(&new, text).doing("write", &new)?;
+            fs::set_permissions(&new, Permissions::from_mode(0o644)).doing("open", &new)?;
+            fs::rename(&new, &path).doing("write", &path)?;
+        }
+    }
+    service::reload(files, bridge)
 }
 
 /// The bridges that have, or had, a server of this daemon, with their files.

@@ -30,7 +30,7 @@ fn ports_of_an_address_lead_to_containers_of_one_member() {
             );
         }
         assert_eq!([fate(one.pid(), "192.0.2.9:1001"), fate(one.pid(), "192.0.2.9:80")], ["rejected"; 2]);
-        assert_eq!([two.pid(), c2].map(|from| fate(from, "192.0.2.9:8080")), ["open"; 2]);
+        assert_eq!([two.pid(), c2, c1].map(|from| fate(from, "192.0.2.9:8080")), ["open"; 3]);
         two.shell("echo 0 > /proc/sys/net/bridge/bridge-nf-call-iptables");
         assert_eq!([c2, c1].map(|from| fate(from, "192.0.2.9:8080")), ["open"; 2], "without the bridge filter");
         let server = in_network(c1, || UdpSocket::bind("0.0.0.0:5353")).expect("a socket");

@@ -1,4 +1,5 @@
 //! The devices that connect an instance: its interfaces, their rates, and its proxies.
 
+pub mod addresses;
 pub mod interfaces;
 pub mod traffic;

@@ -52,8 +52,8 @@ fn what_this_version_does_not_have_is_refused_or_told() {
             "warning SB032 devices/d/queue.tx.length",
         ),
         (
-            device(json!({"type": "disk", "source": "/v", "path": "/v", "recursive": "true"})),
-            "error SB032 devices/d/recursive",
+            device(json!({"type": "disk", "source": "/v", "path": "/v", "raw.mount.options": "ro"})),
+            "error SB032 devices/d/raw.mount.options",
         ),
         (device(json!({"type": "tpm", "path": "/dev/tpm0"})), "error SB032 devices/d/type"),
         (device(json!({"type": "gpu", "gputype": "sriov"})), "error SB032 devices/d/gputype"),

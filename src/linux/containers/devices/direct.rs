@@ -13,8 +13,8 @@ use rustix::mount::{UnmountFlags, mount_bind, unmount};
 
 use super::routed;
 use crate::containers::LinuxContainers;
-use crate::containers::interfaces::sockets_in;
-use crate::containers::record::{AttachedNic, Folder, LentLink};
+use crate::containers::interfaces::{links_of, sockets_in};
+use crate::containers::record::{AttachedNic, Folder, LentLink, Running};
 use crate::files::gone;
 use crate::mounts::is_mount_root;
 use crate::network::{Handle, links_through, unused};
@@ -64,9 +64,22 @@ impl GuestNetwork {
 }
 
 /// Whether a running container has the interfaces of its settings.
-pub fn has_interfaces(folder: &Folder, wanted: &BTreeMap<String, DirectNic>) -> bool {
+pub async fn has_interfaces(folder: &Folder, wanted: &BTreeMap<String, DirectNic>) -> bool {
+    for attached in folder.interfaces().values() {
+        if has_vanished(folder, attached).await {
+            return false;
+        }
+    }
     let attached = folder.interfaces().into_iter().map(|(name, it)| (name, it.is_complete.then_some(it.nic)));
     attached.eq(wanted.iter().map(|(name, nic)| (name.clone(), Some(nic.clone()))))
+}
+
+/// Whether the kernel has deleted an interface, as it does when the parent of a macvlan is removed.
+async fn has_vanished(folder: &Folder, attached: &AttachedNic) -> bool {
+    let Some(Running { init, .. }) = folder.running() else { return false };
+    // A container may pass a physical interface on to a namespace of its own.
+    let Some(index) = attached.index.filter(|_| attached.lent.is_none()) else { return false };
+    links_of(init.pid).await.is_ok_and(|links| links.iter().all(|link| link.index != index))
 }
 
 impl LinuxContainers {
@@ -78,7 +91,10 @@ impl LinuxContainers {
     ) -> Result<(), HostError> {
         let wanted = init.and(folder.settings()).unwrap_or_default().interfaces;
         for (name, attached) in folder.interfaces() {
-            if attached.is_complete && wanted.get(&name) == Some(&attached.nic) {
+            if attached.is_complete
+                && wanted.get(&name) == Some(&attached.nic)
+                && !has_vanished(folder, &attached).await
+            {
                 continue;
             }
             let doing = format!("remove the device `{name}` from the container `{}`", folder.name);

@@ -27,6 +27,8 @@ pub struct MountSource {
     pub is_node: bool,
     /// Whether it is the file system on the block device at `path`. `identity` is then that of its root.
     pub is_file_system: bool,
+    /// Whether the mounts below it are shown too.
+    pub is_recursive: bool,
 }
 
 impl MountSource {
@@ -66,6 +68,7 @@ impl MountSource {
             let mount = match (self.is_file_system, read_only) {
                 (true, _) => BindMount::of_device(&self.path, read_only),
                 (false, true) => BindMount::read_only(&self.path),
+                (false, false) if self.is_recursive => BindMount::recursive(&self.path),
                 (false, false) => BindMount::of(&self.path),
             }?;
             if self.is_node {
@@ -105,7 +108,8 @@ impl PreparedDisk<'_> {
     /// Mounts it in the container whose first process is `init`.
     pub async fn mount(self, folder: &Folder, ids: IdRange, init: Process, doing: &str) -> Result<(), HostError> {
         folder.remember_source(self.name, self.source.identity)?;
-        self.source.mount((self.at, self.disk.read_only), ids, init, doing).await
+        let is_recursive = folder.settings().is_some_and(|it| it.recursive_disks.contains(self.name));
+        MountSource { is_recursive, ..self.source }.mount((self.at, self.disk.read_only), ids, init, doing).await
     }
 }
 

@@ -14,6 +14,7 @@ mod routed;
 
 use super::LinuxContainers;
 use super::record::{Folder, Running};
+use crate::network::hairpin;
 use crate::process::Process;
 use seedbed_host::{ContainerSettings, DesiredContainer, Device, DeviceChanges, HostError, IdRange, ProxyMode};
 use seedbed_model::ReasonCode;
@@ -40,7 +41,8 @@ impl LinuxContainers {
                 started.devices == desired.devices
                     && wanted_nodes(settings, "") == (folder.nodes(), Ok(()))
                     && folder.swap_bytes() == settings.swap_bytes
-                    && direct::has_interfaces(folder, &settings.interfaces)
+                    && folder.recursive_disks() == settings.recursive_disks
+                    && direct::has_interfaces(folder, &settings.interfaces).await
                     && self.broken(folder, &started).await.is_empty()
             }
             Some(started) => started.devices.values().all(Device::is_of_engine) && folder.interfaces().is_empty(),
@@ -69,13 +71,18 @@ impl LinuxContainers {
         for (name, device) in attach {
             outcome = outcome.and(self.attach(folder, &started, name, device, running).await);
         }
+        let has_nat = desired.devices.values().any(|it| matches!(it, Device::Proxy(it) if it.mode == ProxyMode::Nat));
+        for nic in desired.nics().filter(|nic| has_nat || hairpin::has_forwards(&self.state, &nic.bridge)) {
+            outcome = outcome.and(hairpin::enable(&self.kernel, &nic.host_name).await);
+        }
         outcome.and(self.plug_settings(folder, started.ids, running.init).await)
     }
 
     /// Gives a starting or running container the nodes, the interfaces and the limit of swap that are among its settings.
     pub(super) async fn plug_settings(&self, folder: &Folder, ids: IdRange, init: Process) -> Result<(), HostError> {
         let outcome = self.plug_nodes(folder, ids, init).await.and(self.attach_interfaces(folder, init).await);
-        let bytes = folder.settings().unwrap_or_default().swap_bytes;
+        let ContainerSettings { swap_bytes: bytes, recursive_disks, .. } = folder.settings().unwrap_or_default();
+        folder.set_recursive_disks(&recursive_disks)?;
         if bytes != folder.swap_bytes() {
             self.cgroups.limit_swap(init.pid, bytes, &format!("limit the swap of the container `{}`", folder.name))?;
             folder.set_swap_bytes(bytes)?;
@@ -98,6 +105,7 @@ impl LinuxContainers {
     /// The devices that are written down and do not work.
     async fn broken(&self, folder: &Folder, started: &DesiredContainer) -> Vec<String> {
         let mut broken = folder.unfinished();
+        broken.extend(&folder.recursive_disks() ^ &folder.settings().unwrap_or_default().recursive_disks);
         broken.retain(|name| started.devices.contains_key(name));
         for (name, device) in &started.devices {
             let works = match device {

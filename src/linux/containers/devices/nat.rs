@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use crate::containers::record::Folder;
-use crate::network::{digest, table_removal as removal};
+use crate::network::{digest, hairpin, table_removal as removal};
 use crate::{Runner, ToolCommand};
 use seedbed_host::{HostError, Proxy};
 
@@ -18,7 +18,10 @@ pub async fn load(
     // The second one is for clients on the machine itself.
     let chains = ["prerouting", "output"]
         .map(|hook| format!("chain {hook} {{\ntype nat hook {hook} priority -100; policy accept;\n{rule}\n}}\n"));
-    nft(runner, format!("{}table inet {table} {{\n{}}}\n", removal(&table), chains.concat()), doing).await
+    let to_itself = hairpin::masquerade(proxy.listen.ip(), proxy.connect.ip());
+    let back =
+        format!("chain postrouting {{\ntype nat hook postrouting priority 100; policy accept;\n{to_itself}\n}}\n");
+    nft(runner, format!("{}table inet {table} {{\n{}{back}}}\n", removal(&table), chains.concat()), doing).await
 }
 
 /// Removes the rules of a device. There need not be any.

@@ -161,7 +161,7 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
     rule(
         Code::IgnoredKey,
         "a key without effect",
-        "LXD or Incus has this key of a server, a project, a storage pool or a volume. Seedbed stores it and does not act on it. `seedbed explain KEY` says what Seedbed does with a key.",
+        "LXD or Incus has this key of a server, a project, a storage pool or a volume, or it depends on a key that is not set. Seedbed stores it and does not act on it. `seedbed explain KEY` says what Seedbed does with a key.",
     ),
     rule(
         Code::InvalidBridgeName,
@@ -356,5 +356,25 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         Code::LevelTooLow,
         "a setting that needs an upgrade of all members",
         "Members of an older release would ignore or reject this setting, so the cluster accepts it only after its level is raised. seedbed cluster upgrade shows which members are left. A source applies the set by itself afterwards.",
+    ).mandatory(),
+    rule(
+        Code::SourceSuspended,
+        "a source that a rollback suspends",
+        "A rollback changes objects of this source, whose next round would undo that. The source stays suspended until seedbed source resume.",
+    ).mandatory(),
+    rule(
+        Code::LeftBehind,
+        "something that does not follow a move or a deletion",
+        "Stored backups and network forwards stay on their member when an instance or a volume moves away. A snapshot whose configuration names a deleted object can only be restored with seedbed restore --disk-only.",
+    ).mandatory(),
+    rule(
+        Code::PoolTooSmall,
+        "a move into a pool without enough space",
+        "The volumes and roots that move into a pool hold more than it has free. The apply is refused before an instance is stopped. If compression makes them fit, move them by hand.",
+    ).mandatory(),
+    rule(
+        Code::OtherImage,
+        "an adopted instance with another image",
+        "The first declaration of an existing instance never rebuilds it, whichever image it names. seedbed rebuild replaces its root.",
     ).mandatory(),
 ];
