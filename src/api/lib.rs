@@ -60,7 +60,7 @@ pub use seedbed::{
     RunningStep, SavePlanRequest, UiLink, UndeleteRequest,
 };
 pub use server::{Environment, ServerInfo, ServerPut, VERSION, extensions_digest};
-pub use snapshot::{InstanceSnapshotPost, InstanceSnapshotPut, InstanceSnapshotsPost};
+pub use snapshot::{InstanceSnapshotPost, InstanceSnapshotPut, InstanceSnapshotsPost, NEVER};
 pub use volume::{StorageVolume, StorageVolumePost, StorageVolumeSnapshot, StorageVolumeSource, StorageVolumesPost};
 pub use warning::{Warning, WarningPut, WarningStatus};
 pub use websocket::{Socket, SocketMessage, client_socket, server_socket, websocket_accept, websocket_key};

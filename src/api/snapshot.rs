@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::envelope::null_as_default;
 
+/// The expiry of a snapshot or a backup that is kept until it is deleted.
+pub const NEVER: &str = "0001-01-01T00:00:00Z";
+
 /// The body of `POST /1.0/instances/NAME/snapshots`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]

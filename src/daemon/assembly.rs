@@ -58,6 +58,7 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
         admission: Default::default(),
         events,
         strangers: Default::default(),
+        failed_snapshots: Default::default(),
         passwords: Default::default(),
         traces: options.traces.clone(),
         tally: watch::Sender::default(),

@@ -14,6 +14,7 @@ use super::projects;
 use super::report::{FORMAT_VERSION, Plan, PlannedWrite, Summary};
 use super::rollout::arrange::{arrange, resumed};
 use super::rollout::turns;
+use super::rules::adopted_image;
 use super::rules::effective;
 use super::rules::grant;
 use super::rules::lost;
@@ -85,6 +86,7 @@ fn compute(
     findings.all.extend(unknown_source(&input));
     findings.all.extend(ownership::hold_notes(&input));
     findings.all.extend(grant::dormant_notes(&input));
+    findings.all.extend(adopted_image::check(&input));
     let Compared { mut changes, unchanged, mut refused } = compare(&input, &mut findings, rng);
     let compared = changes.len();
     let mut completed = Completed::default();

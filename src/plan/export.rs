@@ -74,13 +74,18 @@ fn is_declared(kind: &dyn Kind, is_clustered: bool) -> bool {
 pub(super) fn declare(object: &Object) -> Declared {
     // The cluster determines the other fields.
     let fields = kinds::of(&object.key).map(|kind| kind.handling().declared_fields).unwrap_or_default();
-    let is_chosen = |field: &str| fields.is_empty() || fields.contains(&field);
+    let is_chosen = |field: &str| {
+        fields.is_empty()
+            || fields.contains(&field)
+            || object.applied.as_ref().is_some_and(|it| it.0.contains_key(field))
+    };
     let declared_values = object.spec.0.iter().filter(|(field, value)| is_chosen(field) && !is_unset(value));
     let mut spec = Spec(declared_values.map(|(field, value)| (field.clone(), value.clone())).collect());
     let mut config = spec.config();
     // The same alias may stand for another image where the declaration is applied.
     let own_keys = without_image_keys(object);
-    config.retain(|key, _| own_keys.contains_key(key) && !key.starts_with("volatile."));
+    let applied = object.applied.as_ref().map(Spec::config).unwrap_or_default();
+    config.retain(|key, _| applied.value(key).is_some() || own_keys.contains_key(key) && !key.starts_with("volatile."));
     // In a manifest, a missing key would let the system choose a value.
     for (key, means) in absent_values(object) {
         config.entry(key.to_owned()).or_insert_with(|| means.to_owned());

@@ -18,8 +18,13 @@ impl Plan {
         let changed = || self.changes.iter();
         let of_instances =
             changed().filter(|it| !it.restarts.is_empty() && directives::has(&it.key, directives::RESTART));
-        let effects =
-            [(changed().filter(|it| it.is_rebuild()).count(), "rebuilt"), (of_instances.count(), "restarted")];
+        let rebuilt = changed().filter(|it| it.is_rebuild()).count();
+        let replaced = self.consequences.iter().filter(|it| it.kind == ConsequenceKind::RootReplaced).count();
+        let effects = [
+            (rebuilt, "rebuilt"),
+            (replaced.saturating_sub(rebuilt), "made anew without data"),
+            (of_instances.count(), "restarted"),
+        ];
         let effects: Vec<String> =
             effects.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect();
         let updates =

@@ -61,6 +61,8 @@ pub struct ServerCore {
     pub tally: watch::Sender<AttemptMetrics>,
     /// The progress of this member's long steps.
     pub steps: watch::Sender<StepsUnderWay>,
+    /// The objects of this member whose last scheduled snapshot has failed, each with the cause.
+    pub failed_snapshots: parking_lot::Mutex<std::collections::BTreeMap<seedbed_model::Key, String>>,
     /// The host.
     pub host: Host,
     /// What the actuators of this member need from the cluster.

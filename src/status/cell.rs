@@ -1,6 +1,7 @@
 //! The status of one object on one member.
 
-use seedbed_model::{ConditionState, MemberName, Object, Phase, PlacementPhase, Timestamp};
+use seedbed_model::{ConditionState, MemberName, Object, Phase, PlacementPhase, ReasonCode, Timestamp};
+use seedbed_plan::membership::has_only_copy;
 
 /// The status of one object on one member.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,13 +56,13 @@ impl Cell {
             None if placement.observed < object.generation => State::Waiting,
             None => State::from(condition.state),
         };
-        Some(Self {
-            state,
-            is_settled,
-            reason: condition.reason.clone(),
-            message: condition.message.clone(),
-            since: silent_since.unwrap_or(condition.since),
-        })
+        let (reason, message) = match state == State::Offline && object.is_moving() && has_only_copy(member, object) {
+            true => {
+                (ReasonCode::OnlyCopy.to_string(), "it is being moved, and only this member has its files".to_owned())
+            }
+            false => (condition.reason.clone(), condition.message.clone()),
+        };
+        Some(Self { state, is_settled, reason, message, since: silent_since.unwrap_or(condition.since) })
     }
 }
 

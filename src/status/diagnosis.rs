@@ -153,8 +153,10 @@ impl StatusView {
         if !self.offline.contains(member) {
             return format!("  If that lasts, on {member}: seedbed doctor");
         }
-        let is_only_there =
-            |row: &&Row| row.cells.len() == 1 && row.cells.contains_key(member) && self.members.len() > 1;
+        let is_only_there = |row: &&Row| {
+            let has_files = |cell: &Cell| row.cells.len() == 1 || cell.reason == ReasonCode::OnlyCopy;
+            row.phase != Phase::Deleting && row.cells.get(member).is_some_and(has_files) && self.members.len() > 1
+        };
         let lost: Vec<String> = self.rows.iter().filter(is_only_there).map(|row| row.key.to_string()).collect();
         let first = match lost.is_empty() {
             true => String::new(),

@@ -162,7 +162,7 @@ fn invalid_manifests_give_the_findings_that_stand_beside_them() {
 }
 
 /// What no file shows by itself, and the text in the tests that holds it instead.
-const NOT_IN_FILES: [(&str, &str); 48] = [
+const NOT_IN_FILES: [(&str, &str); 56] = [
     // Only the stored objects show these.
     ("SB083", "src/plan"),
     ("SB084", "src/service"),
@@ -217,6 +217,14 @@ const NOT_IN_FILES: [(&str, &str); 48] = [
     ("SB194", "src/kinds/source"),
     ("SB195", "src/kinds"),
     ("SB197", "src/sources"),
+    ("SB088", "src/service"),
+    ("SB089", "src/plan"),
+    ("SB090", "src/plan"),
+    ("SB091", "src/service"),
+    ("SB092", "src/plan"),
+    ("SB198", "src/kinds"),
+    ("SB199", "src/manifest"),
+    ("SB200", "src/sync"),
     ("SB160", "src/manifest"),
 ];
 

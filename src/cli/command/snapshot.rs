@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::database::restore::DatabaseRestore;
 use crate::instance::{InProject, operate};
 use crate::session::Session;
-use seedbed_api::paths;
+use seedbed_api::{NEVER, paths};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -21,6 +21,9 @@ pub struct SnapshotArgs {
     /// Delete it instead
     #[arg(long, requires = "snapshot")]
     delete: bool,
+    /// Keep it until it is deleted, whatever `snapshots.expiry` says
+    #[arg(long, conflicts_with = "delete")]
+    no_expiry: bool,
     #[command(flatten)]
     place: InProject,
 }
@@ -34,6 +37,9 @@ pub struct RestoreArgs {
     /// The snapshot that comes back
     #[arg(required_unless_present = "database")]
     snapshot: Option<String>,
+    /// Restore only the files, and keep the present configuration
+    #[arg(long, conflicts_with = "database")]
+    disk_only: bool,
     #[command(flatten)]
     whole: DatabaseRestore,
     #[command(flatten)]
@@ -45,7 +51,7 @@ pub struct RestoreArgs {
 /// # Errors
 /// Why it cannot be made, and that there is none to delete.
 pub async fn run(args: &SnapshotArgs, session: &Session) -> Result<Exit, Failure> {
-    let SnapshotArgs { name, snapshot, delete, place } = args;
+    let SnapshotArgs { name, snapshot, delete, no_expiry, place } = args;
     let called = snapshot.as_deref().unwrap_or_default();
     if *delete {
         let path = place.one(name, &format!("/snapshots/{}", paths::escape(called)), &[]);
@@ -54,9 +60,12 @@ pub async fn run(args: &SnapshotArgs, session: &Session) -> Result<Exit, Failure
         return Ok(Exit::Done);
     }
     let path = place.one(name, "/snapshots", &[]);
-    operate(session, (Method::POST, &path), &json!({ "name": called }), &format!("Making a snapshot of {name}"))
-        .await?;
-    session.screen.say(&format!("The snapshot is made; to see all: seedbed info {name}{}", place.option()));
+    let body = json!({ "name": called, "expires_at": no_expiry.then_some(NEVER) });
+    operate(session, (Method::POST, &path), &body, &format!("Making a snapshot of {name}")).await?;
+    let listed = session.fetch(&place.one(name, "/snapshots", &["recursion=1".to_owned()])).await;
+    let newest = listed.ok().and_then(|(all, _)| Some(all.as_array()?.last()?["expires_at"].as_str()?.to_owned()));
+    let expiry = newest.filter(|at| at != NEVER).map(|at| format!(", and expires at {at}")).unwrap_or_default();
+    session.screen.say(&format!("The snapshot is made{expiry}; to see all: seedbed info {name}{}", place.option()));
     Ok(Exit::Done)
 }
 
@@ -65,13 +74,13 @@ pub async fn run(args: &SnapshotArgs, session: &Session) -> Result<Exit, Failure
 /// # Errors
 /// When there is no such snapshot, and why it cannot come back.
 pub async fn restore(args: &RestoreArgs, session: &Session) -> Result<Exit, Failure> {
-    let RestoreArgs { name, snapshot, whole, place } = args;
+    let RestoreArgs { name, snapshot, disk_only, whole, place } = args;
     if let Some(file) = &whole.database {
         return whole.run(file, session).await;
     }
     let (name, snapshot) = (name.as_deref().unwrap_or_default(), snapshot.as_deref().unwrap_or_default());
-    let body = json!({ "restore": snapshot });
+    let body = json!({ "restore": snapshot, "disk_only": disk_only });
     operate(session, (Method::PUT, &place.one(name, "", &[])), &body, &format!("Restoring {name}")).await?;
-    session.screen.say(&format!("{name} is as it was in {snapshot}"));
+    session.screen.say(&format!("{}{name} is as it was in {snapshot}", if *disk_only { "The root of " } else { "" }));
     Ok(Exit::Done)
 }

@@ -16,6 +16,9 @@ use seedbed_model::{ApplyMode, ClusterState, Config, Key, Management, Object, Po
 /// The path of a change of the owner.
 pub const OWNER: &str = "source";
 
+/// Stored fields that are never compared. A snapshot has a copy of the configuration, with its secrets.
+const UNDECLARABLE: [&str; 4] = [FOLLOW_UP, kinds::lineage::LINEAGE, "restore", "snapshots"];
+
 const ENVIRONMENT: &str = "config.environment.";
 
 /// The differences between two specs. `computed` lists the paths whose values the system has chosen.
@@ -129,7 +132,7 @@ fn descend(map: &Map<String, Value>, path: &str) -> Option<Vec<String>> {
 fn flat(spec: &Spec) -> BTreeMap<String, String> {
     let mut paths = BTreeMap::new();
     flatten("", &spec.0, &mut paths);
-    paths.retain(|path, _| path.split('.').next() != Some(FOLLOW_UP));
+    paths.retain(|path, _| !UNDECLARABLE.contains(&path.split('.').next().unwrap_or_default()));
     paths
 }
 

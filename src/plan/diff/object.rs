@@ -245,7 +245,12 @@ impl ObjectDiff<'_> {
     fn relocate(&self, spec: &mut Spec, placed: &Placed) -> Option<Problem> {
         let stored = self.stored.filter(|stored| !self.kind.handling().moves && stored.phase != Phase::Pending)?;
         let from = placed.leaves(stored)?;
-        let is_silent = self.input.offline.iter().any(|silent| silent.member == *from);
+        if let Some(to) = placed.placements.keys().find(|member| self.is_offline(member)) {
+            let text = format!("it stays on {from}: {to} does not answer");
+            let hint = format!("apply again when {to} is back, or name another member");
+            return Some(Problem::in_value(Code::BeingRemoved, &["members"], text).helping(hint));
+        }
+        let is_silent = self.is_offline(from);
         let is_stopped = stored.assigned().all(|(_, it)| it.config.value(LAST_POWER) == Some("STOPPED"));
         let reason = match self.kind.relocate(stored, spec) {
             Ok(_) if is_silent && !is_stopped && !stored.is_moving() => {

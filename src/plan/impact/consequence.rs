@@ -9,9 +9,8 @@ use crate::change::{Action, FieldChange, PlannedChange};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::device::FIXED_OF_INTERFACES;
 use seedbed_kinds::instance::power::is_up;
-use seedbed_kinds::tables::grant;
 use seedbed_kinds::tables::value::read_size;
-use seedbed_kinds::{self as kinds, Prune, directives};
+use seedbed_kinds::{self as kinds, Prune};
 use seedbed_model::{ByteSize, ClusterState, Key, MemberName, Object, PlacementPolicy};
 
 /// A consequence of a planned change.
@@ -39,7 +38,7 @@ pub struct Consequence {
 pub enum ConsequenceKind {
     /// The files of an instance or a volume are deleted.
     DataDeleted,
-    /// The root of an instance is replaced by that of another image.
+    /// The root of an instance is replaced by that of an image, or a lost volume is made again without its files.
     RootReplaced,
     /// An object gets another name.
     Renamed,
@@ -86,7 +85,7 @@ fn rounded(bytes: u64) -> String {
 }
 
 /// The consequences of a change whose users are known.
-pub fn of(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
+pub fn of(change: &PlannedChange, state: &ClusterState, host_power: Vec<String>) -> Vec<Consequence> {
     let new = |message| Consequence {
         key: change.key.clone(),
         kind: ConsequenceKind::HostPower,
@@ -94,22 +93,7 @@ pub fn of(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
         used_bytes: None,
         quota_bytes: None,
     };
-    // Only instances and profiles have this directive.
-    let fields = change.fields.iter().filter(|_| directives::has(&change.key, directives::SECRETS));
-    fields.filter_map(host_power).map(new).chain(of_stored(change, state)).collect()
-}
-
-/// For a field of an instance or a profile.
-fn host_power(field: &FieldChange) -> Option<String> {
-    let after = field.after.as_deref()?;
-    let of_device = field.path.strip_prefix("devices.");
-    match of_device.and_then(|path| path.strip_suffix(".type").or(path.strip_suffix(".nictype"))) {
-        Some(device) => grant::host_power_of_type(after).map(|why| format!("the device `{device}` {why}")),
-        None => field
-            .path
-            .strip_prefix("config.")
-            .and_then(|key| Some(format!("`{key}` {}", grant::host_power(key, after)?))),
-    }
+    host_power.into_iter().map(new).chain(of_stored(change, state)).collect()
 }
 
 fn of_stored(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
@@ -122,6 +106,10 @@ fn of_stored(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
     }
     if change.action != Action::Update {
         return Vec::new();
+    }
+    if stored.is_lost() && !stored.is_moving() && has_data(stored) && !change.members.is_empty() {
+        let text = "is made anew, without its files and snapshots: they were lost with its member";
+        return vec![new(ConsequenceKind::RootReplaced, text.to_owned())];
     }
     let mut found = Vec::from_iter(change.earlier_key().map(|old| {
         let pool = |key| VolumeName::of(key).map(|volume| volume.pool);
@@ -158,7 +146,8 @@ pub fn has_data(object: &Object) -> bool {
     is_on_one_member && keeps_data && object.may_hold_data()
 }
 
-fn destination<'a>(change: &'a PlannedChange, stored: &Object) -> Option<&'a MemberName> {
+/// The member that an instance moves to.
+pub fn destination<'a>(change: &'a PlannedChange, stored: &Object) -> Option<&'a MemberName> {
     let is_new = |member: &&MemberName| stored.assigned().all(|(assigned, _)| assigned != *member);
     let moves = stored.placement_policy == PlacementPolicy::One && !stored.is_lost();
     change.members.iter().map(|row| &row.member).find(is_new).filter(|_| moves)

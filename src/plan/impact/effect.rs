@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::consequence;
+use super::{consequence, host_power, left_behind};
 use crate::change::{Action, PlannedChange};
 use crate::read_set;
 use crate::report::Plan;
-use crate::rules::references::users;
+use crate::rules::effective;
+use crate::rules::references::{add_references, users};
 use seedbed_kinds as kinds;
 use seedbed_kinds::profile::is_heritable;
-use seedbed_model::{ClusterState, Key, PartialState, ReadSet};
+use seedbed_model::{Change, ClusterState, Key, PartialState, ReadSet};
 
 impl PlannedChange {
     /// What is interrupted, in words; empty when nothing is. A new object interrupts nothing.
@@ -53,7 +54,18 @@ impl Plan {
         let mut keys = self.changing();
         keys.extend(intermediaries(&users(&keys, &known.state)));
         let mut reads = read_set::of_users(&keys, known);
+        // Instances are judged together with their profiles and networks, before and after the changes.
+        let stored = known.state.objects.values().map(|it| (&it.key, &it.spec));
+        let planned = self.planned_write.changes.iter().filter_map(|change| match change {
+            Change::Put(put) => Some((&put.key, &put.spec)),
+            _ => None,
+        });
+        for (key, spec) in planned.chain(stored).filter(|(key, _)| effective::is_instance(key) || is_heritable(key)) {
+            reads.keys.insert(key.clone());
+            add_references(&mut reads, key, spec);
+        }
         reads.keys.extend(keys);
+        left_behind::read(&mut reads, self);
         reads
     }
 
@@ -83,7 +95,13 @@ impl Plan {
                 .collect();
             change.used_by = all.into_iter().cloned().collect();
         }
-        self.consequences = self.changes.iter().flat_map(|change| consequence::of(change, state)).collect();
+        let after = effective::after(&self.planned_write.changes.iter().collect::<Vec<_>>(), state);
+        self.consequences = self
+            .changes
+            .iter()
+            .flat_map(|change| consequence::of(change, state, host_power::gained(change, state, &after)))
+            .collect();
+        self.notes.extend(left_behind::warnings(&self, state, &after));
         self
     }
 }

@@ -73,6 +73,7 @@ pub fn rename_instance(request: &ApiRequest<'_>, name: &str) -> Result<Command, 
     let mut spec = stored_form(&spec)?;
     guard::validate_as(request, kind, &to, &spec, &stored.member_configs())?;
     InstanceIdentity::keep_trigger(stored, &mut spec);
+    kinds::lineage::inherit(&mut spec, stored);
     let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
     Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))
 }

@@ -10,8 +10,8 @@ use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
 use crate::rules::restricted::restrict;
 use seedbed_kinds::Resource as _;
-use seedbed_kinds::instance::InstanceSpec;
 use seedbed_kinds::instance::power::started_again;
+use seedbed_kinds::instance::{InstanceSpec, Snapshot};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::snapshots::{RestoreRequest, SnapshotRecord, WithSnapshots};
 use seedbed_model::{Command, Object, Spec, Stage, Timestamp, read_bool};
@@ -122,10 +122,29 @@ pub fn next_snapshot_name(request: &ApiRequest<'_>, pattern: Option<&str>) -> St
 /// When there is no such snapshot, when what it refers to is gone or not allowed any more, and that the member of the
 /// instance does not answer.
 pub fn restore_snapshot(request: &ApiRequest<'_>, name: &str) -> Result<Command, Refusal> {
+    restore(request, name, |_, snapshot| snapshot)
+}
+
+/// Restores the files of a snapshot, and keeps the present configuration.
+///
+/// # Errors
+/// When there is no such snapshot, and that the member of the instance does not answer.
+pub fn restore_root(request: &ApiRequest<'_>, name: &str) -> Result<Command, Refusal> {
+    restore(request, name, |now, then| Snapshot {
+        instance: InstanceSpec { image: then.instance.image, ..now.content() },
+        ..then
+    })
+}
+
+fn restore(
+    request: &ApiRequest<'_>,
+    name: &str,
+    select: fn(&InstanceSpec, Snapshot) -> Snapshot,
+) -> Result<Command, Refusal> {
     let (kind, stored) = guard::at_its_member(request)?;
     let now = typed(stored)?;
     let missing = || Refusal::new(404, format!("Snapshot {}/{name} does not exist", request.key.name));
-    let snapshot = now.snapshots.get(name).ok_or_else(missing)?;
+    let snapshot = &select(&now, now.snapshots.get(name).ok_or_else(missing)?.clone());
     let mut spec = now.restored(snapshot, request.state.revision);
     let mut placements = stored.member_configs();
     for own in placements.values_mut() {
@@ -135,8 +154,14 @@ pub fn restore_snapshot(request: &ApiRequest<'_>, name: &str) -> Result<Command,
     snapshot.instance.root_volume.write(&mut spec);
     guard::validate(request, kind, &spec, &placements)?;
     guard::accept(restrict(request.key, &spec, request.state, &BTreeMap::new()))?;
-    let relied_upon = guard::references(request, Some(&stored.spec), &spec)?;
-    guard::accept(kind.check_with_others(request.key, &spec, &mut &*request.state))?;
+    let outdated = |refusal: Refusal| {
+        let (instance, project) = (&request.key.name, request.key.project.option());
+        refusal.hinting(format!(
+            "to keep the present configuration: seedbed restore {instance} {name} --disk-only{project}"
+        ))
+    };
+    let relied_upon = guard::references(request, Some(&stored.spec), &spec).map_err(outdated)?;
+    guard::accept(kind.check_with_others(request.key, &spec, &mut &*request.state)).map_err(outdated)?;
     Ok(request.command(vec![request.put(kind, Stage::Live, spec, placements)], relied_upon))
 }
 

@@ -56,8 +56,9 @@ pub fn rename_volume(request: &ApiRequest<'_>, name: &str) -> Result<Command, Re
         return Err(Refusal::new(409, "Volume by that name already exists"));
     }
     let origin = Some(VolumeOrigin::Renamed { from: OtherVolume::of(stored) });
-    let spec = stored_form(&StorageVolumeSpec { origin, transfer: None, ..read(stored)? })?;
+    let mut spec = stored_form(&StorageVolumeSpec { origin, transfer: None, ..read(stored)? })?;
     guard::validate_as(request, &StorageVolume, &to, &spec, &stored.member_configs())?;
+    seedbed_kinds::lineage::inherit(&mut spec, stored);
     let [_, put] = replacement(&Object { spec, ..stored.clone() }, request.key, &to);
     Ok(request.command(vec![Change::Forget { key: request.key.clone() }, put], Vec::new()))
 }

@@ -5,4 +5,4 @@ mod rename;
 mod replace;
 
 pub use rename::{redeclared, rename, rename_in_records};
-pub use replace::{inherit, vacancy_of};
+pub use replace::{has_only_copy, inherit, vacancy_of};

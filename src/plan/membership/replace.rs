@@ -1,11 +1,14 @@
 //! What a dead member leaves to its replacement.
 
 use super::put::as_stored;
+use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::member::Members;
 use seedbed_kinds::records::maintenance::{Evacuation, EvacuationPhase};
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::{self as kinds, Resource as _};
-use seedbed_model::{Change, ClusterState, Config, Expect, Key, MemberName, Object, PlacementPolicy};
+use seedbed_model::{
+    Assignment, Change, ClusterState, Config, Expect, Key, MemberName, Object, Phase, PlacementPolicy,
+};
 
 /// The place of the member with this record.
 pub fn vacancy_of(record: &Object, state: &ClusterState) -> Vacancy {
@@ -42,6 +45,16 @@ pub fn inherit(member: &MemberName, state: &ClusterState) -> Vec<(Expect, Change
         changes.push((Expect::unchanged(object), Change::Put(put)));
     }
     changes
+}
+
+/// Whether an object would be lost with a member. During a move, that depends on where the whole files are.
+pub fn has_only_copy(member: &MemberName, object: &Object) -> bool {
+    let is_single = matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed);
+    let is_arriving = object.is_moving() || matches!(FollowUp::of(&object.spec), Some(FollowUp::Replaces { .. }));
+    let is_on_its_way = is_arriving && !object.has_arrived();
+    let has_files =
+        object.placements.get(member).is_some_and(|it| (it.assignment == Assignment::Withdrawn) == is_on_its_way);
+    is_single && object.phase != Phase::Deleting && has_files
 }
 
 /// What was only moving there still has its data on another member.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::change::PlannedChange;
+use crate::change::{Action, PlannedChange};
 use crate::lxd::Stamp;
 use crate::report::Plan;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, PriorObjects, outdated};
@@ -10,6 +10,13 @@ use seedbed_model::{Change, ClusterState, Key, Object, PlacementPolicy, Put, Spe
 
 /// The action that the history has for the earlier key of an object that was renamed or moved.
 pub const RENAMED: &str = "rename";
+
+/// The renames and moves of an apply, each as the earlier and the new key. Its record has both in the same order.
+pub fn renames(apply: &PriorObjects) -> impl Iterator<Item = (&Key, &Key)> {
+    let earlier = apply.objects.iter().filter(|it| it.action == RENAMED);
+    let new = apply.objects.iter().filter(|it| it.object.is_none() && it.action == Action::Update.word());
+    earlier.zip(new).map(|(earlier, new)| (&earlier.key, &new.key))
+}
 
 /// What the history says of an apply besides its changes: see [`ApplyRecord::why`] and [`ApplyRecord::reason`].
 #[derive(Clone, Copy, Debug, Default)]
@@ -29,6 +36,19 @@ struct PriorView<'a> {
 }
 
 impl Plan {
+    /// Whether the plan only lets members try again, so that there is nothing to roll back.
+    #[doc(hidden)]
+    pub fn leaves_nothing_to_revert(&self, state: &ClusterState) -> bool {
+        let keeps_declaration = |change: &Change| match change {
+            Change::Put(put) => {
+                let is_declared_so = |it: &Object| put.applied.is_none() || put.applied == it.applied;
+                put.management.is_none() && state.get(&put.key).is_some_and(is_declared_so)
+            }
+            _ => false,
+        };
+        self.only_retries() && self.planned_write.changes.iter().all(keeps_declaration)
+    }
+
     /// The log entry that applies the whole plan and records it in the history: see [`Plan::write`].
     ///
     /// `state` is the state that the plan was computed from, and `records` are the records of earlier applies.

@@ -5,4 +5,5 @@ pub mod commit_confirm;
 pub mod hand_edits;
 pub mod history;
 pub mod revert;
+mod suspension;
 pub mod three_way;

@@ -2,18 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::history::renames;
 use crate::change::{Action, MemberRow, PlannedChange};
 use crate::compute::plan_with_subjects;
 use crate::context::{Context, Mode};
 use crate::diff::subject::{ObjectFinding, PlanFindings};
 use crate::export::declare;
+use crate::impact::consequence::has_data;
 use crate::lxd::{self, ApiRequest, Stamp};
 use crate::read_set::of_plan;
 use crate::report::{Plan, Summary};
 use crate::rules::order::order;
 use crate::rules::{ownership, references};
 use crate::succession::{came_from, earlier_name};
-use seedbed_kinds::directives::{self, RENAMED_FROM, RESTART, SECRETS};
+use seedbed_kinds::directives::{self, IMAGE, REBUILD, RENAMED_FROM, RESTART, SECRETS};
 use seedbed_kinds::records::history::{PriorObject, PriorObjects};
 use seedbed_kinds::{self as kinds, Prune, Rng};
 use seedbed_model::{
@@ -25,16 +27,27 @@ use seedbed_model::{
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PriorState {
     objects: BTreeMap<Key, Option<Object>>,
+    /// For each key that the applies have renamed an object to, the key that it had before them.
+    earlier_keys: BTreeMap<Key, Key>,
 }
 
 impl PriorState {
     /// The state before all of these applies, which are in chronological order.
     pub fn before(applies: impl IntoIterator<Item = PriorObjects>) -> Self {
-        let mut objects = BTreeMap::new();
-        for PriorObject { key, object, .. } in applies.into_iter().flat_map(|before| before.objects) {
-            objects.entry(key).or_insert(object);
+        let Self { mut objects, mut earlier_keys } = Self::default();
+        for apply in applies {
+            for (earlier, new) in renames(&apply) {
+                let first = earlier_keys.remove(earlier).unwrap_or_else(|| earlier.clone());
+                // A name may have been given to another object since.
+                if !earlier_keys.values().any(|known| *known == first) {
+                    earlier_keys.insert(new.clone(), first);
+                }
+            }
+            for PriorObject { key, object, .. } in apply.objects {
+                objects.entry(key).or_insert(object);
+            }
         }
-        Self { objects }
+        Self { objects, earlier_keys }
     }
 
     /// The previous object, or `Some(None)` when it did not exist; `None` when none of the applies changed it.
@@ -46,7 +59,10 @@ impl PriorState {
     #[must_use]
     pub fn only(&self, keys: &BTreeSet<Key>) -> Self {
         let some = self.objects.iter().filter(|(key, _)| keys.contains(*key));
-        Self { objects: some.map(|(key, object)| (key.clone(), object.clone())).collect() }
+        Self {
+            objects: some.map(|(key, object)| (key.clone(), object.clone())).collect(),
+            earlier_keys: self.earlier_keys.clone(),
+        }
     }
 
     /// Replaces the previous object.
@@ -81,14 +97,29 @@ impl PriorState {
                 .spec
                 .0
                 .extend(kept.filter_map(|it| Some((it.to_owned(), object.applied.as_ref()?.0.get(it)?.clone()))));
-            // It gets its name and its data back from the object that took its place.
-            let mut new = self.objects.iter().filter(|(_, was)| was.is_none()).filter_map(|(key, _)| state.get(key));
-            if let Some(new) = state.get(&key).is_none().then(|| new.find(|new| came_from(new, object))).flatten() {
-                declared.spec.0.insert(RENAMED_FROM.to_owned(), earlier_name(&new.key).into());
-            }
+            let successor = self.successor(object, state);
+            declared.spec.0.extend(successor.map(|it| (RENAMED_FROM.to_owned(), earlier_name(&it.key).into())));
+            // The present declaration decides, because the present root is deleted.
+            let now = successor.or(state.get(&key)).and_then(|now| now.applied.as_ref());
+            let rebuilt = now.filter(|now| object.applied.as_ref().is_none_or(|it| it.text(IMAGE) != now.text(IMAGE)));
+            declared.spec.0.extend(rebuilt.and_then(|now| Some((REBUILD.to_owned(), now.0.get(REBUILD)?.clone()))));
             (key, declared)
         });
         Desired { objects: declared.collect() }
+    }
+
+    /// The object that has taken the place of a previous one under another key, and gives it its name and its data back.
+    fn successor<'a>(&self, previous: &Object, state: &'a ClusterState) -> Option<&'a Object> {
+        let is_there = |now: &Object| !has_data(previous) || came_from(now, previous);
+        if !directives::has(&previous.key, RENAMED_FROM) || state.get(&previous.key).is_some_and(is_there) {
+            return None;
+        }
+        let is_it = |it: &&Object| {
+            let is_new = self.object(&it.key) == Some(None);
+            came_from(it, previous) || is_new && self.earlier_keys.get(&it.key) == Some(&previous.key)
+        };
+        let changed = self.objects.keys().filter(|key| key.kind == previous.key.kind && **key != previous.key);
+        changed.filter_map(|key| state.get(key)).filter(|it| it.phase != Phase::Deleting).find(is_it)
     }
 
     /// The read set of [`revert`] to this state.

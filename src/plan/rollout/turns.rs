@@ -3,6 +3,9 @@
 //! The plan gives each instance a [`InstanceTurn`]. Its member starts the turn when the instances of earlier waves have none left,
 //! and ends it when the instance is ready. A failure keeps its turn, and so stops the later waves.
 
+use data_encoding::HEXLOWER;
+use sha2::{Digest as _, Sha256};
+
 use super::canary::instance_waves;
 use crate::change::{FieldChange, Impact, PlannedChange, unchanged};
 use crate::context::{HostedBy, PlanInput};
@@ -49,15 +52,19 @@ pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec,
 /// # Errors
 /// A rebuild of a protected instance, and see [`instance_waves`].
 pub(crate) fn arrange(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)>) -> Result<(), Box<Finding>> {
-    for instance in to_restart(input, changes) {
+    for (instance, next) in to_restart(input, changes) {
         let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
         // A rename or a move restarts it anyway.
-        if planned.restarts.is_empty() {
-            InstanceTurn {
-                rebuild: InstanceTurn::of(&put.spec).and_then(|turn| turn.rebuild),
-                ..InstanceTurn::default()
-            }
-            .write(&mut put.spec);
+        if !planned.restarts.is_empty() {
+            continue;
+        }
+        let (rebuild, started_with) =
+            (InstanceTurn::of(&put.spec).and_then(|turn| turn.rebuild), started_with(instance, input));
+        if started_with == Some(next) && rebuild.is_none() {
+            put.spec.0.remove(FOLLOW_UP);
+            planned.fields.push(FieldChange::new(RESTART, Some("pending".to_owned()), None));
+        } else {
+            InstanceTurn { rebuild, started_with, ..InstanceTurn::default() }.write(&mut put.spec);
         }
     }
     let mut queue: Vec<(bool, &Object, MemberName)> = Vec::new();
@@ -80,7 +87,7 @@ pub(crate) fn arrange(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, C
             let needs_address = InstanceTurn::of(&instance.spec).is_some_and(|turn| turn.needs_address);
             let turn = InstanceTurn::of(&put.spec).unwrap_or_default();
             InstanceTurn { rollout: input.state.revision, wave, needs_address, ..turn }.write(&mut put.spec);
-            if power::is_up(instance) {
+            if is_up_or_due(instance) {
                 planned.impact = Impact::Restart;
                 planned.restarts = format!("the instance in wave {} of {}", wave + 1, waves.len());
             }
@@ -118,8 +125,28 @@ fn name_rebuild(
     Ok(())
 }
 
-/// The running instances that allow a restart, and take up the changes only with one.
-fn to_restart<'a>(input: &PlanInput<'a>, changes: &[(PlannedChange, Change)]) -> Vec<&'a Object> {
+/// An instance that a rollout has stopped at may have ended, and gets a new turn with its repair.
+fn is_up_or_due(instance: &Object) -> bool {
+    let is_due = InstanceTurn::of(&instance.spec).is_some_and(|turn| turn.is_due);
+    power::is_up(instance) || is_due && power::wanted(instance) != PowerState::Stopped
+}
+
+fn awaits_restart(instance: &Object) -> bool {
+    instance.assigned().any(|(_, it)| it.condition.reason == ReasonCode::RestartNeeded)
+}
+
+/// See [`InstanceTurn::started_with`].
+fn started_with(instance: &Object, input: &PlanInput<'_>) -> Option<String> {
+    match InstanceTurn::of(&instance.spec) {
+        _ if input.hosts == HostedBy::Lxd || !instance.has_arrived() => None,
+        Some(turn) => turn.started_with.filter(|_| !turn.is_due && awaits_restart(instance)),
+        None => (!awaits_restart(instance)).then(|| read_at_start(&instance.key, input.state, input.hosts)),
+    }
+}
+
+/// The running instances that allow a restart, and take up the changes only with one, each with what it would
+/// [read then](read_at_start).
+fn to_restart<'a>(input: &PlanInput<'a>, changes: &[(PlannedChange, Change)]) -> Vec<(&'a Object, String)> {
     let allowed_before = |it: &Object| it.applied.as_ref().is_some_and(|applied| directives::allows(applied, RESTART));
     let allows = |instance: &&Object| match input.wanted.get(&instance.key) {
         Some(declared) => directives::allows(&declared.spec, RESTART),
@@ -132,31 +159,28 @@ fn to_restart<'a>(input: &PlanInput<'a>, changes: &[(PlannedChange, Change)]) ->
     let mut keys = effective::reached(&all, input.state);
     keys.extend(changes.iter().map(|(planned, _)| &planned.key).filter(|key| directives::has(key, RESTART)).cloned());
     let stored = keys.iter().filter_map(|key| input.state.get(key));
-    // One that a rollout has stopped at may have ended, and gets a new turn with its repair.
-    let is_up = |it: &&Object| power::is_up(it) || InstanceTurn::of(&it.spec).is_some_and(|turn| turn.is_due);
-    let mut running: Vec<&Object> = stored.filter(allows).filter(is_up).filter(is_free).collect();
+    let running: Vec<&Object> = stored.filter(allows).filter(|it| is_up_or_due(it)).filter(is_free).collect();
     if running.is_empty() {
-        return running;
+        return Vec::new();
     }
     let after = effective::after(&all, input.state);
-    running.retain(|instance| {
-        let is_waiting = instance.assigned().any(|(_, it)| it.condition.reason == ReasonCode::RestartNeeded);
+    let restarted = running.into_iter().filter_map(|instance| {
         let stays_up = after
             .get(&instance.key)
             .is_some_and(|it| ["", PowerState::Running.word()].contains(&it.spec.text("state")));
-        let differs =
-            read_at_start(&instance.key, input.state, input.hosts) != read_at_start(&instance.key, &after, input.hosts);
-        stays_up && (differs || is_waiting && !allowed_before(instance))
+        let [now, next] = [input.state, &after].map(|state| read_at_start(&instance.key, state, input.hosts));
+        (stays_up && (now != next || awaits_restart(instance) && !allowed_before(instance))).then_some((instance, next))
     });
-    running
+    restarted.collect()
 }
 
-/// The keys of an instance and its profiles that it takes up when it starts.
-fn read_at_start(key: &Key, state: &ClusterState, hosts: HostedBy) -> Vec<(String, String)> {
+/// The digest of the keys of an instance and its profiles that it takes up when it starts.
+fn read_at_start(key: &Key, state: &ClusterState, hosts: HostedBy) -> String {
     let is_start_key = if hosts == HostedBy::Lxd { is_read_at_start_on_lxd } else { is_read_at_start };
     let spec = state.get(key).and_then(|instance| instance.spec.read().ok());
     let Expanded { config, .. } = spec.map(|spec| expanded(key, &spec, state)).unwrap_or_default();
-    config.0.into_iter().filter(|(key, _)| is_start_key(key)).collect()
+    let keys: Vec<_> = config.0.into_iter().filter(|(key, _)| is_start_key(key)).collect();
+    HEXLOWER.encode(&Sha256::digest(serde_json::json!(keys).to_string()))
 }
 
 /// What the member of an instance does next for its turn.

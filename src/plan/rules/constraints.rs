@@ -34,7 +34,9 @@ pub fn refuse(
         Problem::in_value(Code::ImpossibleChange, &["config", feature], text)
             .helping(format!("to leave it as it is, declare it: {feature}: {stays}"))
     };
-    problems.extend(changed_features(&old, &new).into_iter().map(problem));
+    // A feature separates a project from the default one, so enabling it there moves nothing.
+    let matters = |feature: &&str| !(name.is_default() && has_feature(&new, feature));
+    problems.extend(changed_features(&old, &new).into_iter().filter(matters).map(problem));
     problems
 }
 

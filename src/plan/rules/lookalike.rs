@@ -44,8 +44,12 @@ fn resembles(old: &Object, new: &Put) -> bool {
     if old.key.kind != new.key.kind || is_same_project && old.key.name == new.key.name {
         return false;
     }
-    let volumes = VolumeName::of(&old.key).zip(VolumeName::of(&new.key));
-    let has_its_name = volumes.map_or(old.key.name == new.key.name, |(from, to)| from.name == to.name);
+    let is_named_alike = |key: &Key| {
+        let volumes = VolumeName::of(key).zip(VolumeName::of(&new.key));
+        volumes.map_or(key.name == new.key.name, |(from, to)| from.name == to.name)
+    };
+    // The revert of a commit with a rename declares an earlier name.
+    let has_its_name = is_named_alike(&old.key) || kinds::lineage::of(old).iter().any(|it| is_named_alike(&it.key));
     // Where the data would really be deleted, a rename that comes with other keys counts, too.
     let counts =
         |field: &&String| !(INCIDENTAL.contains(&field.as_str()) || old.management.may_delete && *field == "config");

@@ -83,6 +83,20 @@ pub fn users(keys: &[Key], state: &ClusterState) -> BTreeMap<Key, Vec<Key>> {
     users
 }
 
+/// The instances with snapshots whose configuration refers to an object, each with the names of those snapshots.
+pub fn snapshots_naming<'a>(key: &Key, state: &'a ClusterState) -> Vec<(&'a Object, Vec<&'a str>)> {
+    let naming = |user: &'a Object| {
+        let is_it = |it: &Key| refers_to(user, &effective_key(it, |project| stored_features(project, state)), key);
+        let names = user.spec.0.get("snapshots")?.as_object()?.iter().filter_map(|(name, snapshot)| {
+            let content = Spec(snapshot.get("instance")?.as_object()?.clone());
+            kinds::references(&user.key, &content).iter().any(is_it).then_some(name.as_str())
+        });
+        Some((user, names.collect::<Vec<_>>())).filter(|(_, names)| !names.is_empty())
+    };
+    let instances = state.of_kind(<kinds::instance::Instance as kinds::Resource>::KIND);
+    instances.filter(|it| it.phase != Phase::Deleting && !it.is_lost()).filter_map(naming).collect()
+}
+
 /// Whether an effective reference of `user` means the object `key`. What belongs to one member is only used there, and by
 /// what belongs to no member: a profile may come to be used on each.
 fn refers_to(user: &Object, reference: &Key, key: &Key) -> bool {

@@ -2,7 +2,7 @@
 
 use super::namesakes::{named, namesakes};
 use super::successor::{Succession, earlier_name};
-use crate::context::PlanInput;
+use crate::context::{HostedBy, PlanInput};
 use crate::impact::consequence::has_data;
 use crate::maintenance::held;
 use crate::rules::{ownership, references};
@@ -10,6 +10,8 @@ use seedbed_kinds::custom_volume::{self, VolumeName};
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::Instance;
+use seedbed_kinds::network::Network;
+use seedbed_kinds::network_forward::NetworkForward;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
     ClusterState, Code, Declared, Finding, Generation, Key, Object, PartialState, Phase, PlacementPolicy, ReadSet,
@@ -50,7 +52,27 @@ pub fn successions<'a>(
             Err(finding) => findings.push(finding.at(declared.at.clone())),
         }
     }
+    let forwards: Vec<Succession<'a>> = found.iter().flat_map(|it| forwards(it, input, state)).collect();
+    found.extend(forwards);
     found
+}
+
+/// The forwards of a renamed network, whose keys contain its name: those that are declared on the new one, and manual ones.
+fn forwards<'a>(network: &Succession<'_>, input: &PlanInput<'_>, state: &'a ClusterState) -> Vec<Succession<'a>> {
+    let follow = |old: &'a Object| {
+        let (name, listen) = NetworkForward::split(&old.key)?;
+        let new = Key { name: NetworkForward::name(&network.new.name, listen), ..old.key.clone() };
+        let is_on_it = Key::in_project(Network::KIND, &old.key.project, name) == network.old.key;
+        let is_foreign = old.management.source.as_deref().is_some_and(|owner| Some(owner) != input.context.source());
+        let follows = !is_foreign && (input.wanted.contains_key(&new) || old.applied.is_none());
+        (is_on_it && follows && old.phase != Phase::Deleting).then_some(Succession { old, new })
+    };
+    state.of_kind(NetworkForward::KIND).filter(|_| input.hosts == HostedBy::Seedbed).filter_map(follow).collect()
+}
+
+/// The hint for a chain of renames, in which `taken` passes its data on to `next` and gets that of another object.
+fn in_two_applies(taken: &Key, next: &Key) -> String {
+    format!("rename in two applies: first only {taken} to {next}, then reuse the name of {taken}")
 }
 
 fn choose<'a>(
@@ -64,7 +86,13 @@ fn choose<'a>(
     if let Some(old) = still_declared.first().filter(|_| is_named && namesakes.is_empty() && declared.members.len() < 2)
     {
         let text = format!("{key} is renamed from {}, which is still declared", old.key);
-        return Err(Box::new(Code::ImpossibleRename.error(text).helping("remove the declaration of the earlier name")));
+        let is_chain = named(&old.key, &input.wanted[&old.key]).is_some();
+        let help = if is_chain {
+            in_two_applies(&old.key, key)
+        } else {
+            "remove the declaration of the earlier name".to_owned()
+        };
+        return Err(Box::new(Code::ImpossibleRename.error(text).helping(help)));
     }
     if let Some(name) = named(key, declared).filter(|name| !name.is_empty() && namesakes.is_empty()) {
         let note =
@@ -161,10 +189,16 @@ fn both_exist(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> Op
     };
     let old = namesakes.into_iter().find(is_earlier)?;
     let (new, kind) = (&stored.key, kinds::of(&stored.key)?);
-    let finding = Code::ImpossibleRename
-        .error(format!("{new} is renamed from {}, but both exist", old.key))
-        .helping(format!("to replace {new} with it: seedbed {} delete {}", kind.words().noun, kind.arguments(new)))
-        .helping(format!("to keep {new} as it is: remove `renamed_from`"));
+    let takes_its_data = |(key, theirs): &(&Key, &Declared)| {
+        named(key, theirs).is_some() && self::namesakes(key, theirs, input.state).iter().any(|it| it.key == *new)
+    };
+    let finding = Code::ImpossibleRename.error(format!("{new} is renamed from {}, but both exist", old.key));
+    let finding = match input.wanted.iter().find(takes_its_data) {
+        Some((next, _)) => finding.helping(in_two_applies(new, next)),
+        None => finding
+            .helping(format!("to replace {new} with it: seedbed {} delete {}", kind.words().noun, kind.arguments(new)))
+            .helping(format!("to keep {new} as it is: remove `renamed_from`")),
+    };
     Some(finding.at(declared.place(&[RENAMED_FROM])))
 }
 
@@ -192,7 +226,12 @@ pub fn read(reads: &mut ReadSet, key: &Key, declared: &Declared, known: &Partial
         None => return,
     }
     if known.state.get(key).is_none() && !namesakes(key, declared, &known.state).is_empty() {
-        let others = [Instance::KIND, kinds::project::Project::KIND, kinds::records::maintenance::Evacuation::KIND];
+        let others = [
+            Instance::KIND,
+            NetworkForward::KIND,
+            kinds::project::Project::KIND,
+            kinds::records::maintenance::Evacuation::KIND,
+        ];
         reads.kinds.extend(others.iter().chain(Instance::NAMES).chain(Instance::READS).map(|kind| (*kind).into()));
     }
 }

@@ -7,6 +7,7 @@
 
 mod find;
 pub mod namesakes;
+mod snapshots;
 mod successor;
 mod users;
 
@@ -66,6 +67,7 @@ impl<'a> Successions<'a> {
         }
         for it in &self.all {
             users::follow(it, self.state, assumed.to_mut(), wanted);
+            snapshots::follow(it, self.state, assumed.to_mut());
         }
         // Afterwards, because a user may get another name as well.
         for it in &self.all {
@@ -122,6 +124,7 @@ impl<'a> Successions<'a> {
                 }
             }
         }
+        snapshots::store(&self.all, (self.state, assumed), changes);
         errors.extend(users::left_behind(&self.all, assumed, changes));
         if errors.is_empty() { Ok(completed) } else { Err(errors) }
     }
@@ -147,16 +150,11 @@ fn take_over(it: &Succession<'_>, new: &Object, planned: &mut PlannedChange, put
 /// The change of the earlier object.
 fn retire(it: &Succession<'_>) -> Change {
     let key = it.old.key.clone();
-    match it.old.placement_policy {
-        _ if it.is_copied() => {
-            // Its copy has the protection.
-            let mut put =
-                with_management(it.old, Management { protect: false, waves: None, ..it.old.management.clone() });
-            FollowUp::ReplacedBy(it.new.clone()).write(&mut put.spec);
-            Change::Put(put)
-        }
-        // The member of the new object takes over what this one has.
-        PlacementPolicy::One | PlacementPolicy::Fixed => Change::Forget { key },
-        PlacementPolicy::Record | PlacementPolicy::Everywhere | PlacementPolicy::Replicas(_) => Change::Delete { key },
+    if !it.is_copied() {
+        return if it.has_files() { Change::Forget { key } } else { Change::Delete { key } };
     }
+    // Its copy has the protection.
+    let mut put = with_management(it.old, Management { protect: false, waves: None, ..it.old.management.clone() });
+    FollowUp::ReplacedBy(it.new.clone()).write(&mut put.spec);
+    Change::Put(put)
 }

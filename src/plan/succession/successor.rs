@@ -6,7 +6,7 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::{InstanceSpec, RootOrigin, machine_name};
 use seedbed_kinds::storage_volume::{OtherVolume, StorageVolumeSpec, VolumeOrigin};
-use seedbed_kinds::{RemoteVolume, Transfer, VolumePart};
+use seedbed_kinds::{self as kinds, RemoteVolume, Transfer, VolumePart, lineage};
 use seedbed_model::{Key, Object, PlacementPolicy};
 
 /// A stored object, and the key of the one that takes its place.
@@ -22,10 +22,16 @@ impl Succession<'_> {
         pool(&self.old.key) != pool(&self.new) || self.old.key.location != self.new.location
     }
 
+    /// Whether the member hands a root or a volume over to the new object. Anything else is removed and made again.
+    pub fn has_files(&self) -> bool {
+        self.old.placement_policy == PlacementPolicy::One || VolumeName::of(&self.old.key).is_some()
+    }
+
     /// The earlier object under the new key, with the fields that tell its member where the data is.
     pub fn successor(&self, mut object: Object) -> Object {
         let (old, spec) = (self.old, &mut object.spec);
         let origin = match old.placement_policy {
+            _ if !self.has_files() => None,
             PlacementPolicy::One => old.spec.read().ok().map(|typed| json!(RootOrigin::renamed(old, &typed))),
             PlacementPolicy::Fixed if !self.is_copied() => {
                 Some(json!(VolumeOrigin::Renamed { from: OtherVolume::of(old) }))
@@ -34,6 +40,9 @@ impl Succession<'_> {
             PlacementPolicy::Record | PlacementPolicy::Everywhere | PlacementPolicy::Replicas(_) => None,
         };
         spec.0.remove("transfer");
+        if self.has_files() {
+            lineage::inherit(spec, old);
+        }
         spec.0.extend(origin.map(|origin| ("origin".to_owned(), origin)));
         if self.is_copied() {
             FollowUp::Replaces { key: old.key.clone(), uid: old.uid }.write(spec);
@@ -45,7 +54,7 @@ impl Succession<'_> {
             object.placements = object.placements.into_values().map(|it| (member.clone(), it)).collect();
         }
         object.management.waves = None;
-        Object { key: self.new.clone(), ..object }
+        Object { key: self.new.clone(), references: kinds::references(&self.new, &object.spec), ..object }
     }
 }
 
@@ -58,6 +67,8 @@ pub fn came_from(object: &Object, earlier: &Object) -> bool {
     };
     match object.placement_policy {
         _ if object.key.kind != earlier.key.kind => false,
+        _ if lineage::includes(object, &earlier.key, earlier.uid) => true,
+        // Release 47866fb4 recorded no lineage.
         PlacementPolicy::One => first(object).is_some_and(|own| Some(own) == first(earlier)),
         PlacementPolicy::Fixed => object.spec.read::<StorageVolumeSpec>().is_ok_and(|spec| {
             spec.origin.is_some_and(|origin| is_it(&origin.other().key, origin.other().uid))

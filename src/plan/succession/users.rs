@@ -31,23 +31,27 @@ pub fn is_interrupted(it: &Succession<'_>, user: &Object, state: &ClusterState) 
 pub fn follow(it: &Succession<'_>, state: &ClusterState, assumed: &mut ClusterState, wanted: &BTreeMap<Key, Declared>) {
     for key in direct(&it.old.key, state).iter().filter(|key| !wanted.contains_key(key)) {
         let Some(user) = assumed.objects.get_mut(key).filter(|user| user.applied.is_none()) else { continue };
-        let mut spec = Value::Object(std::mem::take(&mut user.spec.0));
-        let needs = state.get(key).map(|stored| references::needs(key, &stored.spec)).unwrap_or_default();
-        for need in needs.iter().filter(|need| is_meant(&need.key, &it.old.key, state)) {
-            let mut set = |path: &[String], text: &str| {
-                spec.pointer_mut(&seedbed_model::pointer(path)).into_iter().for_each(|value| *value = text.into());
-            };
-            match (VolumeName::of(&it.new), need.path.split_last()) {
-                (Some(volume), Some((_, device))) => {
-                    set(&need.path, volume.name);
-                    set(&[device, &["pool".to_owned()]].concat(), volume.pool);
-                }
-                _ => set(&need.path, &it.new.name),
-            }
-        }
-        user.spec = Spec(spec.as_object_mut().map(std::mem::take).unwrap_or_default());
+        user.spec = rename_in(key, std::mem::take(&mut user.spec), it, state);
         user.references = kinds::references(key, &user.spec);
     }
+}
+
+/// The spec of a user with the new name in its references to the earlier object.
+pub fn rename_in(user: &Key, spec: Spec, it: &Succession<'_>, state: &ClusterState) -> Spec {
+    let (needs, mut spec) = (references::needs(user, &spec), Value::Object(spec.0));
+    for need in needs.iter().filter(|need| is_meant(&need.key, &it.old.key, state)) {
+        let mut set = |path: &[String], text: &str| {
+            spec.pointer_mut(&seedbed_model::pointer(path)).into_iter().for_each(|value| *value = text.into());
+        };
+        match (VolumeName::of(&it.new), need.path.split_last()) {
+            (Some(volume), Some((_, device))) => {
+                set(&need.path, volume.name);
+                set(&[device, &["pool".to_owned()]].concat(), volume.pool);
+            }
+            _ => set(&need.path, &it.new.name),
+        }
+    }
+    Spec(spec.as_object_mut().map(std::mem::take).unwrap_or_default())
 }
 
 /// Names the new member of a volume for the declared instances that keep it, and that name no member themselves.

@@ -109,9 +109,14 @@ impl Replica {
 
     /// Why and for how long this member's replica is outdated; `None` while it is current.
     pub fn outdated(&self) -> Option<Outdated> {
+        self.store().freshness().lack.map(|lack| self.outdated_by(lack))
+    }
+
+    /// Describes this member's replica as outdated for a reason.
+    #[doc(hidden)]
+    pub fn outdated_by(&self, lack: StaleReason) -> Outdated {
         let node = self.node();
-        let Freshness { age, open_for, lack } = node.store.freshness();
-        let lack = lack?;
+        let Freshness { age, open_for, .. } = node.store.freshness();
         let age_ms = millis(age.unwrap_or(open_for));
         let as_of = age.map(|age| Timestamp(self.machine_time().0.saturating_sub_unsigned(millis(age))));
         let voting = node.store.peers().into_iter().filter(|peer| peer.role == Role::Voter);
@@ -120,7 +125,7 @@ impl Replica {
         let members = node.store.list(Key::MEMBER).unwrap_or_default();
         let voters = members.into_iter().filter(|member| voting.contains(&id_of(member)));
         let voters = voters.map(|member| MemberName(member.key.name)).collect();
-        Some(Outdated { member: node.name.clone(), lack, age_ms, as_of, voters })
+        Outdated { member: node.name.clone(), lack, age_ms, as_of, voters }
     }
 
     /// Refuses requests that need current data when there is none: nothing is decided on an outdated replica.

@@ -3,13 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use serde_json::Value;
+
 use super::inherited::lacks_inherited;
 use crate::blocking::block_in_place;
 use crate::error::store_failed;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, ObjectsReply};
 use seedbed_kinds as kinds;
-use seedbed_model::{Generation, Key, MemberName, Object, ReadSet, Revision};
+use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_model::{Generation, Key, MemberName, Object, ReadSet, Revision, Spec};
 use seedbed_store::{ChangesSince, Store};
 
 /// The objects with these keys, or all of them. With `after`, only those that have changed since, if that is still known.
@@ -125,7 +128,23 @@ fn without_secrets(mut object: Object) -> Object {
         }
         spec.0.retain(|field, _| !secret(field));
     }
+    hide_in_copies(&mut object.spec);
     object
+}
+
+/// Removes from the snapshots of an instance the keys that it does not show itself: they are secret, or may have been.
+fn hide_in_copies(spec: &mut Spec) {
+    InstanceTurn::of(spec).into_iter().for_each(|turn| InstanceTurn { started_with: None, ..turn }.write(spec));
+    let Some(Value::Object(mut snapshots)) = spec.0.remove("snapshots") else { return };
+    let names =
+        |spec: &mut Spec| kinds::secrets::values(spec).into_iter().map(|(name, _)| name).collect::<BTreeSet<_>>();
+    let shown = names(spec);
+    for content in snapshots.values_mut().filter_map(|it| it.get_mut("instance")?.as_object_mut()) {
+        let mut copy = Spec(std::mem::take(content));
+        names(&mut copy).difference(&shown).for_each(|name| drop(kinds::secrets::take(&mut copy, name)));
+        *content = copy.0;
+    }
+    spec.0.insert("snapshots".to_owned(), snapshots.into());
 }
 
 /// [`since`] for a list of keys, without blocking other tasks.

@@ -1,6 +1,7 @@
 //! Single objects, as LXD's API reads and changes them.
 
 pub mod address;
+pub mod backup_records;
 pub mod change;
 pub mod inherited;
 pub mod listing;

@@ -1,9 +1,9 @@
-//! The volume that has the files of an instance or of a custom volume.
+//! The volume that has the files of an instance or of a custom volume, and the space in its pool.
 
 use crate::machine::failed;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
-use seedbed_host::DesiredVolume;
+use seedbed_host::{DesiredPool, DesiredVolume, PoolUsage};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::written_root;
 use seedbed_model::Object;
@@ -19,4 +19,19 @@ pub async fn volume_of(server: &ServerCore, object: &Object) -> Result<DesiredVo
     };
     let id = id.ok_or_else(|| ApiError::conflict(format!("{} has no root on this member", object.key)))?;
     Ok(DesiredVolume { id, uid: object.uid, size: None })
+}
+
+/// The usage of a pool on this member.
+///
+/// # Errors
+/// When the pool cannot be inspected.
+pub async fn pool_usage(server: &ServerCore, pool: &Object) -> Result<PoolUsage, ApiError> {
+    let own = pool.placements.get(&server.replica.node().name).map(|it| it.config.clone()).unwrap_or_default();
+    let desired = DesiredPool {
+        name: pool.key.name.clone(),
+        uid: pool.uid,
+        driver: pool.spec.text("driver").to_owned(),
+        config: pool.spec.config().overlaid(&own),
+    };
+    server.host.storage.usage(&desired).await.map_err(failed)
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::make::{self, PlanOptions};
-use super::{adoption, confirm, large};
+use super::{adoption, confirm, large, moves};
 use crate::blocking;
 use crate::cluster::listen::MovedPorts;
 use crate::commit::{Consistency, Decide, Decision, commit, removal_check, stamp};
@@ -15,7 +15,7 @@ use crate::server::ServerCore;
 use crate::telemetry::traces::TracedApply;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history;
-use seedbed_model::{ClusterState, Desired, Finding, Key, Revision, Timestamp, Write};
+use seedbed_model::{ClusterState, Command, Desired, Finding, Key, Revision, Timestamp, Write};
 use seedbed_plan::{Occasion, Plan, PlanPart};
 
 /// The caller and the conditions of an apply.
@@ -171,7 +171,15 @@ pub async fn plan_entry(
         return Err(ApiError::bad_request(text));
     }
     removal_check::check_plan(server, plan, state).await?;
+    moves::require_space(server, plan, state).await?;
     let stamp = stamp(&server.replica, options.by);
+    // Retries would push the real applies out of the history.
+    if options.confirm.is_none()
+        && plan.leaves_nothing_to_revert(state)
+        && let Command::Write(write) = plan.write(stamp.request.clone(), stamp.at, stamp.by.clone())
+    {
+        return Ok((write, None));
+    }
     let records = server.replica.store().list(history::ApplyRecord::KIND).map_err(store_failed)?;
     let mut write = blocking::block_in_place(|| plan.write_remembered(stamp, occasion, state, &records));
     let confirm_until = confirm::add(plan, &mut write, options.confirm, (state, &records))?;

@@ -28,7 +28,8 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
         ApiError::bad_request(format!("cannot revert to revision {revision}: nothing was changed"))
             .with_findings(findings)
     })?;
-    Ok((plan.with_changes_by_hand((&past, &applies), &state, &context, rng), state))
+    let plan = plan.with_changes_by_hand((&past, &applies), &state, &context, rng);
+    Ok((plan.suspending_sources(&state, replica.now()), state))
 }
 
 /// Reverts to a revision.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::apply::{self, ApplyOptions, ApplyOutcome};
 use super::large;
 use super::make::{self, PlanOptions};
-use super::{confirm, history, sizes};
+use super::{confirm, history, moves, sizes};
 use crate::blocking;
 use crate::commit::{settle_applied, stamp};
 use crate::error::store_failed;
@@ -22,7 +22,13 @@ use seedbed_plan::{Mode, Occasion, Plan, read_set, users};
 /// # Errors
 /// Findings, and failures of the store.
 pub async fn planned(server: &ServerCore, request: PlanRequest, shows_secrets: bool) -> Result<Plan, ApiError> {
+    let shows_errors = request.whole;
     let (mut plan, state) = compared(server, request).await?;
+    plan.barred.extend(moves::overfull_pools(server, &plan, &state).await);
+    if !shows_errors && !plan.barred.is_empty() {
+        return Err(make::barred(plan.barred));
+    }
+    plan.notes.extend(moves::backups_left_behind(server, &plan, &state).await);
     if shows_secrets {
         plan.reveal(&state);
     }
@@ -51,9 +57,6 @@ async fn compared(server: &ServerCore, request: PlanRequest) -> Result<(Plan, Cl
         match large::split(&plan, &state, &write, false) {
             Ok(parts) => plan.notes.extend(parts.map(|parts| large::note(parts.len()))),
             Err(finding) => plan.barred.push(*finding),
-        }
-        if !whole && !plan.barred.is_empty() {
-            return Err(make::barred(plan.barred));
         }
         Ok((plan.of_part(&selected), state))
     })

@@ -25,17 +25,22 @@ pub async fn add(server: &ServerCore, plan: &mut Plan) {
     if requested.is_empty() {
         return;
     }
-    let here = async {
-        let measured = tokio::time::timeout(LIMIT, measure_here(server, &requested)).await;
-        Ok::<_, ApiError>(measured.unwrap_or_default())
-    };
-    let answers = fanout::post(server, internal::SIZES, json!(requested), LIMIT, here).await.unwrap_or_default();
-    let sizes: Vec<(Key, u64)> = answers.into_iter().filter_map(|(_, sizes)| sizes.ok()).flatten().collect();
+    let sizes = measure_all(server, &requested).await;
     for (consequence, key) in plan.consequences.iter_mut().zip(keys) {
         if let Some((_, bytes)) = sizes.iter().find(|(measured, _)| Some(measured) == key.as_ref()) {
             consequence.set_used(*bytes);
         }
     }
+}
+
+/// The bytes of those of the objects whose members answer in time.
+pub async fn measure_all(server: &ServerCore, keys: &[Key]) -> Vec<(Key, u64)> {
+    let here = async {
+        let measured = tokio::time::timeout(LIMIT, measure_here(server, keys)).await;
+        Ok::<_, ApiError>(measured.unwrap_or_default())
+    };
+    let answers = fanout::post(server, internal::SIZES, json!(keys), LIMIT, here).await.unwrap_or_default();
+    answers.into_iter().filter_map(|(_, sizes)| sizes.ok()).flatten().collect()
 }
 
 /// The bytes of those of the objects that this member has.

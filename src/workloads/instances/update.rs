@@ -15,24 +15,25 @@ use seedbed_service::objects::records::{self, typed};
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::{check_match, merged, parse};
 
-/// The snapshot that a request brings back, if it does that.
+/// The snapshot that a request brings back, if it does that, and whether it restores only the files.
 ///
 /// # Errors
 /// When the request cannot be read, and when it asks for the memory of a container, which is not stored.
-pub fn snapshot_to_restore(body: &[u8]) -> Result<Option<String>, ApiError> {
+pub fn snapshot_to_restore(body: &[u8]) -> Result<Option<(String, bool)>, ApiError> {
     /// LXD's clients send these beside the fields of the instance, which are then empty.
     #[derive(Default, Deserialize)]
     #[serde(default)]
     struct Restore {
         restore: Option<String>,
         stateful: bool,
+        disk_only: bool,
     }
-    let Restore { restore, stateful } = parse(body)?;
+    let Restore { restore, stateful, disk_only } = parse(body)?;
     let snapshot = restore.filter(|snapshot| !snapshot.is_empty());
     if snapshot.is_some() && stateful {
         return Err(ApiError::bad_request("the memory of containers is not stored: leave --stateful out"));
     }
-    Ok(snapshot)
+    Ok(snapshot.map(|name| (name, disk_only)))
 }
 
 /// Commits a `PUT`, which empties the fields that it leaves out, or a `PATCH`, which keeps them. Returns the instance's
@@ -93,7 +94,7 @@ mod tests {
     #[test]
     fn only_what_names_a_snapshot_brings_one_back() {
         let read = |body: Value| snapshot_to_restore(body.to_string().as_bytes());
-        assert_eq!(read(json!({"config": null, "restore": "c1/s1"})), Ok(Some("c1/s1".to_owned())));
+        assert_eq!(read(json!({"config": null, "restore": "c1/s1"})), Ok(Some(("c1/s1".to_owned(), false))));
         assert_eq!((read(json!({"restore": "", "stateful": true})), read(json!({}))), (Ok(None), Ok(None)));
         assert_eq!(read(json!({"restore": "s1", "stateful": true})).expect_err("refused").status, 400);
     }

@@ -7,7 +7,7 @@ use super::place::member_of;
 use super::runtime::{ContainerRuntime, RuntimeState};
 use seedbed_api::{
     ApiError, CpuUsage, Instance, InstanceInterface, InstancePut, InstanceSnapshot, InstanceState, InstanceStatus,
-    InterfaceAddress, InterfaceCounters, MemoryUsage,
+    InterfaceAddress, InterfaceCounters, MemoryUsage, NEVER,
 };
 use seedbed_host::{ContainerState, Counters, Link, LinkAddress, Power};
 use seedbed_kinds::instance::{Expanded, InstanceSpec, Snapshot, cloud_init_id, expand};
@@ -21,8 +21,6 @@ use seedbed_store::{Store, StoreError};
 
 /// The key under which clients look for the image of an instance.
 const BASE_IMAGE: &str = "volatile.base_image";
-/// When that is deleted by itself which never is.
-pub const NEVER: &str = "0001-01-01T00:00:00Z";
 /// What LXD calls the member of a server without a cluster.
 const ALONE: &str = "none";
 

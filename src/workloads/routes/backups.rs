@@ -13,7 +13,7 @@ use serde_json::{Map, json};
 use crate::instances::{self, place};
 use crate::routes::state::WorkloadRouteState;
 use crate::state::Workloads;
-use crate::transfer::backups::{self, BackupRecord, NewBackup};
+use crate::transfer::backups::{self, NewBackup};
 use crate::transfer::import::{Import, ImportRequest};
 use crate::transfer::index::BackupType;
 use crate::volumes::VolumeRequest;
@@ -27,6 +27,7 @@ use seedbed_http::server::streaming::{StreamedBody, body_of, stream_of, streamed
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_model::{Key, Object};
 use seedbed_service::machine::failed;
+use seedbed_service::objects::backup_records::BackupRecord;
 use seedbed_service::operations::Subject;
 use seedbed_service::operations::handle::Cancel;
 use seedbed_service::server::ServerCore;

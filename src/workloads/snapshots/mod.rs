@@ -20,6 +20,8 @@ use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::operations::handle::OperationHandle;
 use seedbed_service::server::ServerCore;
 
+const EXPIRY: &str = "snapshots.expiry";
+
 /// A snapshot that was asked for.
 pub struct NewSnapshot {
     /// Its instance or volume.
@@ -38,6 +40,17 @@ pub async fn begin(
     path: &ObjectPath,
     post: &InstanceSnapshotsPost,
 ) -> Result<NewSnapshot, ApiError> {
+    begin_with_expiry(server, caller, path, post, &["snapshots.expiry.manual", EXPIRY]).await
+}
+
+/// Unless the request names an expiry, the first of the `expiry_keys` that is set gives it.
+async fn begin_with_expiry(
+    server: &ServerCore,
+    caller: &Caller,
+    path: &ObjectPath,
+    post: &InstanceSnapshotsPost,
+    expiry_keys: &[&str],
+) -> Result<NewSnapshot, ApiError> {
     if post.stateful {
         return Err(ApiError::bad_request("the memory of containers is not stored: leave --stateful out"));
     }
@@ -45,7 +58,8 @@ pub async fn begin(
     let has_profiles = object.key.kind.as_str() == Instance::KIND;
     let config =
         if has_profiles { View::new(&server.replica)?.expanded(&object)?.config } else { object.spec.config() };
-    let life_ms = config.value("snapshots.expiry").and_then(read_expiry_ms).filter(|life_ms| *life_ms > 0);
+    let life_ms =
+        expiry_keys.iter().find_map(|key| config.value(key)).and_then(read_expiry_ms).filter(|life_ms| *life_ms > 0);
     let usual = life_ms.and_then(|life_ms| server.replica.now().0.checked_add(life_ms)).map(Timestamp);
     let expires_at = post.expires_at.as_deref().map_or(Ok(usual), moment)?;
     let pattern = config.value("snapshots.pattern");
@@ -120,14 +134,20 @@ pub async fn revise(
 ///
 /// # Errors
 /// See [`lxd::restore_snapshot`].
-pub async fn restore(server: &ServerCore, caller: &Caller, path: &ObjectPath, snapshot: &str) -> Result<Key, ApiError> {
+pub async fn restore(
+    server: &ServerCore,
+    caller: &Caller,
+    path: &ObjectPath,
+    snapshot: &str,
+    is_disk_only: bool,
+) -> Result<Key, ApiError> {
     let name = match snapshot.split_once('/') {
         Some((instance, name)) if instance == path.name => name,
         Some(_) => return Err(ApiError::bad_request(format!("{snapshot} is no snapshot of {}", path.name))),
         None => snapshot,
     };
-    change::begin(server, caller, path, &read_set::of_snapshots, |api_request| lxd::restore_snapshot(api_request, name))
-        .await
+    let restore = if is_disk_only { lxd::restore_root } else { lxd::restore_snapshot };
+    change::begin(server, caller, path, &read_set::of_snapshots, |api_request| restore(api_request, name)).await
 }
 
 /// When a snapshot is to be deleted by itself, in RFC 3339; `None` for never, which LXD's clients write as the year 1.

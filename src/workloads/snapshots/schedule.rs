@@ -1,6 +1,7 @@
 //! Makes the snapshots that `snapshots.schedule` asks for. The member of an instance or volume does it; what was due while that was off is not
 //! made up for.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -48,8 +49,12 @@ impl BackgroundLoop for ScheduledSnapshots {
         let now = server.replica.now().0 / MINUTE_MS;
         let minutes = self.next.max(now - LATE_MAX_MINUTES)..=now;
         for (object, config) in block_in_place(|| due(server, &minutes))? {
-            if let Err(error) = take(server, &object, &config).await {
-                tracing::warn!(object = %object.key, error = error.message, "a scheduled snapshot has failed");
+            match take(server, &object, &config).await {
+                Ok(()) => drop(server.failed_snapshots.lock().remove(&object.key)),
+                Err(error) => {
+                    tracing::warn!(object = %object.key, error = error.message, "a scheduled snapshot has failed");
+                    server.failed_snapshots.lock().insert(object.key, error.message);
+                }
             }
         }
         self.next = now + 1;
@@ -57,12 +62,15 @@ impl BackgroundLoop for ScheduledSnapshots {
     }
 }
 
-/// The instances and volumes of this member whose schedules name one of these minutes since 1970, each with its keys.
+/// The instances and volumes of this member whose schedules name one of these minutes since 1970, each with its keys. Forgets the
+/// failures of those that have no schedule here any more.
 fn due(server: &ServerCore, minutes: &RangeInclusive<i64>) -> Result<Vec<(Object, Config)>, ApiError> {
     let (node, view) = (server.replica.node(), View::new(&server.replica)?);
+    let mut scheduled = BTreeSet::new();
     let if_due = |object: Object| {
         let config = if is_instance(&object.key) { view.expanded(&object).ok()?.config } else { object.spec.config() };
         let schedules = config.value("snapshots.schedule")?.split(", ");
+        scheduled.insert(object.key.clone());
         let schedules: Vec<Cron> = schedules.filter_map(|text| Cron::read(text, object.uid.0)).collect();
         let mut moments = minutes.clone().map(|minute| Timestamp(minute * MINUTE_MS));
         let due_at = moments.rfind(|moment| schedules.iter().any(|schedule| schedule.names(*moment)))?;
@@ -73,7 +81,9 @@ fn due(server: &ServerCore, minutes: &RangeInclusive<i64>) -> Result<Vec<(Object
     let mut objects = node.store.list(Instance::KIND).map_err(store_failed)?;
     objects.extend(node.store.list(StorageVolume::KIND).map_err(store_failed)?);
     objects.retain(|it| it.phase != Phase::Deleting && member_of(it) == Some(&node.name));
-    Ok(objects.into_iter().filter_map(if_due).collect())
+    let due = objects.into_iter().filter_map(if_due).collect();
+    server.failed_snapshots.lock().retain(|key, _| scheduled.contains(key));
+    Ok(due)
 }
 
 fn is_instance(key: &Key) -> bool {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::begin;
+use super::{EXPIRY, begin_with_expiry};
 use crate::instances::view::View;
 use seedbed_api::{ApiError, InstanceSnapshotsPost};
 use seedbed_model::{Key, Object};
@@ -32,7 +32,7 @@ pub async fn before_start(server: &ServerCore, instance: &Object) {
 pub async fn snapshot(server: &ServerCore, key: &Key) -> Result<(), ApiError> {
     let Some(path) = ObjectPath::of(key) else { return Ok(()) };
     let caller = Caller::Member(server.replica.node().name.clone());
-    let snapshot = begin(server, &caller, &path, &InstanceSnapshotsPost::default()).await?;
+    let snapshot = begin_with_expiry(server, &caller, &path, &InstanceSnapshotsPost::default(), &[EXPIRY]).await?;
     let Err(error) = settle(&server.replica.store(), std::slice::from_ref(key), SNAPSHOT_MAX).await else {
         return Ok(());
     };

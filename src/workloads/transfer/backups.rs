@@ -3,46 +3,18 @@
 
 use std::io::Cursor;
 
-use serde::{Deserialize, Serialize};
 use serde_json::json;
-use tokio::io::AsyncReadExt as _;
 
 use super::export::{backup_of, compressor};
-use crate::instances::view::NEVER;
 use crate::snapshots::moment;
 use crate::state::Workloads;
-use seedbed_api::{ApiError, Backup, BackupsPost};
+use seedbed_api::{ApiError, BackupsPost};
 use seedbed_host::transfer::{BackupFiles, ExportMode, VolumeExport};
 use seedbed_host::{DesiredVolume, Held};
-use seedbed_kinds::custom_volume::VolumeName;
-use seedbed_kinds::instance::InstanceIdentity;
-use seedbed_model::{Key, Object, Revision, Timestamp};
-use seedbed_service::events::rfc3339;
+use seedbed_model::Object;
 use seedbed_service::machine::failed;
+use seedbed_service::objects::backup_records::{self, BackupRecord, RECORD, identity_of, read};
 use seedbed_service::objects::volume::volume_of;
-
-/// How the names of records end.
-pub const RECORD: &str = ".json";
-
-/// What is known of a backup.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct BackupRecord {
-    /// Its name among those of its object.
-    pub name: String,
-    /// The name of its file.
-    pub file: String,
-    /// The instance or volume.
-    pub of: Key,
-    /// Tells that from a later one of the name.
-    pub uid: Revision,
-    /// Who its instance is under any name; `None` for a volume, and in the records of earlier releases.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub identity: Option<(Revision, String)>,
-    /// When it is deleted by itself; `None` for never.
-    pub expires_at: Option<Timestamp>,
-    created_at: Timestamp,
-    is_alone: bool,
-}
 
 /// A backup that is still to be written.
 pub struct NewBackup {
@@ -52,27 +24,6 @@ pub struct NewBackup {
     export: VolumeExport,
     /// Keeps others from taking its name.
     _name: Held,
-}
-
-impl BackupRecord {
-    /// Whether it is a backup of this object.
-    pub fn is_of(&self, object: &Object) -> bool {
-        // The member may have had another name when the backup of a volume was made.
-        (self.uid == object.uid && self.of.unlocated() == object.key.unlocated())
-            || (self.identity.is_some() && self.identity == identity_of(object))
-    }
-
-    /// The backup in the form of LXD's API.
-    pub fn show(&self) -> Backup {
-        Backup {
-            name: self.name.clone(),
-            created_at: rfc3339(self.created_at),
-            expires_at: self.expires_at.map_or_else(|| NEVER.to_owned(), rfc3339),
-            instance_only: self.is_alone,
-            volume_only: self.is_alone,
-            optimized_storage: false,
-        }
-    }
 }
 
 impl NewBackup {
@@ -115,13 +66,6 @@ impl NewBackup {
     }
 }
 
-/// See [`BackupRecord::identity`].
-pub fn identity_of(object: &Object) -> Option<(Revision, String)> {
-    let spec = VolumeName::of(&object.key).is_none().then(|| object.spec.read().ok()).flatten()?;
-    let InstanceIdentity { uid, name, .. } = InstanceIdentity::of(object, &spec);
-    Some((uid, name))
-}
-
 /// Gives a backup of an object another name.
 ///
 /// # Errors
@@ -149,13 +93,6 @@ pub async fn revise(workloads: &Workloads, file: &str, change: impl FnOnce(&mut 
     files.rename(&next, &name).await.map_err(failed)
 }
 
-/// `None` for a record that was not written to its end.
-async fn read(files: &BackupFiles, name: &str) -> Result<Option<BackupRecord>, ApiError> {
-    let ((mut stream, _), mut text) = (files.read(name).await.map_err(failed)?, Vec::new());
-    stream.read_to_end(&mut text).await.map_err(|cause| ApiError::failed(format!("read a backup: {cause}")))?;
-    Ok(serde_json::from_slice(&text).ok())
-}
-
 /// The backups of an object on this member, the oldest first.
 ///
 /// # Errors
@@ -172,13 +109,8 @@ pub async fn list(workloads: &Workloads, object: &Object) -> Result<Vec<BackupRe
 /// # Errors
 /// When they cannot be read.
 pub async fn all(workloads: &Workloads) -> Result<Vec<BackupRecord>, ApiError> {
-    let server = &workloads.server;
     let _none_is_removed = workloads.backup_locks.hold(RECORD).await;
-    let (files, mut records) = (BackupFiles::of(&server.host), Vec::new());
-    for name in files.names().map_err(failed)?.iter().filter(|name| name.ends_with(RECORD)) {
-        records.extend(read(&files, name).await?);
-    }
-    Ok(records)
+    backup_records::all(&workloads.server).await
 }
 
 /// Removes a file and its record.

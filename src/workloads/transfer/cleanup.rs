@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::Deserialize as _;
 
-use super::backups::{self, RECORD};
+use super::backups;
 use crate::state::Workloads;
 use seedbed_api::ApiError;
 use seedbed_host::transfer::{BackupFiles, Transfer};
@@ -18,6 +18,7 @@ use seedbed_model::{Generation, Object};
 use seedbed_reconcile::background::{BackgroundLoop, NextRound, Schedule};
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::failed;
+use seedbed_service::objects::backup_records::{RECORD, identity_of};
 use seedbed_service::objects::lost_revisions::LostRevisions;
 
 const EVERY: Duration = Duration::from_secs(60);
@@ -47,15 +48,14 @@ async fn remove_unused(workloads: &Workloads) -> Result<(), ApiError> {
     let lost = LostRevisions::read(&store).map_err(store_failed)?;
     let mut objects = store.list(Instance::KIND).map_err(store_failed)?;
     objects.extend(store.list(StorageVolume::KIND).map_err(store_failed)?);
-    let identities: BTreeSet<_> = objects.iter().filter_map(backups::identity_of).collect();
     for record in backups::all(workloads).await? {
         let owner = objects.iter().find(|object| object.uid == record.uid && record.is_of(object));
-        let has_owner = owner.is_some() || record.identity.as_ref().is_some_and(|it| identities.contains(it));
+        let has_owner = owner.is_some() || objects.iter().any(|object| record.is_of(object));
         if (has_owner || lost.contains(record.uid)) && record.expires_at.is_none_or(|at| at > server.replica.now()) {
             unused.remove(record.file.as_str());
         }
         // A record of an earlier release would lose its instance with a rename.
-        if let Some(identity) = owner.filter(|_| record.identity.is_none()).and_then(backups::identity_of) {
+        if let Some(identity) = owner.filter(|_| record.identity.is_none()).and_then(identity_of) {
             backups::revise(workloads, &record.file, |record| record.identity = Some(identity)).await?;
         }
     }

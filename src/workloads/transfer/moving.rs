@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::backups::{self, BackupRecord};
+use super::backups;
 use crate::instances::place::member_of;
 use crate::instances::progress::follow_existing;
 use crate::instances::rename;
@@ -11,6 +11,7 @@ use seedbed_api::{ApiError, Backup, paths};
 use seedbed_model::{Generation, Key, MemberName, Object, PartialState, PlacementPhase};
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::access::caller::Caller;
+use seedbed_service::objects::backup_records::BackupRecord;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::operations::handle::OperationHandle;

@@ -4,9 +4,9 @@
 use serde::Deserialize as _;
 
 use crate::instances::place::member_of;
-use crate::instances::view::{NEVER, View};
+use crate::instances::view::View;
 use crate::snapshots::revise;
-use seedbed_api::{ApiError, StorageVolumeSnapshot};
+use seedbed_api::{ApiError, NEVER, StorageVolumeSnapshot};
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::power::is_up;
 use seedbed_kinds::instance::{Instance, RootVolume};

@@ -13,7 +13,8 @@ use crate::duration;
 use crate::session::{Session, failure};
 use seedbed_api::joining::JoinTokenPost;
 use seedbed_api::{Operation, paths};
-use seedbed_model::{MemberName, PlacementPolicy, millis};
+use seedbed_model::{MemberName, millis};
+use seedbed_plan::membership::has_only_copy;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
@@ -94,11 +95,12 @@ async fn invite(request: &JoinTokenPost, session: &Session) -> Result<(), Failur
 
 async fn replace(member: &str, yes: bool, session: &Session) -> Result<Exit, Failure> {
     for object in session.client.objects(&[]).await.map_err(failure)?.objects {
-        let is_single = matches!(object.placement_policy, PlacementPolicy::One | PlacementPolicy::Fixed);
-        if is_single && !object.is_moving() && object.placements.contains_key(member) {
-            session
-                .screen
-                .say(&format!("{} is on {member}: a replacement makes it anew, without its data.", object.key));
+        if has_only_copy(&member.into(), &object) {
+            let loss = match object.is_moving() {
+                true => "its move is not finished, and its files are lost",
+                false => "a replacement makes it anew, without its data",
+            };
+            session.screen.say(&format!("{} is on {member}: {loss}.", object.key));
         }
     }
     session.screen.say(&format!("{member} must be switched off: its containers run on without their daemon."));

@@ -75,7 +75,11 @@ pub async fn set(kind: &dyn Kind, args: &SetArgs, session: &Session) -> Result<(
 /// Removes keys. A key that is not set may be misspelt, which is worth a warning; scripts rely on the exit code 0.
 pub async fn unset(kind: &dyn Kind, args: &KeysArgs, session: &Session) -> Result<(), Failure> {
     change_config(&args.place.object(kind, &args.name), session, |config| {
-        for key in args.keys.iter().filter(|key| !config.contains_key(*key)) {
+        // The daemon does not show these, and keeps them unless they are set to an empty value.
+        let absent = args.keys.iter().filter(|key| !config.contains_key(*key));
+        let (hidden, unknown): (Vec<_>, Vec<_>) =
+            absent.partition(|key| seedbed_kinds::is_secret(kind.words().kind, key));
+        for key in unknown {
             let (spoken, noun, name) = (kind.words().spoken, kind.words().noun, &args.name);
             let text = format!(
                 "warning: `{key}` is not set on the {spoken} `{name}`; see its keys: seedbed {noun} show {name}{}",
@@ -84,6 +88,7 @@ pub async fn unset(kind: &dyn Kind, args: &KeysArgs, session: &Session) -> Resul
             session.screen.say(&text);
         }
         config.retain(|key, _| !args.keys.contains(key));
+        config.extend(hidden.into_iter().map(|key| (key.clone(), "".into())));
         Ok(())
     })
     .await

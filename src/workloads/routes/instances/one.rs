@@ -62,7 +62,9 @@ pub async fn replace(
     let path = place::path(query.project(), &name);
     place::require_online(&server, &path.object(&server.replica.store())?)?;
     let (key, description) = match update::snapshot_to_restore(&body)? {
-        Some(snapshot) => (snapshots::restore(&server, &caller, &path, &snapshot).await?, "Restoring snapshot"),
+        Some((snapshot, is_disk_only)) => {
+            (snapshots::restore(&server, &caller, &path, &snapshot, is_disk_only).await?, "Restoring snapshot")
+        }
         None => (update::update(&server, &caller, &path, (&method, &headers), &body).await?, "Updating instance"),
     };
     if method == Method::PATCH {

@@ -1,0 +1,51 @@
+//! The power over its host that a change gives to an instance or a profile.
+
+use serde_json::json;
+
+use crate::change::{FieldChange, PlannedChange};
+use crate::diff::implied::stored_features;
+use crate::rules::effective::is_instance;
+use seedbed_kinds::instance::expanded;
+use seedbed_kinds::tables::grant;
+use seedbed_kinds::{directives, effective_key, host_access};
+use seedbed_model::{ClusterState, Key, Spec};
+
+/// A sentence for each key and device with such power that the change sets, or that the instance inherits from now on.
+pub fn gained(change: &PlannedChange, state: &ClusterState, after: &ClusterState) -> Vec<String> {
+    // Only instances and profiles have this directive.
+    if !directives::has(&change.key, directives::SECRETS) {
+        return Vec::new();
+    }
+    let mut gained: Vec<String> = change.fields.iter().filter_map(of_field).collect();
+    for power in effective(&change.key, after) {
+        if !gained.contains(&power) && !effective(&change.stored_key(), state).contains(&power) {
+            gained.push(power);
+        }
+    }
+    gained
+}
+
+fn of_field(field: &FieldChange) -> Option<String> {
+    let after = field.after.as_deref()?;
+    let of_device = field.path.strip_prefix("devices.");
+    match of_device.and_then(|path| path.strip_suffix(".type").or(path.strip_suffix(".nictype"))) {
+        Some(device) => grant::host_power_of_type(after).map(|why| format!("the device `{device}` {why}")),
+        None => field
+            .path
+            .strip_prefix("config.")
+            .and_then(|key| Some(format!("`{key}` {}", grant::host_power(key, after)?))),
+    }
+}
+
+/// The power of a profile, or of an instance together with its profiles.
+fn effective(key: &Key, state: &ClusterState) -> Vec<String> {
+    let Some(object) = state.get(key) else { return Vec::new() };
+    let all = is_instance(key).then(|| object.spec.read().ok()).flatten().map(|spec| expanded(key, &spec, state));
+    let all = all.and_then(|all| Spec::of(&json!({"config": all.config, "devices": all.devices})).ok());
+    let is_physical = |network: &Key| {
+        let stored = state.get(&effective_key(network, |project| stored_features(project, state)));
+        stored.is_some_and(|it| host_access::is_physical(&it.spec))
+    };
+    let found = host_access::of(key, all.as_ref().unwrap_or(&object.spec), &is_physical);
+    found.iter().map(|access| format!("{} {}", access.shown(), access.why)).collect()
+}

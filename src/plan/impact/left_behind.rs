@@ -1,0 +1,63 @@
+//! Warnings about references that a plan neither follows nor refuses: forwards to a moved instance, and snapshots that name a
+//! deleted object.
+
+use std::net::IpAddr;
+
+use super::moves::DataMove;
+use crate::change::{Action, PlannedChange};
+use crate::report::Plan;
+use crate::rules::effective::is_instance;
+use crate::rules::references::snapshots_naming;
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::{Instance, expanded};
+use seedbed_kinds::network_forward::{NetworkForward, NetworkForwardSpec};
+use seedbed_model::{ClusterState, Code, Config, Finding, Key, Object, ReadSet};
+
+/// Adds what [`warnings`] needs to a read set.
+pub fn read(reads: &mut ReadSet, plan: &Plan) {
+    let may_move = |it: &PlannedChange| it.action == Action::Update && is_instance(&it.key) && !it.members.is_empty();
+    reads.kinds.extend(plan.changes.iter().any(may_move).then(|| NetworkForward::KIND.into()));
+    reads.kinds.extend(deleted_references(plan).next().map(|_| Instance::KIND.into()));
+}
+
+/// The warnings of a plan that turns `state` into `after`.
+pub fn warnings(plan: &Plan, state: &ClusterState, after: &ClusterState) -> Vec<Finding> {
+    let stays = |object: &Object| !plan.changes.iter().any(|it| it.action == Action::Delete && it.key == object.key);
+    let mut texts = Vec::new();
+    for DataMove { stored: Object { key, .. }, from, to, .. } in DataMove::all(plan, state) {
+        let Some(spec) = after.get(key).filter(|_| is_instance(key)).and_then(|it| it.spec.read().ok()) else {
+            continue;
+        };
+        let devices = expanded(key, &spec, after).devices;
+        let there =
+            after.of_kind(NetworkForward::KIND).filter(|it| it.key.location.as_ref() == Some(from) && stays(it));
+        texts.extend(there.filter(|forward| devices.values().any(|nic| leads_to(forward, nic))).map(|forward| {
+            format!("{} stays on {from}, and no longer reaches {key}; declare a forward on {to}", forward.key)
+        }));
+    }
+    for deleted in deleted_references(plan) {
+        for (Object { key, .. }, names) in snapshots_naming(deleted, state).into_iter().filter(|(it, _)| stays(it)) {
+            texts.push(format!(
+                "the snapshots {} of {key} name {deleted}, and can no longer be restored with their configuration; \
+                 `seedbed restore --disk-only` restores their files",
+                names.join(", ")
+            ));
+        }
+    }
+    texts.into_iter().map(|text| Code::LeftBehind.warning(text)).collect()
+}
+
+/// The deleted objects that an instance can name.
+fn deleted_references(plan: &Plan) -> impl Iterator<Item = &Key> {
+    let deleted = plan.changes.iter().filter(|it| it.action == Action::Delete).map(|it| &it.key);
+    deleted.filter(|key| Instance::NAMES.contains(&key.kind.as_str()))
+}
+
+/// Whether a target of a forward is a static address of an interface.
+fn leads_to(forward: &Object, nic: &Config) -> bool {
+    let spec: NetworkForwardSpec = forward.spec.read().unwrap_or_default();
+    let own = ["ipv4.address", "ipv6.address"].map(|key| nic.value(key)?.parse::<IpAddr>().ok());
+    let targets = spec.ports.iter().map(|port| port.target_address.as_str()).chain(spec.config.value("target_address"));
+    NetworkForward::split(&forward.key).map(|(network, _)| network) == nic.value("network").or(nic.value("parent"))
+        && targets.filter_map(|text| text.parse().ok()).any(|target| own.contains(&Some(target)))
+}
