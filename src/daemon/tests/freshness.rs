@@ -44,7 +44,12 @@ async fn every_answer_of_a_member_without_a_quorum_says_that_it_is_old() {
     current(&third).await;
     let before: serde_json::Value = third.client.get("/1.0/storage-pools?recursion=1").await.expect("the pools");
     let (first, second) = (first.stop().await, second.stop().await);
-    assert_eq!(ask(&third, "/1.0/profiles").await.header(paths::UNCONFIRMED), Some("true"), "from the first read on");
+    let answer = ask(&third, "/1.0/profiles").await;
+    assert_eq!(
+        (answer.header(paths::UNCONFIRMED), outdated(&answer).is_some()),
+        (Some("true"), true),
+        "from the first read on"
+    );
     let told = outdated_within(&third, Duration::from_secs(4)).await;
     assert!(matches!(told.lack, StaleReason::Leader | StaleReason::Quorum), "{told:?}");
     assert!(told.as_of.is_some() && told.age_ms >= 1_500, "{told:?}");

@@ -6,13 +6,14 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, Request, State};
 use axum::response::{IntoResponse as _, Response};
+use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use crate::server::forwarding;
 use crate::server::requests::ObjectRequest;
 use crate::server::response::{ApiResponse, ApiResult};
-use seedbed_api::ApiError;
-use seedbed_host::{DesiredPool, Lease, Link};
+use seedbed_api::{ApiError, paths};
+use seedbed_host::{Lease, Link};
 use seedbed_kinds::instance::{Instance, reserved_addresses};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::storage_pool::StoragePool;
@@ -21,8 +22,13 @@ use seedbed_model::Object;
 use seedbed_service::error::store_failed;
 use seedbed_service::machine::{INTERFACE_BYTES_MAX, failed};
 use seedbed_service::objects::path::ObjectPath;
+use seedbed_service::objects::volume::pool_usage;
+use seedbed_service::peers::fanout;
 use seedbed_service::projects::visibility::require_visible;
 use seedbed_service::server::ServerCore;
+
+/// How long another member may take to list its leases.
+const LEASES_LIMIT: std::time::Duration = std::time::Duration::from_secs(5);
 
 /// `GET /1.0/storage-pools/X/resources`.
 pub async fn resources(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
@@ -39,15 +45,7 @@ async fn usage(server: Arc<ServerCore>, path: ObjectPath) -> ApiResult {
 /// # Errors
 /// When the pool cannot be inspected.
 pub async fn usage_of(server: &ServerCore, pool: &Object) -> Result<Value, ApiError> {
-    let me = server.replica.node().name.clone();
-    let own = pool.placements.get(&me).map(|placement| placement.config.clone()).unwrap_or_default();
-    let desired = DesiredPool {
-        name: pool.key.name.clone(),
-        uid: pool.uid,
-        driver: pool.spec.text("driver").to_owned(),
-        config: pool.spec.config().overlaid(&own),
-    };
-    let usage = server.host.storage.usage(&desired).await.map_err(failed)?;
+    let usage = pool_usage(server, pool).await?;
     Ok(json!({
         "space": {"used": usage.used, "total": usage.total},
         "inodes": {"used": usage.inodes_used, "total": usage.inodes_total},
@@ -73,16 +71,36 @@ async fn link(server: Arc<ServerCore>, path: ObjectPath) -> ApiResult {
     ApiResponse::of(&link_json(&link))
 }
 
-/// `GET /1.0/networks/X/leases`.
+/// `GET /1.0/networks/X/leases`: those of the member that `?target=` names, or of all members that answer.
 pub async fn leases(parts: ObjectRequest, request: Request) -> Result<Response, ApiError> {
-    on_target(&Network, parts, request, leased).await
+    if parts.3.target().is_some() {
+        return on_target(&Network, parts, request, async |server, path| {
+            ApiResponse::of(&leased(&server, &path).await?)
+        })
+        .await;
+    }
+    on_target(&Network, parts, request, leased_everywhere).await
 }
 
-async fn leased(server: Arc<ServerCore>, path: ObjectPath) -> ApiResult {
-    require_visible(&server.replica.store(), &path, Provenance::Managed)?;
+async fn leased_everywhere(server: Arc<ServerCore>, path: ObjectPath) -> ApiResult {
+    let mut all = leased(&server, &path).await?;
+    let (name, project) = (paths::escape(&path.name), paths::escape(path.project.as_str()));
+    let of_member = |member: Object| {
+        let url = format!("/1.0/networks/{name}/leases?project={project}&target={}", paths::escape(&member.key.name));
+        let server = &server;
+        async move { fanout::get_of(server, &[member.key.name], &url, LEASES_LIMIT, async { Ok(Vec::new()) }).await }
+    };
+    for answers in join_all(server.replica.members()?.into_iter().map(of_member)).await {
+        all.extend(answers?.into_iter().flat_map(|(_, leases)| leases.unwrap_or_default()));
+    }
+    ApiResponse::of(&all)
+}
+
+async fn leased(server: &ServerCore, path: &ObjectPath) -> Result<Vec<Value>, ApiError> {
+    require_visible(&server.replica.store(), path, Provenance::Managed)?;
     let name = path.object(&server.replica.store())?.key.name;
     let me = server.replica.node().name.clone();
-    let (fixed, mut given) = (static_leases(&server, &name)?, server.host.network.leases(&name).await.map_err(failed)?);
+    let (fixed, mut given) = (static_leases(server, &name)?, server.host.network.leases(&name).await.map_err(failed)?);
     given.retain(|lease| fixed.iter().all(|other| other.address != lease.address));
     let all = fixed.iter().map(|lease| (lease, "static")).chain(given.iter().map(|lease| (lease, "dynamic")));
     let show = |(lease, kind): (&Lease, &str)| {
@@ -94,7 +112,7 @@ async fn leased(server: Arc<ServerCore>, path: ObjectPath) -> ApiResult {
             "location": me,
         })
     };
-    ApiResponse::of(&all.map(show).collect::<Vec<_>>())
+    Ok(all.map(show).collect())
 }
 
 /// The addresses that interfaces of this member's instances have on a bridge by their configuration.

@@ -9,8 +9,9 @@ use axum::http::{HeaderValue, Method};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
+use super::outdated_header;
 use seedbed_api::{ApiError, paths};
-use seedbed_model::{SILENT_MS_MAX, StaleReason};
+use seedbed_model::{Outdated, SILENT_MS_MAX, StaleReason};
 use seedbed_service::access::caller::Caller;
 use seedbed_service::server::ServerCore;
 use seedbed_store::Freshness;
@@ -40,11 +41,23 @@ pub async fn catch_up(State(server): State<Arc<ServerCore>>, request: Request, n
         return error.into_response();
     }
     let is_unconfirmed = reads && !is_confirmed(&server).await;
+    let outdated = if is_unconfirmed && !is_diagnostic { cut_off(&server).await } else { None };
     let mut response = next.run(request).await;
     if is_unconfirmed {
         response.headers_mut().insert(paths::UNCONFIRMED, HeaderValue::from_static("true"));
     }
+    outdated_header::set(&mut response, outdated);
     response
+}
+
+/// Distinguishes a slow leader from a lost one while the replica still counts as current. A member that hears its leader but
+/// cannot reach it would never notice otherwise.
+async fn cut_off(server: &ServerCore) -> Option<Outdated> {
+    let store = server.replica.store();
+    let copy = store.freshness();
+    let left = OLD.saturating_sub(copy.age.filter(|_| copy.lack.is_none())?);
+    let has_caught_up = matches!(tokio::time::timeout(left, store.read_index()).await, Ok(Ok(_)));
+    (!has_caught_up).then(|| server.replica.outdated_by(StaleReason::Leader))
 }
 
 async fn is_confirmed(server: &ServerCore) -> bool {

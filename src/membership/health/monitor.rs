@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::{Instant, timeout};
 
-use super::sample::measure;
+use super::sample::{HealthReport, measure};
 use crate::state::Membership;
 use seedbed_api::{ApiError, internal};
 use seedbed_client::ClientError;
@@ -18,7 +18,7 @@ const SAMPLE_EVERY: Duration = Duration::from_secs(5);
 /// A clock is known to within half the time that its sample takes, so a slower one is not used.
 const SAMPLE_LIMIT: Duration = Duration::from_secs(2);
 
-type Answer = Result<HealthSample, ClientError>;
+type Answer = Result<HealthReport, ClientError>;
 
 /// Keeps the conditions in the liveness report current while this member leads.
 pub struct HealthMonitor(pub Arc<Membership>);
@@ -42,7 +42,7 @@ async fn update(membership: &Arc<Membership>) {
     let (begun, own) = (Instant::now(), server.replica.machine_time());
     let calls: Vec<_> = members.iter().map(|member| sample_at(membership, member, begun)).collect();
     let answers: Vec<Option<Answer>> = join_all(calls).await;
-    let samples: Vec<HealthSample> = answers.iter().flatten().flatten().copied().collect();
+    let samples: Vec<HealthSample> = answers.iter().flatten().flatten().map(|report| report.sample).collect();
     let now = HealthSample::common_time(&samples, own);
     server.replica.liveness_report.send_modify(|last| {
         let all = &mut last.report.conditions;
@@ -50,7 +50,7 @@ async fn update(membership: &Arc<Membership>) {
             let name = MemberName(member.key.name.clone());
             let conditions = all.entry(name.clone()).or_default();
             match answer {
-                Some(Ok(sample)) => *conditions = sample.conditions(&name, now),
+                Some(Ok(report)) => *conditions = [report.sample.conditions(&name, now), report.conditions].concat(),
                 Some(Err(ClientError::WrongCertificate { .. })) => {
                     *conditions = vec![MemberCondition::identity_mismatch(&name)];
                 }
@@ -67,7 +67,9 @@ async fn sample_at(membership: &Arc<Membership>, member: &Object, begun: Instant
     let took = begun.elapsed();
     let earlier = |clock: Timestamp| Timestamp(clock.0.saturating_sub_unsigned(millis(took / 2)));
     // A process that has stood still finds the answer before it finds that the time is over.
-    (took <= SAMPLE_LIMIT).then(|| answer.map(|sample| HealthSample { clock: earlier(sample.clock), ..sample }))
+    (took <= SAMPLE_LIMIT).then(|| {
+        answer.map(|it| HealthReport { sample: HealthSample { clock: earlier(it.sample.clock), ..it.sample }, ..it })
+    })
 }
 
 async fn fetch(membership: &Arc<Membership>, member: &Object) -> Option<Answer> {
@@ -76,5 +78,5 @@ async fn fetch(membership: &Arc<Membership>, member: &Object) -> Option<Answer> 
         return Some(Ok(measure(membership).await));
     }
     let client = server.peers.client(member.spec.text("address"), Channel::Liveness).ok()?;
-    Some(client.get::<HealthSample>(internal::HEALTH).await)
+    Some(client.get::<HealthReport>(internal::HEALTH).await)
 }

@@ -3,14 +3,42 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use serde::{Deserialize, Serialize};
+
 use crate::state::Membership;
 use seedbed_client::der_of;
-use seedbed_model::{HealthSample, Timestamp};
+use seedbed_model::{HealthSample, MemberCondition, MemberConditionReason, Timestamp};
 use seedbed_service::access::caller::Validity;
 use seedbed_service::access::credentials::Pair;
 
+/// What a member reports to the leader.
+#[derive(Serialize, Deserialize)]
+pub struct HealthReport {
+    /// Its measurements, which the leader judges.
+    #[serde(flatten)]
+    pub sample: HealthSample,
+    /// The conditions that it has found itself.
+    #[serde(default)]
+    pub conditions: Vec<MemberCondition>,
+}
+
 /// Measures now.
-pub async fn measure(membership: &Arc<Membership>) -> HealthSample {
+pub async fn measure(membership: &Arc<Membership>) -> HealthReport {
+    HealthReport { sample: sample(membership).await, conditions: failed_snapshots(membership).into_iter().collect() }
+}
+
+fn failed_snapshots(membership: &Membership) -> Option<MemberCondition> {
+    let failed = membership.server.failed_snapshots.lock();
+    let (key, cause) = failed.first_key_value()?;
+    let others = if failed.len() > 1 { format!(" (and of {} more)", failed.len() - 1) } else { String::new() };
+    Some(MemberCondition {
+        reason: MemberConditionReason::Other,
+        message: format!("the last scheduled snapshot of {key}{others} has failed: {cause}"),
+        remedy: "Remove the cause before the next one is due. To see all failures: seedbed logs".to_owned(),
+    })
+}
+
+async fn sample(membership: &Arc<Membership>) -> HealthSample {
     let server = &membership.server;
     // The database may have a disk of its own.
     let disk = server.host.hardware.disk_space(server.host.dirs.state.join("database")).await;
