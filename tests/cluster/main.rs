@@ -19,6 +19,7 @@ mod idle;
 mod images;
 mod impossible;
 mod instances;
+mod interplay;
 mod joining;
 mod joins;
 mod lab;

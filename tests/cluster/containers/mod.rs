@@ -1,6 +1,7 @@
 //! Real containers on real members: their devices, their networks, and what they survive.
 
 mod acls;
+mod convergence;
 mod failures;
 mod forwards;
 mod guest_api;

@@ -1,0 +1,53 @@
+//! Plans and exports of objects that were made by hand, or that inherit.
+
+use super::{apply, import_images, submit};
+use crate::lab::with_simulated;
+
+#[test]
+fn a_plan_names_inherited_host_power_another_image_and_data_that_is_read_at_boot() {
+    with_simulated(|lab| {
+        let disk = "devices: {etc: {type: disk, source: /etc, path: /mnt}}";
+        apply(lab, &format!("profiles: [{{name: tools, config: {{security.privileged: true}}, {disk}}}]"), &[]);
+        let instance =
+            |more: &str| format!("instances: [{{name: a, profiles: [default, tools], state: running{more}}}]");
+        apply(lab, &instance(""), &["! `security.privileged`", "! the device `etc`"]);
+        let changed = instance(", config: {cloud-init.user-data: '#cloud-config'}");
+        assert!(!submit(lab, (2, "plan"), &changed, &["restart needed: a"]).contains("! "));
+        import_images(lab, &["one", "two"]);
+        lab.sh(0, "seedbed launch one b", &[]);
+        submit(lab, (0, "plan"), "instances: [{name: b, image: two}]", &["not from `two`"]);
+        assert!(!submit(lab, (0, "plan"), "instances: [{name: b, image: one}]", &[]).contains("not from"));
+    });
+}
+
+#[test]
+fn nothing_changes_that_nobody_has_declared() {
+    with_simulated(|lab| {
+        lab.sh(0, "seedbed network create routed ipv4.address=10.8.0.1/24 ipv6.address=none", &[]);
+        let site = "networks: [{name: routed, config: {dns.domain: lab}}]\n\
+                    projects: [{name: default, config: {features.networks.zones: true, features.storage.buckets: true}}]\n\
+                    instances: [{name: a, config: {volatile.eth0.hwaddr: '02:00:00:aa:bb:07'}}]";
+        apply(lab, site, &[]);
+        lab.sh(0, "seedbed plan a.yaml; seedbed export | seedbed plan -", &[]);
+        assert_eq!(lab.sh(0, "seedbed network get routed ipv4.nat", &[]), "\n");
+    });
+}
+
+#[test]
+fn settings_that_do_not_do_what_they_seem_to_are_named() {
+    with_simulated(|lab| {
+        let acl = "networks: [{name: br7, config: {security.acls.default.egress.action: reject}}]";
+        submit(lab, (0, "validate --strict"), acl, &["filters nothing without `security.acls`"]);
+        submit(lab, (1, "validate"), "instances: [{name: a, devices: {eth0: {mtu: 1400}}}]", &["as a whole"]);
+        let site = "networks: [{name: br7}]\n\
+                    profiles: [{name: p, config: {user.runner_token: x}, devices: {eth0: {type: nic, network: br7, hwaddr: '02:00:00:00:00:01'}}}]\n\
+                    instances: [{name: a, profiles: [default, p], state: running}, {name: b, profiles: [default, p], state: running}]";
+        apply(lab, site, &[]);
+        lab.sh(0, "seedbed status", &["another running instance has the MAC address 02:00:00:00:00:01"]);
+        lab.sh(0, "seedbed config show a --expanded", &["runner_token"]);
+        assert!(
+            !lab.sh(0, "seedbed profile unset p user.runner_token; seedbed config show a --expanded", &[])
+                .contains("runner_token")
+        );
+    });
+}

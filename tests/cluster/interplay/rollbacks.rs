@@ -1,0 +1,73 @@
+//! Rollbacks of renames, moves and rebuilds.
+
+use super::{apply, back_up, has_backup, import_images, submit};
+use crate::lab::with_simulated;
+
+#[test]
+fn a_volume_keeps_its_snapshots_and_backups_through_a_rename_a_move_and_their_rollback() {
+    with_simulated(|lab| {
+        lab.sh(0, "seedbed storage create fast dir", &[]);
+        let back = apply(lab, "storage_volumes: [{name: a, pool: data}]", &[]);
+        lab.sh(0, "seedbed storage volume snapshot data a marker", &[]);
+        back_up(lab, "/1.0/storage-pools/data/volumes/custom/a");
+        apply(lab, "storage_volumes: [{name: b, pool: data, renamed_from: a}]", &[]);
+        apply(lab, "storage_volumes: [{name: c, pool: fast, renamed_from: b}]", &[]);
+        assert!(has_backup(lab, "/1.0/storage-pools/fast/volumes/custom/c"));
+        lab.sh(0, &format!("{back}; seedbed storage volume list data"), &["moves from", "a/marker"]);
+        assert!(has_backup(lab, "/1.0/storage-pools/data/volumes/custom/a"));
+    });
+}
+
+#[test]
+fn no_hint_deletes_an_instance_whose_data_a_chain_or_a_rollback_keeps() {
+    with_simulated(|lab| {
+        let back = apply(lab, "instances: [{name: a}, {name: b}]", &[]);
+        let chain = "instances: [{name: b, renamed_from: a}, {name: c, renamed_from: b}]";
+        let hint = ["first only instance/b to instance/c"];
+        assert!(!submit(lab, (1, "apply"), chain, &hint).contains("instance delete"));
+        apply(lab, "instances: [{name: c, renamed_from: b}]", &[]);
+        apply(lab, chain, &["renamed from instance/a"]);
+        assert!(!lab.sh(1, &back, &["first only instance/b to instance/a"]).contains("delete"));
+    });
+}
+
+#[test]
+fn declared_and_manual_forwards_follow_the_rename_of_their_network_and_its_rollback() {
+    with_simulated(|lab| {
+        let site = |name: &str, more: &str| {
+            let network = format!("networks: [{{name: {name}, config: {{ipv4.address: 10.8.0.1/24}}{more}}}]");
+            format!("{network}\nnetwork_forwards: [{{network: {name}, name: 192.0.2.1}}]")
+        };
+        let forwards =
+            |name: &str| lab.nodes[0].get(&format!("/1.0/networks/{name}/forwards"))?.as_array().map(Vec::len);
+        let back = apply(lab, &site("old", ""), &[]);
+        lab.nodes[0].request(
+            "POST",
+            "/1.0/networks/old/forwards",
+            Some(&serde_json::json!({"listen_address": "192.0.2.2"})),
+        );
+        apply(lab, &site("new", ", renamed_from: old"), &[]);
+        assert_eq!(forwards("new"), Some(2));
+        lab.until("seedbed status");
+        lab.sh(0, &back, &["renamed from network/new"]);
+        assert_eq!(forwards("old"), Some(2));
+    });
+}
+
+#[test]
+fn the_rollback_of_a_rebuild_rebuilds_while_that_is_allowed() {
+    with_simulated(|lab| {
+        import_images(lab, &["one", "two"]);
+        let back = apply(lab, "instances: [{name: a, image: one}]", &[]);
+        let image = || lab.sh(0, "seedbed config get a volatile.base_image", &[]);
+        let (first, allowed) = (image(), "instances: [{name: a, image: two, rebuild: allow}]");
+        apply(lab, allowed, &[]);
+        apply(lab, "instances: [{name: a, image: two}]", &[]);
+        lab.sh(1, &back, &["declare it with `rebuild: allow`"]);
+        assert_ne!(image(), first);
+        apply(lab, allowed, &[]);
+        lab.sh(0, &back, &["1 rebuilt"]);
+        assert_eq!(image(), first);
+        submit(lab, (0, "plan"), "instances: [{name: a, image: one}]", &[]);
+    });
+}

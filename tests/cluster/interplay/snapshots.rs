@@ -1,0 +1,64 @@
+//! The configuration inside snapshots, and their expiry.
+
+use super::{apply, revision, submit};
+use crate::lab::with_simulated;
+
+#[test]
+fn a_snapshot_follows_renames_and_their_rollback_and_its_files_outlive_a_deleted_profile() {
+    with_simulated(|lab| {
+        let site = |name: &str, more: &str| {
+            let disk = format!("{{type: disk, pool: data, source: {name}, path: /srv}}");
+            format!(
+                "profiles: [{{name: {name}{more}}}]\nstorage_volumes: [{{name: {name}, pool: data{more}}}]\n\
+                 instances: [{{name: a, profiles: [default, {name}], devices: {{d: {disk}}}}}]"
+            )
+        };
+        let empty = apply(lab, "instances: [{name: a}]\nstorage_volumes: [{name: old, pool: data}]", &[]);
+        let back = apply(lab, &site("old", ""), &[]);
+        lab.sh(0, "seedbed snapshot a s1", &[]);
+        apply(lab, &site("new", ", renamed_from: old"), &["snapshots.s1: profile/old -> profile/new"]);
+        lab.sh(0, &format!("seedbed restore a s1; seedbed plan a.yaml; {back}; seedbed restore a s1"), &[]);
+        lab.sh(0, &empty, &["the snapshots s1 of instance/a name profile/old"]);
+        lab.sh(1, "seedbed restore a s1", &["seedbed restore a s1 --disk-only"]);
+        assert!(!lab.sh(0, "seedbed restore a s1 --disk-only; seedbed config show a", &[]).contains("old"));
+    });
+}
+
+#[test]
+fn a_snapshot_uncovers_no_secret_even_after_its_key_is_gone() {
+    with_simulated(|lab| {
+        let is_hidden = || {
+            let history = lab.sh(0, &format!("seedbed history show {} -f json", revision(lab)), &[]);
+            let objects = lab.nodes[0].get("/1.0/seedbed/objects").expect("objects").to_string();
+            assert!(objects.contains("s1") && !history.contains("s1"), "{history}");
+            !format!("{history}{objects}").contains("hunter2")
+        };
+        apply(lab, "instances: [{name: a, secrets: [user.pin], config: {user.pin: hunter2}}]", &[]);
+        lab.sh(0, "seedbed snapshot a s1", &[]);
+        assert!(is_hidden());
+        apply(lab, "instances: [{name: a}]", &[]);
+        assert!(is_hidden());
+    });
+}
+
+#[test]
+fn a_manual_snapshot_has_an_expiry_of_its_own_and_says_so() {
+    with_simulated(|lab| {
+        apply(lab, "instances: [{name: a, config: {snapshots.expiry: 2H, snapshots.expiry.manual: 200y}}]", &[]);
+        lab.sh(0, "seedbed snapshot a z", &["expires at 22"]);
+        assert!(!lab.sh(0, "seedbed snapshot a b --no-expiry", &[]).contains("expires"));
+        let dated = "storage_volumes: [{name: v, pool: data, config: {snapshots.pattern: 'd{{ creation_date }}'}}]";
+        submit(lab, (0, "validate"), dated, &["no effect with a template"]);
+    });
+}
+
+#[test]
+fn status_names_a_scheduled_snapshot_that_fails() {
+    with_simulated(|lab| {
+        let config = "{snapshots.schedule: '* * * * *', snapshots.pattern: 'a b'}";
+        apply(lab, &format!("storage_volumes: [{{name: v, pool: data, config: {config}}}]"), &[]);
+        lab.until(
+            "seedbed status 2>&1 | grep 'scheduled snapshot of storage-volume/data/custom/v.*Invalid snapshot name'",
+        );
+    });
+}

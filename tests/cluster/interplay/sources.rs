@@ -1,0 +1,86 @@
+//! Sources together with rollbacks, reverts, failures and each other.
+
+use super::revision;
+use crate::lab::{Lab, with_simulated};
+
+fn follow(lab: &Lab, manifest: &str) {
+    lab.write("site.yaml", manifest);
+    lab.sh(0, "seedbed source add site --path site.yaml --prune; seedbed source sync site", &[]);
+}
+
+#[track_caller]
+fn sync(lab: &Lab, code: i32, manifest: &str, parts: &[&str]) {
+    lab.write("site.yaml", manifest);
+    lab.sh(code, "seedbed source sync site", parts);
+}
+
+#[test]
+fn a_rollback_suspends_the_source_until_it_is_resumed() {
+    with_simulated(|lab| {
+        follow(lab, "profiles: [{name: web, config: {user.v: one}}]\n");
+        let first = revision(lab);
+        sync(lab, 0, "profiles: [{name: web, config: {user.v: two}}]\n", &[]);
+        lab.sh(0, &format!("seedbed apply --revision {first}"), &["seedbed source resume site"]);
+        lab.until("seedbed source list -f csv | grep Suspended");
+        lab.sh(0, "seedbed profile get web user.v; seedbed source resume site", &["one"]);
+        lab.until("seedbed profile get web user.v | grep two");
+    });
+}
+
+#[test]
+fn the_revert_of_renames_is_recognised_by_any_earlier_name() {
+    with_simulated(|lab| {
+        let site = |fields: &str| format!("instances: [{{{fields}, delete: allow}}]\n");
+        follow(lab, &site("name: a"));
+        sync(lab, 0, &site("name: b, renamed_from: a"), &[]);
+        sync(lab, 0, &site("name: c, renamed_from: b, devices: {d: {type: none}}"), &[]);
+        for name in ["name: a", "name: b"] {
+            sync(lab, 1, &site(name), &["SB078", "renamed_from: c"]);
+        }
+    });
+}
+
+#[test]
+fn retries_of_a_failing_instance_add_nothing_to_the_history() {
+    with_simulated(|lab| {
+        follow(lab, "profiles: [{name: web}]\n");
+        sync(lab, 4, "instances: [{name: a, image: missing}]\n", &[]);
+        let before = revision(lab);
+        lab.sh(4, "seedbed source sync site", &[]);
+        lab.sh(4, "seedbed apply site.yaml --source site", &[]);
+        assert_eq!(revision(lab), before);
+    });
+}
+
+#[test]
+fn a_volume_whose_file_moves_to_another_source_keeps_its_data() {
+    with_simulated(|lab| {
+        let git = "g() { git -C $1 add -A; git -C $1 -c user.name=t -c user.email=t@example.invalid commit -qm c; }";
+        let run = |code, script: &str, parts: &[&str]| lab.sh(code, &format!("{git}\n{script}"), parts);
+        for (repo, name) in [("one", "a"), ("one", "b"), ("two", "c")] {
+            let files = format!(
+                "git init -q {repo}; mkdir {repo}/{name}; echo 'profiles: [{{name: {name}}}]' >{repo}/{name}/p.yaml"
+            );
+            let add =
+                format!("seedbed source add {name} --git file://$PWD/{repo} --layer {name} --prune --interval 1h");
+            run(0, &format!("{files}; g {repo}; {add}; seedbed source sync {name}"), &[]);
+        }
+        lab.write("one/a/v.yaml", "storage_volumes: [{name: v, pool: data, delete: allow}]\n");
+        run(0, "g one; seedbed source sync a; seedbed storage volume snapshot data v marker", &[]);
+        run(1, "mv one/a/v.yaml one/b; echo '[' >one/b/x.yaml; g one; seedbed source sync a", &["cannot be read"]);
+        run(0, "rm one/b/x.yaml; g one; seedbed source sync a; seedbed source sync b", &[]);
+        run(1, "mv one/b/v.yaml two/c; g one; g two; seedbed source sync c", &["belongs to the source `b`"]);
+        let refusal = run(1, "seedbed source sync b", &[]);
+        let hint = refusal.lines().find_map(|line| line.split_once("to hand it over: ")).expect(&refusal).1;
+        run(
+            0,
+            &format!("{hint}; seedbed source sync b; seedbed source sync c; seedbed storage volume list data"),
+            &["v/marker"],
+        );
+        run(
+            4,
+            "seedbed source set c --ref $(git -C two rev-parse --short=12 HEAD); seedbed source sync c",
+            &["git rev-parse"],
+        );
+    });
+}
