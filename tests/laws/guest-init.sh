@@ -7,11 +7,8 @@ if [ $$ != 1 ]; then
 fi
 trap 'exit 0' USR2 PWR
 echo "${FAULT:-none}" >>/boots
-case ${FAULT:-} in
-crash) sleep 1 && exit 1 ;;
-offline) ;;
-*) udhcpc -f -i eth0 -s /sbin/init -T 1 -A 1 >/dev/null 2>&1 & ;;
-esac
+[ "${FAULT:-}" = offline ] || udhcpc -f -i eth0 -s /sbin/init -T 1 -A 1 >/dev/null 2>&1 &
+[ "${FAULT:-}" != crash ] || { sleep 1; exit 1; }
 while :; do
     sleep 999 &
     wait $!

@@ -66,7 +66,7 @@ within() {
     local end=$((SECONDS + $1))
     until "${@:2}"; do
         [ $SECONDS -lt $end ] || return 1
-        sleep 0.3
+        sleep 0.5
     done
 }
 
@@ -105,12 +105,16 @@ start_member() {
 
 kill_member() { kill -9 "$(cat "$1.pid")" && within 60 test ! -e "/proc/$(cat "$1.pid")"; }
 is_silent() { seedbed status -f json | tr -d ' \n' | grep -q "\"name\":\"$1\",\"reachable\":false"; }
+is_offline() { seedbed cluster list | grep -q "$1.*OFFLINE"; }
 await_silence() { within 120 is_silent "$1"; }
 
 # Puts an empty machine in the place of a member.
 wipe() {
     local id
-    for id in $(ip netns pids "$1"); do echo "$id"; pgrep --parent "$id"; done | end_processes
+    for id in $(ip netns pids "$1"); do
+        echo "$id"
+        grep -slx "PPid:.$id" /proc/[0-9]*/status | cut -d/ -f3
+    done | end_processes
     ip link delete "$1"
     ip netns delete "$1"
     umount --lazy "disks/$1/two"
@@ -181,6 +185,6 @@ witness() {
 }
 
 # crash MEMBER CONTAINER: kills the init of a real container.
-crash() { kill -9 "$(lxc-info -P "$LAB/$1/containers" -n "$2" -pH)"; }
+crash() { kill -9 "$(nsenter --net="/run/netns/$1" lxc-info -P "$LAB/$1/containers" -n "$2" -pH)"; }
 
 here=$(realpath "$(dirname "${BASH_SOURCE[0]}")")

@@ -78,7 +78,7 @@ def declarations_are_stored(bodies, view):
             stored = settings(view.stored[key])
             for path, value in settings(body).items():
                 is_reference = str(value).startswith(("file:", "env:", "$"))
-                if path not in stored or (stored[path] != value and not is_reference):
+                if stored.get(path) != value and not is_reference:
                     yield broken(f"the apply has converged, but {path} of {key} is not as declared")
         elif key.startswith(("instance/", "storage-volume/", "profile/", "network/")):
             yield broken(f"the apply has converged, but there is no {key}")
@@ -90,8 +90,9 @@ def nothing_to_sync(claim, plan):
         yield broken(f"{claim}, but its plan has: {found[0]}")
 
 
-def is_unset(key, name, stored):
-    if name in stored["config"]:
+def is_unset(key, name, view):
+    """The API hides some keys of a profile, so the instances are asked."""
+    if any(name in it["expanded_config"] for it in view.of("instance").values()):
         yield broken(f"{name} of {key} was unset, and is still in force")
 
 

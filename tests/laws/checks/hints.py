@@ -6,8 +6,8 @@ from functools import partial
 from ..violation import Violation
 
 broken = partial(Violation, "hints")
-COMMAND = re.compile(r"\bseedbed [a-z].*?(?=$|[,;`(]| or | and | · )")
-PLAIN_WORDS = re.compile(r"[a-z0-9 _./@:=-]+")
+COMMAND = re.compile(r"\bseedbed [a-z].*?(?=$|[,`(]|;(?! seedbed)| or | and | · )")
+PLAIN_WORDS = re.compile(r"[a-z0-9 _./@:=;'-]+")
 ONLY_SHOWS = re.compile(r"seedbed (plan|status|history|explain|info|get|drift)\b|.* (list|show)\b")
 
 

@@ -30,9 +30,9 @@ def all_the_named(before, after, promise):
 
 
 def forwards_still_lead(before, after, promise):
-    reached = {(forward, promise.follow(key)) for forward, key, is_local in targets(before) if is_local}
+    reached = {(forward, promise.follow(key)): key for forward, key, is_local in targets(before) if is_local}
     for forward, key, is_local in targets(after):
-        if not is_local and (forward, key) in reached and not promise.mentions(key, "forward"):
+        if not is_local and (forward, key) in reached and not promise.mentions(reached[forward, key], "forward"):
             yield broken(f"{key} is cut off from {forward}, and the plan did not say so")
 
 

@@ -74,7 +74,7 @@ def tamper(world, key, stored, client):
     noun = "profile" if key.startswith("profile/") else "config"
     world.lab.do(command(f"{noun} set", stored, "limits.memory=192MiB user.deploy_token=plain", client))
     if world.lab.do(command(f"{noun} unset", stored, "user.deploy_token", client)).code == 0:
-        world.report(converged.is_unset(key, "user.deploy_token", world.look().stored[key]))
+        world.report(converged.is_unset(key, "user.deploy_token", world.look()))
     world.promise.fields |= {(key, "config.limits.memory"), (key, "config.user.deploy_token")}
 
 

@@ -46,6 +46,6 @@ def rebuild_from_export(world):
     mend(world)
     keep_export(world)
     world.lab.must(f"HOST=fake cluster {' '.join(world.members)}")
-    plan = Plan.of(world.lab.do("seedbed apply whole.yaml --timeout 1s -f json"))
+    plan = world.verdict(lambda: Plan.of(world.lab.do("seedbed apply whole.yaml --timeout 1s -f json")))
     if not world.report(export.is_accepted(plan, "an empty cluster")):
         world.eventually(lambda: export.gives_the_same(world.baseline.stored, world.read(api.objects)))

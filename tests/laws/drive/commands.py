@@ -5,6 +5,10 @@ def scope(stored):
     return "" if stored["project"] == "default" else f" --project {stored['project']}"
 
 
+def name_on_host(stored):
+    return f"{stored['project']}_{stored['name']}".removeprefix("default_")
+
+
 def command(verb, stored, arguments="", client="seedbed"):
     """A command for an instance or a volume. Both clients spell these alike."""
     rest = f"{stored['name']} {arguments}".strip() + scope(stored)

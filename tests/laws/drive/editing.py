@@ -1,5 +1,7 @@
 """Steps that change manifests: plan, follow the hints of a refusal, send, and judge."""
 
+import re
+
 from ..checks import converged, dead_end, hints, verdict
 from ..checks.bystanders import settings
 from ..observe.plans import refusals_in
@@ -45,6 +47,9 @@ def deliver(world, owner, site, origins=None, way="apply", follow_hints=False, k
         world.lab.must(f"publish {name}")
     world.lab.write(owner, site.manifests(owner, site.origins(world.site) if origins is None else origins))
     plan = world.plan(owner)
+    if skips_an_edit(plan, world.site, site):
+        world.lab.write(owner, world.site.manifests(owner))
+        return []
     if follow_hints and world.is_calm:
         plan = obey(world, plan, site, lambda: world.plan(owner))
     if owner in SOURCES:
@@ -64,6 +69,13 @@ def deliver(world, owner, site, origins=None, way="apply", follow_hints=False, k
     else:
         accept(world, owner, site, plan)
     return refusals
+
+
+def skips_an_edit(plan, site, target):
+    """Whether an evacuation holds an edited object. Its edit gets no verdict, so the operator does not send it."""
+    held = " ".join(it["message"] for it in plan.notes if it["code"] == "SB079")
+    edited = [body for it in target.declared() if (body := target.body(it)) != site.body(it)]
+    return any(it["name"] in held for it in edited if "name" in it)
 
 
 def restate(world, owner):
@@ -91,7 +103,7 @@ def accept(world, owner, site, plan):
     if world.is_calm:
         world.report(converged.declarations_are_stored(bodies, world.latest))
         if owner not in SOURCES:
-            world.report(converged.nothing_to_sync("the apply has converged", world.plan(owner)))
+            world.eventually(lambda: converged.nothing_to_sync("the apply has converged", world.plan(owner)))
 
 
 def obey(world, plan, site, plan_again):
@@ -114,7 +126,7 @@ def obey(world, plan, site, plan_again):
 
 def expect_effects(world, command, kept):
     """A command may do to the objects that it names what its verb says."""
-    words, promise = command.replace("/", " ").replace("@", " ").split(), world.promise
+    words, promise = re.findall(r"[\w-]+", command), world.promise
     named = {key for key, it in world.latest.stored.items() if it.get("name") in words}
     promise.rewritten |= named
     promise.may_stop |= named

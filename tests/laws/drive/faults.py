@@ -5,10 +5,9 @@ import time
 
 from ..checks import converged, data, dead_end
 from ..promise import Promise
-from ..site import Site
-from . import ways
-from .commands import command
-from .editing import changed_owners, deliver, edit, obey
+from . import acts, ways
+from .commands import command, name_on_host
+from .editing import changed_owners, deliver, edit
 from .judge import judge
 from .world import Derailed
 
@@ -38,7 +37,7 @@ def fill_pool(world):
 
 
 def running(world, identity):
-    """The stored form of an instance, if it runs."""
+    """The key of an instance, and its stored form if it runs in a cluster without faults."""
     key = world.site.body(identity) and world.site.key(identity)
     return key, world.is_calm and world.latest.hosts.container(key) and world.latest.stored[key]
 
@@ -46,8 +45,7 @@ def running(world, identity):
 def crash(world, identity):
     key, stored = running(world, identity)
     if stored and stored["status"] == "Running":
-        name = f"{stored['project']}_{stored['name']}".removeprefix("default_")
-        world.lab.must(f"crash {stored['location']} {name}")
+        world.lab.must(f"crash {stored['location']} {name_on_host(stored)}")
         world.promise.may_restart.add(key)
         world.promise.must_restart.add(key)
         judge(world)
@@ -113,7 +111,7 @@ def remove_member(world, member, during_move, relocate):
         return
     if during_move:
         begin_move(world, member)
-    world.lab.must(f"kill_member {member}; rm -f node1/fake-slow.json; await_silence {member}")
+    world.lab.must(f"kill_member {member}; within 120 is_offline {member}")
     listing = world.lab.must(f"within 120 seedbed cluster replace {member} --yes").text
     world.lab.must(f"wipe {member}")
     world.faults[member] = f"join_member {member}"
@@ -121,38 +119,53 @@ def remove_member(world, member, during_move, relocate):
     world.report(data.losses_are_listed(world.baseline, world.look(), listing))
     world.baseline, world.promise, world.past = world.latest, Promise(), []
     world.promise.may_restart |= {it.key for it in world.latest.hosts.containers} if during_move else set()
+    # What the removal says holds for the replacement. An instance that gets another member needs a word in its plan.
+    relocated = [world.site.body(it)["name"] for it in world.site.of("instances") if relocate and world.site.body(it)]
+    world.promise.remarks = [line for line in listing.splitlines() if not any(it in line for it in relocated)]
+    abandon_moves(world, member)
     replace_lost(world, member, "node1" if relocate else member)
 
 
 def begin_move(world, member):
     """Moves the instances without a volume off a member, and does not wait for them."""
     movable = [it for it in world.site.of("instances") if world.site.entries[it].body["member"] == member]
+    movable = [it for it in movable if world.site.body(it) and not world.latest.is_protected(world.site.key(it))]
     target = world.site.edited([["set", it, "member", "node1"] for it in movable])
-    delays = {f"volumes.import {target.entries[it].body['name']}": 15_000 for it in movable}
+    delays = {f"volumes.export {name_on_host(it)}": 600_000 for it in world.latest.of("instance").values()}
     if world.host == "fake":
-        world.lab.must(f"echo '{json.dumps(delays)}' >node1/fake-slow.json")
-    for owner in changed_owners(world.site, target)[:1]:
+        world.lab.must(f"echo '{json.dumps(delays)}' >{member}/fake-slow.json")
+    for owner in changed_owners(world.site, target):
         world.lab.write(owner, target.manifests(owner))
         if not world.plan(owner).refusals and not ways.send(world, owner):
             world.site = world.site.with_part_of(target, owner)
 
 
+def abandon_moves(world, member):
+    """Deletes the instances whose files never arrived, as `status` advises."""
+    for key, stored in world.latest.of("instance").items():
+        if stored["location"] in set(world.members) - {member} and not world.latest.hosts.witnesses(key):
+            acts.delete(world, key, stored, "seedbed")
+
+
 def replace_lost(world, member, successor):
-    """Declares what was lost on a successor. The sources rest meanwhile, so that their plans can be read first."""
+    """Declares what was lost on another member, or on the replacement once that has joined."""
     pinned = [it for it, entry in world.site.entries.items() if entry.body.get("member") == member]
+    volumes = [it for it in world.site.of("storage_volumes") if it in pinned and successor != member]
     world.site = world.site.edited([["set", it, "member", successor] for it in pinned])
-    for name in world.sources:
-        world.lab.must(f"seedbed source suspend {name} --for 1h")
+    if successor != member:
+        declare_all(world, origins=dict.fromkeys(volumes, ""))
     world.lab.must(world.faults.pop(member))
     world.down.clear()
-    for key, stored in world.baseline.of("instance").items():
-        if not world.baseline.hosts.witnesses(key) and key not in world.site.bodies():
-            world.lab.do(command("delete", stored, "--force"))
-            world.promise.rewritten.add(key)
-    for owner in [*world.sources, "hand"]:
-        world.lab.write(owner, world.site.manifests(owner))
-        world.promise.add(obey(world, world.plan(owner), Site(), lambda it=owner: world.plan(it)))
-        if owner != "hand":
-            world.lab.must(f"publish {owner}; seedbed source resume {owner}")
-        world.report(dead_end.is_possible("the site after the loss of a member", ways.send(world, owner)))
+    refusals = declare_all(world, origins=dict.fromkeys(volumes, ""))
+    if world.report(dead_end.is_possible("the site after the loss of a member", refusals)):
+        raise Derailed
     judge(world)
+
+
+def declare_all(world, origins):
+    refusals = []
+    for owner in [*world.sources, "hand"]:
+        world.lab.write(owner, world.site.manifests(owner, origins))
+        world.promise.add(world.plan(owner))
+        refusals += ways.send(world, owner)
+    return refusals

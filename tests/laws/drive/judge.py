@@ -13,7 +13,8 @@ from .world import Derailed
 def judge(world):
     """Checks the laws. While a fault lasts, those that need a cluster at rest wait for its end."""
     previous = world.latest
-    world.look()
+    if world.host == "linux":
+        world.look()  # Only a real instance can be faulty, and the step may have changed that.
     if world.is_calm:
         await_rest(world)
         world.eventually(lambda: at_rest(world, previous))
@@ -69,7 +70,7 @@ def during_faults(world):
 
 def check_export(world):
     Path("export.yaml").write_text(world.lab.ask("export", "--with-sources").out)
-    plan = Plan.of(world.lab.ask("plan", "export.yaml", "--take-over", "-f", "json"))
+    plan = world.verdict(lambda: Plan.of(world.lab.ask("plan", "export.yaml", "--take-over", "-f", "json")))
     violations = list(export.plans_nothing(plan))
     if violations:
         world.lab.do("seedbed export --with-sources >export.yaml; seedbed plan export.yaml --take-over")
@@ -79,8 +80,8 @@ def check_export(world):
 def begin_anew(world):
     """Gives each new root and volume a witness, and makes the present the baseline."""
     promise, needed = world.promise, "file" if world.host == "linux" else "snapshot"
+    world.warned |= {it for it in world.baseline.stored if promise.mentions(it, "snapshot.*restor|restor.*snapshot")}
     world.warned = {promise.follow(it) for it in world.warned}
-    world.warned |= {it for it in world.latest.stored if promise.mentions(it, "snapshot.*restor|restor.*snapshot")}
     stores = [it for it in world.latest.hosts.stores if it.key in world.latest.stored]
     bare = [it for it in stores if needed not in data.kinds(it.witnesses)]
     for store in bare:

@@ -1,7 +1,7 @@
 """The ways by which a draft reaches the cluster."""
 
 from ..lab import attempts
-from ..observe.plans import refusals_in
+from ..observe.plans import Plan, refusals_in
 from ..site import SOURCES
 
 BY_HAND = {
@@ -19,7 +19,11 @@ def send(world, owner, way="apply"):
     """Sends the draft of an owner, and returns the refusals."""
     if owner in SOURCES:
         world.lab.must(f"publish {owner}")
-        return sync(world, owner)
+        return world.verdict(lambda: Plan(refusals=sync(world, owner))).refusals
+    return world.verdict(lambda: Plan(refusals=apply(world, way))).refusals
+
+
+def apply(world, way):
     result = world.lab.do(f"{BY_HAND[way].format(number=next(world.numbers))} {WAIT}")
     is_refused = "error[SB" in result.text or (result.code not in (0, 4, 6) and "error" in result.text)
     return refusals_in(result.text) if is_refused else []

@@ -9,6 +9,8 @@ from ..observe.plans import Plan
 from ..promise import Promise
 from ..site import SOURCES, Site
 
+SILENT_MEMBER = "SB066"
+
 
 class Derailed(Exception):
     """After a violation the cluster no longer follows the site, so later steps would only repeat it."""
@@ -54,7 +56,15 @@ class World:
         return self.latest
 
     def plan(self, owner):
-        return Plan.of(self.lab.ask("plan", *draft_of(owner), "-f", "json"))
+        return self.verdict(lambda: Plan.of(self.lab.ask("plan", *draft_of(owner), "-f", "json")))
+
+    def verdict(self, attempt):
+        """Repeats an attempt that a busy machine has spoiled, by an election or a member that answers late."""
+        for _ in attempts(0 if self.down else self.patience):
+            plan = attempt()
+            if not any(it["code"] in ("", SILENT_MEMBER) for it in plan.refusals):
+                break
+        return plan
 
     def source(self, name):
         return self.read(lambda: view.answer(self.lab, "source", "show", name))

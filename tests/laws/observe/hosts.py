@@ -86,6 +86,8 @@ class FakeMachine:
                 starts = len(re.findall(rf"object=\S*\b{name}\b.* step=start it", log))
                 devices = started.get("devices", {}).values()
                 macs = {it["nic"]["name"]: bytes(it["nic"]["hwaddr"]).hex(":") for it in devices if "nic" in it}
+                # Release 47866fb4 keeps no settings, so a physical interface cannot be found missing there.
+                macs |= dict.fromkeys((container.get("settings") or {"interfaces": ["eth1"]}).get("interfaces", []))
                 mounts = {it["disk"]["path"] for it in devices if "disk" in it}
                 run = (self.member, name, starts)
                 yield Container(f"instance/{name}", self.member, run, started["environment"], macs, mounts)
