@@ -10,7 +10,8 @@ broken = partial(Violation, "verdict")
 def agrees(plan, way, refusals):
     if plan.refusals and not refusals:
         yield broken(f"the plan refuses with {plan.refusals[0]['code']}, and {way} accepts")
-    if refusals and not plan.refusals:
+    foretold = {it["code"] for it in plan.notes}
+    if not plan.refusals and any(it["code"] not in foretold for it in refusals):
         yield broken(f"the plan accepts, and {way} refuses: {refusals[0]['code']} {refusals[0]['message']}")
 
 

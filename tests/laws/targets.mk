@@ -1,0 +1,21 @@
+# The laws, checked on drawn histories: tests/laws/README.md. Neither target builds the program.
+
+.PHONY: laws laws-quick
+# Only for these targets, since others build a program unless PROGRAM is set.
+laws laws-quick: PROGRAM ?= target/debug/seedbed
+LAWS_SECONDS ?= 3600
+LAWS = tests/laws/run --program $(PROGRAM) --jobs 2
+
+# New seeds, half of the time on simulated hosts and half on real containers. Needs root.
+laws:
+	@failed=0; for host in fake linux; do \
+	    $(LAWS) --host $$host --seconds $$(($(LAWS_SECONDS) / 2)) || failed=1; \
+	done; exit $$failed
+
+# Fixed seeds. Without root only the unit tests run, unless SEEDBED_REQUIRE_ROOT is set.
+laws-quick:
+	PROGRAM=$(PROGRAM) python3 -m unittest discover --start-directory tests/laws/unit --top-level-directory tests
+	@if [ "$$(id -u)" != 0 ] && [ -z "$$SEEDBED_REQUIRE_ROOT" ]; then echo "The laws were not checked: they need root."; else \
+	    $(LAWS) --shrink 60 --host fake $(addprefix --seed ,38 49 78 198 57 3) && \
+	    $(LAWS) --shrink 60 --host linux $(addprefix --seed ,441 353); \
+	fi
