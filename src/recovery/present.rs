@@ -5,7 +5,7 @@ use super::rewrite::{changed, members, name_of};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::member::id_of;
-use seedbed_kinds::records::maintenance::{Evacuation, Finalization};
+use seedbed_kinds::records::maintenance::{Evacuation, Finalization, PublicAccessReview};
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_model::{Assignment, Change, ClusterState, Key, MemberName, Object, Phase, PlacementPolicy, Timestamp};
@@ -18,6 +18,8 @@ const OF_MEMBERS: [&str; 4] = [Key::MEMBER, Evacuation::KIND, Vacancy::KIND, Fin
 
 /// `old` with the members of `present`, with instances and volumes where they are, and without what was revoked.
 pub fn with_present(old: ClusterState, present: &ClusterState, at: Timestamp) -> ClusterState {
+    // It follows from the versions of the old members.
+    let review = PublicAccessReview::of(&old);
     let mut state = with_present_names(old, present, at);
     state.objects.retain(|key, _| !OF_MEMBERS.contains(&key.kind.as_str()));
     let of_members = present.objects.values().filter(|it| OF_MEMBERS.contains(&it.key.kind.as_str()));
@@ -28,7 +30,9 @@ pub fn with_present(old: ClusterState, present: &ClusterState, at: Timestamp) ->
             take_over(object, now);
         }
     }
-    let changes = state.objects.values().filter_map(|object| placed_on_all(object, present)).collect();
+    let mut changes: Vec<Change> = state.objects.values().filter_map(|object| placed_on_all(object, present)).collect();
+    let unconfirmed = records::spec_of(&review).ok().filter(|_| !review.objects.is_empty());
+    changes.extend(unconfirmed.map(|spec| records::record(PublicAccessReview::key(), spec)));
     changed(state, changes, at)
 }
 
@@ -40,6 +44,8 @@ fn take_over(object: &mut Object, now: &Object) {
         let mut config = object.spec.config();
         config.remove(TRUST_PASSWORD);
         config.extend(now.spec.config().remove_entry(TRUST_PASSWORD));
+        // Without it, the restore would raise the level, which cannot be undone.
+        config.extend(now.spec.config().remove_entry("cluster.upgrade").filter(|(_, mode)| mode == "manual"));
         object.spec.set_config(&config);
         // As drift, the old password could be put back.
         if let Some(applied) = &mut object.applied {

@@ -7,7 +7,7 @@ use super::rewrite::{cancel_open_requests, changed, members};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
-use seedbed_kinds::records::maintenance::{Evacuation, RollingRestart};
+use seedbed_kinds::records::maintenance::{Evacuation, PublicAccessReview, RollingRestart};
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::token::Token;
 use seedbed_model::{
@@ -114,4 +114,18 @@ fn no_disk_is_wiped_and_no_maintenance_goes_on() {
     let stored = json!(state.objects[&pool]).to_string();
     assert!(stored.contains("/dev/vdb") && !stored.contains("wipe"), "{stored}");
     assert!(RollingRestart::of(&state).is_none() && Evacuation::all(&state)[0].failure().is_some());
+}
+
+#[test]
+fn a_backup_of_a5b9871b_opens_no_image_and_does_not_finalize_an_upgrade() {
+    let (member, image) = (Key::new(Key::MEMBER, "a"), Key::new("image", "abc"));
+    let then =
+        vec![record(member, json!({"id": 1, "version": "0.1.0"})), record(image.clone(), json!({"public": true}))];
+    let mut present = cluster(&[("a", "a:1")], &[1]);
+    let old = changed(present.clone(), then, NOW);
+    let manual = Config::from([("cluster.upgrade", "manual")]);
+    present.objects.get_mut(&Key::server()).unwrap().spec.set_config(&manual);
+    let state = with_present(old, &present, NOW);
+    assert!(!PublicAccessReview::of(&state).serves(&state.objects[&image]));
+    assert_eq!(state.objects[&Key::server()].spec.config(), manual);
 }

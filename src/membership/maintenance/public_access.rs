@@ -57,7 +57,9 @@ pub async fn decide(server: &ServerCore, by: &str, post: &PublicAccessPost) -> R
         let chosen = review.objects.extract_if(.., |it| post.keys.is_empty() || post.keys.contains(&it.key));
         decided = chosen.map(|it| it.key).collect();
         if let Some(key) = post.keys.iter().find(|key| !decided.contains(*key)) {
-            return Err(ApiError::not_found(format!("{key} does not wait for a confirmation; see seedbed status")));
+            return Err(ApiError::not_found(format!(
+                "{key} does not wait for a confirmation; seedbed status prints the full keys of those that do"
+            )));
         }
         let earlier: Vec<&str> = PublicAccessReview::earlier_members(&state).map(|it| it.key.name.as_str()).collect();
         if post.public && !earlier.is_empty() {
