@@ -89,3 +89,4 @@ pub use rules::effective;
 pub use rules::ownership::with_management;
 pub use rules::references::{meant, users};
 pub use select::{Selected, of_selection, select};
+pub use succession::namesakes::namesakes;

@@ -10,8 +10,8 @@ use super::requests::{set_source_status, source_status, with_request};
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::{SourceKind, SourceSpec};
-use seedbed_model::{Change, Code, Desired, Expect, Finding, Key, Management, Object};
-use seedbed_plan::with_management;
+use seedbed_model::{Change, ClusterState, Code, Desired, Expect, Finding, Key, Management, Object};
+use seedbed_plan::{namesakes, with_management};
 use seedbed_service::{ServerCore, commit_once, keys_of_source, store_failed, typed};
 use seedbed_sync::ReadOutcome;
 
@@ -44,6 +44,7 @@ impl PruningSource<'_> {
                 continue;
             }
             let declared = self.declared_by(name, &spec).await;
+            let declared = declared.map(|desired| self.claimed(name, &desired, &dropped)).transpose()?;
             let is_theirs =
                 |it: &Object| declared.as_ref().map_or(self.is_beside(&spec), |all| all.contains(&it.key.unlocated()));
             if declared.is_some() && self.is_beside(&spec) {
@@ -61,10 +62,28 @@ impl PruningSource<'_> {
     }
 
     fn dropped(&self, desired: &Desired) -> Result<Vec<Object>, ApiError> {
-        let (declared, store) = (keys(desired), self.server.replica.store());
+        let (declared, store) = (unlocated(desired.objects.keys()), self.server.replica.store());
         let owned = keys_of_source(self.server, self.name).map_err(store_failed)?;
         let dropped = owned.iter().filter(|key| !declared.contains(&key.unlocated()));
-        dropped.filter_map(|key| store.get(key).map_err(store_failed).transpose()).collect()
+        let stored = dropped.filter_map(|key| store.get(key).map_err(store_failed).transpose());
+        let mut dropped: Vec<Object> = stored.collect::<Result<_, _>>()?;
+        let renamed = self.claimed(self.name, desired, &dropped)?;
+        dropped.retain(|it| !renamed.contains(&it.key.unlocated()));
+        Ok(dropped)
+    }
+
+    /// The keys of the declarations that a source does not own yet, and of the `dropped` objects that these would rename or
+    /// move. They are without their members.
+    fn claimed(&self, source: &str, desired: &Desired, dropped: &[Object]) -> Result<BTreeSet<Key>, ApiError> {
+        let owned = unlocated(keys_of_source(self.server, source).map_err(store_failed)?.iter());
+        let state = ClusterState {
+            objects: dropped.iter().map(|it| (it.key.clone(), it.clone())).collect(),
+            ..ClusterState::default()
+        };
+        let new = desired.objects.iter().filter(|(key, _)| !owned.contains(&key.unlocated()));
+        Ok(unlocated(
+            new.flat_map(|(key, declared)| namesakes(key, declared, &state).into_iter().map(|it| &it.key).chain([key])),
+        ))
     }
 
     /// Whether another source reads the same commits or the same directory, so that the same people control both.
@@ -73,9 +92,9 @@ impl PruningSource<'_> {
         place(self.spec) == place(other)
     }
 
-    /// The keys that another source declares now; `None` if this member cannot find out. Another repository is fetched only
+    /// What another source declares now; `None` if this member cannot find out. Another repository is fetched only
     /// while its source is refused for an object that it does not own.
-    async fn declared_by(&self, name: &str, other: &SourceSpec) -> Option<BTreeSet<Key>> {
+    async fn declared_by(&self, name: &str, other: &SourceSpec) -> Option<Desired> {
         let top = if self.is_beside(other) {
             self.top.to_owned()
         } else if other.git.is_empty() {
@@ -89,9 +108,9 @@ impl PruningSource<'_> {
         match manifests::roots(other, &top).scan().await?.outcome {
             ReadOutcome::Whole(tree) => {
                 let set = self.loader.load(tree, manifests::recipe(other)).await.ok()?;
-                (set.errors == 0).then(|| keys(&set.desired))
+                (set.errors == 0).then_some(set.desired)
             }
-            ReadOutcome::Nothing(_) => Some(BTreeSet::new()),
+            ReadOutcome::Nothing(_) => Some(Desired::default()),
             ReadOutcome::Moving(_) => None,
         }
     }
@@ -110,8 +129,8 @@ impl PruningSource<'_> {
     }
 }
 
-fn keys(desired: &Desired) -> BTreeSet<Key> {
-    desired.objects.keys().map(Key::unlocated).collect()
+fn unlocated<'a>(keys: impl Iterator<Item = &'a Key>) -> BTreeSet<Key> {
+    keys.map(Key::unlocated).collect()
 }
 
 fn refusal(key: &Key, other: &str, is_certain: bool) -> Finding {

@@ -104,8 +104,8 @@ impl Reader {
         if left > 0 {
             let mut status = self.status.clone();
             status.observed = self.generation;
-            let status =
-                status.state(SourceState::Suspended, Reason::Suspended, "nobody reads it", self.server.replica.now());
+            let message = format!("nobody reads it; to resume it: seedbed source resume {}", self.name);
+            let status = status.state(SourceState::Suspended, Reason::Suspended, &message, self.server.replica.now());
             self.write(status).await;
             sleep(Duration::from_millis(left)).await;
         }

@@ -198,6 +198,8 @@ fn not_read(unread: &Unread, what: &str, status: SourceStatus, now: Timestamp) -
 }
 
 fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> SourceStatus {
+    // The status is stored, and must not say where secrets are kept.
+    findings.retain(|finding| finding.code != Code::ReferenceRead);
     // Errors come first, because they prevent the apply.
     findings.sort_by_key(|finding| !finding.is_error());
     findings.truncate(FINDINGS_MAX);
