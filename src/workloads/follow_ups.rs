@@ -1,13 +1,14 @@
 //! The loop that carries out the [follow-ups](seedbed_kinds::follow_up) of this member's objects: it begins and ends the turns
-//! of instances, and deletes a moved volume once its copy is whole.
+//! of instances, deletes a moved volume once its copy is whole, and finishes the move of an instance to another pool.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::instances::replace;
 use seedbed_api::ApiError;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::follow_up::FollowUp;
-use seedbed_kinds::instance::{Instance, has_address, machine_name};
+use seedbed_kinds::instance::{Instance, InstanceIdentity, has_address, machine_name};
 use seedbed_kinds::storage_volume::StorageVolume;
 use seedbed_model::{Expect, Key, Object, PartialState, Phase, Revision};
 use seedbed_plan::lxd::{self, ApiRequest};
@@ -68,13 +69,18 @@ impl OpenFollowUps {
         let (changed, is_all) = read_kinds(&node.store, &KINDS, self.seen).map_err(store_failed)?;
         self.seen = Some(changed.revision);
         self.objects.retain(|key, _| !is_all && !changed.objects.contains_key(key));
-        let open = changed.objects.into_values().flatten().filter(|object| FollowUp::is_open(&object.spec));
+        let open = changed
+            .objects
+            .into_values()
+            .flatten()
+            .filter(|it| FollowUp::is_open(&it.spec) || is_unused_replacement(it));
         self.objects.extend(open.map(|object| (object.key.clone(), object)));
         let (me, mut outcome) = (server.replica.node().name.clone(), Ok(()));
         for object in self.objects.values().filter(|object| object.assigned().any(|(member, _)| *member == me)) {
             let done = match FollowUp::of(&object.spec) {
                 Some(FollowUp::Replaces { key, uid }) => delete_replaced(server, object, (&key, uid)).await,
-                Some(FollowUp::Turn(_) | FollowUp::ReplacedBy(_)) | None => self.take_turn(server, object).await,
+                None => replace::resume(server, &Caller::Member(me.clone()), &object.key).await,
+                Some(FollowUp::Turn(_) | FollowUp::ReplacedBy(_)) => self.take_turn(server, object).await,
             };
             let note = |error: &ApiError| tracing::debug!(object = %object.key, error = %error.message, "tried again");
             outcome = outcome.and(done.inspect_err(note));
@@ -88,6 +94,15 @@ impl OpenFollowUps {
         let change = turns::take(step, instance, state.is_ok_and(|state| has_address(&state)));
         commit_once(server, BY, (vec![Expect::unchanged(instance)], vec![change])).await.map(drop)
     }
+}
+
+/// Whether an instance is a whole copy that waits to take the place of another. One that a person has started, or has given
+/// another name, stays as it is.
+fn is_unused_replacement(copy: &Object) -> bool {
+    let is_as_named = |name: String| name == copy.key.name || seedbed_kinds::lineage::of(copy).is_empty();
+    InstanceIdentity::replaced_by(&copy.spec).is_some_and(|(_, name)| is_as_named(name))
+        && copy.is_converged()
+        && copy.spec.text("state").is_empty()
 }
 
 /// Deletes the volume that `copy` replaces, once the copy is whole and nothing uses the earlier one.

@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::InstanceSpec;
 use super::names::machine_name;
+use crate::lineage::Predecessor;
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
 use seedbed_model::{Object, ReasonCode, Revision, Spec};
@@ -56,6 +57,9 @@ pub struct InstanceIdentity {
     /// Whether the instance whose place it takes may still be there, with the same addresses.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_waiting: bool,
+    /// While it waits, the instance whose place it takes, and the name that it gets once that one is gone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaces: Option<(Predecessor, String)>,
 }
 
 impl InstanceIdentity {
@@ -66,7 +70,12 @@ impl InstanceIdentity {
     pub fn of(stored: &Object, spec: &InstanceSpec) -> Self {
         let name = spec.first_name(&machine_name(&stored.key)).to_owned();
         let trigger = spec.pending_trigger().map(str::to_owned);
-        Self { uid: spec.first_uid(stored.uid), name, trigger, is_waiting: false }
+        Self { uid: spec.first_uid(stored.uid), name, trigger, is_waiting: false, replaces: None }
+    }
+
+    /// The field `replaces` of a stored spec.
+    pub fn replaced_by(spec: &Spec) -> Option<(Predecessor, String)> {
+        Self::deserialize(spec.0.get(Self::FIELD)?).ok()?.replaces
     }
 
     /// Lets the `next` spec of an instance that was never started keep its [pending trigger](InstanceSpec::pending_trigger),

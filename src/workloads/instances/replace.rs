@@ -1,7 +1,7 @@
 //! A copy that takes the place of an instance: a move to another pool or project, and the refresh of an earlier copy.
 //!
 //! The instance is deleted only when the copy is whole, so a crash leaves one of them or both. A copy that is to have the
-//! very name of the instance has a temporary one until then.
+//! very name of the instance has a temporary one until then. After the deletion, the member of the copy can [finish](resume) alone.
 
 use serde_json::json;
 
@@ -12,6 +12,7 @@ use super::rename;
 use super::view::View;
 use seedbed_api::{ApiError, InstancePost, InstancesPost};
 use seedbed_kinds::instance::{InstanceIdentity, InstanceSpec, RootVolume};
+use seedbed_kinds::lineage::{self, Predecessor};
 use seedbed_model::{Config, Key, MemberName, Object, PartialState, Phase, ProjectName, Spec};
 use seedbed_plan::lxd::{self, CopiedPart};
 use seedbed_plan::read_set;
@@ -50,10 +51,10 @@ impl Replacement {
             now.devices.extend(roots.map(|(name, root)| (name.clone(), root.overlaid(&pool))));
         }
         let part = if post.instance_only { CopiedPart::Alone } else { CopiedPart::WithSnapshots };
-        let carried = carried(InstanceIdentity::of(&old, &now), &now);
-        let copy = NewCopy { of: old.clone(), part, spec: settings_of(&now)?, carried, target };
         let or = |given: &str, usual: &str| if given.is_empty() { usual } else { given }.to_owned();
         let place = (ProjectName(or(&post.project, old.key.project.as_str())), or(&post.name, &old.key.name));
+        let carried = carried(InstanceIdentity::of(&old, &now), (&old, &now), &place.1);
+        let copy = NewCopy { of: old.clone(), part, spec: settings_of(&now)?, carried, target };
         Self::begin(server, caller, old, &copy, place).await
     }
 
@@ -82,7 +83,7 @@ impl Replacement {
             return Err(ApiError::bad_request(text));
         }
         let identity = InstanceIdentity { trigger: Some("copy".to_owned()), ..InstanceIdentity::of(&old, &now) };
-        let carried = carried(identity, &now);
+        let carried = carried(identity, (&old, &now), &key.name);
         let (image, architecture) = (copy.spec.text("image").to_owned(), copy.spec.text("architecture").to_owned());
         let copy = NewCopy { spec: settings_of(&InstanceSpec { image, architecture, ..now })?, carried, ..copy };
         Self::begin(server, caller, old, &copy, (project, key.name)).await.map(Some)
@@ -129,11 +130,15 @@ impl Replacement {
             Err(error) => return Err(left()(error)),
         }
         change::wait_until_gone(server, &(old.key.clone(), Some(old.uid))).await.map_err(left())?;
-        if copy.name != *name {
-            follow_existing(server, &rename::begin(server, caller, copy, name).await.map_err(left())?, handle).await?;
+        // The member of the copy takes the same steps, and may be first. One of an earlier release takes none.
+        let key = Key { name: name.clone(), ..copy.clone() };
+        if let Err(error) = resume(server, caller, copy).await
+            && !matches!(server.replica.store().get(copy), Ok(None))
+        {
+            return Err(left()(error));
         }
-        let path = place::path(copy.project.clone(), name);
-        let key = change::begin(server, caller, &path, &read_set::of_snapshots, lxd::take_over).await?;
+        follow_existing(server, &key, handle).await?;
+        resume(server, caller, &key).await?;
         follow_existing(server, &key, handle).await
     }
 
@@ -156,6 +161,25 @@ impl Replacement {
     }
 }
 
+/// Takes the next step for a copy whose original is gone: gives it its name, or else its addresses.
+///
+/// # Errors
+/// When the name is taken, and when the member of the copy is busy with it or does not answer.
+pub async fn resume(server: &ServerCore, caller: &Caller, copy: &Key) -> Result<(), ApiError> {
+    let stored = server.replica.store().get(copy).map_err(store_failed)?;
+    let Some((old, name)) = stored.and_then(|it| InstanceIdentity::replaced_by(&it.spec)) else { return Ok(()) };
+    // The original may only have been renamed.
+    let instances = server.replica.store().list(copy.kind.as_str()).map_err(store_failed)?;
+    if instances.iter().any(|it| lineage::includes(it, &old.key, old.uid)) {
+        return Ok(());
+    }
+    if copy.name != name {
+        return rename::begin(server, caller, copy, &name).await.map(drop);
+    }
+    let path = place::path(copy.project.clone(), &name);
+    change::begin(server, caller, &path, &read_set::of_snapshots, lxd::take_over).await.map(drop)
+}
+
 /// What a request could say of an instance.
 fn settings_of(instance: &InstanceSpec) -> Result<Spec, ApiError> {
     let mut spec = records::spec_of(&instance.content())?;
@@ -164,8 +188,9 @@ fn settings_of(instance: &InstanceSpec) -> Result<Spec, ApiError> {
 }
 
 /// The other fields that a copy takes over.
-fn carried(identity: InstanceIdentity, instance: &InstanceSpec) -> Spec {
-    let identity = InstanceIdentity { is_waiting: true, ..identity };
+fn carried(identity: InstanceIdentity, (old, instance): (&Object, &InstanceSpec), name: &str) -> Spec {
+    let replaces = Some((Predecessor { key: old.key.clone(), uid: old.uid }, name.to_owned()));
+    let identity = InstanceIdentity { is_waiting: true, replaces, ..identity };
     let mut fields = Spec([(InstanceIdentity::FIELD.to_owned(), json!(identity))].into_iter().collect());
     instance.root_volume.write(&mut fields);
     fields
