@@ -46,10 +46,11 @@ test: packages toolchain lint-scripts lxd incus
 	cargo fmt --check
 	cargo build --bins --tests --bench load
 	tests/run
+	$(MAKE) laws-quick
 
 # Every target that tests, one after the other. Only `corpus` and `oracle` are left out: they need files and servers from outside.
 TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian \
-    deb-test test-machine check-portable reproducible soak chaos
+    deb-test test-machine check-portable reproducible soak chaos laws
 .PHONY: test-all test-docs
 test-all:
 	@failed=; for target in $(TEST_TARGETS); do $(MAKE) $$target || failed="$$failed $$target"; done; \
@@ -63,6 +64,7 @@ lint-scripts: packages
 	tests/lint/run
 
 include tests/machine/targets.mk
+include tests/laws/targets.mk
 
 # Licences, doubled crates and where crates come from; known holes and crates that nobody keeps, where the database of
 # advisories can be had. cargo-deny is built once, without optimising: it runs for a second.
