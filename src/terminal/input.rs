@@ -107,6 +107,8 @@ impl Input {
             |finding: &Finding| finding.place.as_ref().is_some_and(|at| at.pointer.starts_with("/profiles/"));
         for finding in self.loaded.findings.iter_mut().filter(|finding| finding.severity == Severity::Warning) {
             if Code::is_any(&finding.code, &ADVISORIES)
+                || finding.code == Code::UnsupportedKind
+                    && finding.place.as_ref().is_some_and(|at| at.pointer.ends_with("/driver"))
                 || finding.code == Code::UnsupportedInInstance && is_of_profile(finding)
             {
                 finding.severity = Severity::Note;

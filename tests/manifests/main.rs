@@ -162,7 +162,7 @@ fn invalid_manifests_give_the_findings_that_stand_beside_them() {
 }
 
 /// What no file shows by itself, and the text in the tests that holds it instead.
-const NOT_IN_FILES: [(&str, &str); 56] = [
+const NOT_IN_FILES: [(&str, &str); 57] = [
     // Only the stored objects show these.
     ("SB083", "src/plan"),
     ("SB084", "src/service"),
@@ -218,6 +218,7 @@ const NOT_IN_FILES: [(&str, &str); 56] = [
     ("SB195", "src/kinds"),
     ("SB197", "src/sources"),
     ("SB088", "src/service"),
+    ("SB144", "src/membership"),
     ("SB089", "src/plan"),
     ("SB090", "src/plan"),
     ("SB091", "src/service"),

@@ -56,7 +56,12 @@ async fn cut_off(server: &ServerCore) -> Option<Outdated> {
     let store = server.replica.store();
     let copy = store.freshness();
     let left = OLD.saturating_sub(copy.age.filter(|_| copy.lack.is_none())?);
-    let has_caught_up = matches!(tokio::time::timeout(left, store.read_index()).await, Ok(Ok(_)));
+    let mut catching_up = std::pin::pin!(store.read_index());
+    let has_caught_up = match tokio::time::timeout(left, &mut catching_up).await {
+        Ok(result) => result.is_ok(),
+        // While it hears the leader, both may only be busy.
+        Err(_) => store.freshness().lack.is_none() && catching_up.await.is_ok(),
+    };
     (!has_caught_up).then(|| server.replica.outdated_by(StaleReason::Leader))
 }
 

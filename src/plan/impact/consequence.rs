@@ -114,7 +114,9 @@ fn of_stored(change: &PlannedChange, state: &ClusterState) -> Vec<Consequence> {
     let mut found = Vec::from_iter(change.earlier_key().map(|old| {
         let pool = |key| VolumeName::of(key).map(|volume| volume.pool);
         match (pool(&old), &old.location) == (pool(&change.key), &change.key.location) {
-            true if has_data(stored) => new(ConsequenceKind::Renamed, format!("renamed from {old}, with its files")),
+            true if has_data(stored) && !change.is_rebuild() => {
+                new(ConsequenceKind::Renamed, format!("renamed from {old}, with its files"))
+            }
             true => new(ConsequenceKind::Renamed, format!("renamed from {old}")),
             false => new(ConsequenceKind::Moved, format!("moves from {old}, with its files")),
         }

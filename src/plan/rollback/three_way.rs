@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
+use seedbed_kinds::follow_up::FOLLOW_UP;
 use seedbed_kinds::records::confirmation::Content;
 use seedbed_model::{Config, Object};
 
@@ -52,7 +53,7 @@ fn fields(
             Some(_) => None,
         };
         // Members determine these keys, so they are no manual change.
-        let is_worked_out = name.starts_with("volatile.");
+        let is_worked_out = name.starts_with("volatile.") || path.is_empty() && name == FOLLOW_UP;
         let value = if mid == new || is_worked_out {
             old.cloned()
         } else if let (Some(old), Some(mid), Some(new)) = (inner(old), inner(mid), inner(new)) {
@@ -93,6 +94,12 @@ mod tests {
         // The values were restored manually, so no attention is needed.
         let now = json!({"description": "new", "config": {"a": "1", "b": "2", "c": "2"}});
         assert_eq!(three(was.clone(), wrote, now), (was, vec![]));
+    }
+
+    #[test]
+    fn the_progress_of_a_restart_is_no_later_change() {
+        let turn = |is_due| json!({"follow_up": {"turn": {"is_due": is_due}}});
+        assert_eq!(three(json!({}), turn(false), turn(true)), (json!({}), vec![]));
     }
 
     #[test]

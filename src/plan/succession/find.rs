@@ -127,8 +127,11 @@ fn choose<'a>(
 /// be one of many, so it has to declare a user of the volume.
 fn is_left_behind(old: &Object, input: &PlanInput<'_>) -> bool {
     let users = || references::users(std::slice::from_ref(&old.key), input.state).into_values().flatten();
-    input.context.sync_policy.is_some()
-        && (input.context.source().is_some() || users().any(|user| input.wanted.contains_key(&user)))
+    let is_declared = |user: Key| {
+        let mut renamed = input.wanted.iter().flat_map(|(key, declared)| namesakes(key, declared, input.state));
+        input.wanted.contains_key(&user) || renamed.any(|earlier| earlier.key == user)
+    };
+    input.context.sync_policy.is_some() && (input.context.source().is_some() || users().any(is_declared))
 }
 
 fn stays(new: &Key, old: &Object) -> Finding {

@@ -3,7 +3,7 @@
 use seedbed_api::ApiError;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Prune, Resource as _};
-use seedbed_model::{ClusterState, Code, Finding, Object};
+use seedbed_model::{ClusterState, Code, Finding, Object, Severity};
 use seedbed_plan::{OWNER, Plan, PlannedChange};
 
 /// Refuses the plan of a source that would take objects without an owner.
@@ -19,6 +19,15 @@ pub fn check(plan: &Plan, state: &ClusterState, source: &str) -> Result<(), ApiE
         "the manifests declare objects that the source does not own: this round has changed nothing",
     )
     .with_findings(findings))
+}
+
+/// The same for a person's plan in the name of a source, which does take such objects.
+pub fn warnings(plan: &Plan, state: &ClusterState, source: &str) -> Vec<Finding> {
+    let warning = |it: Finding| {
+        let message = format!("{}: the source refuses it until `apply --source` or `adopt` hands it over", it.message);
+        Finding { severity: Severity::Warning, message, ..it }
+    };
+    plan.changes.iter().filter_map(|change| refusal(change, state, source)).map(warning).collect()
 }
 
 /// Whether the commit that declared this source has also released the object, as a rename that moves the directory does.

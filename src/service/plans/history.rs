@@ -11,7 +11,7 @@ use crate::replica::Replica;
 use crate::server::ServerCore;
 use seedbed_api::ApiError;
 use seedbed_kinds::records::history::{ApplyRecord, PriorObjects};
-use seedbed_model::{ClusterState, Object, Revision};
+use seedbed_model::{ClusterState, Code, Object, Revision};
 use seedbed_plan::{Context, Mode, Plan, PriorState, applies_since, revert};
 
 /// The plan that reverts to a revision, and the state that it was made on. Random choices are those of the plan with
@@ -24,7 +24,11 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
     let liveness = replica.liveness();
     let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
     let rng = &mut rng_of(seen);
-    let plan = revert(&past, &state, &context, rng).map_err(|findings| {
+    let plan = revert(&past, &state, &context, rng).map_err(|mut findings| {
+        for rename in findings.iter_mut().filter(|it| it.is_error() && it.code == Code::ImpossibleRename) {
+            rename.help =
+                vec!["roll back one apply at a time, the newest first; to list them: seedbed history".to_owned()];
+        }
         ApiError::bad_request(format!("cannot revert to revision {revision}: nothing was changed"))
             .with_findings(findings)
     })?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::apply::{self, ApplyOptions, ApplyOutcome};
 use super::large;
 use super::make::{self, PlanOptions};
-use super::{confirm, history, moves, sizes};
+use super::{adoption, confirm, history, moves, sizes};
 use crate::blocking;
 use crate::commit::{settle_applied, stamp};
 use crate::error::store_failed;
@@ -53,6 +53,9 @@ async fn compared(server: &ServerCore, request: PlanRequest) -> Result<(Plan, Cl
             true => make::whole(replica, &selected.desired, options)?,
             false => make::planned(replica, &selected.desired, options, None)?,
         };
+        if let Some(source) = &sync_policy.source {
+            plan.notes.extend(adoption::warnings(&plan, &state, source));
+        }
         let write = plan.write_remembered(stamp(replica, ""), Occasion { why: "", reason: "" }, &state, &[]);
         match large::split(&plan, &state, &write, false) {
             Ok(parts) => plan.notes.extend(parts.map(|parts| large::note(parts.len()))),

@@ -44,8 +44,43 @@ fn an_instance_that_has_not_left_a_dead_member_yet_is_named_as_lost_with_it() {
         apply(lab, site, &[]);
         lab.nodes[2].kill9();
         lab.until("seedbed cluster list | grep OFFLINE");
-        submit(lab, (4, "apply --timeout 1s"), &site.replace("node3", "node2"), &[]);
+        submit(lab, (6, "apply --timeout 1s"), &site.replace("node3", "node2"), &[]);
         lab.sh(4, "seedbed status", &["which loses instance/a"]);
         lab.sh(0, "seedbed cluster replace node3 --yes", &["instance/a is on node3: its move is not finished"]);
+    });
+}
+
+#[test]
+fn the_copy_of_an_interrupted_move_to_another_pool_takes_its_name_once_the_original_is_gone() {
+    crate::lab::with(&["10.93.0.1"], |lab| {
+        lab.start_imagined();
+        let site = "storage_pools: [{name: data, driver: dir}, {name: fast, driver: dir}]\n\
+                    instances: [{name: a, devices: {root: {type: disk, path: /, pool: data}}}]";
+        apply(lab, site, &[]);
+        lab.nodes[0].stop();
+        lab.nodes[0].start_with(&["--host", "fake", "--crash-at", "new-step"]);
+        lab.nodes[0].wait_ready();
+        lab.sh(0, "! seedbed move a --storage fast", &[]);
+        lab.nodes[0].wait_dead();
+        lab.start_imagined();
+        lab.until("seedbed status | grep a-copy- && seedbed status");
+        lab.sh(0, "seedbed delete a", &[]);
+        lab.until("seedbed config show a | grep 'pool: fast' && seedbed status");
+        assert_eq!(lab.sh(0, "seedbed list -f csv | cut -d, -f1", &[]), "a\n");
+    });
+}
+
+#[test]
+fn a_volume_moves_although_its_instance_is_renamed_in_the_same_apply() {
+    crate::lab::with_simulated(|lab| {
+        let site = |pool: &str, name: &str| {
+            let disk = format!("{{type: disk, pool: {pool}, source: v, path: /srv}}");
+            format!(
+                "storage_volumes: [{{name: v, pool: {pool}}}]\ninstances: [{{name: {name}, devices: {{d: {disk}}}}}]"
+            )
+        };
+        lab.sh(0, "seedbed storage create fast dir", &[]);
+        apply(lab, &site("data", "a"), &[]);
+        apply(lab, &site("fast", "b, renamed_from: a"), &["moves from storage-volume/data/custom/v"]);
     });
 }

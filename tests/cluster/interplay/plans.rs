@@ -42,6 +42,7 @@ fn settings_that_do_not_do_what_they_seem_to_are_named() {
         let site = "networks: [{name: br7}]\n\
                     profiles: [{name: p, config: {user.runner_token: x}, devices: {eth0: {type: nic, network: br7, hwaddr: '02:00:00:00:00:01'}}}]\n\
                     instances: [{name: a, profiles: [default, p], state: running}, {name: b, profiles: [default, p], state: running}]";
+        apply(lab, &site.replace(", hwaddr: '02:00:00:00:00:01'", ""), &[]);
         apply(lab, site, &[]);
         lab.sh(0, "seedbed status", &["another running instance has the MAC address 02:00:00:00:00:01"]);
         lab.sh(0, "seedbed config show a --expanded", &["runner_token"]);

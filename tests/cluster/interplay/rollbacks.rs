@@ -25,9 +25,10 @@ fn no_hint_deletes_an_instance_whose_data_a_chain_or_a_rollback_keeps() {
         let chain = "instances: [{name: b, renamed_from: a}, {name: c, renamed_from: b}]";
         let hint = ["first only instance/b to instance/c"];
         assert!(!submit(lab, (1, "apply"), chain, &hint).contains("instance delete"));
-        apply(lab, "instances: [{name: c, renamed_from: b}]", &[]);
+        let between = apply(lab, "instances: [{name: c, renamed_from: b}]", &[]);
         apply(lab, chain, &["renamed from instance/a"]);
-        assert!(!lab.sh(1, &back, &["first only instance/b to instance/a"]).contains("delete"));
+        assert!(!lab.sh(1, &back, &["one apply at a time"]).contains("delete"));
+        lab.sh(0, &format!("{between}; {back}"), &["renamed from instance/b", "renamed from instance/c"]);
     });
 }
 

@@ -68,6 +68,7 @@ fn a_volume_whose_file_moves_to_another_source_keeps_its_data() {
         lab.write("one/a/v.yaml", "storage_volumes: [{name: v, pool: data, delete: allow}]\n");
         run(0, "g one; seedbed source sync a; seedbed storage volume snapshot data v marker", &[]);
         run(1, "mv one/a/v.yaml one/b; echo '[' >one/b/x.yaml; g one; seedbed source sync a", &["cannot be read"]);
+        lab.write("one/b/v.yaml", "storage_volumes: [{name: w, renamed_from: v, pool: data, delete: allow}]\n");
         run(0, "rm one/b/x.yaml; g one; seedbed source sync a; seedbed source sync b", &[]);
         run(1, "mv one/b/v.yaml two/c; g one; g two; seedbed source sync c", &["belongs to the source `b`"]);
         let refusal = run(1, "seedbed source sync b", &[]);
@@ -75,12 +76,21 @@ fn a_volume_whose_file_moves_to_another_source_keeps_its_data() {
         run(
             0,
             &format!("{hint}; seedbed source sync b; seedbed source sync c; seedbed storage volume list data"),
-            &["v/marker"],
+            &["w/marker"],
         );
         run(
             4,
             "seedbed source set c --ref $(git -C two rev-parse --short=12 HEAD); seedbed source sync c",
             &["git rev-parse"],
         );
+    });
+}
+
+#[test]
+fn the_plan_for_a_source_names_the_manual_object_that_the_source_would_refuse() {
+    with_simulated(|lab| {
+        follow(lab, "profiles: [{name: web}]\n");
+        lab.write("next.yaml", "profiles: [{name: new, renamed_from: manual}]\n");
+        lab.sh(2, "seedbed profile create manual; seedbed plan next.yaml --source site", &["the source refuses it"]);
     });
 }

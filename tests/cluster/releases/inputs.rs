@@ -42,6 +42,7 @@ fn what_a5b9871b_accepted_works_until_the_documented_strict_options_are_set() {
             "site/a.yaml",
             &format!("config: {{core.shutdown_timeout: 5}}\nprofiles: [{{name: a, config: {variables}}}]"),
         );
+        lab.sh(0, "echo 'storage_pools: [{name: p, driver: ceph}]' | seedbed validate --strict -", &["SB050"]);
         lab.sh(0, "seedbed validate --strict site", &["SB199", "SB033", "SB032"]);
         assert!(!lab.sh(2, "seedbed plan site -f json -q", &["\"UTC\""]).contains("hunter2"));
         lab.sh(0, "seedbed source add site --path site --heal off; seedbed source sync site", &["SB199"]);
