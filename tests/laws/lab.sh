@@ -45,8 +45,8 @@ close_lab() {
 
 # Kills the processes whose ids it reads, and removes the control groups of the containers among them.
 end_processes() {
-    local ids id groups group
-    ids=$(grep -vx "$BASHPID")
+    local self=$BASHPID ids id groups group
+    ids=$(grep -vx "$self")
     groups=$(for id in $ids; do grep -oE '/.*lxc\.(payload|monitor)\.law[^/]*' "/proc/$id/cgroup"; done | sort -u)
     for id in $ids; do kill -9 "$id"; done
     for group in $groups; do echo THAWED >"/sys/fs/cgroup/freezer$group/freezer.state"; done

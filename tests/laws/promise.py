@@ -13,7 +13,7 @@ class Promise:
     renames: list[dict] = field(default_factory=list)
     deleted: set = field(default_factory=set)
     emptied: set = field(default_factory=set)  # These lose their files, and keep their snapshots.
-    must_restart: set = field(default_factory=set)
+    must_restart: dict = field(default_factory=dict)  # Each with the cause.
     may_restart: set = field(default_factory=set)
     may_stop: set = field(default_factory=set)
     rewired: set = field(default_factory=set)
@@ -44,7 +44,7 @@ class Promise:
         self.remarks += plan.remarks()
         self.deleted |= plan.marked("data_deleted")
         self.emptied |= plan.marked("root_replaced")
-        self.must_restart = set()
+        self.must_restart = {}
         for change in plan.changes:
             key = key_of(change["key"])
             paths = {it["path"] for it in change.get("fields", [])}
@@ -54,7 +54,7 @@ class Promise:
             if "state" in paths:
                 self.may_stop.add(key)
             if change.get("restarts") and key.startswith("instance/"):
-                self.must_restart.add(key)
+                self.must_restart[key] = " ".join(sorted({it.split(".")[0] for it in paths})) or "another object"
             if key in plan.marked("interface_replaced") or any(re.search("hwaddr|^profiles", it) for it in paths):
                 self.rewired |= {key, *map(key_of, change.get("used_by", []))}
-        self.may_restart |= self.must_restart
+        self.may_restart |= set(self.must_restart)

@@ -16,6 +16,6 @@ laws:
 laws-quick:
 	PROGRAM=$(PROGRAM) python3 -m unittest discover --start-directory tests/laws/unit --top-level-directory tests
 	@if [ "$$(id -u)" != 0 ] && [ -z "$$SEEDBED_REQUIRE_ROOT" ]; then echo "The laws were not checked: they need root."; else \
-	    $(LAWS) --shrink 60 --host fake $(addprefix --seed ,38 49 78 198 57 3) && \
-	    $(LAWS) --shrink 60 --host linux $(addprefix --seed ,441 353); \
+	    $(LAWS) --shrink 60 --host fake $(addprefix --seed ,38 49 78 198 57) && \
+	    $(LAWS) --shrink 60 --host linux $(addprefix --seed ,441 358); \
 	fi

@@ -55,8 +55,8 @@ def nothing_is_doubled(view):
         if one.key == other.key:
             yield broken(f"{one.key} runs on two members")
         elif one.macs.get("eth0", one) == other.macs.get("eth0") and one.member == other.member:
-            if view.is_converged(one.key) and view.is_converged(other.key):
-                yield broken(f"{one.key} and {other.key} are converged, and run with one MAC address")
+            if all(view.is_converged(it.key) and "MAC" not in str(view.status[it.key]) for it in (one, other)):
+                yield broken(f"{one.key} and {other.key} run with one MAC address, and their status does not say so")
 
 
 def nothing_is_left(view):

@@ -11,11 +11,13 @@ broken = partial(Violation, "dead-end")
 DOCUMENTED = re.compile(r"two applies|renamed and moved|is protected|may contain data")
 
 
-def converges(status):
-    for key, said in status.items():
+def converges(view):
+    for key, said in view.status.items():
         if not said["converged"]:
             reasons = [f"{it['reason']} {it['message']}" for it in said["members"].values() if not it["converged"]]
-            yield broken(f"{key} does not converge: {(reasons or [said['status']])[0]}")
+            container = view.hosts.container(key)
+            subject = f"{key}, which runs without an interface," if container and not container.macs else key
+            yield broken(f"{subject} does not converge: {(reasons or [said['status']])[0]}")
 
 
 def source_recovers(name, status):

@@ -26,7 +26,7 @@ def all_the_named(before, after, promise):
     for old in before.hosts.containers:
         new = after.hosts.container(old.key)
         if old.key in promise.must_restart and new and new.run == old.run:
-            yield broken(f"the plan restarts {old.key}, and it was not restarted")
+            yield broken(f"the plan restarts {old.key} for {promise.must_restart[old.key]}, and it was not restarted")
 
 
 def forwards_still_lead(before, after, promise):

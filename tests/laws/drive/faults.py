@@ -47,7 +47,7 @@ def crash(world, identity):
     if stored and stored["status"] == "Running":
         world.lab.must(f"crash {stored['location']} {name_on_host(stored)}")
         world.promise.may_restart.add(key)
-        world.promise.must_restart.add(key)
+        world.promise.must_restart[key] = "its crash"
         judge(world)
 
 

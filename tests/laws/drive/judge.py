@@ -31,7 +31,8 @@ def await_rest(world):
     def unrest():
         for name in world.sources:
             yield from dead_end.source_recovers(name, world.source(name)["status"])
-        yield from dead_end.converges(world.read(lambda: view.status(world.lab)))
+        if not all(it["converged"] for it in world.read(lambda: view.status(world.lab)).values()):
+            yield from dead_end.converges(world.look())
 
     if world.eventually(unrest):
         raise Derailed
@@ -46,7 +47,7 @@ def ready_sources(world):
 def at_rest(world, previous):
     yield from ready_sources(world)
     step = world.baseline, world.look(), world.promise
-    yield from dead_end.converges(world.latest.status)
+    yield from dead_end.converges(world.latest)
     yield from data.survives(*step)
     yield from data.empty_starts_are_announced(*step)
     yield from interruptions.only_the_named(*step)

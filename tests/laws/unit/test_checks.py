@@ -107,5 +107,5 @@ class Checks(unittest.TestCase):
 
     def test_a_dead_end(self):
         stuck = {KEY: {"converged": False, "members": {}, "status": "Errored"}}
-        self.tells_apart("dead-end", dead_end.converges, stuck, view().status)
+        self.tells_apart("dead-end", dead_end.converges, View(status=stuck), view())
         self.tells_apart("dead-end", lambda refusals: dead_end.is_possible("a rollback", refusals), [REFUSAL], [])
