@@ -114,7 +114,7 @@ fn compute(
         findings.all.push(*finding);
         None
     });
-    findings.all.extend(turns::arrange(&input, &mut changes).err().map(|finding| *finding));
+    findings.all.extend(turns::arrange(&input, state, &mut changes).err().map(|finding| *finding));
     findings.all.extend(secrets::without_value(&wanted, &assumed));
     findings.all.extend(secrets::kept(&input));
     secrets::scrub(&mut findings.all, &mut refused, &wanted);

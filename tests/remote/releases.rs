@@ -19,10 +19,7 @@ profiles:
 const RECORD: &str = "seedbed-inventory user.seedbed.record";
 
 fn fixture(server: &Server) -> PathBuf {
-    repository_file(&format!(
-        "tests/fixtures/47866fb4/inventory-{}.json",
-        if server.is_incus { "incus" } else { "lxd" }
-    ))
+    repository_file(format!("tests/fixtures/47866fb4/inventory-{}.json", if server.is_incus { "incus" } else { "lxd" }))
 }
 
 /// Lets a release write the fixture, when `SEEDBED_RECORD` names its program.

@@ -55,6 +55,8 @@ pub fn has_address(state: &ContainerState) -> bool {
 /// Why a container is not ready now; `None` when it is.
 pub async fn unready(host: &Host, name: &str, needs_address: bool) -> Result<Option<Unready>, HostError> {
     let state = host.containers.state(name).await?;
+    // The same apply may have removed its last interface.
+    let needs_address = needs_address && state.links.iter().any(|link| link.name != "lo");
     Ok(match state.power {
         Power::Stopped => Some(Unready::Stopped),
         _ if host.containers.stability(name).uptime < UPTIME_MIN => Some(Unready::JustStarted),

@@ -47,19 +47,24 @@ pub(crate) fn explain_rebuild(problem: &mut Problem, key: &Key, declared: &Spec,
     }
 }
 
-/// Adds the restarts that the changes need, and puts them and the rebuilds into waves.
+/// Adds the restarts that the changes need, and puts them and the rebuilds into waves. `before` is the state without the renames
+/// of the plan, in which every instance still finds its profiles.
 ///
 /// # Errors
 /// A rebuild of a protected instance, and see [`instance_waves`].
-pub(crate) fn arrange(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)>) -> Result<(), Box<Finding>> {
-    for (instance, next) in to_restart(input, changes) {
+pub(crate) fn arrange(
+    input: &PlanInput<'_>,
+    before: &ClusterState,
+    changes: &mut Vec<(PlannedChange, Change)>,
+) -> Result<(), Box<Finding>> {
+    for (instance, next) in to_restart(input, before, changes) {
         let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
         // A rename or a move restarts it anyway.
         if !planned.restarts.is_empty() {
             continue;
         }
         let (rebuild, started_with) =
-            (InstanceTurn::of(&put.spec).and_then(|turn| turn.rebuild), started_with(instance, input));
+            (InstanceTurn::of(&put.spec).and_then(|turn| turn.rebuild), started_with(instance, before, input.hosts));
         if started_with == Some(next) && rebuild.is_none() {
             put.spec.0.remove(FOLLOW_UP);
             planned.fields.push(FieldChange::new(RESTART, Some("pending".to_owned()), None));
@@ -136,17 +141,21 @@ fn awaits_restart(instance: &Object) -> bool {
 }
 
 /// See [`InstanceTurn::started_with`].
-fn started_with(instance: &Object, input: &PlanInput<'_>) -> Option<String> {
+fn started_with(instance: &Object, before: &ClusterState, hosts: HostedBy) -> Option<String> {
     match InstanceTurn::of(&instance.spec) {
-        _ if input.hosts == HostedBy::Lxd || !instance.has_arrived() => None,
+        _ if hosts == HostedBy::Lxd || !instance.has_arrived() => None,
         Some(turn) => turn.started_with.filter(|_| !turn.is_due && awaits_restart(instance)),
-        None => (!awaits_restart(instance)).then(|| read_at_start(&instance.key, input.state, input.hosts)),
+        None => (!awaits_restart(instance)).then(|| read_at_start(&instance.key, before, hosts)),
     }
 }
 
 /// The running instances that allow a restart, and take up the changes only with one, each with what it would
 /// [read then](read_at_start).
-fn to_restart<'a>(input: &PlanInput<'a>, changes: &[(PlannedChange, Change)]) -> Vec<(&'a Object, String)> {
+fn to_restart<'a>(
+    input: &PlanInput<'a>,
+    before: &ClusterState,
+    changes: &[(PlannedChange, Change)],
+) -> Vec<(&'a Object, String)> {
     let allowed_before = |it: &Object| it.applied.as_ref().is_some_and(|applied| directives::allows(applied, RESTART));
     let allows = |instance: &&Object| match input.wanted.get(&instance.key) {
         Some(declared) => directives::allows(&declared.spec, RESTART),
@@ -168,7 +177,7 @@ fn to_restart<'a>(input: &PlanInput<'a>, changes: &[(PlannedChange, Change)]) ->
         let stays_up = after
             .get(&instance.key)
             .is_some_and(|it| ["", PowerState::Running.word()].contains(&it.spec.text("state")));
-        let [now, next] = [input.state, &after].map(|state| read_at_start(&instance.key, state, input.hosts));
+        let [now, next] = [before, &after].map(|state| read_at_start(&instance.key, state, input.hosts));
         (stays_up && (now != next || awaits_restart(instance) && !allowed_before(instance))).then_some((instance, next))
     });
     restarted.collect()

@@ -35,7 +35,7 @@ fn a_crash_loop_stops_a_rollout_is_not_converged_and_its_repair_restarts_only_wh
 }
 
 #[test]
-fn two_instances_exchange_their_addresses_in_one_apply() {
+fn two_instances_exchange_their_addresses_in_one_apply_and_one_without_an_interface_waits_for_none() {
     with_members(1, |lab| {
         for [a, b] in [[10, 20], [20, 10]] {
             let instance = |name, last| {
@@ -46,6 +46,8 @@ fn two_instances_exchange_their_addresses_in_one_apply() {
             apply(lab, &format!("{network}\ninstances: [{}, {}]", instance("a", a), instance("b", b)), &[]);
             assert_eq!(["a", "b"].map(|name| lease(lab, name, "eth0")), [a, b].map(|last| format!("10.9.0.{last}")));
         }
+        let offline = "restart: allow, config: {environment.A: b}, devices: {eth0: {type: none}}";
+        apply(lab, &format!("instances: [{{name: a, image: busybox, state: running, {offline}}}]"), &["1 restarted"]);
     });
 }
 

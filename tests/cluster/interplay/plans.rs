@@ -52,3 +52,15 @@ fn settings_that_do_not_do_what_they_seem_to_are_named() {
         );
     });
 }
+
+#[test]
+fn the_rename_of_a_profile_restarts_nothing() {
+    with_simulated(|lab| {
+        let site = |name: &str, more: &str| {
+            let instance = format!("{{name: a, profiles: [default, {name}], state: running, restart: allow}}");
+            format!("profiles: [{{name: {name}, config: {{environment.A: b}}{more}}}]\ninstances: [{instance}]")
+        };
+        apply(lab, &site("old", ""), &[]);
+        assert!(!submit(lab, (2, "plan"), &site("new", ", renamed_from: old"), &[]).contains("restart"));
+    });
+}
