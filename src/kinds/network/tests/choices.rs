@@ -75,7 +75,10 @@ fn chosen_subnets_keep_clear_of_networks_and_members() {
 
 #[test]
 fn what_was_chosen_once_stays() {
-    let own = || vec![network("br0", &[("ipv4.address", "10.3.3.1/24"), ("ipv6.address", "none")])];
+    let routed = vec![network("br0", &[("ipv4.address", "10.3.3.1/24")])];
+    assert_eq!(completed(&[("ipv6.address", "none")], routed, &[7]), ["ipv4.address=10.3.3.1/24", "ipv6.address=none"]);
+    let own =
+        || vec![network("br0", &[("ipv4.address", "10.3.3.1/24"), ("ipv4.nat", "true"), ("ipv6.address", "none")])];
     for pairs in [&[][..], &[("ipv4.address", "auto")]] {
         let kept = ["ipv4.address=10.3.3.1/24", "ipv4.nat=true"];
         assert_eq!(completed(pairs, own(), &[7])[..2], kept);
