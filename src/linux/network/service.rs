@@ -139,7 +139,11 @@ fn unrecorded(files: &Files) -> Option<Process> {
 
 /// Servers of this directory without a record: it was emptied while they ran.
 fn leftovers(files: &Files) -> Vec<Process> {
-    Process::all_given(&identifying_argument(files))
+    // A daemon inside a container may have a state directory with the same path.
+    let network = |process: &str| fs::read_link(format!("/proc/{process}/ns/net")).ok();
+    let mut all = Process::all_given(&identifying_argument(files));
+    all.retain(|it| network(&it.pid.to_string()) == network("thread-self"));
+    all
 }
 
 /// The argument that identifies the server, because no other one has it.
