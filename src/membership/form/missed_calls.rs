@@ -80,7 +80,9 @@ mod tests {
     fn the_kernel_counts_a_call_at_a_closed_port() {
         let resets =
             || TcpCounts::parse(&read_to_string("/proc/self/net/snmp").expect("counters")).expect("TCP").resets;
-        let closed = std::net::TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a port");
+        // It never listens. A listener that was closed can live on in a child that another test has just forked.
+        let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+        let closed = socket.bind(([127, 0, 0, 1], 0).into()).and_then(|()| socket.local_addr()).expect("a port");
         let before = resets();
         std::net::TcpStream::connect(closed).expect_err("it is closed");
         assert!(resets() > before);

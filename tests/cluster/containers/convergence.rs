@@ -66,7 +66,8 @@ fn a_macvlan_interface_returns_after_its_parent_and_a_disk_becomes_recursive() {
             assert_eq!(sh(lab, "a", "busybox ls /mnt/pts").contains("ptmx"), recursive);
         }
         lab.sh(0, &format!("ip link del bond0; {parent}"), &[]);
-        lab.until("seedbed exec a -- busybox ip link show lan");
+        // Any change makes the member check the container before its next resync.
+        lab.sh(0, "seedbed config set a snapshots.expiry=1d; seedbed exec a -- busybox ip link show lan", &[]);
     });
 }
 

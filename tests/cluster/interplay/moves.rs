@@ -27,6 +27,7 @@ fn a_move_names_what_stays_behind_needs_its_target_and_does_not_hide_a_loss() {
         let left = ["192.0.2.1@node2 stays on node2", "the backups of instance/a (kept) stay on node2"];
         submit(lab, (2, "plan"), &site("node1", "node3"), &left);
 
+        lab.sh(0, "seedbed config set cluster.offline_threshold=11", &[]);
         lab.nodes[2].kill9();
         lab.until("seedbed status | grep 'node3 has been silent'");
         submit(lab, (1, "apply"), &site("node3", "node3"), &["it stays on node2: node3 does not answer"]);

@@ -54,9 +54,14 @@ fn a_manual_snapshot_has_an_expiry_of_its_own_and_says_so() {
 
 #[test]
 fn status_names_a_scheduled_snapshot_that_fails() {
-    with_simulated(|lab| {
+    crate::lab::with(&["10.93.0.1"], |lab| {
+        lab.start_imagined();
+        lab.sh(0, "seedbed storage create data dir", &[]);
         let config = "{snapshots.schedule: '* * * * *', snapshots.pattern: 'a b'}";
         apply(lab, &format!("storage_volumes: [{{name: v, pool: data, config: {config}}}]"), &[]);
+        // A daemon checks the schedules when it starts.
+        lab.nodes[0].stop();
+        lab.start_imagined();
         lab.until(
             "seedbed status 2>&1 | grep 'scheduled snapshot of storage-volume/data/custom/v.*Invalid snapshot name'",
         );
