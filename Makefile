@@ -46,7 +46,7 @@ test: packages toolchain lint-scripts lxd incus
 	cargo fmt --check
 	cargo build --bins --tests --bench load
 	tests/run
-	$(MAKE) laws-quick
+	$(MAKE) laws-quick PROGRAM=target/debug/seedbed
 
 # Every target that tests, one after the other. Only `corpus` and `oracle` are left out: they need files and servers from outside.
 TEST_TARGETS := test test-docs deny fuzz test-install clients test-remote test-upgrade interop monitoring ansible ui debian \

@@ -1,10 +1,15 @@
-# The laws, checked on drawn histories: tests/laws/README.md. Neither target builds the program.
+# The laws, checked on drawn histories: tests/laws/README.md. With PROGRAM=FILE, nothing is built.
 
-.PHONY: laws laws-quick
-# Only for these targets, since others build a program unless PROGRAM is set.
-laws laws-quick: PROGRAM ?= target/debug/seedbed
+.PHONY: laws laws-quick laws-program
+laws laws-quick: laws-program
+laws-program: packages toolchain
+	[ -n "$(LAWS_GIVEN)" ] || cargo build
+
+# The default of PROGRAM is the release that is packaged.
+LAWS_GIVEN = $(if $(filter file,$(origin PROGRAM)),,$(PROGRAM))
+LAWS_PROGRAM = $(or $(LAWS_GIVEN),target/debug/seedbed)
 LAWS_SECONDS ?= 3600
-LAWS = tests/laws/run --program $(PROGRAM) --jobs 2
+LAWS = tests/laws/run --program $(LAWS_PROGRAM) --jobs 2
 
 # New seeds, half of the time on simulated hosts and half on real containers. Needs root.
 laws:
@@ -14,7 +19,7 @@ laws:
 
 # Fixed seeds. Without root only the unit tests run, unless SEEDBED_REQUIRE_ROOT is set.
 laws-quick:
-	PROGRAM=$(PROGRAM) python3 -m unittest discover --start-directory tests/laws/unit --top-level-directory tests
+	PROGRAM=$(LAWS_PROGRAM) python3 -m unittest discover --start-directory tests/laws/unit --top-level-directory tests
 	@if [ "$$(id -u)" != 0 ] && [ -z "$$SEEDBED_REQUIRE_ROOT" ]; then echo "The laws were not checked: they need root."; else \
 	    $(LAWS) --shrink 60 --host fake $(addprefix --seed ,38 49 78 198 57) && \
 	    $(LAWS) --shrink 60 --host linux $(addprefix --seed ,441 358); \
