@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::revert::PriorState;
 use crate::context::Context;
 use crate::drift::drift;
+use crate::impact::consequence::has_data;
 use crate::report::Plan;
 use seedbed_kinds::Rng;
 use seedbed_kinds::records::history::PriorObjects;
@@ -37,8 +38,22 @@ impl Plan {
     }
 }
 
-/// The objects that the applies have left behind and that were deleted without an apply.
-fn deleted(applies: &[PriorObjects], past: &PriorState, state: &ClusterState) -> BTreeSet<Key> {
+impl PriorState {
+    /// Excludes the objects with data that the `earlier` applies have left, that were deleted manually, and that a later apply
+    /// has made again. They look new, but the revision has them. Returns a note for each.
+    #[doc(hidden)]
+    pub fn keep_recreated(&mut self, earlier: &[PriorObjects], state: &ClusterState) -> Vec<Finding> {
+        let mut kept = left_by(earlier);
+        kept.retain(|key| self.is_created_since(key) && state.get(key).is_some_and(has_data));
+        kept.iter().for_each(|key| self.drop(key));
+        let text =
+            |key: &Key| format!("{key} was deleted manually and made again, and is left unchanged with its data");
+        kept.iter().map(|key| Finding { severity: Severity::Note, ..Code::HandEdits.warning(text(key)) }).collect()
+    }
+}
+
+/// The objects that exist after these applies, unless somebody has deleted them.
+fn left_by(applies: &[PriorObjects]) -> BTreeSet<Key> {
     let mut left = BTreeSet::new();
     for was in applies.iter().flat_map(|before| &before.objects) {
         match was.action.as_str() {
@@ -46,6 +61,12 @@ fn deleted(applies: &[PriorObjects], past: &PriorState, state: &ClusterState) ->
             _ => left.insert(was.key.clone()),
         };
     }
+    left
+}
+
+/// The objects that the applies have left behind and that were deleted without an apply.
+fn deleted(applies: &[PriorObjects], past: &PriorState, state: &ClusterState) -> BTreeSet<Key> {
+    let mut left = left_by(applies);
     let is_gone = |key: &Key| state.get(key).is_none_or(|object| object.phase == Phase::Deleting);
     // An object that did not exist at that time is not missing.
     left.retain(|key| is_gone(key) && past.object(key) != Some(None));

@@ -55,6 +55,11 @@ impl PriorState {
         self.objects.get(key).map(Option::as_ref)
     }
 
+    /// Whether one of the applies has created an object, other than by a rename.
+    pub(super) fn is_created_since(&self, key: &Key) -> bool {
+        self.object(key) == Some(None) && !self.earlier_keys.contains_key(key)
+    }
+
     /// Only these objects.
     #[must_use]
     pub fn only(&self, keys: &BTreeSet<Key>) -> Self {

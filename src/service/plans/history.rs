@@ -19,8 +19,10 @@ use seedbed_plan::{Context, Mode, Plan, PriorState, applies_since, revert};
 pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Result<(Plan, ClusterState), ApiError> {
     let (records, node) = (records(replica)?, replica.node());
     let applies = actions(replica, &records)?;
-    let past = past(replica, &records, revision)?;
+    let mut past = past(replica, &records, revision)?;
     let state = node.store.part(&|known| past.read_set(known)).map_err(store_failed)?;
+    let later = records.iter().filter(|record| record.uid > revision).count();
+    let kept = past.keep_recreated(&applies[..applies.len().saturating_sub(later)], &state);
     let liveness = replica.liveness();
     let context = Context { here: &node.name, liveness: &liveness, mode: Mode::Declarative, sync_policy: None };
     let rng = &mut rng_of(seen);
@@ -32,7 +34,8 @@ pub fn planned(replica: &Replica, revision: Revision, seen: Option<&str>) -> Res
         ApiError::bad_request(format!("cannot revert to revision {revision}: nothing was changed"))
             .with_findings(findings)
     })?;
-    let plan = plan.with_changes_by_hand((&past, &applies), &state, &context, rng);
+    let mut plan = plan.with_changes_by_hand((&past, &applies), &state, &context, rng);
+    plan.notes.extend(kept);
     Ok((plan.suspending_sources(&state, replica.now()), state))
 }
 

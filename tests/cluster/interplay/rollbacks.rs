@@ -72,3 +72,14 @@ fn the_rollback_of_a_rebuild_rebuilds_while_that_is_allowed() {
         submit(lab, (0, "plan"), "instances: [{name: a, image: one}]", &[]);
     });
 }
+
+#[test]
+fn an_instance_of_the_revision_stays_although_it_was_deleted_and_made_again() {
+    with_simulated(|lab| {
+        let back = apply(lab, "instances: [{name: a}]", &[]);
+        lab.sh(0, "seedbed delete a", &[]);
+        apply(lab, "instances: [{name: a}]\nprofiles: [{name: new}]", &[]);
+        let script = format!("seedbed snapshot a marker; {back}; seedbed info a");
+        lab.sh(0, &script, &["1 to delete", "instance/a was deleted manually and made again", "marker"]);
+    });
+}
