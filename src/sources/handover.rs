@@ -43,10 +43,11 @@ impl PruningSource<'_> {
             if dropped.is_empty() || !self.is_beside(&spec) && dropped.iter().all(|it| !it.management.may_delete) {
                 continue;
             }
-            let declared = self.declared_by(name, &spec).await;
+            // Without its manifests, a source that was refused any object may need every one.
+            let may_need = self.is_beside(&spec) || self.is_refused(name)?;
+            let declared = if may_need || spec.git.is_empty() { self.declared_by(&spec).await } else { None };
             let declared = declared.map(|desired| self.claimed(name, &desired, &dropped)).transpose()?;
-            let is_theirs =
-                |it: &Object| declared.as_ref().map_or(self.is_beside(&spec), |all| all.contains(&it.key.unlocated()));
+            let is_theirs = |it: &Object| declared.as_ref().map_or(may_need, |all| all.contains(&it.key.unlocated()));
             if declared.is_some() && self.is_beside(&spec) {
                 self.give(dropped.extract_if(.., |it| is_theirs(it)).collect(), &other).await?;
             }
@@ -92,17 +93,20 @@ impl PruningSource<'_> {
         place(self.spec) == place(other)
     }
 
-    /// What another source declares now; `None` if this member cannot find out. Another repository is fetched only
-    /// while its source is refused for an object that it does not own.
-    async fn declared_by(&self, name: &str, other: &SourceSpec) -> Option<Desired> {
+    /// Whether the last round of another source has failed on an object that it does not own.
+    fn is_refused(&self, other: &str) -> Result<bool, ApiError> {
+        let status = source_status(&self.server.replica.store(), other)?;
+        Ok(status.findings.iter().any(|finding| finding.code == Code::OtherSource))
+    }
+
+    /// What another source declares now; `None` if this member cannot find out.
+    async fn declared_by(&self, other: &SourceSpec) -> Option<Desired> {
         let top = if self.is_beside(other) {
             self.top.to_owned()
         } else if other.git.is_empty() {
             let is_here = ["", self.server.replica.node().name.as_str()].contains(&other.member.as_str());
             is_here.then(|| PathBuf::from(&other.path))?
         } else {
-            let status = source_status(&self.server.replica.store(), name).ok()?;
-            status.findings.iter().find(|finding| finding.code == Code::OtherSource)?;
             manifests::fetch(self.server, self.loader, other, &self.home.join("other")).await.ok()?.0.dir
         };
         match manifests::roots(other, &top).scan().await?.outcome {
@@ -140,6 +144,7 @@ fn refusal(key: &Key, other: &str, is_certain: bool) -> Finding {
             .helping(format!("to hand it over: seedbed adopt {key} --source {other}")),
         false => Code::NotPruned
             .error(format!("{key} may have moved to the source `{other}`, whose manifests cannot be read"))
-            .helping(format!("correct those first: seedbed source sync {other}")),
+            .helping(format!("if it has: seedbed adopt {key} --source {other}"))
+            .helping(format!("otherwise correct that source first: seedbed source sync {other}")),
     }
 }

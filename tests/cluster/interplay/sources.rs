@@ -71,7 +71,8 @@ fn a_volume_whose_file_moves_to_another_source_keeps_its_data() {
         lab.write("one/b/v.yaml", "storage_volumes: [{name: w, renamed_from: v, pool: data, delete: allow}]\n");
         run(0, "rm one/b/x.yaml; g one; seedbed source sync a; seedbed source sync b", &[]);
         run(1, "mv one/b/v.yaml two/c; g one; g two; seedbed source sync c", &["belongs to the source `b`"]);
-        let refusal = run(1, "seedbed source sync b", &[]);
+        run(1, "mv two away; seedbed source sync b", &["the source `c`, whose manifests cannot be read"]);
+        let refusal = run(1, "mv away two; seedbed source sync b", &[]);
         let hint = refusal.lines().find_map(|line| line.split_once("to hand it over: ")).expect(&refusal).1;
         run(
             0,
