@@ -79,6 +79,7 @@ fn only_instances_that_allow_it_are_restarted() {
     let text = plan.render(&seedbed::plan::RenderOptions { title: "", width: 120, paint: &|_, text| text.to_owned() });
     assert!(restarted.contains(&"web") && !restarted.contains(&"db"), "{text}");
     assert!(text.contains("1 restarted"), "{text}");
+    assert!(text.contains("config.environment.MODE: one -> two"), "a variable that is no secret is shown:\n{text}");
 }
 
 #[test]
