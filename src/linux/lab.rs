@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tar::{Builder, EntryType, Header};
 use tokio::io::AsyncReadExt;
@@ -31,12 +31,15 @@ const PROGRAMS: [&str; 27] = [
     "dd", "head", "tail", "kill", "touch", "stat", "nproc", "reboot", "seq", "wc", "ln", "rm",
 ];
 
+static ENGINE: Mutex<()> = Mutex::new(());
+
 /// A machine for one test.
 pub struct Lab {
     dir: tempfile::TempDir,
     /// The machine as a daemon uses it.
     pub host: Host,
     image: OnceCell<Fingerprint>,
+    engine_turn: Option<MutexGuard<'static, ()>>,
 }
 
 impl Lab {
@@ -53,15 +56,18 @@ impl Lab {
         Some(Self::in_dir(tempfile::tempdir().expect("a directory")))
     }
 
-    /// For tests that run containers.
+    /// For tests that run containers, one test at a time. liblxc names control groups after containers, so one that stops
+    /// can remove the group that its namesake in another lab has just made.
     pub fn with_engine() -> Option<Self> {
-        Self::open(&["lxc-start", "busybox"])
+        let mut lab = Self::open(&["lxc-start", "busybox"])?;
+        lab.engine_turn = Some(ENGINE.lock().unwrap_or_else(PoisonError::into_inner));
+        Some(lab)
     }
 
     fn in_dir(dir: tempfile::TempDir) -> Self {
         std::fs::create_dir_all(dir.path().join("state")).expect("made");
         let host = host_with(&dir.path().join("state"), Arc::new(Tools));
-        Self { dir, host, image: OnceCell::new() }
+        Self { dir, host, image: OnceCell::new(), engine_turn: None }
     }
 
     /// Its state directory.
