@@ -164,6 +164,32 @@ fn a_leader_that_is_cut_off_says_so_and_the_others_do_not() {
     });
 }
 
+/// From the first read on, also if the member still receives, or still sends.
+#[test]
+fn a_link_that_is_cut_in_one_direction_gives_no_old_data_without_the_header() {
+    with_three(|lab| {
+        formed(lab);
+        for (hook, interface) in [("input", "iifname"), ("output", "oifname")] {
+            let leader = lab.leader();
+            let (leader, cut) = (&lab.nodes[leader], &lab.nodes[(leader + 1) % 3]);
+            let chain = format!("chain cut {{ type filter hook {hook} priority 0; {interface} eth0 drop; }}");
+            assert_eq!(cut.shell(&format!("nft 'table inet cut {{ {chain}; }}'")), "");
+            wait_for("the write", Duration::from_secs(60), || {
+                leader.run(&["profile", "set", "default", &format!("user.cut={hook}")]).status.success()
+            });
+            let socket = cut.state_dir.join("unix.socket");
+            for path in ["/1.0/profiles?recursion=1", "/1.0/profiles/default"] {
+                let answer = cut.shell(&format!("curl -si --unix-socket {} 'http://seedbed{path}'", socket.display()));
+                assert!(answer.contains("x-seedbed-outdated: "), "{hook}, {path}: {answer}");
+            }
+            assert_eq!(cut.shell("nft delete table inet cut"), "");
+            for node in &lab.nodes {
+                wait_for("a current copy", Duration::from_secs(60), || !is_old(node));
+            }
+        }
+    });
+}
+
 /// A call that another member passed on to a leader whose cable is pulled in the middle ends in seconds, not in minutes.
 #[test]
 fn what_was_passed_on_follows_the_leader() {
