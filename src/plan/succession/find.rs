@@ -63,11 +63,16 @@ fn forwards<'a>(network: &Succession<'_>, input: &PlanInput<'_>, state: &'a Clus
         let (name, listen) = NetworkForward::split(&old.key)?;
         let new = Key { name: NetworkForward::name(&network.new.name, listen), ..old.key.clone() };
         let is_on_it = Key::in_project(Network::KIND, &old.key.project, name) == network.old.key;
-        let is_foreign = old.management.source.as_deref().is_some_and(|owner| Some(owner) != input.context.source());
-        let follows = !is_foreign && (input.wanted.contains_key(&new) || old.applied.is_none());
+        let follows = !is_foreign(old, input) && (input.wanted.contains_key(&new) || old.applied.is_none());
         (is_on_it && follows && old.phase != Phase::Deleting).then_some(Succession { old, new })
     };
     state.of_kind(NetworkForward::KIND).filter(|_| input.hosts == HostedBy::Seedbed).filter_map(follow).collect()
+}
+
+/// Whether an object has an owner that this plan must respect. Rollbacks and `--take-over` respect none.
+fn is_foreign(object: &Object, input: &PlanInput<'_>) -> bool {
+    object.management.source.as_deref().is_some_and(|owner| Some(owner) != input.context.source())
+        && input.context.sync_policy.is_some_and(|policy| !policy.take_over)
 }
 
 /// The hint for a chain of renames, in which `taken` passes its data on to `next` and gets that of another object.
@@ -142,8 +147,7 @@ fn stays(new: &Key, old: &Object) -> Finding {
 
 /// Why an object cannot be renamed or moved now. Unless it has another owner, that passes by itself.
 fn obstacle(old: &Object, (new, declared): (&Key, &Declared), input: &PlanInput<'_>) -> Option<Finding> {
-    let is_foreign = old.management.source.as_deref().is_some_and(|owner| Some(owner) != input.context.source());
-    if is_foreign && input.context.sync_policy.is_some_and(|policy| !policy.take_over) {
+    if is_foreign(old, input) {
         return Some(ownership::foreign_owner(&old.key, declared, &old.management, input.context.source()).finding);
     }
     let mut members = old.placements.keys().chain(&new.location);

@@ -52,6 +52,18 @@ fn declared_and_manual_forwards_follow_the_rename_of_their_network_and_its_rollb
         lab.until("seedbed status");
         lab.sh(0, &back, &["renamed from network/new"]);
         assert_eq!(forwards("old"), Some(2));
+
+        // A rollback also renames what a source owns.
+        lab.sh(0, "mkdir site; cp a.yaml site; seedbed source add site --path $PWD/site --allow-raw", &[]);
+        let owned = |name: &str, more: &str| {
+            lab.write("site/a.yaml", &site(name, more));
+            lab.until("seedbed apply site --source site && seedbed status");
+            format!("seedbed apply --revision {}", super::revision(lab))
+        };
+        let back = owned("new", ", renamed_from: old");
+        owned("newer", ", renamed_from: new");
+        lab.sh(0, &back, &["renamed from network/newer"]);
+        assert_eq!(forwards("new"), Some(2));
     });
 }
 
