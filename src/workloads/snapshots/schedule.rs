@@ -1,9 +1,14 @@
 //! Makes the snapshots that `snapshots.schedule` asks for. The member of an instance or volume does it; what was due while that was off is not
 //! made up for.
 
-use std::collections::BTreeSet;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 use std::time::Duration;
+
+use tokio::sync::Semaphore;
+use tokio::task::{AbortHandle, JoinSet};
 
 use super::unattended::snapshot;
 use crate::instances::place::member_of;
@@ -24,7 +29,9 @@ use seedbed_service::loop_context::LoopContext;
 use seedbed_service::server::ServerCore;
 
 const MINUTE_MS: i64 = 60_000;
-/// So far it looks back after slow snapshots, or when the clock has jumped.
+/// How many snapshots a member makes at once, so that one large volume does not delay the others.
+const AT_ONCE: usize = 4;
+/// So far it looks back when the clock has jumped.
 const LATE_MAX_MINUTES: i64 = 24 * 60;
 
 /// The loop.
@@ -32,12 +39,17 @@ pub struct ScheduledSnapshots {
     context: LoopContext,
     /// The first minute since 1970 that was not handled yet.
     next: i64,
+    /// The snapshots that are being made. They end with the loop.
+    tasks: JoinSet<()>,
+    running: BTreeMap<Key, AbortHandle>,
+    slots: Arc<Semaphore>,
 }
 
 impl ScheduledSnapshots {
     /// A loop that begins with this minute.
     pub fn new(context: LoopContext) -> Self {
-        Self { next: context.server.replica.now().0 / MINUTE_MS, context }
+        let (next, slots) = (context.server.replica.now().0 / MINUTE_MS, Arc::new(Semaphore::new(AT_ONCE)));
+        Self { context, next, tasks: JoinSet::new(), running: BTreeMap::new(), slots }
     }
 }
 
@@ -48,13 +60,16 @@ impl BackgroundLoop for ScheduledSnapshots {
         let server = &self.context.server;
         let now = server.replica.now().0 / MINUTE_MS;
         let minutes = self.next.max(now - LATE_MAX_MINUTES)..=now;
+        self.running.retain(|_, task| !task.is_finished());
+        while self.tasks.try_join_next().is_some() {}
         for (object, config) in block_in_place(|| due(server, &minutes))? {
-            match take(server, &object, &config).await {
-                Ok(()) => drop(server.failed_snapshots.lock().remove(&object.key)),
-                Err(error) => {
-                    tracing::warn!(object = %object.key, error = error.message, "a scheduled snapshot has failed");
-                    server.failed_snapshots.lock().insert(object.key, error.message);
-                }
+            // An object whose last snapshot is not finished yet skips this one.
+            if let Entry::Vacant(entry) = self.running.entry(object.key.clone()) {
+                let (server, slots) = (Arc::clone(server), Arc::clone(&self.slots));
+                entry.insert(self.tasks.spawn(async move {
+                    let _slot = slots.acquire().await;
+                    record(&server, &object.key, take(&server, &object, &config).await);
+                }));
             }
         }
         self.next = now + 1;
@@ -84,6 +99,17 @@ fn due(server: &ServerCore, minutes: &RangeInclusive<i64>) -> Result<Vec<(Object
     let due = objects.into_iter().filter_map(if_due).collect();
     server.failed_snapshots.lock().retain(|key, _| scheduled.contains(key));
     Ok(due)
+}
+
+/// Keeps a failure for `status` until the next snapshot succeeds.
+fn record(server: &ServerCore, key: &Key, outcome: Result<(), ApiError>) {
+    match outcome {
+        Ok(()) => drop(server.failed_snapshots.lock().remove(key)),
+        Err(error) => {
+            tracing::warn!(object = %key, error = error.message, "a scheduled snapshot has failed");
+            server.failed_snapshots.lock().insert(key.clone(), error.message);
+        }
+    }
 }
 
 fn is_instance(key: &Key) -> bool {
