@@ -127,6 +127,10 @@ pub async fn follow_operation(session: &Session, answer: &BufferedResponse, doin
     if is_live {
         session.screen.print_over("");
     }
+    let warnings = ended.metadata.as_ref().and_then(|result| result.get("warnings")?.as_array());
+    for warning in warnings.into_iter().flatten().filter_map(Value::as_str) {
+        session.screen.say(&format!("warning: {warning}"));
+    }
     outcome(ended)
 }
 

@@ -72,6 +72,7 @@ pub use drift::last_desired;
 pub use drift::{drift, last_desired_of};
 pub use export::{ExportedManifest, export};
 pub use impact::consequence::{Consequence, ConsequenceKind};
+pub use impact::left_behind::{of_stranded_forwards, stranded_forwards};
 pub use impact::moves::DataMove;
 pub use render::{RenderOptions, Style};
 pub use report::{OfflineMember, Plan, Summary};

@@ -9,6 +9,7 @@ use super::diff::implied::{expand, features};
 use super::diff::merge::{merge, merge_stored};
 use super::drift::last_desired;
 use super::projects;
+use super::rules::addresses;
 use super::rules::constraints::changed_features;
 use super::rules::effective;
 use super::rules::ownership;
@@ -155,11 +156,12 @@ pub fn of_request(key: &Key, spec: &Spec, is_targeted: bool, known: &PartialStat
     reads
 }
 
-/// The read set of requests for snapshots of an instance: also what its snapshots refer to.
+/// The read set of requests for snapshots of an instance: also what its snapshots refer to, and who may have their addresses.
 pub fn of_snapshots(key: &Key, known: &PartialState) -> ReadSet {
     let mut reads = of_request(key, &Spec::default(), true, known);
     reads.keys.insert(Project::key(key.project.as_str()));
     let instance = known.state.get(key).and_then(|stored| stored.spec.read::<InstanceSpec>().ok());
+    reads.kinds.extend(instance.as_ref().is_some_and(addresses::has_earlier_address).then(|| key.kind.clone()));
     let snapshots = instance.into_iter().flat_map(|instance| instance.snapshots.into_values());
     for spec in snapshots.filter_map(|snapshot| Spec::of(&snapshot.instance).ok()) {
         add_references(&mut reads, key, &spec);

@@ -79,7 +79,7 @@ impl OpenFollowUps {
         for object in self.objects.values().filter(|object| object.assigned().any(|(member, _)| *member == me)) {
             let done = match FollowUp::of(&object.spec) {
                 Some(FollowUp::Replaces { key, uid }) => delete_replaced(server, object, (&key, uid)).await,
-                None => replace::resume(server, &Caller::Member(me.clone()), &object.key).await,
+                None => replace::advance(server, &Caller::Member(me.clone()), object).await,
                 Some(FollowUp::Turn(_) | FollowUp::ReplacedBy(_)) => self.take_turn(server, object).await,
             };
             let note = |error: &ApiError| tracing::debug!(object = %object.key, error = %error.message, "tried again");
@@ -100,7 +100,7 @@ impl OpenFollowUps {
 /// another name, stays as it is.
 fn is_unused_replacement(copy: &Object) -> bool {
     let is_as_named = |name: String| name == copy.key.name || seedbed_kinds::lineage::of(copy).is_empty();
-    InstanceIdentity::replaced_by(&copy.spec).is_some_and(|(_, name)| is_as_named(name))
+    InstanceIdentity::replaced_by(&copy.spec).is_some_and(|replaced| is_as_named(replaced.name))
         && copy.is_converged()
         && copy.spec.text("state").is_empty()
 }

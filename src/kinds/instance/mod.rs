@@ -83,7 +83,7 @@ pub use names::dns_name;
 pub use names::machine_name;
 pub use oci::OciImage;
 pub use origin::InstanceIdentity;
-pub use origin::{OtherInstance, RootOrigin};
+pub use origin::{OtherInstance, ReplacedInstance, RootOrigin};
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
 pub use readiness::has_address;
 pub use snapshots::Snapshot;

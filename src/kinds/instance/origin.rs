@@ -8,7 +8,7 @@ use super::names::machine_name;
 use crate::lineage::Predecessor;
 use seedbed_host::transfer::Transfer;
 use seedbed_host::{DesiredVolume, HostError, ObservedContainer, VolumeId, VolumeSource, VolumeStep};
-use seedbed_model::{Object, ReasonCode, Revision, Spec};
+use seedbed_model::{Generation, Object, ReasonCode, Revision, Spec};
 
 /// Where the root of an instance comes from, when it is neither an image nor empty. It matters until the root is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,9 +57,20 @@ pub struct InstanceIdentity {
     /// Whether the instance whose place it takes may still be there, with the same addresses.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_waiting: bool,
-    /// While it waits, the instance whose place it takes, and the name that it gets once that one is gone.
+    /// While it waits, the instance whose place it takes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub replaces: Option<(Predecessor, String)>,
+    pub replaces: Option<ReplacedInstance>,
+}
+
+/// The instance whose place a copy takes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplacedInstance {
+    /// The instance.
+    pub original: Predecessor,
+    /// Its generation when the copy was requested. It is deleted only while it has this one.
+    pub generation: Generation,
+    /// The name that the copy gets once the instance is gone.
+    pub name: String,
 }
 
 impl InstanceIdentity {
@@ -74,7 +85,7 @@ impl InstanceIdentity {
     }
 
     /// The field `replaces` of a stored spec.
-    pub fn replaced_by(spec: &Spec) -> Option<(Predecessor, String)> {
+    pub fn replaced_by(spec: &Spec) -> Option<ReplacedInstance> {
         Self::deserialize(spec.0.get(Self::FIELD)?).ok()?.replaces
     }
 

@@ -16,7 +16,8 @@ use seedbed_plan::maintenance::{Situation, evacuate, restore};
 use seedbed_service::commit::commit_changes;
 use seedbed_service::error::store_failed;
 use seedbed_service::operations::Subject;
-use seedbed_service::operations::handle::{Cancel, OperationHandle, Outcome};
+use seedbed_service::operations::handle::{Cancel, OperationHandle, Outcome, with_warnings};
+use seedbed_service::plans::moves::stranded_forwards;
 use seedbed_service::server::ServerCore;
 
 /// How often an operation looks at the record and at the members.
@@ -80,7 +81,9 @@ async fn follow(
         name = now.name_of(id).ok_or_else(|| ApiError::not_found(format!("{name} has left the cluster")))?;
         let evacuation = Evacuation::of(&now.state, &name);
         if let Some(outcome) = outcome(evacuation.as_ref(), &name, action) {
-            return outcome;
+            let displaced = evacuation.iter().flat_map(|it| &it.displaced).map(|it| it.key.clone());
+            let warnings = stranded_forwards(&server, &displaced.collect::<Vec<_>>(), &name);
+            return outcome.map(|result| result.into_iter().chain(with_warnings(warnings)).collect());
         }
         if let Some(evacuation) = &evacuation {
             handle.show("evacuation_progress", evacuation.progress());

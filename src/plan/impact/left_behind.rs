@@ -6,12 +6,12 @@ use std::net::IpAddr;
 use super::moves::DataMove;
 use crate::change::{Action, PlannedChange};
 use crate::report::Plan;
-use crate::rules::effective::is_instance;
+use crate::rules::effective::{self, is_instance};
 use crate::rules::references::snapshots_naming;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::{Instance, expanded};
 use seedbed_kinds::network_forward::{NetworkForward, NetworkForwardSpec};
-use seedbed_model::{ClusterState, Code, Config, Finding, Key, Object, ReadSet};
+use seedbed_model::{ClusterState, Code, Config, Finding, Key, MemberName, Object, PartialState, ReadSet};
 
 /// Adds what [`warnings`] needs to a read set.
 pub fn read(reads: &mut ReadSet, plan: &Plan) {
@@ -25,15 +25,7 @@ pub fn warnings(plan: &Plan, state: &ClusterState, after: &ClusterState) -> Vec<
     let stays = |object: &Object| !plan.changes.iter().any(|it| it.action == Action::Delete && it.key == object.key);
     let mut texts = Vec::new();
     for DataMove { stored: Object { key, .. }, from, to, .. } in DataMove::all(plan, state) {
-        let Some(spec) = after.get(key).filter(|_| is_instance(key)).and_then(|it| it.spec.read().ok()) else {
-            continue;
-        };
-        let devices = expanded(key, &spec, after).devices;
-        let there =
-            after.of_kind(NetworkForward::KIND).filter(|it| it.key.location.as_ref() == Some(from) && stays(it));
-        texts.extend(there.filter(|forward| devices.values().any(|nic| leads_to(forward, nic))).map(|forward| {
-            format!("{} stays on {from}, and no longer reaches {key}; declare a forward on {to}", forward.key)
-        }));
+        texts.extend(forwards(key, (from, to), after, stays));
     }
     for deleted in deleted_references(plan) {
         for (Object { key, .. }, names) in snapshots_naming(deleted, state).into_iter().filter(|(it, _)| stays(it)) {
@@ -45,6 +37,37 @@ pub fn warnings(plan: &Plan, state: &ClusterState, after: &ClusterState) -> Vec<
         }
     }
     texts.into_iter().map(|text| Code::LeftBehind.warning(text)).collect()
+}
+
+/// The read set of [`stranded_forwards`].
+pub fn of_stranded_forwards(keys: &[Key], known: &PartialState) -> ReadSet {
+    let mut reads = ReadSet { kinds: [NetworkForward::KIND.into()].into(), ..ReadSet::default() };
+    if known.state.of_kind(NetworkForward::KIND).next().is_some() {
+        reads.keys.extend(keys.iter().cloned());
+        effective::read_inherited(&mut reads, known);
+    }
+    reads
+}
+
+/// A warning for each forward on `from` to one of these instances, which have moved away from it.
+pub fn stranded_forwards(keys: &[Key], from: &MemberName, state: &ClusterState) -> Vec<String> {
+    let moved = keys.iter().filter_map(|key| Some((key, state.get(key)?.assigned().next()?.0)));
+    moved.filter(|(_, to)| *to != from).flat_map(|(key, to)| forwards(key, (from, to), state, |_| true)).collect()
+}
+
+fn forwards(
+    key: &Key,
+    (from, to): (&MemberName, &MemberName),
+    state: &ClusterState,
+    stays: impl Fn(&Object) -> bool,
+) -> Vec<String> {
+    let spec = state.get(key).filter(|_| is_instance(key)).and_then(|it| it.spec.read().ok());
+    let devices = spec.map(|spec| expanded(key, &spec, state).devices).unwrap_or_default();
+    let there = state.of_kind(NetworkForward::KIND).filter(|it| it.key.location.as_ref() == Some(from) && stays(it));
+    let text = |forward: &Object| {
+        format!("{} stays on {from}, and no longer reaches {key}; declare a forward on {to}", forward.key)
+    };
+    there.filter(|forward| devices.values().any(|nic| leads_to(forward, nic))).map(text).collect()
 }
 
 /// The deleted objects that an instance can name.

@@ -3,7 +3,7 @@
 pub mod consequence;
 pub mod effect;
 mod host_power;
-mod left_behind;
+pub mod left_behind;
 pub mod liveness;
 pub mod lockout;
 pub mod moves;

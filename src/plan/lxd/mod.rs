@@ -42,8 +42,10 @@ pub use import::import;
 pub use moving::move_instance;
 pub use power::set_power;
 pub use rename::{rename, rename_instance};
-pub use replace::{delete_replaced, must_be_replaceable, take_over};
-pub use snapshots::{SnapshotChange, change_snapshots, next_snapshot_name, restore_root, restore_snapshot};
+pub use replace::{delete_replaced, discard_copy, must_be_replaceable, take_over};
+pub use snapshots::{
+    SnapshotChange, change_snapshots, next_snapshot_name, restore_root, restore_snapshot, restore_warnings,
+};
 pub use update::update;
 pub use volumes::end_move;
 pub use volumes::{copy_volume, movable_volume, rename_volume};

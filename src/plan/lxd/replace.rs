@@ -7,7 +7,7 @@ use super::snapshots::typed;
 use super::{ApiRequest, Refusal, delete, guard};
 use seedbed_kinds::instance::InstanceIdentity;
 use seedbed_kinds::instance::power::is_switched_off;
-use seedbed_model::{Command, Expect, Key, Object, Stage};
+use seedbed_model::{Command, Expect, Key, Object, Phase, Stage};
 
 /// Refuses to replace the instance of a request, unless it is at rest and still what was `read` of it.
 ///
@@ -30,11 +30,26 @@ pub fn must_be_replaceable(request: &ApiRequest<'_>, read: &Object) -> Result<()
 /// Those of [`must_be_replaceable`], and when the copy is gone.
 pub fn delete_replaced(request: &ApiRequest<'_>, read: &Object, copy: &Key) -> Result<Command, Refusal> {
     must_be_replaceable(request, read)?;
-    let whole = request.state.get(copy).filter(|copy| copy.is_converged());
+    let whole = request.state.get(copy).filter(|copy| copy.is_converged() && copy.phase != Phase::Deleting);
     let whole = whole.ok_or_else(|| Refusal::new(409, format!("{copy} has changed meanwhile")))?;
+    delete_beside(request, whole)
+}
+
+/// Deletes the copy of a request, on the condition that its `original` stays.
+///
+/// # Errors
+/// When the original is gone or being deleted, so that the copy has the only files.
+pub fn discard_copy(request: &ApiRequest<'_>, original: &Key) -> Result<Command, Refusal> {
+    let stays = request.state.get(original).filter(|it| it.phase != Phase::Deleting);
+    let stays = stays.ok_or_else(|| Refusal::new(409, format!("{original} was deleted meanwhile")))?;
+    delete_beside(request, stays)
+}
+
+/// Deletes the object of a request, unless another one changes first.
+fn delete_beside(request: &ApiRequest<'_>, other: &Object) -> Result<Command, Refusal> {
     let mut command = delete(request)?;
     if let Command::Write(write) = &mut command {
-        write.expect.push(Expect::unchanged(whole));
+        write.expect.push(Expect::unchanged(other));
     }
     Ok(command)
 }

@@ -8,13 +8,14 @@ use serde::de::DeserializeOwned;
 
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
+use crate::rules::addresses;
 use crate::rules::restricted::restrict;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::instance::power::started_again;
 use seedbed_kinds::instance::{InstanceSpec, Snapshot};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::snapshots::{RestoreRequest, SnapshotRecord, WithSnapshots};
-use seedbed_model::{Command, Object, Spec, Stage, Timestamp, read_bool};
+use seedbed_model::{Change, Command, Object, Spec, Stage, Timestamp, read_bool};
 
 /// LXD takes longer ones; they would not fit into the line of a request with their instance.
 const NAME_BYTES_MAX: usize = 255;
@@ -116,7 +117,7 @@ pub fn next_snapshot_name(request: &ApiRequest<'_>, pattern: Option<&str>) -> St
 }
 
 /// Brings back a snapshot with its configuration. The entry is never empty: the same one can come back again and again. An
-/// instance that is up is ended for it, and started again.
+/// instance that is up is ended for it, and started again. An address that another instance has by now does not come back.
 ///
 /// # Errors
 /// When there is no such snapshot, when what it refers to is gone or not allowed any more, and that the member of the
@@ -136,6 +137,14 @@ pub fn restore_root(request: &ApiRequest<'_>, name: &str) -> Result<Command, Ref
     })
 }
 
+/// What the command of [`restore_snapshot`] does not restore.
+pub fn restore_warnings(command: &Command, name: &str) -> Vec<String> {
+    let Command::Write(write) = command else { return Vec::new() };
+    let [Change::Put(put)] = &write.changes[..] else { return Vec::new() };
+    let Ok(restored) = put.spec.read::<InstanceSpec>() else { return Vec::new() };
+    restored.snapshots.get(name).map(|it| addresses::not_restored(&it.instance, &restored)).unwrap_or_default()
+}
+
 fn restore(
     request: &ApiRequest<'_>,
     name: &str,
@@ -146,6 +155,7 @@ fn restore(
     let missing = || Refusal::new(404, format!("Snapshot {}/{name} does not exist", request.key.name));
     let snapshot = &select(&now, now.snapshots.get(name).ok_or_else(missing)?.clone());
     let mut spec = now.restored(snapshot, request.state.revision);
+    addresses::avoid_taken(&mut spec, (stored, &now), request.state);
     let mut placements = stored.member_configs();
     for own in placements.values_mut() {
         spec.state = started_again(spec.state, own);

@@ -1,5 +1,6 @@
 //! Rules for plans: ownership, references, restrictions and pruning.
 
+pub mod addresses;
 pub mod adopted_image;
 pub mod constraints;
 pub mod effective;

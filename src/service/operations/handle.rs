@@ -16,6 +16,11 @@ use seedbed_model::ProjectName;
 /// The outcome of an operation: further metadata, or the error.
 pub type Outcome = Result<Map<String, Value>, ApiError>;
 
+/// The metadata of an operation that has succeeded with these warnings. The commands of Seedbed print them.
+pub fn with_warnings(warnings: Vec<String>) -> Map<String, Value> {
+    (!warnings.is_empty()).then(|| ("warnings".to_owned(), warnings.into())).into_iter().collect()
+}
+
 /// Whether and how a client may cancel an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cancel {

@@ -9,7 +9,7 @@ pub mod hand_over;
 pub mod history;
 mod large;
 pub mod make;
-mod moves;
+pub mod moves;
 pub mod requests;
 pub mod resolve_drift;
 pub mod saved;

@@ -83,6 +83,12 @@ pub async fn backups_left_behind(server: &ServerCore, plan: &Plan, state: &Clust
     warnings
 }
 
+/// A warning for each forward on `from` to one of these instances, which a request has moved away from it.
+pub fn stranded_forwards(server: &ServerCore, instances: &[Key], from: &MemberName) -> Vec<String> {
+    let state = server.replica.store().part(&|known| seedbed_plan::of_stranded_forwards(instances, known));
+    state.map(|state| seedbed_plan::stranded_forwards(instances, from, &state)).unwrap_or_default()
+}
+
 /// What one member answers at a path below an object. `here` is the answer of this member.
 async fn get_below(
     server: &ServerCore,

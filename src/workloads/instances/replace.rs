@@ -1,17 +1,18 @@
 //! A copy that takes the place of an instance: a move to another pool or project, and the refresh of an earlier copy.
 //!
-//! The instance is deleted only when the copy is whole, so a crash leaves one of them or both. A copy that is to have the
-//! very name of the instance has a temporary one until then. After the deletion, the member of the copy can [finish](resume) alone.
+//! The instance is deleted only when the copy is whole, and the copy only while the instance stays. A copy that is to have the
+//! very name of the instance has a temporary one until then. The log has all that the steps need, so the member of the
+//! copy [takes them](advance) too, and finishes a replacement that a crash has interrupted.
 
 use serde_json::json;
 
 use super::copy::NewCopy;
 use super::place::{self, member_of};
-use super::progress::{self, follow_existing};
+use super::progress::follow_existing;
 use super::rename;
 use super::view::View;
 use seedbed_api::{ApiError, InstancePost, InstancesPost};
-use seedbed_kinds::instance::{InstanceIdentity, InstanceSpec, RootVolume};
+use seedbed_kinds::instance::{InstanceIdentity, InstanceSpec, ReplacedInstance, RootVolume};
 use seedbed_kinds::lineage::{self, Predecessor};
 use seedbed_model::{Config, Key, MemberName, Object, PartialState, Phase, ProjectName, Spec};
 use seedbed_plan::lxd::{self, CopiedPart};
@@ -117,17 +118,19 @@ impl Replacement {
         let Self { old, copy, name } = self;
         let noting =
             |note: String| move |error: ApiError| ApiError { message: format!("{}; {note}", error.message), ..error };
-        let stays = || noting(format!("{} stays as it was", old.key));
-        progress::follow_new(server, caller, copy, handle).await.map_err(stays())?;
         let left = || noting(format!("the new files are in {copy}"));
-        match self.delete_old(server, caller).await {
-            Ok(()) => {}
-            // Only a refusal makes it certain that the instance stays. If somebody has deleted it, the copy is all there is.
-            Err(error) if matches!(error.status, 400 | 409) && self.has_old(server) => {
-                change::delete(server, caller, &place::path(copy.project.clone(), &copy.name)).await.map_err(left())?;
-                return Err(stays()(error));
-            }
-            Err(error) => return Err(left()(error)),
+        let replaced = async {
+            follow_existing(server, copy, handle).await?;
+            delete_original(server, caller, old, copy).await
+        };
+        // The member of the copy may have deleted the instance first, and so may a person.
+        if let Err(error) = replaced.await
+            && let Some(original) = original(server, &predecessor(old))?.filter(|it| it.phase != Phase::Deleting)
+        {
+            return Err(match self.discard(server, caller, &original.key).await {
+                Ok(()) => noting(format!("{} stays as it was", original.key))(error),
+                Err(_) => noting(format!("{copy} is still there: see seedbed status"))(error),
+            });
         }
         change::wait_until_gone(server, &(old.key.clone(), Some(old.uid))).await.map_err(left())?;
         // The member of the copy takes the same steps, and may be first. One of an earlier release takes none.
@@ -142,35 +145,67 @@ impl Replacement {
         follow_existing(server, &key, handle).await
     }
 
-    async fn delete_old(&self, server: &ServerCore, caller: &Caller) -> Result<(), ApiError> {
-        let Self { old, copy, name } = self;
+    /// Deletes the copy of a replacement that has failed, if it is still there.
+    async fn discard(&self, server: &ServerCore, caller: &Caller, original: &Key) -> Result<(), ApiError> {
+        let Some(copy) = server.replica.store().get(&self.copy).map_err(store_failed)? else { return Ok(()) };
         let extent = |key: &Key, known: &PartialState| {
-            let mut reads = read_set::of_rename(key, name, known);
-            reads.keys.insert(copy.clone());
+            let mut reads = read_set::of_removal(key, known);
+            reads.keys.insert(original.clone());
             reads
         };
-        let path = place::path(old.key.project.clone(), &old.key.name);
-        change::begin(server, caller, &path, &extent, |request| lxd::delete_replaced(request, old, copy))
-            .await
-            .map(drop)
+        let path = place::path(copy.key.project.clone(), &copy.key.name);
+        change::begin(server, caller, &path, &extent, |request| lxd::discard_copy(request, original)).await?;
+        // A member that is offline removes its files when it returns.
+        let _is_committed = change::wait_until_gone(server, &(copy.key, Some(copy.uid))).await;
+        Ok(())
     }
+}
 
-    fn has_old(&self, server: &ServerCore) -> bool {
-        let now = server.replica.store().get(&self.old.key).ok().flatten();
-        now.is_some_and(|now| now.uid == self.old.uid && now.phase != Phase::Deleting)
+/// Deletes an instance that is still as it was `read`, now that its copy is whole.
+async fn delete_original(server: &ServerCore, caller: &Caller, read: &Object, copy: &Key) -> Result<(), ApiError> {
+    let extent = |key: &Key, known: &PartialState| {
+        let mut reads = read_set::of_rename(key, &copy.name, known);
+        reads.keys.insert(copy.clone());
+        reads
+    };
+    let path = place::path(read.key.project.clone(), &read.key.name);
+    change::begin(server, caller, &path, &extent, |request| lxd::delete_replaced(request, read, copy)).await.map(drop)
+}
+
+/// The replaced instance, under its present name.
+fn original(server: &ServerCore, replaced: &Predecessor) -> Result<Option<Object>, ApiError> {
+    let instances = server.replica.store().list(replaced.key.kind.as_str()).map_err(store_failed)?;
+    Ok(instances.into_iter().find(|it| lineage::includes(it, &replaced.key, replaced.uid)))
+}
+
+fn predecessor(instance: &Object) -> Predecessor {
+    Predecessor { key: instance.key.clone(), uid: instance.uid }
+}
+
+/// Takes the next step for a whole copy. An original that was changed, started or protected since stays, and so does the copy.
+///
+/// # Errors
+/// When the step has to be tried again.
+pub async fn advance(server: &ServerCore, caller: &Caller, copy: &Object) -> Result<(), ApiError> {
+    let Some(replaced) = InstanceIdentity::replaced_by(&copy.spec) else { return Ok(()) };
+    let Some(original) = original(server, &replaced.original)? else { return resume(server, caller, &copy.key).await };
+    let is_unchanged = (original.uid, original.generation) == (replaced.original.uid, replaced.generation);
+    if !is_unchanged || View::new(&server.replica)?.is_protected(&original)? {
+        return Ok(());
+    }
+    match delete_original(server, caller, &original, &copy.key).await {
+        // A refusal ends only with a change of one of both, which wakes the loop.
+        Err(error) if error.status < 500 => Ok(()),
+        outcome => outcome,
     }
 }
 
 /// Takes the next step for a copy whose original is gone: gives it its name, or else its addresses.
-///
-/// # Errors
-/// When the name is taken, and when the member of the copy is busy with it or does not answer.
-pub async fn resume(server: &ServerCore, caller: &Caller, copy: &Key) -> Result<(), ApiError> {
+async fn resume(server: &ServerCore, caller: &Caller, copy: &Key) -> Result<(), ApiError> {
     let stored = server.replica.store().get(copy).map_err(store_failed)?;
-    let Some((old, name)) = stored.and_then(|it| InstanceIdentity::replaced_by(&it.spec)) else { return Ok(()) };
-    // The original may only have been renamed.
-    let instances = server.replica.store().list(copy.kind.as_str()).map_err(store_failed)?;
-    if instances.iter().any(|it| lineage::includes(it, &old.key, old.uid)) {
+    let replaced = stored.and_then(|it| InstanceIdentity::replaced_by(&it.spec));
+    let Some(ReplacedInstance { original: old, name, .. }) = replaced else { return Ok(()) };
+    if original(server, &old)?.is_some() {
         return Ok(());
     }
     if copy.name != name {
@@ -189,7 +224,8 @@ fn settings_of(instance: &InstanceSpec) -> Result<Spec, ApiError> {
 
 /// The other fields that a copy takes over.
 fn carried(identity: InstanceIdentity, (old, instance): (&Object, &InstanceSpec), name: &str) -> Spec {
-    let replaces = Some((Predecessor { key: old.key.clone(), uid: old.uid }, name.to_owned()));
+    let replaces =
+        Some(ReplacedInstance { original: predecessor(old), generation: old.generation, name: name.to_owned() });
     let identity = InstanceIdentity { is_waiting: true, replaces, ..identity };
     let mut fields = Spec([(InstanceIdentity::FIELD.to_owned(), json!(identity))].into_iter().collect());
     instance.root_volume.write(&mut fields);

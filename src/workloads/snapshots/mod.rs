@@ -130,7 +130,8 @@ pub async fn revise(
     .await
 }
 
-/// Asks for a snapshot to come back, `NAME` or `INSTANCE/NAME`, without waiting for that. Returns the instance's key.
+/// Asks for a snapshot to come back, `NAME` or `INSTANCE/NAME`, without waiting for that. Returns the instance's key, and a
+/// warning for each address that does not come back.
 ///
 /// # Errors
 /// See [`lxd::restore_snapshot`].
@@ -140,14 +141,21 @@ pub async fn restore(
     path: &ObjectPath,
     snapshot: &str,
     is_disk_only: bool,
-) -> Result<Key, ApiError> {
+) -> Result<(Key, Vec<String>), ApiError> {
     let name = match snapshot.split_once('/') {
         Some((instance, name)) if instance == path.name => name,
         Some(_) => return Err(ApiError::bad_request(format!("{snapshot} is no snapshot of {}", path.name))),
         None => snapshot,
     };
     let restore = if is_disk_only { lxd::restore_root } else { lxd::restore_snapshot };
-    change::begin(server, caller, path, &read_set::of_snapshots, |api_request| restore(api_request, name)).await
+    let mut warnings = Vec::new();
+    let decide = |api_request: &lxd::ApiRequest<'_>| {
+        let command = restore(api_request, name)?;
+        warnings = if is_disk_only { Vec::new() } else { lxd::restore_warnings(&command, name) };
+        Ok(command)
+    };
+    let key = change::begin(server, caller, path, &read_set::of_snapshots, decide).await?;
+    Ok((key, warnings))
 }
 
 /// When a snapshot is to be deleted by itself, in RFC 3339; `None` for never, which LXD's clients write as the year 1.

@@ -11,12 +11,14 @@ use seedbed_api::{ApiError, Backup, paths};
 use seedbed_model::{Generation, Key, MemberName, Object, PartialState, PlacementPhase};
 use seedbed_plan::{lxd, read_set};
 use seedbed_service::access::caller::Caller;
+use seedbed_service::access::scope::AccessScope;
 use seedbed_service::objects::backup_records::BackupRecord;
 use seedbed_service::objects::change;
 use seedbed_service::objects::path::ObjectPath;
 use seedbed_service::operations::handle::OperationHandle;
 use seedbed_service::peers::fanout;
 use seedbed_service::peers::forward::until_offline;
+use seedbed_service::plans::moves::stranded_forwards;
 use seedbed_service::server::ServerCore;
 
 /// How long a member may take to list the backups of an instance.
@@ -60,12 +62,20 @@ impl Move {
         Ok(Self { instance, path: path.clone(), from, name: name.map(str::to_owned) })
     }
 
-    /// Waits until only the new member has the instance. When that cannot take it, it goes back.
+    /// Waits until only the new member has the instance. When that cannot take it, it goes back. Returns the warnings.
     ///
     /// # Errors
     /// Why it has not moved, or not yet.
-    pub async fn finish(&self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {
-        let Err(error) = self.wait(server, handle).await else { return self.rename(server, caller, handle).await };
+    pub async fn finish(
+        &self,
+        server: &ServerCore,
+        caller: &Caller,
+        handle: &OperationHandle,
+    ) -> Result<Vec<String>, ApiError> {
+        let Err(error) = self.wait(server, handle).await else {
+            let warnings = self.warnings(server, caller);
+            return self.rename(server, caller, handle).await.map(|()| warnings);
+        };
         let Some(from) = self.from.as_ref().filter(|_| error.status != 404) else { return Err(error) };
         let is_refused = self.path.object(&server.replica.store()).is_ok_and(|instance| has_failed(&instance));
         let back = async { Self::begin(server, caller, &self.path, from, None).await?.wait(server, handle).await };
@@ -74,6 +84,12 @@ impl Move {
             false => "its members go on by themselves: see seedbed status".to_owned(),
         };
         Err(ApiError { message: format!("{}; {left}", error.message), ..error })
+    }
+
+    /// Forwards belong to the default project, which a restricted caller may not see.
+    fn warnings(&self, server: &ServerCore, caller: &Caller) -> Vec<String> {
+        let from = self.from.as_ref().filter(|_| matches!(caller.scope(), AccessScope::Everything));
+        from.map(|from| stranded_forwards(server, std::slice::from_ref(&self.instance), from)).unwrap_or_default()
     }
 
     async fn rename(&self, server: &ServerCore, caller: &Caller, handle: &OperationHandle) -> Result<(), ApiError> {

@@ -1,6 +1,8 @@
 //! What the plan of a move says about members, forwards and backups.
 
-use super::{apply, back_up, submit};
+use std::time::Duration;
+
+use super::{apply, back_up, has_backup, submit};
 use crate::lab::with_three;
 
 #[test]
@@ -26,6 +28,13 @@ fn a_move_names_what_stays_behind_needs_its_target_and_does_not_hide_a_loss() {
         back_up(lab, "/1.0/instances/a");
         let left = ["192.0.2.1@node2 stays on node2", "the backups of instance/a (kept) stay on node2"];
         submit(lab, (2, "plan"), &site("node1", "node3"), &left);
+        let (backup, stranded) =
+            ("/1.0/instances/a/backups/kept", "warning: network-forward/br7/forwards/192.0.2.1@node2 stays on node2");
+        assert_eq!(lab.nodes[0].request("DELETE", backup, None).0, 202);
+        crate::lab::wait_for("its deletion", Duration::from_secs(60), || !has_backup(lab, "/1.0/instances/a"));
+        lab.sh(0, "seedbed move a --target node1", &[stranded]);
+        assert!(!lab.sh(0, "seedbed move a --target node2", &[]).contains("warning"));
+        lab.sh(0, "seedbed cluster evacuate node2 --force; seedbed cluster restore node2", &[stranded]);
 
         lab.sh(0, "seedbed config set cluster.offline_threshold=11", &[]);
         lab.nodes[2].kill9();
@@ -52,7 +61,7 @@ fn an_instance_that_has_not_left_a_dead_member_yet_is_named_as_lost_with_it() {
 }
 
 #[test]
-fn the_copy_of_an_interrupted_move_to_another_pool_takes_its_name_once_the_original_is_gone() {
+fn the_member_finishes_a_move_to_another_pool_that_a_crash_has_interrupted() {
     crate::lab::with(&["10.93.0.1"], |lab| {
         lab.start_imagined();
         let site = "storage_pools: [{name: data, driver: dir}, {name: fast, driver: dir}]\n\
@@ -64,8 +73,6 @@ fn the_copy_of_an_interrupted_move_to_another_pool_takes_its_name_once_the_origi
         lab.sh(0, "! seedbed move a --storage fast", &[]);
         lab.nodes[0].wait_dead();
         lab.start_imagined();
-        lab.until("seedbed status | grep a-copy- && seedbed status");
-        lab.sh(0, "seedbed delete a", &[]);
         lab.until("seedbed config show a | grep 'pool: fast' && seedbed status");
         assert_eq!(lab.sh(0, "seedbed list -f csv | cut -d, -f1", &[]), "a\n");
     });

@@ -67,3 +67,41 @@ fn status_names_a_scheduled_snapshot_that_fails() {
         );
     });
 }
+
+#[test]
+fn a_restore_leaves_an_address_to_the_instance_that_has_it_now() {
+    with_simulated(|lab| {
+        let site = |a: u8, b: u8| {
+            let nic = |last| format!("devices: {{eth0: {{type: nic, network: br7, ipv4.address: 10.8.0.{last}}}}}");
+            format!(
+                "networks: [{{name: br7, config: {{ipv4.address: 10.8.0.1/24}}}}]\n\
+                 instances: [{{name: a, {}}}, {{name: b, {}}}]",
+                nic(a),
+                nic(b)
+            )
+        };
+        apply(lab, &site(5, 6), &[]);
+        lab.sh(0, "seedbed snapshot a s1", &[]);
+        apply(lab, &site(6, 5), &[]);
+        let warning = "warning: devices.eth0.ipv4.address stays 10.8.0.6, because another instance has 10.8.0.5 now";
+        lab.sh(0, "seedbed restore a s1; seedbed plan a.yaml; seedbed status", &[warning]);
+        apply(lab, &site(6, 7), &[]);
+        assert!(!lab.sh(0, "seedbed restore a s1; seedbed config show a", &["10.8.0.5"]).contains("warning"));
+    });
+}
+
+#[test]
+fn a_slow_scheduled_snapshot_delays_no_other() {
+    crate::lab::with(&["10.93.0.1"], |lab| {
+        lab.start_imagined();
+        lab.sh(0, "seedbed storage create data dir", &[]);
+        lab.write("node1/fake-slow.json", r#"{"volumes.snapshot default_a": 3000000}"#);
+        let volume = |name| format!("{{name: {name}, pool: data, config: {{snapshots.schedule: '* * * * *'}}}}");
+        apply(lab, &format!("storage_volumes: [{}, {}]", volume("a"), volume("b")), &[]);
+        lab.nodes[0].kill9();
+        lab.start_imagined();
+        lab.until("seedbed storage volume show data b/snap0 && seedbed status -f csv | grep 'custom/b@.*ready'");
+        lab.until("seedbed storage volume show data a/snap0");
+        lab.sh(0, "seedbed status -f csv | grep custom/a@ | grep -v ready", &[]);
+    });
+}

@@ -17,6 +17,7 @@ use seedbed_http::server::response::{ApiResponse, ApiResult};
 use seedbed_model::Object;
 use seedbed_service::access::caller::Caller;
 use seedbed_service::error::store_failed;
+use seedbed_service::operations::handle::with_warnings;
 use seedbed_service::server::ServerCore;
 
 /// `POST /1.0/instances/NAME` with `migration`, and with a pool, a project or `?target=MEMBER`.
@@ -49,7 +50,7 @@ pub async fn migrate(
     };
     let begun = Move::begin(&server, &caller, &path, &target, new_name).await?;
     let (subject, here) = (subject(&server, "Migrating instance", &begun.instance), Arc::clone(&server));
-    let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(|()| Map::new());
+    let finish = async move |handle| begun.finish(&here, &caller, &handle).await.map(with_warnings);
     ApiResponse::operation(&server.operations.start(subject, finish))
 }
 

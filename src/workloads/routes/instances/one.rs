@@ -22,6 +22,7 @@ use seedbed_http::server::requests::ObjectRequest;
 use seedbed_http::server::response::ApiResponse;
 use seedbed_model::Object;
 use seedbed_service::objects::change;
+use seedbed_service::operations::handle::with_warnings;
 use seedbed_service::server::ServerCore;
 use seedbed_service::wire::parse;
 
@@ -61,20 +62,23 @@ pub async fn replace(
     caller.trusted()?;
     let path = place::path(query.project(), &name);
     place::require_online(&server, &path.object(&server.replica.store())?)?;
-    let (key, description) = match update::snapshot_to_restore(&body)? {
+    let ((key, warnings), description) = match update::snapshot_to_restore(&body)? {
         Some((snapshot, is_disk_only)) => {
             (snapshots::restore(&server, &caller, &path, &snapshot, is_disk_only).await?, "Restoring snapshot")
         }
-        None => (update::update(&server, &caller, &path, (&method, &headers), &body).await?, "Updating instance"),
+        None => {
+            let key = update::update(&server, &caller, &path, (&method, &headers), &body).await?;
+            ((key, Vec::new()), "Updating instance")
+        }
     };
     if method == Method::PATCH {
         change::wait_until_done(&server, &key, None).await?;
         return Ok(ApiResponse::done()?.into_response());
     }
     let (subject, here) = (subject(&server, description, &key), Arc::clone(&server));
-    let operation = server
-        .operations
-        .start(subject, async move |handle| progress::follow(&here, &key, &handle).await.map(|()| Map::new()));
+    let operation = server.operations.start(subject, async move |handle| {
+        progress::follow(&here, &key, &handle).await.map(|()| with_warnings(warnings))
+    });
     Ok(ApiResponse::operation(&operation)?.into_response())
 }
 
