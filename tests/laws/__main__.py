@@ -13,13 +13,15 @@ from pathlib import Path
 from .draw.history import history
 from .outcome import play
 from .shrink import shrink
+from .site import SERVERS
 
 
 def parse_options():
     parser = argparse.ArgumentParser(prog="tests/laws/run", description=__doc__)
     add = parser.add_argument
     add("--program", type=Path, default="target/debug/seedbed", metavar="FILE", help="default: %(default)s")
-    add("--host", choices=["fake", "linux"], default="fake", help="simulated hosts (the default), or real containers")
+    hosts = "simulated hosts (the default), real containers, or a real server that Seedbed manages"
+    add("--host", choices=["fake", "linux", *SERVERS], default="fake", help=hosts)
     add("--seed", type=int, action="append", metavar="N", help="the first seed, or several; default: the time")
     add("--seeds", type=int, metavar="COUNT", help="play this many seeds, counting up from the last --seed")
     add("--seconds", type=float, metavar="N", help="begin new seeds for this long")

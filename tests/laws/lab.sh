@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The commands of a history. The generator runs them, and the scripts that it prints source this file.
-# PROGRAM names the program, HOST is fake or linux, and DRIVER is dir or btrfs.
+# PROGRAM names the program, HOST is fake, linux, lxd or incus, and DRIVER is dir or btrfs.
 
 # enter COMMAND…: runs the command in network, mount and process namespaces of its own, which have no route out.
 # It does nothing inside them, so a script can name itself.
@@ -28,7 +28,10 @@ open_lab() {
     ip link set lo up
     ip link add hub up type bridge
     ip address add 10.87.0.254/24 dev hub
+    prepare_clients
 }
+
+prepare_clients() { :; }
 
 close_lab() {
     set +e
@@ -36,7 +39,7 @@ close_lab() {
     local process
     for process in /proc/[0-9]*; do [ "$process" = /proc/1 ] || echo "${process#/proc/}"; done | end_processes
     # A failed start leaves an empty control group behind.
-    grep -ohE 'law[0-9]+-' "$LAB"/*.log | sort -u | while read -r prefix; do
+    grep -ohE 'law[0-9]+-' "$LAB"/*.log "$LAB"/*.out 2>/dev/null | sort -u | while read -r prefix; do
         [ "$HOST" = fake ] || find /sys/fs/cgroup -depth -type d -name "lxc.*[._]$prefix*" -delete 2>/dev/null
     done
     umount --lazy "$LAB"
@@ -73,6 +76,7 @@ within() {
 seedbed() { "$PROGRAM" "$@" </dev/null; }
 on() { SEEDBED_DIR=$LAB/$1 nsenter --net="/run/netns/$1" "$PROGRAM" "${@:2}" </dev/null; }
 certificate() { awk '{printf "%s\\n", $0}' node1/cluster.crt; }
+create_bridge() { seedbed network create "$@"; }
 settle() { within "${1:-90}" seedbed status >/dev/null; }
 
 machine() {
@@ -82,7 +86,7 @@ machine() {
     ip -n "$1" link set lo up
     ip -n "$1" link set eth0 up
     plug "$1"
-    if [ "$HOST $DRIVER" = "linux btrfs" ]; then
+    if [ "$HOST" != fake ] && [ "$DRIVER" = btrfs ]; then
         truncate --size 1G "$1.img" && mkfs.btrfs -q "$1.img" >/dev/null && mount --mkdir -o loop "$1.img" "disks/$1"
     fi
     mkdir -p "disks/$1/"{one,two,three}
@@ -127,21 +131,31 @@ join_member() { start_member "$1" && on "$1" init --preseed cluster.yaml; }
 
 # cluster MEMBER…: forms a cluster with three pools and three images.
 cluster() {
-    local member pool
+    local member
+    for member; do if [ -d "$member" ]; then wipe "$member"; else machine "$member"; fi; done
+    for member; do start_member "$member" || return; done
+    form "$@" && image box && image crate && image hollow
+}
+
+form() {
+    local member
     {
         printf 'cluster:\n  enabled: true\n  cluster_password: hush-cluster-password\n  members:\n'
         for member; do echo "    $member: {address: '10.87.0.${member#node}:8443'}"; done
-        echo 'profiles: [{name: default, devices: {root: {type: disk, path: /, pool: one}}}]'
-        echo 'storage_pools:'
-        for pool in "one:$DRIVER" two:dir "three:$DRIVER"; do
-            printf -- '- name: %s\n  driver: %s\n  members:\n' "${pool%:*}" "${pool#*:}"
-            for member; do echo "    $member: {source: $LAB/disks/$member/${pool%:*}}"; done
-        done
+        storage "$@"
     } >cluster.yaml
-    for member; do if [ -d "$member" ]; then wipe "$member"; else machine "$member"; fi; done
-    for member; do start_member "$member" || return; done
     for member; do on "$member" init --preseed cluster.yaml || return; done
-    image box && image crate && image hollow
+}
+
+# storage MEMBER…: prints the manifest of the pools, and of the profile with a root disk.
+storage() {
+    local member pool
+    echo 'profiles: [{name: default, devices: {root: {type: disk, path: /, pool: one}}}]'
+    echo 'storage_pools:'
+    for pool in "one:$DRIVER" two:dir "three:$DRIVER"; do
+        printf -- '- name: %s\n  driver: %s\n  members:\n' "${pool%:*}" "${pool#*:}"
+        for member; do echo "    $member: {source: $LAB/disks/$member/${pool%:*}}"; done
+    done
 }
 
 # image ALIAS: imports busybox with guest-init.sh as its init. The image `hollow` has no init.
@@ -150,7 +164,7 @@ image() {
     if [ ! -d "$root" ]; then
         mkdir -p "$root"/{bin,sbin,etc,dev,proc,sys,srv}
         echo "$1" >"$root/etc/image"
-        if [ "$HOST" = linux ] && [ "$1" != hollow ]; then
+        if [ "$HOST" != fake ] && [ "$1" != hollow ]; then
             cp "$(command -v busybox)" "$root/bin/"
             for applet in sh sleep ip udhcpc; do ln -s busybox "$root/bin/$applet"; done
             install "$here/guest-init.sh" "$root/sbin/init"
@@ -158,8 +172,10 @@ image() {
         printf 'architecture: %s\ncreation_date: 1\n' "$(uname -m)" >"images/$1/metadata.yaml"
         tar -C "images/$1" -cf "images/$1.tar" metadata.yaml rootfs
     fi
-    seedbed image import "images/$1.tar" --alias "$1" --public
+    import_image "images/$1.tar" "$1"
 }
+
+import_image() { seedbed image import "$1" --alias "$2" --public; }
 
 # write FILE: writes its input to a file below draft/, where no source reads it.
 write() { mkdir -p "$(dirname "draft/$1")" && cat >"draft/$1"; }
@@ -188,3 +204,5 @@ witness() {
 crash() { kill -9 "$(nsenter --net="/run/netns/$1" lxc-info -P "$LAB/$1/containers" -n "$2" -pH)"; }
 
 here=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
+# shellcheck source=tests/laws/server.sh
+case ${HOST:-} in lxd | incus) . "$here/server.sh" ;; esac

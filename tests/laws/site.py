@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 SOURCES = ("red", "blue")
 OWNERS = ("hand", *SOURCES)
+SERVERS = ("lxd", "incus")
 RENAMEABLE = ("instances", "storage_volumes", "profiles", "networks")
 REFERENCE = re.compile(r"<([\w-]+)\.(\w+)>")
 

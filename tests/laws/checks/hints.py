@@ -29,6 +29,11 @@ def spares_kept_data(refusal, kept):
             yield broken(f"{refusal['code']} advises to delete {key}, whose data the manifests keep")
 
 
+def names_the_server(refusal, command):
+    if "--remote" not in command:
+        yield broken(f"the hint of {refusal['code']}, `{command}`, lacks --remote")
+
+
 def works(refusal, command, result):
     if result.code != 0:
         yield broken(f"the hint of {refusal['code']}, `{command}`, fails: {result.text.splitlines()[0]}")

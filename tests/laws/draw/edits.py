@@ -56,7 +56,8 @@ def change_pool(draw, file):
 
 def new_image(draw, file):
     for identity in draw.pick(file, "instances"):
-        yield ["set", identity, "image", draw.other(["box", "crate", "<image.name>"], draw.body(identity)["image"])]
+        images = ["box", "crate"] if draw.is_remote else ["box", "crate", "<image.name>"]
+        yield ["set", identity, "image", draw.other(images, draw.body(identity)["image"])]
 
 
 def trade_addresses(draw, file):

@@ -5,10 +5,11 @@ A step is a map. `do` names a function of `drive`, and the other entries are its
 
 import random
 
-from ..site import SOURCES, Site
+from ..site import SERVERS, SOURCES, Site
 from . import edits, sites
 
 WAYS = ("apply", "apply", "canary", "plan file", "named plan", "watch")
+WAYS_TO_A_SERVER = ("apply", "apply", "plan file", "watch")
 INSTANCE_ACTS = ("snapshot", "backup", "restore", "restart", "stop", "annotate", "tamper", "delete")
 
 
@@ -17,7 +18,7 @@ class Draw(random.Random):
 
     def __init__(self, seed, host):
         super().__init__(seed)
-        self.host, self.site, self.steps = host, Site(), []
+        self.is_remote, self.site, self.steps = host in SERVERS, Site(), []
         self.members = ["node1", "node2", "node3"][: self.choice([1, 3, 3])]
         self.files = [f"app{number}" for number in range(self.choice([1, 1, 2]))]
         # Control groups are named after containers, and all labs of a machine share them.
@@ -68,7 +69,8 @@ class Draw(random.Random):
     def edit(self, changes, **arguments):
         changes = list(changes)
         if self.site.edited(changes) != self.site:
-            self.step("edit", edits=changes, way=self.choice(WAYS), follow_hints=self.chance(0.7), **arguments)
+            way = self.choice(WAYS_TO_A_SERVER if self.is_remote else WAYS)
+            self.step("edit", edits=changes, way=way, follow_hints=self.chance(0.7), **arguments)
 
 
 def found(draw, file, additions):
@@ -90,7 +92,8 @@ def go_back(draw, file):
     intention, count = draw.weighted(draw.edit_weights), draw.choice([1, 2])
     for _ in range(count):
         draw.edit(intention(draw, file))
-    draw.step(draw.choice(["revert", "rollback"]), back=count if draw.chance(0.7) else draw.randint(1, 6))
+    way = "revert" if draw.is_remote else draw.choice(["revert", "rollback"])
+    draw.step(way, back=count if draw.chance(0.7) else draw.randint(1, 6))
 
 
 def move_file(draw, file):
@@ -105,7 +108,7 @@ def adopt(draw, file):
 
 
 def by_hand(draw, file):
-    client = draw.choice(["seedbed", "lxc"])
+    client = "lxc" if draw.is_remote else draw.choice(["seedbed", "lxc"])
     for identity in draw.pick(file, "instances", "storage_volumes", "profiles", count=2):
         acts = {"instances": INSTANCE_ACTS, "storage_volumes": ("snapshot", "backup"), "profiles": ("tamper", "borrow")}
         draw.step("act", verb=draw.choice(acts[draw.site.entries[identity].section]), identity=identity, client=client)
@@ -113,11 +116,13 @@ def by_hand(draw, file):
 
 def keep_copies(draw, file):
     for identity in draw.pick(file, "instances", "storage_volumes", count=2):
-        draw.step("act", verb=draw.choice(["snapshot", "backup"]), identity=identity, client="seedbed")
+        client = "lxc" if draw.is_remote else "seedbed"
+        draw.step("act", verb=draw.choice(["snapshot", "backup"]), identity=identity, client=client)
 
 
 def interrupted_edit(draw, file):
-    edit(draw, file, kill=[draw.choice(["client", *draw.members]), draw.choice([0.05, 0.1, 0.2, 0.4])])
+    delays = [0.4, 0.8, 1.6, 3.2] if draw.is_remote else [0.05, 0.1, 0.2, 0.4]
+    edit(draw, file, kill=[draw.choice(["client", *draw.members]), draw.choice(delays)])
 
 
 def absent_member(draw, file):
@@ -172,6 +177,8 @@ def history(seed, host, length=14):
     for number, file in enumerate(draw.files):
         found(draw, file, sites.application(draw, number))
     weights = ANYWHERE | (IN_A_CLUSTER if len(draw.members) > 1 else {}) | (ON_REAL_HOSTS if host == "linux" else {})
+    if draw.is_remote:
+        weights = {step: weight for step, weight in ANYWHERE.items() if step != move_file}
     weights = draw.skewed(weights) | {edit: ANYWHERE[edit] * 1.5}
     while len(draw.steps) < length:
         draw.weighted(weights)(draw, draw.choice(draw.files))

@@ -1,6 +1,6 @@
 """Draws the first site, as edits of an empty one: a base, and applications with one file each."""
 
-from ..site import OWNERS
+from ..site import OWNERS, SOURCES
 from .fields import SECRETS
 
 POOLS = ("one", "two", "three")
@@ -24,6 +24,10 @@ def base(draw):
         "tools": ("profiles", {"name": "tools", "config": {"security.privileged": "true"}}),
         "image": ("images", image),
     }
+    if draw.is_remote:
+        # A source is only the name of an owner there, and a server pulls no image from itself.
+        entries |= dict.fromkeys(SOURCES, ("owners", {}))
+        del entries["image"], entries["group"]
     return [["add", identity, section, "base", body] for identity, (section, body) in entries.items()]
 
 

@@ -4,7 +4,6 @@ import json
 
 from ..checks import converged, data
 from ..observe import api
-from ..site import SOURCES
 from . import ways
 from .commands import command, scope
 from .editing import deliver
@@ -18,10 +17,13 @@ def act(world, verb, identity, client):
     owner = world.site.owner(identity)
     VERBS[verb](world, key, world.latest.stored[key], client)
     has_drifted = verb in ("restore", "stop", "tamper", "delete")
-    if has_drifted and owner in SOURCES:
+    if has_drifted and owner in world.sources:
         ways.sync(world, owner)
+    elif has_drifted and world.is_remote:
+        world.promise.add(world.plan(owner))
+        ways.send(world, owner)
     judge(world)
-    if has_drifted and owner not in SOURCES:
+    if has_drifted and owner not in world.sources:
         deliver(world, owner, world.site)
 
 
@@ -85,7 +87,7 @@ def borrow(world, _key, stored, client):
 
 
 def create_network(world, name, subnet):
-    world.lab.do(f"seedbed network create {name} ipv4.address=10.88.{subnet}.1/24 ipv6.address=none")
+    world.lab.do(f"create_bridge {name} ipv4.address=10.88.{subnet}.1/24 ipv6.address=none")
     judge(world)
 
 

@@ -16,7 +16,7 @@ def restore_snapshots(world):
         world.lab.must(f"seedbed source suspend {name} --for 1h")
     view = world.latest
     for container in view.hosts.containers:
-        world.lab.do(command("stop", view.stored[container.key], "--force"))
+        world.lab.do(command("stop", view.stored[container.key], "--force", world.client))
     for store in view.hosts.stores:
         if stored := view.stored.get(store.key):
             for name in api.names(stored, "snapshots"):
@@ -28,7 +28,7 @@ def restore_snapshots(world):
 def restore(world, store, stored, name):
     if store.path:
         world.lab.must(f"rm -f {store.path}/{{.,inner}}/witness-*")
-    result = world.lab.do(command("restore", stored, name))
+    result = world.lab.do(command("restore", stored, name, world.client))
     world.report(data.restores(store.key, result, store.key in world.warned))
     if store.path and result.code == 0:
         world.report(data.restored_files(store.key, world.look().hosts.witnesses(store.key)))
@@ -42,10 +42,11 @@ def keep_export(world):
 
 
 def rebuild_from_export(world):
-    """Applies the export to an empty cluster of simulated hosts, and compares what is stored."""
+    """Applies the export to an empty cluster of simulated hosts, or to an empty server, and compares what is stored."""
     mend(world)
     keep_export(world)
-    world.lab.must(f"HOST=fake cluster {' '.join(world.members)}")
-    plan = world.verdict(lambda: Plan.of(world.lab.do("seedbed apply whole.yaml --timeout 1s -f json")))
+    host, wait = (world.host, world.wait) if world.is_remote else ("fake", "--timeout 1s")
+    world.lab.must(f"HOST={host} cluster {' '.join(world.members)}")
+    plan = world.verdict(lambda: Plan.of(world.lab.do(f"seedbed apply whole.yaml {wait} -f json")))
     if not world.report(export.is_accepted(plan, "an empty cluster")):
         world.eventually(lambda: export.gives_the_same(world.baseline.stored, world.read(api.objects)))

@@ -14,5 +14,6 @@ def command(verb, stored, arguments="", client="seedbed"):
     rest = f"{stored['name']} {arguments}".strip() + scope(stored)
     if stored.get("type") == "custom":
         pool = stored["url"].split("/")[3]
-        return f"{client} storage volume {verb} {pool} {rest} --target {stored['location']}"
+        target = f" --target {stored['target']}" if stored["target"] else ""
+        return f"{client} storage volume {verb} {pool} {rest}{target}"
     return f"{client} {verb} {rest}"

@@ -98,7 +98,7 @@ def accept(world, owner, site, plan):
     world.declared |= {(key, path) for key, body in bodies.items() for path in settings(body)}
     world.promise.fields |= {(key, path) for key, path in world.declared if key in bodies}
     judge(world)
-    is_granted = owner not in SOURCES or world.source(owner).get("raw")
+    is_granted = owner not in world.sources or world.source(owner).get("raw")
     world.report(verdict.power_is_guarded(before, world.latest, plan, bodies, is_granted))
     if world.is_calm:
         world.report(converged.declarations_are_stored(bodies, world.latest))
@@ -115,6 +115,7 @@ def obey(world, plan, site, plan_again):
             break
         command = hints.command_of(refusal)
         tried.add(command)
+        world.report(hints.names_the_server(refusal, command) if world.is_remote else [])
         result = world.lab.do(command)
         if world.report(hints.works(refusal, command, result)):
             break

@@ -13,7 +13,7 @@ from .world import Derailed
 def judge(world):
     """Checks the laws. While a fault lasts, those that need a cluster at rest wait for its end."""
     previous = world.latest
-    if world.host == "linux":
+    if world.host != "fake":
         world.look()  # Only a real instance can be faulty, and the step may have changed that.
     if world.is_calm:
         await_rest(world)
@@ -80,7 +80,7 @@ def check_export(world):
 
 def begin_anew(world):
     """Gives each new root and volume a witness, and makes the present the baseline."""
-    promise, needed = world.promise, "file" if world.host == "linux" else "snapshot"
+    promise, needed = world.promise, "snapshot" if world.host == "fake" else "file"
     world.warned |= {it for it in world.baseline.stored if promise.mentions(it, "snapshot.*restor|restor.*snapshot")}
     world.warned = {promise.follow(it) for it in world.warned}
     stores = [it for it in world.latest.hosts.stores if it.key in world.latest.stored]
@@ -105,6 +105,7 @@ def outputs(world, thorough=False):
             lab.ask(*words.split())
         for revision in revisions:
             lab.ask("history", "show", str(revision))
+    if thorough and not world.is_remote:
         paths = ["/ui", "/ui/drift", "/ui/history", *(f"/ui/history/{it}" for it in revisions)]
         yield from world.read(lambda: list(api.pages(lab.ask("ui").out.split()[0], paths)))
         for route in ("/1.0/seedbed/audit", "/1.0/operations?recursion=1", "/1.0/warnings?recursion=1"):

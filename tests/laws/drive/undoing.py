@@ -49,7 +49,7 @@ def rollback(world, back):
     site, revision = earlier(world, back)
 
     def attempt():
-        return world.verdict(lambda: Plan.of(world.lab.do(f"seedbed apply --revision {revision} {ways.WAIT} -f json")))
+        return world.verdict(lambda: Plan.of(world.lab.do(f"seedbed apply --revision {revision} {world.wait} -f json")))
 
     plan = obey(world, attempt(), site, attempt)
     world.report(dead_end.is_possible("a rollback", plan.refusals))

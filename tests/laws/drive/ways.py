@@ -3,6 +3,7 @@
 from ..lab import attempts
 from ..observe.plans import Plan, refusals_in
 from ..site import SOURCES
+from .world import draft_of
 
 BY_HAND = {
     "apply": "seedbed apply draft/hand",
@@ -11,8 +12,6 @@ BY_HAND = {
     "named plan": "seedbed plan draft/hand --save plan{number}; [ $? = 2 ] && seedbed apply --plan plan{number}",
     "watch": "seedbed watch draft/hand --once",
 }
-# The cluster goes on after this time, and the judge waits for it.
-WAIT = "--timeout 5s"
 
 
 def send(world, owner, way="apply"):
@@ -24,13 +23,25 @@ def send(world, owner, way="apply"):
 
 
 def apply(world, way):
-    result = world.lab.do(f"{BY_HAND[way].format(number=next(world.numbers))} {WAIT}")
+    return refusals_of(world.lab.do(f"{BY_HAND[way].format(number=next(world.numbers))} {world.wait}"))
+
+
+def refusals_of(result):
     is_refused = "error[SB" in result.text or (result.code not in (0, 4, 6) and "error" in result.text)
     return refusals_in(result.text) if is_refused else []
 
 
+def arguments_of(world, owner):
+    """The command that brings the files of an owner into force."""
+    if owner not in SOURCES:
+        return "apply draft/hand"
+    return f"watch {' '.join(draft_of(owner))} --once" if world.is_remote else f"source sync {owner}"
+
+
 def sync(world, name):
-    world.lab.do(f"seedbed source sync {name} {WAIT}")
+    result = world.lab.do(f"seedbed {arguments_of(world, name)} {world.wait}")
+    if world.is_remote:
+        return refusals_of(result)
     for _ in attempts(world.patience):
         status = world.source(name)["status"]
         errors = [it for it in status.get("findings", []) if it["severity"] == "error"]
@@ -43,10 +54,11 @@ def send_and_kill(world, owner, victim, delay):
     """Kills the client or a member during an apply. The operator then sends the draft again."""
     if owner in SOURCES:
         world.lab.must(f"publish {owner}")
-    arguments = f"source sync {owner}" if owner in SOURCES else "apply draft/hand"
+    arguments = arguments_of(world, owner)
     if victim == "client":
         world.lab.do(f'timeout -s KILL {delay} "$PROGRAM" {arguments} </dev/null')
     else:
-        world.lab.must(f"seedbed {arguments} {WAIT} & sleep {delay}; kill_member {victim}; start_member {victim}; wait")
-    world.lab.do(f"settle {world.patience:.0f}")
+        restart = f"kill_member {victim}; start_member {victim}"
+        world.lab.must(f"seedbed {arguments} {world.wait} & sleep {delay}; {restart}; wait")
+    world.lab.do("within 60 lxc list >/dev/null" if world.is_remote else f"settle {world.patience:.0f}")
     return send(world, owner)

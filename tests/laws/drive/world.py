@@ -7,7 +7,7 @@ from ..lab import Lab, LabError, attempts
 from ..observe import view
 from ..observe.plans import Plan
 from ..promise import Promise
-from ..site import SOURCES, Site
+from ..site import SERVERS, SOURCES, Site
 
 SILENT_MEMBER = "SB066"
 
@@ -39,8 +39,23 @@ class World:
         return not self.faults and not any(map(self.latest.is_faulty, self.latest.stored))
 
     @property
+    def is_remote(self):
+        return self.host in SERVERS
+
+    @property
+    def client(self):
+        """The program for acts by hand."""
+        return "lxc" if self.is_remote else "seedbed"
+
+    @property
+    def wait(self):
+        """A cluster goes on after this time, and the judge waits for it. On a server nothing goes on after the command."""
+        return "--timeout 5m" if self.is_remote else "--timeout 5s"
+
+    @property
     def sources(self):
-        return [it for it in SOURCES if it in self.site.entries]
+        """The sources that the cluster follows by itself."""
+        return self.site.of("sources")
 
     def read(self, reader):
         """Repeats a read that meets an election, or a file in the middle of a change."""

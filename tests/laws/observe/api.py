@@ -21,15 +21,25 @@ def get(path):
     return answer["metadata"] or []
 
 
+def is_drawn(stored, project):
+    """Leaves out the interfaces of hosts, implicit profiles, and the records that Seedbed keeps on a server."""
+    name = stored.get("name", "")
+    return stored.get("managed", True) and (name, project) != ("default", "lawshop") and not name.startswith("seedbed-")
+
+
+def located(stored):
+    """A standalone server names no member, and accepts no `target`."""
+    target = stored.get("location") if stored.get("location") != "none" else None
+    return stored | {"location": target or "node1", "target": target} if "location" in stored else stored
+
+
 def objects():
     """All objects by key, each with its `project` and `url`. Drawn names are unique across projects."""
     found = {}
 
     def collect(path, key, project="default"):
         listed = get(f"/1.0/{path}?recursion=1&project={project}")
-        listed = [
-            it for it in listed if it.get("managed", True) and (it.get("name"), project) != ("default", "lawshop")
-        ]
+        listed = [located(it) for it in listed if is_drawn(it, project)]
         found.update({key(it): it | {"project": project, "url": f"/1.0/{path}/{it.get('name')}"} for it in listed})
         return [it.get("name") for it in listed]
 
@@ -54,7 +64,7 @@ def objects():
 
 def below(stored, collection):
     """The path of the snapshots or backups of an instance or a volume."""
-    target = "" if stored["type"] == "container" else f"&target={stored['location']}"
+    target = f"&target={stored['target']}" if stored["type"] != "container" and stored["target"] else ""
     return f"{stored['url']}/{collection}?project={stored['project']}{target}"
 
 

@@ -47,7 +47,7 @@ class Hosts:
 
 
 def read(host, members):
-    reader = {"fake": FakeMachine, "linux": RealMachine}[host]
+    reader = {"fake": FakeMachine, "linux": RealMachine}.get(host, ServerMachine)
     hosts = Hosts()
     for member in members:
         machine = reader(member)
@@ -115,6 +115,7 @@ class FakeMachine:
 @dataclass
 class RealMachine:
     member: str
+    volume_files = "files"
 
     def containers(self):
         for process in Path("/proc").glob("[0-9]*"):
@@ -135,9 +136,11 @@ class RealMachine:
             yield Container(key, self.member, init.name, environment, macs, mounts)
 
     def stores(self):
-        for directory, inner in (("containers", "rootfs"), ("custom", "files")):
-            for path in sorted(Path("disks", self.member).glob(f"*/{directory}/*/{inner}")):
-                pool, name = path.parents[2], path.parent.name
+        for directory, inner in (("containers", "rootfs"), ("custom", self.volume_files)):
+            for volume in sorted(Path("disks", self.member).glob(f"*/{directory}/*")):
+                path, pool, name = volume / inner, volume.parents[1], volume.name
+                if not path.exists():
+                    continue
                 witnesses = {f"file {it}" for it in intact_witnesses(path)}
                 for snapshot in pool.glob(f"{directory}-snapshots/{name}/*"):
                     witnesses |= {f"snapshot {snapshot.name} {it}" for it in intact_witnesses(snapshot / inner)}
@@ -148,6 +151,12 @@ class RealMachine:
     def bridges(self):
         links = subprocess.check_output(["ip", "-n", self.member, "-json", "link", "show", "type", "bridge"])
         return {it["ifname"] for it in json.loads(links) if it}
+
+
+class ServerMachine(RealMachine):
+    """A member of LXD or Incus."""
+
+    volume_files = ""
 
 
 def intact_witnesses(directory):

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field
 
+from ..site import SERVERS
 from . import api, hosts
 from .plans import key_of, without_project
 
@@ -51,6 +52,8 @@ def look(lab, host, members, faults):
     view = View(hosts.read(host, members), api.objects(), exported(lab), said)
     for store in view.hosts.stores:
         backups, stored = hosts.staged_backups(store.member), view.stored.get(store.key)
-        if backups and stored and not faults:
+        if host in SERVERS and stored:
+            store.witnesses |= {f"backup {it}" for it in api.names(stored, "backups")}
+        elif backups and stored and not faults:
             store.witnesses |= {f"backup {it}" for it in backups.intersection(api.names(stored, "backups"))}
     return view

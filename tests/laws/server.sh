@@ -1,0 +1,66 @@
+# shellcheck shell=bash
+# The commands of lab.sh that differ when HOST is lxd or incus. Seedbed then has no daemon, and manages the real one that
+# `make test` has unpacked. One member is a standalone server.
+
+unpacked=$(realpath "${here:?}/../../target/$HOST")
+if [ "$HOST" = lxd ]; then daemon=$unpacked/usr/bin/lxd; else daemon=$unpacked/usr/libexec/incus/incusd; fi
+
+# Makes PROGRAM one that names the server, unless its arguments do.
+prepare_clients() {
+    # shellcheck disable=SC2016
+    printf '#!/bin/sh\ncase " $* " in *" --remote "*) ;; *) set -- --remote %s "$@" ;; esac\nexec %q "$@"\n' \
+        "$HOST" "$PROGRAM" >"$LAB/seedbed"
+    chmod +x "$LAB/seedbed"
+    PROGRAM=$LAB/seedbed
+    mkdir "$LXD_CONF" && echo '{}' >"$LXD_CONF/config.yml"
+}
+
+# The client of the product, in the words of LXD's.
+lxc() {
+    if [ "$HOST" = lxd ]; then
+        command lxc "$@"
+        return
+    fi
+    case "$1 ${2:-} ${3:-}" in
+    "snapshot "*) set -- snapshot create "${@:2}" ;;
+    "restore "*) set -- snapshot "$@" ;;
+    "storage volume snapshot") set -- storage volume snapshot create "${@:4}" ;;
+    "storage volume restore") set -- storage volume snapshot "${@:3}" ;;
+    esac
+    INCUS_CONF=$LXD_CONF "$unpacked/usr/bin/incus" "$@"
+}
+
+at() { LXD_DIR=$LAB/$1 INCUS_DIR=$LAB/$1 "${@:2}"; }
+import_image() { lxc image import "$1" --alias "$2"; }
+
+create_bridge() {
+    local member
+    [ ! -d node2 ] || for member in node?; do lxc network create "$1" --target "$member" || return; done
+    lxc network create "$@"
+}
+
+start_member() {
+    mkdir -p "$1"
+    echo root:1000000:1000000000 >subids
+    # shellcheck disable=SC2016
+    at "$1" setsid --fork unshare --mount --uts nsenter --net="/run/netns/$1" sh -ec 'echo $$ >"$0.pid"
+        echo "$0" >/proc/sys/kernel/hostname; mount --bind subids /etc/subuid; mount --bind subids /etc/subgid
+        mount -t sysfs none /mnt; mount --rbind /sys/fs/cgroup /mnt/fs/cgroup; mount --move /mnt /sys; exec "$@"' \
+        "$1" "$daemon" --group root >>"$1.out" 2>&1 </dev/null
+    at "$1" "$daemon" waitready --timeout 120
+}
+
+preseed() { if [ "$HOST" = lxd ]; then "$daemon" init --preseed; else lxc admin init --preseed; fi; }
+
+form() {
+    local member token
+    if [ $# != 1 ]; then
+        preseed <<<"{config: {core.https_address: '10.87.0.1:8443'}, cluster: {server_name: node1, enabled: true}}" || return
+    fi
+    for member in "${@:2}"; do
+        token=$(lxc cluster add "$member" --quiet | tail -n 1)
+        at "$member" preseed <<<"cluster: {enabled: true, server_address: '10.87.0.${member#node}:8443', cluster_token: $token}" ||
+            return
+    done
+    storage "$@" >cluster.yaml && seedbed apply cluster.yaml
+}
